@@ -9,6 +9,7 @@
     reason = "a test may fail"
 )]
 
+mod by_hand;
 mod conformance;
 mod containment;
 mod crash;

@@ -2,11 +2,9 @@
 //! HTTPS, and the behaviours that no smaller part has. The decisions are tested in `src/engine`, the
 //! files in `directory`.
 
-mod by_hand;
 mod calls;
 mod doors;
 mod https;
 mod recovery;
-mod served;
 
-use crate::support;
+use crate::support::{self, served};

@@ -4,8 +4,10 @@
 mod authority;
 pub mod directories;
 mod node;
+pub mod quorum;
 mod raw_connection;
 pub mod requests;
+pub mod served;
 pub mod writer;
 
 pub use authority::{Authority, Vouched};

@@ -4,10 +4,9 @@ mod check;
 mod dump;
 mod inspection;
 
-use crate::support;
+use crate::support::{self, quorum};
 
 mod live;
-mod quorum;
 mod status;
 mod tail;
 mod terminal;

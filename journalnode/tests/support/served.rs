@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
-use super::support::{Q_JOURNAL, requests};
+use super::{Q_JOURNAL, requests};
 
 pub const J: &str = "j";
 pub const OUT_OF_SYNC: &str = "org.apache.hadoop.hdfs.qjournal.protocol.JournalOutOfSyncException";

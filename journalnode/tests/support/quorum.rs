@@ -1,4 +1,4 @@
-use super::support::{ConfigDir, Node, RawConnection, Reply, requests};
+use super::{ConfigDir, Node, RawConnection, Reply, requests};
 
 /// Three JournalNodes of the journal `j`, and their writer.
 pub struct Quorum {

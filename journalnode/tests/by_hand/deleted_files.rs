@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use super::super::served::*;
 use super::{listed, next_tick};
+use crate::support::served::*;
 
 const SMALL_FILES: [&str; 3] = ["VERSION", "last-promised-epoch", "last-writer-epoch"];
 

@@ -6,7 +6,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use super::served::*;
+use crate::support::served::*;
 
 /// Waits until the file system's clock has moved on since the last change of `directory`: its ticks
 /// are coarser than the steps of a test.
