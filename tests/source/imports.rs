@@ -17,7 +17,7 @@ const ORDER: [(&str, &str); 5] = [
          prometheus tools command_line overview",
     ),
     ("proto/ipc/src", "class_name exception frame call sasl kerberos net client server"),
-    ("proto/cluster/src", "web journal"),
+    ("proto/cluster/src", "web journal namenode"),
     (
         "journalnode/src",
         "types editlog throttle engine storage tls fetch metrics journal index sync node logging \

@@ -2,7 +2,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use hadoop_cluster::JAVA_LASTS;
-use hadoop_cluster::web::{Credentials, HttpClient};
+use hadoop_cluster::namenode::{NameNodeFigures, NameNodePages};
+use hadoop_cluster::web::Credentials;
 use hadoop_common::conf::HostPort;
 use hadoop_common::overview::{
     ControllerReport, FencingTest, NameNode, NameNodeState, OngoingFailover, Sources, without_code,
@@ -10,7 +11,6 @@ use hadoop_common::overview::{
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::Target;
 use hadoop_proto::JsonProto;
-use serde_json::Value;
 
 use super::Reader;
 use crate::cluster::{NameNodeView, knock};
@@ -19,18 +19,13 @@ use crate::rpc::PROTOCOL;
 use crate::settings::NameNodeSettings;
 use crate::types::{NameNodeId, ServiceState};
 
-/// Pages with one figure each: whole beans may have megabytes.
-const STATE_SINCE: &str = "NameNodeStatus::LastHATransitionTime";
-const TRANSACTIONS: &str = "NameNodeInfo::JournalTransactionInfo";
-const LAST_CHECKPOINT: &str = "FSNamesystem::LastCheckpointTime";
-
 /// The clients for one NameNode and its controller.
 pub(super) struct NameNodeClient {
     patience: Duration,
     settings: NameNodeSettings,
     service: namenode::NameNode,
     health: namenode::NameNode,
-    http: HttpClient,
+    pages: NameNodePages,
     controller: ControllerClient,
 }
 
@@ -38,21 +33,12 @@ pub(super) struct NameNodeClient {
 pub(super) struct NameNodeAnswer {
     /// The state of the NameNode, as the tools show it.
     pub(super) view: NameNodeView,
-    figures: Figures,
+    figures: NameNodeFigures,
     status_kind: Option<FaultKind>,
     health_kind: Option<FaultKind>,
     controller_java: Option<bool>,
     /// The last report of its controller, and whether it came just now.
     report: Option<(ControllerReport, bool)>,
-}
-
-/// What a NameNode reports over HTTP only.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Figures {
-    since_ms: Option<u64>,
-    last_txid: Option<u64>,
-    checkpoint_txid: Option<u64>,
-    checkpoint_ms: Option<u64>,
 }
 
 impl NameNodeClient {
@@ -67,7 +53,11 @@ impl NameNodeClient {
         Self {
             service: client(&settings.service_address),
             health: client(settings.health_address()),
-            http: HttpClient::new(reader.patience() / 2, credentials),
+            pages: NameNodePages::new(
+                settings.web_servers().collect(),
+                reader.patience(),
+                credentials,
+            ),
             controller: ControllerClient::new(calls.clone(), reader),
             patience: reader.patience(),
             settings: settings.clone(),
@@ -93,7 +83,7 @@ impl NameNodeClient {
         let (status, health, figures, controller) = tokio::join!(
             self.service.get_service_status(self.patience),
             self.health.monitor_health(self.patience),
-            self.figures(),
+            self.pages.figures(),
             controller,
         );
         let status_kind = status.as_ref().err().map(|fault| fault.kind);
@@ -101,9 +91,7 @@ impl NameNodeClient {
         let name = &id.namenode;
         let status = status.map_err(|fault| fault.message);
         sources.note(format!("NameNode {name}, {address}"), &status);
-        // That of a dead NameNode is no news.
-        let figures = if status.is_ok() { figures } else { Ok(Figures::default()) };
-        sources.note(format!("web server of NameNode {name}"), &figures);
+        let figures = NameNodeFigures::noted(figures, name, status.is_ok(), sources);
         let ControllerAnswer { listens, is_java, report } = controller;
         sources.note(format!("controller of {name}, {zkfc}"), &listens);
         NameNodeAnswer {
@@ -115,52 +103,12 @@ impl NameNodeClient {
                 health: health.map_err(|fault| fault.message),
                 controller: listens,
             },
-            figures: figures.unwrap_or_default(),
+            figures,
             status_kind,
             controller_java: is_java,
             report,
         }
     }
-
-    async fn figures(&self) -> Result<Figures, String> {
-        let (since, transactions, checkpoint) = tokio::join!(
-            self.figure(STATE_SINCE),
-            self.figure(TRANSACTIONS),
-            self.figure(LAST_CHECKPOINT),
-        );
-        // It is JSON in a text, with numbers as texts.
-        let transactions: Option<Value> =
-            transactions?.and_then(|text| serde_json::from_str(text.as_str()?).ok());
-        let txid = |key: &str| transactions.as_ref()?[key].as_str()?.parse().ok();
-        let time = |value: Option<Value>| value?.as_u64().filter(|at| *at > 0);
-        Ok(Figures {
-            since_ms: time(since?),
-            last_txid: txid("LastAppliedOrWrittenTxId"),
-            checkpoint_txid: txid("MostRecentCheckpointTxId"),
-            checkpoint_ms: time(checkpoint?),
-        })
-    }
-
-    /// Returns one figure of a bean, `BEAN::FIGURE`; an error if no web server answers.
-    async fn figure(&self, name: &str) -> Result<Option<Value>, String> {
-        let mut failure = None;
-        for server in self.settings.web_servers() {
-            let page = format!("{server}/jmx?get=Hadoop:service=NameNode,name={name}");
-            match self.http.page(&page).await {
-                Ok(page) => return Ok(figure_in(&page, name)),
-                Err(error) => drop(failure.get_or_insert(format!("{server}: {error}"))),
-            }
-        }
-        Err(failure.unwrap_or_default())
-    }
-}
-
-/// Returns a figure from the answer to a question for it alone. A NameNode that starts has no beans
-/// yet.
-fn figure_in(answer: &[u8], name: &str) -> Option<Value> {
-    let answer: Value = serde_json::from_slice(answer).ok()?;
-    let (_, figure) = name.split_once("::")?;
-    answer.get("beans")?.get(0)?.get(figure).cloned()
 }
 
 fn target(address: &HostPort) -> Target {
@@ -185,27 +133,15 @@ impl NameNodeAnswer {
         let NameNodeView { id, address, status, health, controller } = &self.view;
         let text = |error: &String| without_code(error).into();
         let is_silent = status.is_err() && self.health_kind != Some(FaultKind::HealthCheckFailed);
-        let Figures { since_ms, last_txid, checkpoint_txid, checkpoint_ms } = self.figures;
-        let is_active = self.view.is_active();
         // One that no longer answers may have been cut off: then its last word counts.
         let report = self.report.as_ref().map(|(report, _)| report);
         let active = all.iter().find(|one| one.view.is_active());
-        let newest = active.and_then(|active| active.figures.last_txid);
-        let lag_txns = newest.zip(last_txid).map(|(newest, last)| newest.saturating_sub(last));
         NameNode {
             id: id.namenode.as_str().into(),
             address: address.to_string().into(),
             state: status.as_ref().ok().map(|status| state(status.state)),
             state_error: status.as_ref().err().map(text),
             is_stopped: status.is_err().then_some(self.status_kind == Some(FaultKind::Refused)),
-            since_ms,
-            last_txid,
-            lag_txns: lag_txns.filter(|_| !is_active),
-            checkpoint_ms: checkpoint_ms.filter(|_| is_active),
-            txns_since_checkpoint: last_txid
-                .zip(checkpoint_txid)
-                .map(|(last, checkpoint)| last.saturating_sub(checkpoint))
-                .filter(|_| is_active),
             healthy: (!is_silent).then_some(health.is_ok()),
             health_error: health.as_ref().err().map(text),
             ready: self.view.ready_word().map(|word| word == "yes"),
@@ -219,6 +155,7 @@ impl NameNodeAnswer {
             fencing: all.iter().filter_map(|other| other.fencing_of(id)).collect(),
             self_fencing: report.and_then(|report| report.self_fencing),
             self_fencing_error: report.and_then(|report| report.self_fencing_error.clone()),
+            ..self.figures.shown(self.view.is_active(), active.map(|active| &active.figures))
         }
     }
 }
@@ -339,15 +276,6 @@ mod tests {
     use crate::cluster::tests::nn1_down;
 
     #[test]
-    fn a_page_without_the_figure_is_no_figure() {
-        let page = r#"{"beans":[{"name":"x","LastCheckpointTime":7}]}"#;
-        assert_eq!(figure_in(page.as_bytes(), LAST_CHECKPOINT), Some(Value::from(7)));
-        for page in ["", "7", "{}", r#"{"beans":[]}"#, r#"{"beans":{}}"#, r#"{"beans":[{}]}"#] {
-            assert_eq!(figure_in(page.as_bytes(), LAST_CHECKPOINT), None, "{page}");
-        }
-    }
-
-    #[test]
     fn a_silent_namenode_has_no_health_and_still_its_fencing_tests() {
         let answers = nn1_down().namenodes.into_iter().map(|view| NameNodeAnswer {
             health_kind: view.health.is_err().then_some(FaultKind::Refused),
@@ -358,7 +286,7 @@ mod tests {
             }),
             status_kind: view.status.is_err().then_some(FaultKind::Refused),
             view,
-            figures: Figures::default(),
+            figures: NameNodeFigures::default(),
             controller_java: None,
         });
         let answers: Vec<_> = answers.collect();

@@ -1,19 +1,22 @@
+use std::io::ErrorKind;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use hadoop_cluster::journal::{Caller, JournalReader};
+use hadoop_cluster::namenode::{NameNodeFigures, NameNodePages};
 use hadoop_cluster::{JAVA_LASTS, is_unknown_method, reason};
 use hadoop_common::conf::nameservices::{
-    effective_key, internal_nameservices, namenode_rpc_addresses, shared_journal,
+    NameNodeAddress, effective_key, internal_nameservices, namenode_rpc_addresses,
+    namenode_web_servers, shared_journal,
 };
 use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::overview::{NameNode, NameNodeState, Nameservice, Overview, Sources};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
+use hadoop_proto::JsonProto;
 use hadoop_proto::common::{
     GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
 };
-use hadoop_proto::{JsonProto, Message, Required};
 
 use crate::fetch::Credentials;
 
@@ -49,10 +52,7 @@ impl NameserviceClient {
         let names = internal_nameservices(conf).unwrap_or_default().into_iter();
         let nameservice = |name: String| {
             let of_name = addresses.iter().filter(|one| one.nameservice.as_ref() == Some(&name));
-            let namenode = |one: &hadoop_common::conf::nameservices::NameNodeAddress| {
-                let id = one.namenode.clone().unwrap_or_default();
-                NameNodeClient::new(conf, &name, id, one.address.clone(), to_namenodes)
-            };
+            let namenode = |one| NameNodeClient::new(conf, &name, one, to_namenodes, credentials);
             let journal = shared_journal(conf, Some(&name)).ok().flatten();
             let caller = (Caller::JournalNode, to_journalnodes.clone());
             Self {
@@ -74,7 +74,10 @@ impl NameserviceClient {
             }
         };
         let namenodes = self.namenodes.iter().map(|namenode| namenode.ask(sources));
-        let ((journal, hours), namenodes) = tokio::join!(journal, join_all(namenodes));
+        let ((journal, hours), answers) = tokio::join!(journal, join_all(namenodes));
+        let active = answers.iter().find(|answer| answer.is_active());
+        let namenodes = self.namenodes.iter().zip(&answers);
+        let namenodes = namenodes.map(|(client, answer)| client.shown(answer, active)).collect();
         Nameservice {
             nameservice: self.name.as_str().into(),
             namenodes,
@@ -91,8 +94,21 @@ pub(super) struct NameNodeClient {
     address: HostPort,
     zkfc: HostPort,
     service: Client,
+    pages: NameNodePages,
     controller: Client,
     seen: Mutex<ControllerSeen>,
+}
+
+/// The answers of a NameNode.
+struct NameNodeAnswer {
+    status: Result<GetServiceStatusResponseProto, ClientError>,
+    figures: NameNodeFigures,
+}
+
+impl NameNodeAnswer {
+    fn is_active(&self) -> bool {
+        self.status.as_ref().is_ok_and(|status| state(status.state) == NameNodeState::Active)
+    }
 }
 
 /// The result of the last question to a controller.
@@ -106,16 +122,20 @@ impl NameNodeClient {
     fn new(
         conf: &Configuration,
         nameservice: &str,
-        id: String,
-        address: HostPort,
+        namenode: &NameNodeAddress,
         identity: &Identity,
+        credentials: &Credentials,
     ) -> Self {
+        let (id, address) =
+            (namenode.namenode.clone().unwrap_or_default(), namenode.address.clone());
+        let servers = namenode_web_servers(conf, namenode).unwrap_or_default();
         let key = effective_key(conf, "dfs.ha.zkfc.port", nameservice, Some(&id));
         let port = conf.int_or(&key, ZKFC_PORT).ok().and_then(|port| u16::try_from(port).ok());
         let zkfc = HostPort { host: address.host.clone(), port: port.unwrap_or(0) };
         Self {
             service: client(HA_PROTOCOL, &address, identity, PATIENCE),
             controller: client(ZKFC_PROTOCOL, &zkfc, identity, CONTROLLER_PATIENCE),
+            pages: NameNodePages::new(servers, PATIENCE, credentials),
             seen: Mutex::default(),
             id,
             address,
@@ -131,7 +151,7 @@ impl NameNodeClient {
             return None;
         }
         let request = JsonProto::default();
-        let answer = call::<_, JsonProto>(&self.controller, Overview::METHOD, &request).await;
+        let answer = self.controller.call::<_, JsonProto>(Overview::METHOD, &request).await;
         let source = format!("controller of {}, {}", self.id, self.zkfc);
         match answer {
             Ok(JsonProto { json }) => {
@@ -156,13 +176,21 @@ impl NameNodeClient {
         }
     }
 
-    /// Returns the state of the NameNode itself.
-    async fn ask(&self, sources: &Sources) -> NameNode {
+    /// Queries the NameNode itself.
+    async fn ask(&self, sources: &Sources) -> NameNodeAnswer {
         let request = GetServiceStatusRequestProto {};
-        let status: Result<GetServiceStatusResponseProto, _> =
-            call(&self.service, "getServiceStatus", &request).await;
-        let status = status.map_err(|error| reason(&error));
-        sources.note(format!("NameNode {}, {}", self.id, self.address), &status);
+        let (status, figures) =
+            tokio::join!(self.service.call("getServiceStatus", &request), self.pages.figures());
+        sources.note(
+            format!("NameNode {}, {}", self.id, self.address),
+            &status.as_ref().map_err(reason),
+        );
+        let figures = NameNodeFigures::noted(figures, &self.id, status.is_ok(), sources);
+        NameNodeAnswer { status, figures }
+    }
+
+    fn shown(&self, answer: &NameNodeAnswer, active: Option<&NameNodeAnswer>) -> NameNode {
+        let NameNodeAnswer { status, figures } = answer;
         let ControllerSeen { java_since, error } = self.seen(|seen| seen.clone());
         let is_standby = |status: &GetServiceStatusResponseProto| {
             HaServiceStateProto::try_from(status.state) == Ok(HaServiceStateProto::Standby)
@@ -172,7 +200,8 @@ impl NameNodeClient {
             id: self.id.as_str().into(),
             address: self.address.to_string().into(),
             state: status.as_ref().ok().map(|status| state(status.state)),
-            state_error: status.as_ref().err().map(|error| error.as_str().into()),
+            state_error: status.as_ref().err().map(|error| reason(error).into()),
+            is_stopped: status.as_ref().err().map(is_refused),
             ready: standby.and_then(|status| status.ready_to_become_active),
             not_ready_reason: standby
                 .and_then(|status| status.not_ready_reason.as_deref())
@@ -181,13 +210,17 @@ impl NameNodeClient {
             controller_listens: Some(error.is_none()),
             controller_error: error.map(Into::into),
             controller_java: java_since.map(|_| true),
-            ..NameNode::default()
+            ..figures.shown(answer.is_active(), active.map(|active| &active.figures))
         }
     }
 
     fn seen<T>(&self, look: impl FnOnce(&mut ControllerSeen) -> T) -> T {
         look(&mut self.seen.lock().unwrap_or_else(PoisonError::into_inner))
     }
+}
+
+fn is_refused(error: &ClientError) -> bool {
+    matches!(error, ClientError::Connect { source, .. } if source.kind() == ErrorKind::ConnectionRefused)
 }
 
 fn state(state: i32) -> NameNodeState {
@@ -206,12 +239,4 @@ fn client(protocol: &str, to: &HostPort, identity: &Identity, patience: Duration
         ..ClientOptions::new(protocol, 1, identity.clone())
     };
     Client::new(Target::new(to.host.clone(), to.port), options)
-}
-
-async fn call<Req: Message, Resp: Required>(
-    client: &Client,
-    method: &str,
-    request: &Req,
-) -> Result<Resp, ClientError> {
-    client.call(method, request).await
 }

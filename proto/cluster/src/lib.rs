@@ -2,6 +2,7 @@
 //! daemons, Java's and ours. They change nothing.
 
 pub mod journal;
+pub mod namenode;
 pub mod web;
 
 use std::time::Duration;
