@@ -5,6 +5,7 @@ mod activity;
 mod authentication;
 mod conf_page;
 mod diagnostics;
+mod figures;
 mod get_journal;
 mod jmx;
 mod page;

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::sync::Arc;
-use std::time::{Instant, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
 use tokio::task::spawn_blocking;
 
-use super::Bean;
+use super::bean::{Bean, Value};
 use crate::http::Site;
+use crate::http::figures::{Figure, Reading, counters, gauges};
 use crate::http::site::Shared;
-use crate::journal::{Journal, JournalStatus};
-use crate::metrics::{JournalCounters, LatencyQuantiles, MachineStatistics, ProcessStatistics};
+use crate::journal::Journal;
+use crate::metrics::{LatencyQuantiles, MachineStatistics, ProcessStatistics};
 use crate::types::StorageInfo;
 use crate::version;
 
@@ -54,11 +55,23 @@ fn journal_bean(journal: &Journal, host: &str) -> Bean {
     for (seconds, quantiles) in metrics.sync_quantiles() {
         journal_bean = with_quantiles(journal_bean, seconds, &quantiles);
     }
+    for Figure { bean, value, .. } in counters(journal) {
+        if let Some(name) = bean {
+            journal_bean = journal_bean.counter(name, value);
+        }
+    }
     journal_bean = journal_bean
-        .counter("RpcRequestCacheMissAmountNumMisses", metrics.cache_misses().misses())
-        .gauge("RpcRequestCacheMissAmountAvgTxns", metrics.cache_misses().average_txns());
-    journal_bean = with_counters(journal_bean, &metrics.counters());
-    with_status(journal_bean, &status, metrics.last_journal_timestamp_ms())
+        .gauge("RpcRequestCacheMissAmountAvgTxns", metrics.cache_misses().average_txns())
+        .gauge("LastJournalTimestamp", metrics.last_journal_timestamp_ms());
+    for Figure { bean, value, .. } in gauges(journal, &status) {
+        if let Some(name) = bean {
+            journal_bean = journal_bean.gauge(name, attribute(value, status.is_formatted()));
+        }
+    }
+    let writer = status.writer.map(|writer| format!("{} epoch {}", writer.address, writer.epoch));
+    journal_bean
+        .plain("Standing", status.standing.word())
+        .plain("LastWriter", writer.unwrap_or_default())
 }
 
 fn with_quantiles(journal_bean: Bean, seconds: u64, quantiles: &LatencyQuantiles) -> Bean {
@@ -73,37 +86,16 @@ fn with_quantiles(journal_bean: Bean, seconds: u64, quantiles: &LatencyQuantiles
     )
 }
 
-fn with_counters(journal_bean: Bean, counters: &JournalCounters) -> Bean {
-    journal_bean
-        .counter("BatchesWritten", counters.batches_written)
-        .counter("BatchesWrittenWhileLagging", counters.batches_written_while_lagging)
-        .counter("BytesServedViaRpc", counters.bytes_served_via_rpc)
-        .counter("BytesWritten", counters.bytes_written)
-        .counter("NumEditLogsSynced", counters.edit_logs_synced)
-        .counter("RpcEmptyResponses", counters.rpc_empty_responses)
-        .counter("TxnsServedViaRpc", counters.txns_served_via_rpc)
-        .counter("TxnsWritten", counters.txns_written)
-}
-
-/// Adds the values of a status. Java shows -1 for unknown values of an unformatted journal.
-fn with_status(journal_bean: Bean, status: &JournalStatus, last_written_ms: u64) -> Bean {
-    let known = |value: i64| if status.is_formatted() { value } else { -1 };
-    let writer = status.writer.map(|writer| format!("{} epoch {}", writer.address, writer.epoch));
-    journal_bean
-        .gauge("LastWrittenTxId", status.highest_written.0)
-        .gauge("LastPromisedEpoch", known(status.last_promised_epoch.0))
-        .gauge("LastWriterEpoch", known(status.last_writer_epoch.0))
-        .gauge("LastJournalTimestamp", last_written_ms)
-        .gauge("CurrentLagTxns", known(status.lag_txns))
-        .gauge("FailedSegments", status.failed_segments.len())
-        .gauge("OutOfService", status.out_of_service.is_some())
-        .gauge("FreeSpaceBytes", status.free_space_bytes().map_or(-1, |free| free as i64))
-        .gauge("FreeSpaceReserveBytes", status.reserve_bytes as i64)
-        .gauge("EditsCacheBytes", status.cache_bytes.unwrap_or(0))
-        .gauge("DamagedSegments", status.damaged_segments.len())
-        .gauge("StalledMillis", status.stalled_for(Instant::now()).as_millis() as u64)
-        .plain("Standing", status.standing.word())
-        .plain("LastWriter", writer.unwrap_or_default())
+/// Java shows -1 for what is not known.
+fn attribute(reading: Reading, is_formatted: bool) -> Value {
+    match reading {
+        Reading::OfFormatted(_) if !is_formatted => Value::Integer(-1),
+        Reading::Number(value) | Reading::OfFormatted(value) | Reading::Absent { bean: value } => {
+            value.into()
+        }
+        Reading::Flag(flag) => flag.into(),
+        Reading::Age(age) => (age.as_millis() as u64).into(),
+    }
 }
 
 /// `JournalNodeInfo` (`JournalNodeMXBean`); Java's has no index.

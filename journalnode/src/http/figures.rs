@@ -1,0 +1,135 @@
+//! The figures of a journal, each with its names in `/metrics` and in `/jmx`.
+
+use std::time::{Duration, Instant};
+
+use crate::journal::{Journal, JournalStatus};
+
+/// One figure.
+pub(super) struct Figure<T> {
+    /// Its name behind `journalnode_`.
+    pub(super) metric: &'static str,
+    /// Its attribute in the bean `Journal-<jid>`, if it has one.
+    pub(super) bean: Option<&'static str>,
+    pub(super) help: &'static str,
+    pub(super) value: T,
+}
+
+/// The value of a gauge.
+#[derive(Clone, Copy)]
+pub(super) enum Reading {
+    Number(i64),
+    /// A number that only a formatted journal has.
+    OfFormatted(i64),
+    Flag(bool),
+    Age(Duration),
+    /// No value: the metric is left out, and the bean has a stand-in.
+    Absent {
+        bean: i64,
+    },
+}
+
+impl Reading {
+    pub(super) fn in_base_units(self) -> Option<f64> {
+        match self {
+            Self::Number(value) | Self::OfFormatted(value) => Some(value as f64),
+            Self::Flag(flag) => Some(u8::from(flag).into()),
+            Self::Age(age) => Some(age.as_secs_f64()),
+            Self::Absent { .. } => None,
+        }
+    }
+}
+
+fn figure<T>(metric: &'static str, help: &'static str, value: T) -> Figure<T> {
+    Figure { metric, bean: None, help, value }
+}
+
+impl<T> Figure<T> {
+    fn bean(self, name: &'static str) -> Self {
+        Self { bean: Some(name), ..self }
+    }
+}
+
+fn count(value: impl TryInto<i64>) -> Reading {
+    Reading::Number(value.try_into().unwrap_or(i64::MAX))
+}
+
+/// Returns the figures that only grow.
+pub(super) fn counters(journal: &Journal) -> Vec<Figure<u64>> {
+    let (metrics, scrub) = (journal.metrics(), journal.scrub_metrics());
+    let (counted, [cache, disk]) = (metrics.counters(), metrics.edits_answers());
+    let (misses, unsynced) =
+        (metrics.cache_misses().misses(), counted.batches_written_while_lagging);
+    vec![
+        figure("cache_misses", "Requests for edits answered with a miss.", misses)
+            .bean("RpcRequestCacheMissAmountNumMisses"),
+        figure("batches_written", "Batches written.", counted.batches_written)
+            .bean("BatchesWritten"),
+        figure("batches_unsynced", "Batches written without a sync.", unsynced)
+            .bean("BatchesWrittenWhileLagging"),
+        figure("bytes_served", "Bytes of edits served to standbys.", counted.bytes_served_via_rpc)
+            .bean("BytesServedViaRpc"),
+        figure("bytes_written", "Bytes of edits written.", counted.bytes_written)
+            .bean("BytesWritten"),
+        figure(
+            "segments_fetched",
+            "Missing segments fetched from peers.",
+            counted.edit_logs_synced,
+        )
+        .bean("NumEditLogsSynced"),
+        figure("empty_answers", "Requests for edits that found none.", counted.rpc_empty_responses)
+            .bean("RpcEmptyResponses"),
+        figure("txns_served", "Transactions served to standbys.", counted.txns_served_via_rpc)
+            .bean("TxnsServedViaRpc"),
+        figure("txns_written", "Transactions written.", counted.txns_written).bean("TxnsWritten"),
+        figure("edits_from_cache", "Requests answered from the cache.", cache),
+        figure("edits_from_disk", "Requests answered from the files.", disk),
+        figure("scrub_segments", "Finished segments read again.", scrub.segments_checked()),
+        figure("scrub_bytes", "Bytes read for that.", scrub.bytes_checked()),
+        figure("segments_healed", "Damaged segments replaced.", scrub.segments_healed()),
+    ]
+}
+
+/// Returns the figures that go up and down. Reads the free space from a disk that may hang.
+pub(super) fn gauges(journal: &Journal, status: &JournalStatus) -> Vec<Figure<Reading>> {
+    use Reading::{Absent, Age, Flag, Number, OfFormatted};
+    const STALLED: &str =
+        "Age of the oldest of: what the disk has not finished, a request that waits behind it.";
+    let now = Instant::now();
+    let (promised, writer) = (status.last_promised_epoch.0, status.last_writer_epoch.0);
+    let committed = status.committed_txid.map_or(0, |txid| txid.0);
+    let (failed, damaged) = (status.failed_segments.len(), status.damaged_segments.len());
+    let (is_out, is_left_out) = (status.out_of_service.is_some(), status.out_of_step);
+    let free = status.free_space_bytes().map_or(Absent { bean: -1 }, count);
+    let reserve = count(status.reserve_bytes);
+    let cached = status.cache_bytes.map_or(Absent { bean: 0 }, count);
+    let disk = status.running.map_or(Duration::ZERO, |running| now - running.since);
+    let [filled, needed] = journal.metrics().back_fill().map(count);
+    vec![
+        figure("last_txid", "Last transaction written.", Number(status.highest_written.0))
+            .bean("LastWrittenTxId"),
+        figure("promised_epoch", "No lower epoch is served.", OfFormatted(promised))
+            .bean("LastPromisedEpoch"),
+        figure("writer_epoch", "Epoch that last started a segment.", OfFormatted(writer))
+            .bean("LastWriterEpoch"),
+        figure("lag_txns", "Transactions behind the quorum.", OfFormatted(status.lag_txns))
+            .bean("CurrentLagTxns"),
+        figure("failed_segments", "Segments closed because the disk failed.", count(failed))
+            .bean("FailedSegments"),
+        figure("out_of_service", "1 if the journal serves no changes.", Flag(is_out))
+            .bean("OutOfService"),
+        figure("free_space_bytes", "Free space for this journal.", free).bean("FreeSpaceBytes"),
+        figure("free_space_reserve_bytes", "Below it no new segment is started.", reserve)
+            .bean("FreeSpaceReserveBytes"),
+        figure("cache_bytes", "Size of the edits cache.", cached).bean("EditsCacheBytes"),
+        figure("damaged_segments", "Damaged finalized segments.", count(damaged))
+            .bean("DamagedSegments"),
+        figure("stalled_seconds", STALLED, Age(status.stalled_for(now))).bean("StalledMillis"),
+        figure("disk_stalled_seconds", "Age of what the disk has not finished.", Age(disk)),
+        figure("formatted", "1 if the journal is formatted.", Flag(status.is_formatted())),
+        figure("committed_txid", "Last transaction known to be committed.", Number(committed)),
+        figure("segments", "Segments on disk.", count(status.segments)),
+        figure("out_of_step", "1 if the writer continues without this node.", Flag(is_left_out)),
+        figure("backfill_segments", "Segments fetched after the directory was lost.", filled),
+        figure("backfill_segments_needed", "Segments to fetch before it rejoins.", needed),
+    ]
+}
