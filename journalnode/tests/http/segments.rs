@@ -3,7 +3,9 @@ use std::time::{Duration, Instant};
 use journalnode::http::HttpOptions;
 use tokio::io::AsyncReadExt;
 
-use super::daemon::{CLUSTER, Daemon, NAMESPACE, Writer, get, receive, request, send};
+use super::daemon::{
+    CLUSTER, Daemon, NAMESPACE, Writer, get, receive, request, request_with, send,
+};
 
 const FINALIZED: &str = "edits_0000000000000000001-0000000000000000003";
 
@@ -49,6 +51,25 @@ async fn jn_123_jn_126_a_segment_in_progress_comes_with_its_padding_if_allowed()
     }
     let refused = get(daemon.address, &path("j1", "4", "&inProgressOk=False")).await;
     assert_eq!(refused.status, 404);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_rest_of_a_segment_comes_alone_and_other_ranges_are_ignored() {
+    let daemon = Daemon::start().await;
+    daemon.filled("j1").await;
+    for first in ["1", "4"] {
+        let path = path("j1", first, "");
+        let whole = get(daemon.address, &path).await.body;
+        let rest = request_with(daemon.address, "GET", &path, "Range: bytes=9-\r\n").await;
+        let range = format!("bytes 9-{}/{}", whole.len() - 1, whole.len());
+        assert_eq!((rest.status, rest.header("Content-Range")), (206, Some(range.as_str())));
+        assert!(rest.body == whole[9..]);
+        for other in ["1-2", "-5", "x-", &format!("{}-", whole.len())] {
+            let header = format!("Range: bytes={other}\r\n");
+            let answer = request_with(daemon.address, "GET", &path, &header).await;
+            assert!(answer.status == 200 && answer.body == whole, "{other}");
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::body::Body;
 use axum::extract::State;
-use axum::http::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, HeaderName};
-use axum::http::{HeaderValue, Response, StatusCode, Uri};
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_RANGE, HeaderName, RANGE};
+use axum::http::{HeaderMap, HeaderValue, Response, StatusCode, Uri};
 use tracing::{debug, warn};
 use transfer::Transfer;
 
@@ -33,10 +33,13 @@ pub(super) async fn get_journal(
     Extension(caller): Extension<Caller>,
     files: Option<Extension<FileQueue>>,
     uri: Uri,
+    headers: HeaderMap,
 ) -> Response<Body> {
     let query = Query::parse(uri.query());
     match open(&shared, &SegmentRequest(&query), &caller).await {
-        Ok(segment) => send(&shared, segment, files.map(|Extension(files)| files)),
+        Ok(segment) => {
+            send(&shared, segment, first_byte(&headers), files.map(|Extension(files)| files))
+        }
         Err(refusal) => {
             match &refusal {
                 Refusal::NoSegment(_) => debug!("{}", refusal.message()),
@@ -71,14 +74,33 @@ async fn open(
     journal.open_segment(first, request.in_progress_ok())?.ok_or(Refusal::NoSegment(first))
 }
 
-fn send(shared: &Shared, segment: OpenedSegment, files: Option<FileQueue>) -> Response<Body> {
+/// Returns `N` of `Range: bytes=N-`, by which a reader follows a growing segment. Other ranges are
+/// ignored, as Java ignores all.
+fn first_byte(headers: &HeaderMap) -> Option<u64> {
+    headers.get(RANGE)?.to_str().ok()?.strip_prefix("bytes=")?.strip_suffix('-')?.parse().ok()
+}
+
+fn send(
+    shared: &Shared,
+    segment: OpenedSegment,
+    first_byte: Option<u64>,
+    files: Option<FileQueue>,
+) -> Response<Body> {
+    let first_byte = first_byte.filter(|first| *first < segment.len);
+    let range =
+        first_byte.map(|first| format!("bytes {first}-{}/{}", segment.len - 1, segment.len));
+    let offset = first_byte.unwrap_or(0);
     let name = HeaderValue::try_from(&segment.name).ok();
     let disposition = HeaderValue::try_from(format!("attachment; filename={}", segment.name)).ok();
-    let length = HeaderValue::from(segment.len);
+    let length = HeaderValue::from(segment.len - offset);
     let turns = Arc::clone(&shared.transfers);
     let blocking = shared.site.node.blocking();
-    let transfer = Transfer::new(segment, files, shared.site.bandwidth, turns, blocking);
+    let transfer = Transfer::new(segment, offset, files, shared.site.bandwidth, turns, blocking);
     let mut response = page(TEXT, transfer.into_body());
+    if let Some(range) = range.and_then(|range| HeaderValue::try_from(range).ok()) {
+        *response.status_mut() = StatusCode::PARTIAL_CONTENT;
+        response.headers_mut().insert(CONTENT_RANGE, range);
+    }
     let headers = response.headers_mut();
     headers.insert(CONTENT_LENGTH, length);
     // Segment names are always valid header values: letters and digits.

@@ -49,9 +49,10 @@ pub(super) struct Transfer {
 }
 
 impl Transfer {
-    /// Sends the current content of the file, which may grow meanwhile.
+    /// Sends the current content of the file from `offset` on. It may grow meanwhile.
     pub(super) fn new(
         segment: OpenedSegment,
+        offset: u64,
         sent: Option<FileQueue>,
         bandwidth: Option<u64>,
         turns: Arc<Semaphore>,
@@ -62,8 +63,8 @@ impl Transfer {
             name: segment.name,
             file: segment.file.into(),
             sent,
-            offset: 0,
-            remaining: segment.len,
+            offset,
+            remaining: segment.len - offset,
             buffer: BytesMut::new(),
             throttle: bandwidth.map(|rate| Throttle::new(rate, Instant::now())),
             turns,

@@ -11,7 +11,7 @@ use base64::engine::general_purpose::STANDARD;
 use hadoop_ipc::net::connect_within;
 use http_body_util::{BodyExt, Empty, Limited};
 use hyper::body::{Bytes, Incoming};
-use hyper::header::AUTHORIZATION;
+use hyper::header::{AUTHORIZATION, RANGE};
 use hyper::http::uri::Scheme;
 use hyper::rt::{Read, ReadBufCursor, Write};
 use hyper::{Request, Response, StatusCode, Uri};
@@ -50,11 +50,20 @@ impl HttpClient {
 
     /// Sends a request and returns the answer, whatever its status.
     pub async fn get(&self, url: Uri) -> io::Result<Response<Incoming>> {
+        self.get_from(url, 0).await
+    }
+
+    /// Asks for the content from this byte on. A server that has no ranges answers 200 with all of it.
+    pub async fn get_from(&self, url: Uri, first_byte: u64) -> io::Result<Response<Incoming>> {
         let request = match &self.introduction {
             Some(introduction) => authenticated(url, Arc::clone(introduction)).await,
             None => Request::get(url).body(Empty::new()),
         };
-        let request = request.map_err(io::Error::other)?;
+        let mut request = request.map_err(io::Error::other)?;
+        if first_byte > 0 {
+            let range = format!("bytes={first_byte}-").try_into().map_err(io::Error::other)?;
+            request.headers_mut().insert(RANGE, range);
+        }
         let answer = self.client.request(request).await;
         answer.map_err(|error| io::Error::other(causes(&error)))
     }
