@@ -9,6 +9,7 @@
     reason = "a test may fail"
 )]
 
+mod archive;
 mod bad_input;
 mod handover;
 mod index;

@@ -40,6 +40,10 @@ fn it_sees_javas_daemons_and_a_loss_under_a_pause() {
                 && nn2.lag_txns.is_some()
                 && seen.journal.nodes.iter().all(|node| node.last_write_ms.is_some())
         })?;
+        // The archiver reads the files of nn1, and is to use HTTPS alone too.
+        cluster.namenodes[0].configure(cluster.site())?;
+        cluster.archive().context("archive")?;
+        serve_both(&cluster)?;
         cluster.namenodes[0].kill()?;
         await_seen(page.address(), "nn2 is active.", |seen| seen.failovers.len() == 1)?;
         cluster.recover(0)?;
@@ -54,17 +58,22 @@ fn it_sees_javas_daemons_and_a_loss_under_a_pause() {
     });
 }
 
-/// Gives each daemon a key, and trust in the others. The NameNodes serve the tests over HTTP too.
+/// Gives each daemon a key, and trust in the others.
 fn serve_https(root: &Path, cluster: &HaCluster) -> Result<()> {
     let stores = KeyStores::make(root)?;
-    let mut site = cluster.site().clone();
-    site.set("dfs.http.policy", "HTTP_AND_HTTPS");
-    cluster.namenodes.iter().try_for_each(|namenode| namenode.configure(&site))?;
+    serve_both(cluster)?;
     let namenodes = cluster.namenodes.iter().map(NameNode::conf_dir);
     let journalnodes = cluster.journalnodes.iter().map(JournalNode::conf_dir);
     let controllers = cluster.controllers.iter().map(FailoverController::conf_dir);
     let mut folders = namenodes.chain(journalnodes).chain(controllers);
     folders.try_for_each(|folder| stores.write(&folder, StoreKind::Pkcs12))
+}
+
+/// The NameNodes serve the tests over HTTP too.
+fn serve_both(cluster: &HaCluster) -> Result<()> {
+    let mut site = cluster.site().clone();
+    site.set("dfs.http.policy", "HTTP_AND_HTTPS");
+    cluster.namenodes.iter().try_for_each(|namenode| namenode.configure(&site))
 }
 
 fn observe(root: &Path, cluster: &HaCluster, page: SocketAddrV4) -> Result<Daemon> {

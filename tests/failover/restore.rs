@@ -1,19 +1,21 @@
-//! The whole namespace is lost, and restored from an archive.
+//! The accidents of docs/restore.md, and the way back from an archive on a real S3 server.
 
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use hadoop_common::tools::time::{now_ms, utc};
 use rustix::process::Signal;
 use system_tests::cluster::Load;
 use system_tests::ha::{NAMENODES, QUORUM, UserHosts, UserProcess};
-use system_tests::hadoop::FailoverControllerKind::Java;
+use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::object_server::ObjectServer;
 use system_tests::process::{Daemon, WorkDir, built_binary, wait_until};
 use system_tests::ssh::KeyKind;
 
+const URI: &str = "hdfs://nsd1907";
 const LIMIT: Duration = Duration::from_secs(60);
 const NAME_DIR: &str = "dfs/name";
 /// Operations of a client.
@@ -21,102 +23,126 @@ const SOME: u64 = 200;
 /// Longer than a packet, and different at each place.
 const LINES: u32 = 40_000;
 
-/// With Java's daemons alone. A path is removed by mistake, and then everything is gone: NameNodes,
-/// JournalNodes and their disks.
+/// One archiver runs through all three. It begins with Java's daemons alone.
 #[test]
-fn a_removed_path_and_a_lost_cluster_come_back() {
+fn the_namespace_comes_back_after_a_wrong_rm_a_format_and_a_lost_quorum() {
     WorkDir::run("failover.restore", |root| {
         let mut site = Site::new();
         site.set("dfs.replication", 1)
             .set("dfs.namenode.safemode.extension", 0)
+            .set("dfs.heartbeat.interval", 1)
+            .set("ha.zookeeper.session-timeout.ms", 4000)
             // Clients give up soon when all is lost.
             .set("dfs.client.failover.sleep.max.millis", 200)
-            .set("ipc.client.connect.max.retries", 1);
+            .set("ipc.client.connect.max.retries", 0);
         let mut hosts = UserHosts::create(root, KeyKind::EcdsaPem, &site)?;
         hosts.format_and_start([Java, Java], JournalNodeKind::Java, &[])?;
         hosts.start_datanode("node1")?;
         let objects = ObjectServer::start(&hosts.lab, "client")?;
         ["client", "nn01"].iter().try_for_each(|host| objects.configure(hosts.lab.host(host)?))?;
-        let archiver = archive(&hosts, root)?;
-        put(&hosts, root, "/precious/file", 1)?;
-        put(&hosts, root, "/other", 2)?;
-        // Hadoop's tool renames a file once it is whole.
-        await_archived(&hosts, "/other._COPYING_", "/other")?;
-
-        // Its blocks are deleted soon, unless the NameNodes are stopped before.
-        hosts.signal_datanodes(Signal::STOP)?;
-        hosts.client().dfs(&["-rm", "-r", "-skipTrash", "/precious"])?;
-        hosts.client().dfs(&["-mkdir", "/early"])?;
-        hosts.client().dfs(&["-mv", "/early", "/later"])?;
-        await_archived(&hosts, "/early", "/later")?;
-        let said = restore(&hosts, &["--deleted", "/precious/file"])?;
-        ensure!(said.contains("/precious was deleted"), "{said}");
-        let mistake = said.lines().last().and_then(|line| line.split(' ').nth(1));
-        let mistake = mistake.context("no advice")?.to_owned();
-        drop(archiver);
-        lose_everything(&mut hosts)?;
-
-        bring_back(&mut hosts, &["--without", &mistake])?;
-        hosts.await_state("nn1", "active")?;
-        wait_until("the files to be read", LIMIT, || {
-            Ok(is_there(&hosts, "/precious/file", 1).then_some(()))
-        })?;
-        ensure!(is_there(&hosts, "/other", 2), "another file is damaged");
-        hosts.client().dfs(&["-test", "-d", "/later"])?;
-        let left = hosts.client().dfsadmin(&["-fs", "hdfs://nn01:8020", "-safemode", "leave"])?;
-        ensure!(left.contains("Safe mode is OFF"), "{left}");
-        // What is written now must not get the blocks of what was written after that moment.
-        put(&hosts, root, "/new", 3)?;
-        ensure!(is_there(&hosts, "/new", 3), "a new file has other content");
+        let _archiver = archive(&hosts, root)?;
+        after_a_wrong_rm(&mut hosts, root).context("rm")?;
+        let namespace = after_a_format(&mut hosts, root).context("-format")?;
+        after_a_lost_quorum(&mut hosts, root, &namespace).context("lost quorum")?;
         hosts.namenode_command("nn02", &["-bootstrapStandby", "-nonInteractive"])?;
         hosts.start_namenode("nn02")?;
-        hosts.await_state("nn2", "standby")?;
-        all_but_the_last_seconds_survive(&mut hosts, root)
+        hosts.await_state("nn2", "standby")
     });
 }
 
-/// The cluster is lost again, while a client writes. Its transactions have come a second time, so the
-/// archive has another timeline.
-fn all_but_the_last_seconds_survive(hosts: &mut UserHosts, root: &Path) -> Result<()> {
-    const URI: &str = "hdfs://nsd1907";
-    let archiver = archive(hosts, root)?;
+fn after_a_wrong_rm(hosts: &mut UserHosts, root: &Path) -> Result<()> {
+    put(hosts, root, "/precious/file", 1)?;
+    put(hosts, root, "/other", 2)?;
+    await_put(hosts, "/other")?;
+    // Its blocks are deleted soon, unless the NameNodes are stopped before.
+    hosts.signal_datanodes(Signal::STOP)?;
+    hosts.client().dfs(&["-rm", "-r", "-skipTrash", "/precious"])?;
+    hosts.client().dfs(&["-mkdir", "/later"])?;
+    stop_namenodes(hosts)?;
+    hosts.signal_datanodes(Signal::CONT)?;
+    hosts.tool_output(
+        "nn01",
+        "journalnode",
+        &["archive", "--to", ObjectServer::FOLDER, "--once"],
+    )?;
+    let found = restore(hosts, &["--deleted", "/precious/file"])?;
+    ensure!(found.contains("/precious was deleted"), "{found}");
+    let advice: Vec<_> = found.lines().last().context("no advice")?.split(' ').take(4).collect();
+    bring_back(hosts, &advice)?;
+    hosts.client().dfs(&["-test", "-d", "/later"]).map(drop)
+}
+
+/// Returns the name of the namespace, which is one of two from now on.
+fn after_a_format(hosts: &mut UserHosts, root: &Path) -> Result<String> {
+    let before = utc(now_ms() + 1000);
+    wait_until("the next second", LIMIT, || Ok((utc(now_ms() - 50) >= before).then_some(())))?;
+    put(hosts, root, "/left-over", 3)?;
+    await_put(hosts, "/left-over")?;
+    stop_namenodes(hosts)?;
+    // A DataNode that meets the new namespace ends, and keeps its blocks.
+    hosts.signal_datanodes(Signal::STOP)?;
+    hosts.namenode_command("nn01", &["-format", "-force"])?;
+    hosts.start_namenode("nn01")?;
+    let list = await_listed(hosts, |list| list.matches("timeline 1:").count() == 2)?;
+    stop_namenodes(hosts)?;
+    hosts.signal_datanodes(Signal::CONT)?;
+    let namespace = list.split([' ', ',']).nth(1).context("no namespace")?;
+    bring_back(hosts, &["--namespace", namespace, "--to-time", &before])?;
+    ensure!(!hosts.client().exists(URI, "/left-over")?, "a later file was restored");
+    // It must not get the block of that one, whose replica has the same length.
+    put(hosts, root, "/new", 4)?;
+    ensure!(is_there(hosts, "/new", 4), "a new file has other content");
+    Ok(namespace.to_owned())
+}
+
+/// All JournalNodes and NameNodes vanish while a client writes.
+fn after_a_lost_quorum(hosts: &mut UserHosts, root: &Path, namespace: &str) -> Result<()> {
     let load = Load::start(hosts.client(), "last", URI, &root.join("acked"))?;
     load.await_more(SOME)?;
-    wait_until("another timeline", LIMIT, || {
-        let said = restore(hosts, &["--list"])?;
-        Ok((said.lines().count() > 1).then_some(()))
-    })?;
     let safe = load.acked()?;
-    // The pass that is under way may have begun before.
-    for _ in 0..2 {
-        let before = restore(hosts, &["--list"])?;
-        let is_later = || Ok((restore(hosts, &["--list"])? != before).then_some(()));
-        wait_until("the archive to get on", LIMIT, is_later)?;
-    }
-    lose_everything(hosts)?;
-    drop(archiver);
+    put(hosts, root, "/mark", 5)?;
+    await_moved(hosts, &["--namespace", namespace], "/mark")?;
+    load.await_more(SOME)?;
+    QUORUM.into_iter().try_for_each(|name| hosts.kill(name, UserProcess::JournalNode))?;
+    stop_namenodes(hosts)?;
     load.stop()?;
-    bring_back(hosts, &[])?;
-    hosts.await_state("nn1", "active")?;
+    bring_back(hosts, &["--namespace", namespace])?;
+    ensure!(is_there(hosts, "/new", 4), "a file of the third timeline is damaged");
     let missing = load.missing(URI)?;
     let (lost, all) = (missing.split_whitespace().count(), load.acked_at_ms()?);
     let last_ms = |index: usize| all.get(index).copied().unwrap_or_default();
     let lost_ms = last_ms(all.len() - 1) - last_ms(all.len() - lost.max(1));
     println!("lost with everything: {lost} of {} operations, {lost_ms} ms", all.len());
     ensure!(lost as u64 + safe <= all.len() as u64, "of {safe} archived ones lost: {missing}");
-    Ok(())
+    let verify = ["archive", "--to", ObjectServer::FOLDER, "--verify"];
+    hosts.tool_output("nn01", "journalnode", &verify).map(drop)
 }
 
-/// Restores on the host of the first NameNode, and starts it with the JournalNodes.
+/// Takes the steps of the manual, from emptying the journals to leaving safe mode.
 fn bring_back(hosts: &mut UserHosts, moment: &[&str]) -> Result<()> {
-    let directory = format!("/var/hadoop/{NAME_DIR}");
-    restore(hosts, &[moment, &["--into", &directory]].concat())?;
+    for name in QUORUM {
+        hosts.kill(name, UserProcess::JournalNode)?;
+        fs::remove_dir_all(hosts.journal_dir(name)?.root())?;
+    }
     hosts.start_journalnodes()?;
-    hosts.namenode_command("nn01", &["-initializeSharedEdits"])?;
-    // It stays in safe mode, as the manual says, so that no block is deleted before somebody has looked.
+    for name in NAMENODES {
+        let disk = hosts.lab.host(name)?.var_hadoop().join(NAME_DIR);
+        if disk.join("current").exists() {
+            fs::rename(disk.join("current"), disk.with_extension(now_ms().to_string()))?;
+        }
+    }
+    restore(hosts, &[moment, &["--into", &format!("/var/hadoop/{NAME_DIR}")]].concat())?;
+    hosts.namenode_command("nn01", &["-initializeSharedEdits", "-nonInteractive"])?;
     hosts.start_namenode_with("nn01", &["-D", "dfs.namenode.safemode.threshold-pct=1.5"])?;
-    hosts.start_controller("nn01", Java)?;
-    hosts.signal_datanodes(Signal::CONT)
+    hosts.start_controller("nn01", Rust)?;
+    hosts.await_state("nn1", "active")?;
+    wait_until("the files to be read", LIMIT, || {
+        Ok(is_there(hosts, "/precious/file", 1).then_some(()))
+    })?;
+    ensure!(is_there(hosts, "/other", 2), "another file is damaged");
+    let left = hosts.client().dfsadmin(&["-fs", "hdfs://nn01:8020", "-safemode", "leave"])?;
+    ensure!(left.contains("Safe mode is OFF"), "{left}");
+    Ok(())
 }
 
 fn archive(hosts: &UserHosts, root: &Path) -> Result<Daemon> {
@@ -131,11 +157,23 @@ fn restore(hosts: &UserHosts, arguments: &[&str]) -> Result<String> {
     hosts.tool_output("nn01", "journalnode", &[&from, arguments].concat())
 }
 
-/// Waits until the archive has this move, and with it all that was done before.
-fn await_archived(hosts: &UserHosts, from: &str, to: &str) -> Result<()> {
+fn await_put(hosts: &UserHosts, path: &str) -> Result<()> {
+    await_moved(hosts, &[], path)
+}
+
+/// Waits until the archive has a file, and with it all that was done before. Hadoop's tool renames a
+/// file once it is whole.
+fn await_moved(hosts: &UserHosts, namespace: &[&str], path: &str) -> Result<()> {
     wait_until("the edits to be archived", LIMIT, || {
-        let said = restore(hosts, &["--deleted", from])?;
-        Ok(said.contains(&format!("was moved to {to}\n")).then_some(()))
+        let found =
+            restore(hosts, &[namespace, &["--deleted", &format!("{path}._COPYING_")]].concat())?;
+        Ok(found.contains(&format!("was moved to {path}\n")).then_some(()))
+    })
+}
+
+fn await_listed(hosts: &UserHosts, is_whole: impl Fn(&str) -> bool) -> Result<String> {
+    wait_until("another namespace", LIMIT, || {
+        Ok(Some(restore(hosts, &["--list"])?).filter(|list| is_whole(list)))
     })
 }
 
@@ -160,18 +198,9 @@ fn content(seed: u32) -> String {
     (0..LINES).map(|line| format!("{seed} {line}\n")).collect()
 }
 
-/// Kills all daemons but the DataNode, and empties their disks.
-fn lose_everything(hosts: &mut UserHosts) -> Result<()> {
-    for name in NAMENODES {
-        hosts.kill(name, UserProcess::Controller)?;
-        hosts.kill(name, UserProcess::NameNode)?;
-        let disk = hosts.lab.host(name)?.var_hadoop().join(NAME_DIR);
-        fs::remove_dir_all(&disk)?;
-        fs::create_dir(&disk)?;
-    }
-    for name in QUORUM {
-        hosts.kill(name, UserProcess::JournalNode)?;
-        fs::remove_dir_all(hosts.lab.host(name)?.var_hadoop().join("journal"))?;
+fn stop_namenodes(hosts: &mut UserHosts) -> Result<()> {
+    for process in [UserProcess::Controller, UserProcess::NameNode] {
+        NAMENODES.into_iter().try_for_each(|name| hosts.kill(name, process))?;
     }
     Ok(())
 }

@@ -2,16 +2,19 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
 use crate::formatted;
-use crate::hadoop::{HdfsClient, JournalNode, JournalNodeKind, NameNode, Release, Site};
+use crate::hadoop::{
+    HdfsClient, JournalNode, JournalNodeKind, NameNode, Release, Site, add_tickets,
+};
 use crate::inspect::JournalDir;
 use crate::kerberos::{Kdc, REALM};
-use crate::process::wait_until;
+use crate::process::{Launcher, built_binary, wait_until};
 
 /// The settings of a cluster before its ports and files exist.
 #[derive(Debug)]
@@ -226,7 +229,7 @@ impl Cluster {
     }
 
     /// Does the same and leaves all NameNodes standby.
-    pub(crate) fn start_namenodes(&mut self) -> Result<()> {
+    pub fn start_namenodes(&mut self) -> Result<()> {
         formatted::lay_out(self.site.release()?, &self.namenodes, &self.journalnodes)?;
         self.start_journalnodes()?;
         self.namenodes.iter_mut().try_for_each(|namenode| namenode.spawn(&[]))?;
@@ -349,6 +352,37 @@ impl Cluster {
             }
             Ok((open[0].is_some() && open.iter().all(|bytes| *bytes == open[0])).then_some(()))
         })
+    }
+
+    /// Returns the command `journalnode archive` to a directory, with the first NameNode's site files
+    /// and tickets.
+    pub fn archiver(&self) -> Result<Command> {
+        let conf_dir = self.namenodes[0].conf_dir();
+        fs::create_dir_all(self.archive_dir())?;
+        let mut command = Launcher::here().command(built_binary("journalnode")?);
+        command.arg("--config").arg(&conf_dir).args(["archive", "--to"]).arg(self.archive_dir());
+        add_tickets(&mut command, &conf_dir);
+        Ok(command)
+    }
+
+    /// Returns that directory.
+    pub fn archive_dir(&self) -> PathBuf {
+        self.root.join("archive")
+    }
+
+    /// Archives all that the active NameNode has written, verifies it, and returns the tool's log.
+    pub fn archive(&self) -> Result<String> {
+        let written = self.active()?.last_txid()?;
+        // The NameNode counts an operation before a majority has it.
+        self.mkdirs(&format!("/archived-{written}"))?;
+        let once = self.archiver()?.arg("--once").output()?;
+        let last =
+            String::from_utf8(once.stdout)?.split_whitespace().find_map(|word| word.parse().ok());
+        let log = String::from_utf8(once.stderr)?;
+        ensure!(last > Some(written), "archived up to {last:?} of {written}: {log}");
+        let verified = self.archiver()?.arg("--verify").output()?;
+        ensure!(verified.status.success(), "{}", String::from_utf8(verified.stderr)?);
+        Ok(log)
     }
 
     /// Returns the journal's directory on each JournalNode.

@@ -1,5 +1,6 @@
-use anyhow::{Context, Result, bail};
-use hadoop_common::tools::time::utc;
+use std::collections::HashSet;
+
+use anyhow::{Result, bail};
 
 use super::store::{Object, Store};
 use crate::types::TxId;
@@ -99,16 +100,14 @@ impl Catalog {
     }
 
     fn of(objects: &[Object]) -> Self {
-        let is_described = |image: &Image| {
-            let description = image.description();
-            objects.iter().any(|object| object.name == description)
-        };
+        let names: HashSet<_> = objects.iter().map(|object| &object.name).collect();
+        let is_described = |image: &Image| names.contains(&image.description());
         let mut images: Vec<_> =
             objects.iter().filter_map(Image::of).filter(is_described).collect();
         images.sort_by_key(|image| (image.txid, image.written_ms));
-        let mut catalog = Self { images, pieces: Vec::new() };
-        objects.iter().filter_map(Piece::of).for_each(|piece| catalog.add(piece));
-        catalog
+        let mut pieces: Vec<_> = objects.iter().filter_map(Piece::of).collect();
+        pieces.sort_by_key(|piece| (piece.first, piece.last));
+        Self { images, pieces }
     }
 
     /// Adds a piece that was stored.
@@ -151,19 +150,42 @@ impl Catalog {
     pub(crate) fn moments(&self) -> Vec<Moment> {
         let mut moments: Vec<Moment> = Vec::new();
         for image in &self.images {
-            let pieces = self.pieces_after(image.txid, None);
-            let last = pieces.last();
-            let moment = Moment {
-                last: last.map_or(image.txid, |piece| piece.last),
-                until_ms: last.map_or(image.written_ms, |piece| piece.written_ms),
-                image: image.clone(),
-            };
-            match moments.last_mut() {
-                Some(before) if before.last == moment.last => {}
-                _ => moments.push(moment),
+            if moments.last().is_none_or(|before| before.last < image.txid) {
+                moments.push(self.moments_after(image));
             }
         }
         moments
+    }
+
+    /// Returns what can be restored from one image.
+    pub(crate) fn moments_after(&self, image: &Image) -> Moment {
+        let last = self.pieces_after(image.txid, None).pop();
+        Moment {
+            last: last.map_or(image.txid, |piece| piece.last),
+            until_ms: last.map_or(image.written_ms, |piece| piece.written_ms),
+            image: image.clone(),
+        }
+    }
+
+    /// Returns the piece that reaches furthest.
+    pub(crate) fn newest(&self) -> Option<&Piece> {
+        self.pieces.iter().max_by_key(|piece| (piece.last, piece.is_finished))
+    }
+
+    /// Returns the ranges of transactions that cannot be restored because edits are missing.
+    pub(crate) fn gaps(&self) -> Vec<(TxId, TxId)> {
+        let moments = self.moments();
+        let ends = moments.iter().skip(1).map(|next| next.image.txid.previous());
+        let ends = ends.chain(self.newest().map(|piece| piece.last));
+        let gaps = moments.iter().map(|moment| moment.last.next()).zip(ends);
+        gaps.filter(|(first, last)| first <= last).collect()
+    }
+
+    /// Returns the finished segment that has taken the place of a part.
+    pub(crate) fn replacement(&self, part: &Piece) -> Option<&Piece> {
+        let earlier = &self.pieces[..self.pieces.partition_point(|one| one.first <= part.first)];
+        let segment = earlier.iter().rfind(|one| one.is_finished)?;
+        (!part.is_finished && part.last <= segment.last).then_some(segment)
     }
 
     /// Returns the newest image from which a transaction can be reached, with the pieces up to it. The
@@ -176,15 +198,9 @@ impl Catalog {
                 return Ok((image, pieces));
             }
         }
-        let moments = self.moments();
-        let (first, last) =
-            moments.first().zip(moments.last()).context("the archive has no whole image yet")?;
-        bail!(
-            "transaction {txid} cannot be restored; the archive has {} to {} ({})",
-            first.image.txid,
-            last.last,
-            utc(last.until_ms)
-        )
+        let range = |one: &Moment| format!("{} to {}", one.image.txid, one.last);
+        let ranges: Vec<_> = self.moments().iter().map(range).collect();
+        bail!("transaction {txid} cannot be restored; the archive has {}", ranges.join(" and "))
     }
 }
 
@@ -265,12 +281,13 @@ mod tests {
         let moments: Vec<_> =
             catalog.moments().iter().map(|one| (one.image.txid.0, one.last.0)).collect();
         assert_eq!(moments, [(5, 9), (50, 60)]);
+        assert_eq!(catalog.gaps(), [(TxId(10), TxId(49))]);
         assert_eq!(catalog.way_to(TxId(9), TxId(9)).unwrap().0.txid, TxId(8), "the nearest image");
         assert_eq!(catalog.way_to(TxId(7), TxId(7)).unwrap().0.txid, TxId(5));
         assert_eq!(catalog.way_to(TxId(50), TxId(50)).unwrap().1, Vec::<&Piece>::new());
         for missing in [4, 20, 61] {
             let error = catalog.way_to(TxId(missing), TxId(missing)).unwrap_err().to_string();
-            assert!(error.contains("5 to 60"), "{error}");
+            assert!(error.contains("5 to 9 and 50 to 60"), "{error}");
         }
     }
 }

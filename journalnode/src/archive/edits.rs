@@ -1,12 +1,13 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use bytes::Bytes;
 use http_body_util::BodyExt;
 use hyper::Response;
 use hyper::body::Incoming;
 use tokio::time::timeout;
 
-use super::catalog::Piece;
+use super::catalog::{Catalog, Piece};
 use super::store::{Download, Store, Upload};
 use crate::editlog::{HEADER_BYTES, Header, encode_header, read_header};
 use crate::quorum::engine::{Op, OpDecoder};
@@ -29,29 +30,40 @@ enum Source {
 }
 
 impl Source {
-    async fn next(&mut self) -> Result<Option<Vec<u8>>> {
+    async fn next(&mut self) -> Result<Option<Bytes>> {
         match self {
-            Self::Object(download) => download.next().await,
-            Self::Answer(answer, patience) => loop {
-                let frame = timeout(*patience, answer.frame()).await;
-                match frame.with_context(|| format!("no more within {patience:?}"))? {
-                    None => return Ok(None),
-                    Some(frame) => match frame?.into_data() {
-                        Ok(data) if !data.is_empty() => return Ok(Some(data.into())),
-                        _ => {}
-                    },
-                }
-            },
+            Self::Object(download) => Ok(download.next().await?.map(Bytes::from)),
+            Self::Answer(answer, patience) => next_part(answer, *patience).await,
         }
     }
 }
 
+/// Returns the next part of a body; `None` at its end.
+pub(super) async fn next_part(
+    answer: &mut Response<Incoming>,
+    patience: Duration,
+) -> Result<Option<Bytes>> {
+    let frame = timeout(patience, answer.frame()).await;
+    let frame = frame.ok().with_context(|| format!("no more within {patience:?}"))?;
+    Ok(frame.transpose()?.map(|frame| frame.into_data().unwrap_or_default()))
+}
+
 impl OpStream {
-    /// Opens a piece in the archive.
+    /// Opens a piece in the archive. A running archiver may have replaced it since it was listed.
     pub(crate) async fn of_piece(timeline: &Store, piece: &Piece) -> Result<Self> {
-        let name = piece.name();
-        let source = Source::Object(timeline.download(&name).await?);
-        Self::open(source, piece.first, piece.last, format!("{timeline}/{name}")).await
+        let (download, stored) = match timeline.download(&piece.name()).await {
+            Ok(download) => (download, piece.clone()),
+            Err(error) if piece.is_finished => return Err(error),
+            Err(error) => {
+                let segment =
+                    Catalog::read(timeline).await?.replacement(piece).cloned().ok_or(error)?;
+                (timeline.download(&segment.name()).await?, segment)
+            }
+        };
+        let name = format!("{timeline}/{}", stored.name());
+        let mut ops = Self::open(Source::Object(download), stored.first, piece.last, name).await?;
+        ops.skip_to(piece.first).await?;
+        Ok(ops)
     }
 
     /// Opens a segment that a JournalNode sends.
@@ -101,13 +113,17 @@ impl OpStream {
         }
     }
 
-    /// Reads to the end, and returns a checksum of all operations.
-    pub(crate) async fn checksum(mut self) -> Result<u32> {
-        let mut hasher = crc32fast::Hasher::new();
-        while let Some(op) = self.next_op().await? {
-            hasher.update(&op.bytes);
-        }
-        Ok(hasher.finalize())
+    /// Checks and drops the operations before a transaction.
+    pub(crate) async fn skip_to(&mut self, txid: TxId) -> Result<()> {
+        while self.next < txid && self.next_op().await?.is_some() {}
+        Ok(())
+    }
+
+    /// Checks all that is left, up to the checksum at the end of an object.
+    pub(crate) async fn check(mut self) -> Result<()> {
+        self.skip_to(self.last.next()).await?;
+        while self.source.next().await?.is_some() {}
+        Ok(())
     }
 }
 
@@ -135,20 +151,28 @@ impl PieceWriter {
         self.0.finish().await
     }
 
-    /// Copies all operations. Nothing is kept of a copy that fails.
-    pub(crate) async fn copy(mut self, mut ops: OpStream) -> Result<()> {
+    /// Copies all operations, and returns the last one. `known` must be as it is, if it is among them.
+    /// Nothing is kept of a copy that fails.
+    pub(crate) async fn copy(
+        mut self,
+        mut ops: OpStream,
+        known: Option<&Op>,
+    ) -> Result<Option<Op>> {
         let copied = async {
+            let mut last = None;
             while let Some(op) = ops.next_op().await? {
+                let is_same = known.is_none_or(|known| known.txid != op.txid || *known == op);
+                ensure!(is_same, "transaction {} differs from the archived one", op.txid);
                 self.add(&op.bytes).await?;
+                last = Some(op);
             }
-            Ok(())
+            Ok(last)
         };
-        match copied.await {
-            Ok(()) => self.finish().await,
-            Err(error) => {
-                self.0.abandon().await;
-                Err(error)
-            }
+        let copied = copied.await;
+        match copied {
+            Ok(_) => self.finish().await?,
+            Err(_) => self.0.abandon().await,
         }
+        copied
     }
 }

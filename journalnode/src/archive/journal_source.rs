@@ -1,46 +1,101 @@
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use futures_util::StreamExt;
 use futures_util::future::join_all;
-use hadoop_cluster::is_unknown_method;
+use futures_util::stream::FuturesUnordered;
 use hadoop_cluster::journal::{Caller, JournalNodeClient};
+use hadoop_cluster::{JAVA_LASTS, is_unknown_method, reason};
 use hadoop_common::conf::{Configuration, QuorumJournalUri};
 use hadoop_common::overview::Archive;
-use hadoop_ipc::client::{Identity, Target};
+use hadoop_ipc::client::{ClientError, Identity, Target};
 use hadoop_ipc::kerberos::Login;
-use hyper::StatusCode;
-use tokio::time::timeout;
+use hyper::body::Incoming;
+use hyper::{Response, StatusCode};
+use tokio::time::{Instant, timeout};
 
-use super::catalog::Piece;
 use super::edits::OpStream;
+use super::namespace::Namespace;
+use super::store::StoreError;
 use crate::engine::ManifestEntry;
 use crate::fetch::segment_url::segment_url;
 use crate::fetch::{Credentials, HttpClient};
-use crate::quorum::{CommittedEdits, QuorumOptions, QuorumReader, ReadError};
 use crate::settings::PRINCIPAL;
-use crate::types::{JournalId, TxId};
+use crate::types::TxId;
+use crate::wire::manifest_entry;
 
-/// The JournalNodes of the namespace, as a standby NameNode reads them.
+/// The longest wait for an answer, and for each next part of a segment.
+pub(super) const PATIENCE: Duration = Duration::from_secs(20);
+
+/// The wait for each further node once enough have answered.
+const GRACE: Duration = Duration::from_millis(300);
+
+/// The JournalNodes of the namespace.
 pub(crate) struct JournalSource {
-    reader: QuorumReader,
-    journal: JournalId,
+    nodes: Vec<JournalNodeClient>,
+    /// For each node, when it last refused a report of the archive as an unknown call.
+    java_since: Vec<Option<Instant>>,
+    journal: String,
     http: HttpClient,
-    patience: Duration,
-    /// For the overview, one for each node; `None` for Java's, which do not know the call.
-    listeners: Vec<Option<JournalNodeClient>>,
 }
-
-/// The longest wait until a JournalNode has heard of the archive.
-const LISTENING: Duration = Duration::from_secs(1);
 
 /// A copy of a segment on one JournalNode.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Copy {
+pub(crate) struct SegmentCopy {
     /// The address of the node's web server.
     server: String,
     pub(crate) first: TxId,
-    pub(crate) last: TxId,
-    pub(crate) is_finished: bool,
+    /// `None` while it is open.
+    pub(crate) last: Option<TxId>,
+}
+
+/// The segments of at least a majority of the nodes.
+pub(crate) struct Listing {
+    /// The web servers of these nodes.
+    pub(crate) servers: Vec<String>,
+    /// By their first transaction.
+    copies: Vec<SegmentCopy>,
+}
+
+/// A segment, with the copies that count: finished ones, if there are any.
+pub(crate) struct Segment<'a> {
+    pub(crate) first: TxId,
+    /// `None` while it is open.
+    pub(crate) last: Option<TxId>,
+    pub(crate) copies: Vec<&'a SegmentCopy>,
+}
+
+impl Listing {
+    /// Returns the segments, the oldest first.
+    pub(crate) fn segments(&self) -> impl DoubleEndedIterator<Item = Segment<'_>> {
+        self.copies.chunk_by(|one, other| one.first == other.first).map(|copies| {
+            let last = copies.iter().find_map(|copy| copy.last);
+            let first = copies[0].first;
+            Segment {
+                first,
+                last,
+                copies: copies.iter().filter(|copy| copy.last == last).collect(),
+            }
+        })
+    }
+}
+
+impl Segment<'_> {
+    /// Returns the result for the first copy with which `read` succeeds.
+    pub(crate) async fn read_any<T>(
+        &self,
+        mut read: impl AsyncFnMut(&SegmentCopy) -> Result<T>,
+    ) -> Result<T> {
+        let mut result = Err(anyhow!("no JournalNode has segment {}", self.first));
+        for copy in &self.copies {
+            result = read(copy).await;
+            // Another copy does not help an archive that is full.
+            if result.as_ref().err().is_none_or(|error| error.is::<StoreError>()) {
+                break;
+            }
+        }
+        result
+    }
 }
 
 impl JournalSource {
@@ -51,78 +106,145 @@ impl JournalSource {
         login: Option<Login>,
         credentials: &Credentials,
     ) -> Result<Self> {
-        let identity = Identity::of(conf, login, PRINCIPAL)?;
-        let options = QuorumOptions {
-            identity: identity.clone(),
-            name_service_id: nameservice.map(str::to_owned),
-            // The next pass is the retry.
-            connect_retries: 0,
-            credentials: credentials.clone(),
-            ..QuorumOptions::from_configuration(conf)?
-        };
-        let journal = JournalId::new(&uri.journal_id)?;
-        let nodes = uri.journal_nodes.iter();
-        let nodes: Vec<_> = nodes.map(|node| Target::new(&node.host, node.port)).collect();
-        let listener = |node: &Target| {
-            let caller = (Caller::NameNode, identity.clone());
-            let nameservice = nameservice.map(str::to_owned);
-            JournalNodeClient::new(node.clone(), &uri.journal_id, nameservice, caller, LISTENING)
-        };
-        let listeners = nodes.iter().map(listener).map(Some).collect();
-        let patience = options.timeouts.http_read;
-        let http = HttpClient::new(options.timeouts.http_open, credentials);
-        let reader = QuorumReader::of_any_namespace(&journal, &nodes, options);
-        Ok(Self { reader, journal, http, patience, listeners })
+        let caller = (Caller::NameNode, Identity::of(conf, login, PRINCIPAL)?);
+        let nodes = uri.journal_nodes.iter().map(|node| {
+            let (target, nameservice) =
+                (Target::new(&node.host, node.port), nameservice.map(str::to_owned));
+            JournalNodeClient::new(target, &uri.journal_id, nameservice, caller.clone(), PATIENCE)
+        });
+        Ok(Self {
+            nodes: nodes.collect(),
+            java_since: vec![None; uri.journal_nodes.len()],
+            journal: uri.journal_id.clone(),
+            http: HttpClient::new(PATIENCE, credentials),
+        })
     }
 
-    /// Tells the JournalNodes how the archive is, for those who look at the cluster.
+    pub(crate) fn majority(&self) -> usize {
+        self.nodes.len() / 2 + 1
+    }
+
+    /// Reports the state of the archive to the JournalNodes, for the overview.
     pub(crate) async fn announce(&mut self, archive: &Archive) {
-        let told = self.listeners.iter_mut().map(async |listener| {
-            let Some(client) = listener else { return };
-            if let Err(error) = client.report_archive(archive).await
-                && is_unknown_method(&error)
-            {
-                *listener = None;
+        let reports =
+            self.nodes.iter().zip(&mut self.java_since).map(async |(node, java_since)| {
+                if java_since.is_none_or(|since| since.elapsed() >= JAVA_LASTS)
+                    && let Ok(Err(error)) = timeout(GRACE, node.report_archive(archive)).await
+                    && is_unknown_method(&error)
+                {
+                    *java_since = Some(Instant::now());
+                }
+            });
+        join_all(reports).await;
+    }
+
+    /// Returns the segments with a transaction and later ones. To list the open one, Java's node reads
+    /// all of it, in a handler that the writer needs.
+    pub(crate) async fn list(&self, since: TxId, with_open: bool) -> Result<Listing> {
+        let answers = self.ask_majority(async |node| {
+            let answer = node.manifest(since.0.cast_unsigned(), with_open).await?;
+            Ok((
+                node.web_address(answer.from_url.as_deref(), answer.http_port),
+                answer.manifest.logs,
+            ))
+        });
+        let mut listing = Listing { servers: Vec::new(), copies: Vec::new() };
+        for (server, logs) in answers.await? {
+            for ManifestEntry { start, end, in_progress } in logs.iter().map(manifest_entry) {
+                let last = end.filter(|_| !in_progress);
+                listing.copies.push(SegmentCopy { server: server.clone(), first: start, last });
             }
-        });
-        join_all(told).await;
+            listing.servers.push(server);
+        }
+        listing.copies.sort_by_key(|copy| copy.first);
+        Ok(listing)
     }
 
-    /// Returns the copies of all segments from a transaction on, those of a majority of the nodes.
-    pub(crate) async fn copies(&self, since: TxId, in_progress_ok: bool) -> Result<Vec<Copy>> {
-        let manifests = self.reader.manifest(since, in_progress_ok).await?;
-        let copies = manifests.iter().flat_map(|manifest| {
-            manifest.segments.iter().map(|entry| {
-                let ManifestEntry { start, end, in_progress } = *entry;
-                let (server, last) = (manifest.http.clone(), end.unwrap_or(start.previous()));
-                Copy { server, first: start, last, is_finished: !in_progress }
-            })
-        });
-        Ok(copies.collect())
+    /// Returns the time at which the journal was formatted or upgraded.
+    pub(crate) async fn c_time(&self) -> Result<i64> {
+        let times = self.ask_majority(async |node| node.c_time().await).await?;
+        Ok(times.into_iter().max().unwrap_or_default())
     }
 
-    /// Returns the next acknowledged transactions, also of the segment that is being written.
-    pub(crate) async fn acknowledged(&self, since: TxId) -> Result<CommittedEdits, ReadError> {
-        self.reader.acknowledged_edits(since).await
+    /// Fails unless a majority serves the segments of this namespace.
+    pub(crate) async fn ensure_serves(&self, namespace: &Namespace) -> Result<()> {
+        let servers = self.list(TxId(i64::MAX), false).await?.servers;
+        // No segment begins there, and a node compares the namespace first.
+        let calls = servers.iter().map(|server| self.fetch(server, namespace, TxId(0), 0));
+        let (answers, failures) = gather(calls, |answers| answers.len() >= self.majority()).await;
+        self.ensure_majority(answers.len(), &failures)
     }
 
     /// Opens a copy of a finished segment.
-    pub(crate) async fn open(&self, copy: &Copy) -> Result<OpStream> {
-        let url = segment_url(&copy.server, self.journal.as_str(), None, copy.first, false);
-        let answer = timeout(self.patience, self.http.get(url.parse()?)).await;
-        let answer = answer.with_context(|| format!("{url}: no answer"))?;
-        let answer = answer.with_context(|| url.clone())?;
-        if answer.status() != StatusCode::OK {
-            bail!("{url}: {}", answer.status());
+    pub(crate) async fn open(&self, copy: &SegmentCopy, namespace: &Namespace) -> Result<OpStream> {
+        let name = format!("segment {} of {}", copy.first, copy.server);
+        let answer = self.fetch(&copy.server, namespace, copy.first, 0).await?;
+        let (answer, last) = answer.zip(copy.last).with_context(|| format!("{name} is gone"))?;
+        OpStream::of_answer(answer, PATIENCE, (copy.first, last), &name).await
+    }
+
+    /// Requests a segment from a byte on; `None` if the node has no such segment.
+    pub(crate) async fn fetch(
+        &self,
+        server: &str,
+        namespace: &Namespace,
+        first: TxId,
+        offset: u64,
+    ) -> Result<Option<Response<Incoming>>> {
+        let url = segment_url(server, &self.journal, Some(&namespace.storage_info()), first, true);
+        let answer = timeout(PATIENCE, self.http.get_from(url.parse()?, offset)).await;
+        let answer = answer.ok().with_context(|| format!("{server}: no answer"))?;
+        let answer = answer.with_context(|| server.to_owned())?;
+        match answer.status() {
+            StatusCode::OK | StatusCode::PARTIAL_CONTENT => Ok(Some(answer)),
+            StatusCode::NOT_FOUND => Ok(None),
+            StatusCode::FORBIDDEN => bail!(
+                "{server} has another namespace than {}, or does not take this user for a NameNode",
+                namespace.folder()
+            ),
+            status => bail!("{server}: {status}"),
         }
-        OpStream::of_answer(answer, self.patience, (copy.first, copy.last), &url).await
+    }
+
+    pub(crate) fn ensure_majority(&self, answers: usize, failures: &[String]) -> Result<()> {
+        ensure!(
+            answers >= self.majority(),
+            "no majority of the JournalNodes can be read: {}",
+            failures.join("; ")
+        );
+        Ok(())
+    }
+
+    async fn ask_majority<T>(
+        &self,
+        ask: impl AsyncFn(&JournalNodeClient) -> Result<T, ClientError>,
+    ) -> Result<Vec<T>> {
+        let calls = self.nodes.iter().map(async |node| {
+            ask(node).await.map_err(|error| anyhow!("{}: {}", node.target(), reason(&error)))
+        });
+        let (answers, failures) = gather(calls, |answers| answers.len() >= self.majority()).await;
+        self.ensure_majority(answers.len(), &failures)?;
+        Ok(answers)
     }
 }
 
-impl Copy {
-    /// Returns the piece that it is in the archive.
-    pub(crate) fn piece(&self, written_ms: u64) -> Piece {
-        let Self { first, last, is_finished, .. } = *self;
-        Piece { first, last, is_finished, bytes: 0, written_ms }
+/// Makes calls side by side, and returns their answers and failures. A node that hangs is not waited
+/// for once the others' answers are enough.
+pub(super) async fn gather<T>(
+    calls: impl Iterator<Item = impl Future<Output = Result<T>>>,
+    is_enough: impl Fn(&[T]) -> bool,
+) -> (Vec<T>, Vec<String>) {
+    let mut calls: FuturesUnordered<_> = calls.collect();
+    let (mut answers, mut failures) = (Vec::new(), Vec::new());
+    loop {
+        let limit = if is_enough(&answers) { GRACE } else { Duration::MAX };
+        match timeout(limit, calls.next()).await {
+            Ok(Some(Ok(answer))) => answers.push(answer),
+            Ok(Some(Err(error))) => failures.push(format!("{error:#}")),
+            Ok(None) | Err(_) => break,
+        }
     }
+    // The same fault gives the same text, and is logged once.
+    failures.sort();
+    (answers, failures)
 }

@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! CID-….1711363522/                 a namespace, by the ids of its cluster and its own
-//!   timeline-1766612345000/         since when; after a restore, transactions come a second time
+//!   timeline-1/                     a history; a restore, an upgrade or a rollback begins the next
 //!     images/00000000000000000100-<md5>.zst     a checkpoint
 //!     images/00000000000000000100-<md5>.json    its VERSION; written last, so that it is whole
 //!     edits/00000000000000000101-00000000000000000200.zst     a finished segment
@@ -18,15 +18,23 @@
 
 mod archiver;
 mod catalog;
+mod cloud;
 mod edits;
+mod follower;
 mod journal_source;
+mod name_directory;
 mod namenode_source;
+mod namespace;
+mod open_segment;
 mod operation;
+mod point_in_time;
+mod reservation;
 mod restorer;
 mod store;
 #[cfg(test)]
 mod tests;
+mod timeline;
 
-pub(crate) use archiver::{Archiver, ArchiverOptions};
-pub(crate) use restorer::{Restored, Restorer, Target};
+pub(crate) use archiver::{Archiver, ArchiverOptions, Progress};
+pub(crate) use restorer::{Disappearance, Restored, Restorer, Target};
 pub(crate) use store::Store;

@@ -1,22 +1,22 @@
-use std::collections::BTreeMap;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::{namenode_rpc_addresses, namenode_web_servers};
-use hadoop_common::tools::time::java_date;
 use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
 use hadoop_ipc::kerberos::Login;
-use hadoop_proto::hdfs::{NamespaceInfoProto, VersionRequestProto, VersionResponseProto};
-use http_body_util::BodyExt;
+use hadoop_proto::hdfs::{VersionRequestProto, VersionResponseProto};
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
 use md5::{Digest, Md5};
-use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::catalog::Image;
-use super::store::Store;
+use super::edits::next_part;
+use super::namespace::Namespace;
+use super::store::{Store, StoreError};
 use crate::fetch::{Credentials, HttpClient};
 use crate::settings::NAMENODE_PRINCIPAL;
 use crate::types::TxId;
@@ -26,52 +26,6 @@ const PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol"
 /// Longest wait for an answer, and for each next part of an image. A NameNode that has just saved its
 /// namespace may hold its lock.
 const PATIENCE: Duration = Duration::from_secs(60);
-
-/// The ids of a namespace, and all else that its NameNodes keep in VERSION.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Namespace {
-    pub(crate) namespace_id: u32,
-    pub(crate) cluster_id: String,
-    pub(crate) c_time: u64,
-    pub(crate) block_pool_id: String,
-    /// Negative; a later one needs a later release of Hadoop.
-    pub(crate) layout_version: i32,
-    /// The release of the NameNode, for the reader.
-    pub(crate) software_version: String,
-}
-
-impl Namespace {
-    fn of(info: NamespaceInfoProto) -> Self {
-        Self {
-            namespace_id: info.storage_info.namespce_id,
-            cluster_id: info.storage_info.cluster_id,
-            c_time: info.storage_info.c_time,
-            block_pool_id: info.block_pool_id,
-            layout_version: info.storage_info.layout_version as i32,
-            software_version: info.software_version,
-        }
-    }
-
-    /// Returns the name of its folder in the archive.
-    pub(crate) fn folder(&self) -> String {
-        format!("{}.{}", self.cluster_id, self.namespace_id)
-    }
-
-    /// Returns the content of a NameNode's VERSION.
-    pub(crate) fn version_file(&self) -> String {
-        let entries = [
-            ("namespaceID", self.namespace_id.to_string()),
-            ("clusterID", self.cluster_id.clone()),
-            ("cTime", self.c_time.to_string()),
-            ("storageType", "NAME_NODE".to_owned()),
-            ("blockpoolID", self.block_pool_id.clone()),
-            ("layoutVersion", self.layout_version.to_string()),
-        ];
-        let lines: BTreeMap<_, _> = entries.into_iter().collect();
-        let lines = lines.iter().map(|(key, value)| format!("{key}={value}\n"));
-        format!("#{}\n{}", java_date(SystemTime::now()), lines.collect::<String>())
-    }
-}
 
 /// The NameNodes, for their images.
 pub(crate) struct NameNodeSource {
@@ -86,6 +40,16 @@ struct NameNode {
     servers: Vec<String>,
 }
 
+impl NameNode {
+    async fn namespace(&self) -> Result<Namespace> {
+        let answer: Result<VersionResponseProto, _> =
+            self.client.call("versionRequest", &VersionRequestProto {}).await;
+        let answer =
+            answer.map_err(|error| anyhow!("{}: {}", self.name, hadoop_cluster::reason(&error)))?;
+        Ok(Namespace::of(answer.info))
+    }
+}
+
 impl NameNodeSource {
     pub(crate) fn new(
         conf: &Configuration,
@@ -96,7 +60,7 @@ impl NameNodeSource {
         let identity = Identity::of(conf, login, NAMENODE_PRINCIPAL)?;
         let options = ClientOptions {
             connect_timeout: Duration::from_secs(5),
-            call_timeout: PATIENCE,
+            call_timeout: Duration::from_secs(10),
             ..ClientOptions::new(PROTOCOL, 1, identity)
         };
         let addresses = namenode_rpc_addresses(conf)?.into_iter();
@@ -118,34 +82,35 @@ impl NameNodeSource {
 
     /// Returns the namespace, from the first NameNode that answers.
     pub(crate) async fn namespace(&self) -> Result<Namespace> {
+        let mut answers: FuturesUnordered<_> =
+            self.namenodes.iter().map(NameNode::namespace).collect();
         let mut failures = Vec::new();
-        for NameNode { name, client, .. } in &self.namenodes {
-            let answer: Result<VersionResponseProto, _> =
-                client.call("versionRequest", &VersionRequestProto {}).await;
+        while let Some(answer) = answers.next().await {
             match answer {
-                Ok(answer) => return Ok(Namespace::of(answer.info)),
-                Err(error) => {
-                    failures.push(format!("{name}: {}", hadoop_cluster::reason(&error)));
-                }
+                Ok(namespace) => return Ok(namespace),
+                Err(error) => failures.push(error.to_string()),
             }
         }
+        failures.sort();
         bail!("no NameNode answers: {}", failures.join("; "))
     }
 
     /// Stores the newest image that a NameNode has, unless the archive has one that is as new.
-    /// Returns the one that is new.
+    /// It counts once its description is stored too.
     pub(crate) async fn copy_newest(
         &self,
         timeline: &Store,
+        expected: &Namespace,
         known: Option<TxId>,
-    ) -> Result<Option<Image>> {
+    ) -> Result<Option<(Image, Namespace)>> {
         let mut failures = Vec::new();
         let mut has_answered = false;
         // A standby makes the images, and has time.
         for namenode in self.namenodes.iter().rev() {
-            match self.copy_from(namenode, timeline, known).await {
+            match self.copy_from(namenode, timeline, expected, known).await {
                 Ok(Some(image)) => return Ok(Some(image)),
                 Ok(None) => has_answered = true,
+                Err(error) if error.is::<StoreError>() => return Err(error),
                 Err(error) => failures.push(format!("{}: {error:#}", namenode.name)),
             }
         }
@@ -156,23 +121,22 @@ impl NameNodeSource {
         &self,
         namenode: &NameNode,
         timeline: &Store,
+        expected: &Namespace,
         known: Option<TxId>,
-    ) -> Result<Option<Image>> {
+    ) -> Result<Option<(Image, Namespace)>> {
         let mut answer = self.ask(namenode).await?;
         let head = Head::of(&answer)?;
         if known.is_some_and(|known| head.txid <= known) {
             return Ok(None);
         }
-        let answered: VersionResponseProto =
-            namenode.client.call("versionRequest", &VersionRequestProto {}).await?;
-        let namespace = Namespace::of(answered.info);
+        let namespace = namenode.namespace().await?;
+        ensure!(namespace.is_same(expected), "it has another namespace, or was upgraded");
         let written_ms = hadoop_common::tools::time::now_ms();
         let image = Image { txid: head.txid, md5: head.md5.clone(), bytes: head.bytes, written_ms };
         let mut upload = timeline.upload(&image.name())?;
         let copied = async {
             let (mut hasher, mut bytes) = (Md5::new(), 0);
-            while let Some(frame) = timeout(PATIENCE, answer.frame()).await? {
-                let Ok(part) = frame?.into_data() else { continue };
+            while let Some(part) = next_part(&mut answer, PATIENCE).await? {
                 hasher.update(&part);
                 bytes += part.len() as u64;
                 upload.write(&part).await?;
@@ -187,8 +151,7 @@ impl NameNodeSource {
             return Err(error);
         }
         upload.finish().await?;
-        timeline.put(&image.description(), serde_json::to_vec_pretty(&namespace)?).await?;
-        Ok(Some(image))
+        Ok(Some((image, namespace)))
     }
 
     async fn ask(&self, namenode: &NameNode) -> Result<Response<Incoming>> {

@@ -147,12 +147,16 @@ impl Fields<'_> {
         self.take().map(u32::from_be_bytes)
     }
 
-    /// Hadoop's `UTF8`: a length of two bytes, and at most three bytes for a character.
+    /// Hadoop's `UTF8`: a length of two bytes, and each UTF-16 unit encoded alone.
     fn text(&mut self) -> Option<String> {
         let length = u16::from_be_bytes(self.take()?).into();
         let text = self.0.get(..length)?;
         self.0 = self.0.get(length..)?;
-        Some(String::from_utf8_lossy(text).into_owned())
+        Some(
+            cesu8::from_java_cesu8(text)
+                .unwrap_or_else(|_| String::from_utf8_lossy(text))
+                .into_owned(),
+        )
     }
 }
 
@@ -190,6 +194,12 @@ mod tests {
             meaning(16, &[&text("/t"), &2_u32.to_be_bytes(), &text("/a"), &text("/b"), &at]);
         assert!(merged.change.as_ref().unwrap().concerns("/b"));
         assert_eq!(merged.at_ms, deleted.at_ms);
+    }
+
+    #[test]
+    fn a_path_beyond_the_basic_plane_is_found() {
+        let path = b"\x00\x07/\xed\xa1\x82\xed\xbe\xb7";
+        assert_eq!(meaning(2, &[path, &[1; 8]]).change, Some(Change::Deleted("/𠮷".to_owned())));
     }
 
     #[test]

@@ -1,15 +1,17 @@
 use std::sync::Arc;
-use std::{env, fs, io};
+use std::{fs, io};
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt};
 use object_store::buffered::BufWriter;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
-use object_store::{ObjectStore, ObjectStoreExt, PutPayload, parse_url_opts};
+use object_store::{ObjectStore, ObjectStoreExt, ObjectStoreScheme, PutPayload, parse_url_opts};
 use tokio::io::AsyncWriteExt;
 use url::Url;
+
+use super::cloud;
 
 /// An object that is larger is sent in parts of this size.
 const PART_BYTES: usize = 8 << 20;
@@ -33,24 +35,40 @@ pub(crate) struct Object {
     pub(crate) written_ms: u64,
 }
 
+/// A store that does not answer, or refuses. It says nothing about the content of an object.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct StoreError(String);
+
 impl Store {
     /// Opens a directory, or a URL such as `s3://bucket/folder`. Nothing is created: a directory that
     /// is missing may be a disk that is not mounted.
     pub(crate) fn open(target: &str) -> Result<Self> {
         let path = target.strip_prefix("file://").unwrap_or(target);
         let (objects, folder): (Arc<dyn ObjectStore>, _) = if path.contains("://") {
-            let url = Url::parse(target).with_context(|| format!("{target} is no URL"))?;
+            let authority = target.split_once("://").and_then(|(_, rest)| rest.split_once('@'));
+            ensure!(
+                !target.contains('?') && authority.is_none_or(|(user, _)| !user.contains(':')),
+                "the place must not contain credentials, which logs and process lists would show: \
+                 docs/restore.md says where they go"
+            );
+            let invalid =
+                || format!("{target} is not a valid place: use a directory, s3://, gs:// or az://");
+            let url = Url::parse(target).with_context(invalid)?;
+            let scheme = ObjectStoreScheme::parse(&url).ok();
+            let options =
+                scheme.and_then(|(scheme, _)| cloud::options(&scheme)).with_context(invalid)?;
             // One for the whole process; another part of it may have chosen the same before.
             let _ = rustls::crypto::ring::default_provider().install_default();
             let (objects, folder) =
-                parse_url_opts(&url, options()).map_err(|error| explained(target, &error))?;
+                parse_url_opts(&url, options).map_err(|error| explained(target, &error))?;
             (objects.into(), folder)
         } else {
             let is_there = fs::metadata(path).with_context(|| {
                 format!("{path}: create it, or mount its disk; nothing is archived until then")
             })?;
             if !is_there.is_dir() {
-                bail!("{path} is no directory");
+                bail!("{path} is not a directory");
             }
             let directory = LocalFileSystem::new_with_prefix(path);
             let directory = directory.map_err(|error| explained(path, &error))?;
@@ -91,6 +109,14 @@ impl Store {
         listed.try_collect().await.map_err(|error| self.failed("list", "", &error))
     }
 
+    /// Whether an object exists.
+    pub(crate) async fn has(&self, name: &str) -> Result<bool> {
+        match self.objects.head(&self.path(name)).await {
+            Err(object_store::Error::NotFound { .. }) => Ok(false),
+            found => found.map(|_| true).map_err(|error| self.failed("read", name, &error)),
+        }
+    }
+
     /// Writes a small object.
     pub(crate) async fn put(&self, name: &str, content: Vec<u8>) -> Result<()> {
         let written = self.objects.put(&self.path(name), PutPayload::from(content)).await;
@@ -100,8 +126,11 @@ impl Store {
     /// Begins an object of any size. It is there once [`Upload::finish`] has returned.
     pub(crate) fn upload(&self, name: &str) -> Result<Upload> {
         let out = BufWriter::with_capacity(Arc::clone(&self.objects), self.path(name), PART_BYTES);
+        let mut encoder = zstd::stream::write::Encoder::new(Vec::new(), LEVEL)?;
+        // The header of an edits file has no checksum of its own.
+        encoder.include_checksum(true)?;
         Ok(Upload {
-            encoder: zstd::stream::write::Encoder::new(Vec::new(), LEVEL)?,
+            encoder,
             out: out.with_max_concurrency(1),
             shown: format!("{}/{name}", self.shown),
         })
@@ -159,7 +188,7 @@ fn explained(place: &str, error: &(dyn std::error::Error + 'static)) -> anyhow::
     while let Some(inner) = cause.source() {
         cause = inner;
     }
-    anyhow!("{place}: {}", plain(&cause.to_string()))
+    StoreError(format!("{place}: {}", plain(&cause.to_string()))).into()
 }
 
 /// Returns what a store says, without the XML around it.
@@ -242,59 +271,6 @@ impl Download {
     }
 }
 
-/// Returns the settings of the clouds' own tools: their variables, and for S3 their files.
-fn options() -> Vec<(String, String)> {
-    let mut options: Vec<(String, String)> = env::vars_os()
-        .filter_map(|(key, value)| Some((key.into_string().ok()?, value.into_string().ok()?)))
-        .collect();
-    let is_set =
-        |options: &[(String, String)], key: &str| options.iter().any(|(name, _)| name == key);
-    let profile = env::var("AWS_PROFILE").unwrap_or_else(|_| "default".to_owned());
-    let home = env::var("HOME").unwrap_or_default();
-    for (variable, file) in
-        [("AWS_SHARED_CREDENTIALS_FILE", "credentials"), ("AWS_CONFIG_FILE", "config")]
-    {
-        let path = env::var(variable).unwrap_or_else(|_| format!("{home}/.aws/{file}"));
-        let text = fs::read(path).unwrap_or_default();
-        for (key, value) in of_profile(&String::from_utf8_lossy(&text), &profile) {
-            let key = match key.as_str() {
-                "region" => "AWS_REGION".to_owned(),
-                key => key.to_ascii_uppercase(),
-            };
-            if !is_set(&options, &key) {
-                options.push((key, value));
-            }
-        }
-    }
-    // Only an address that says so is reached without TLS.
-    let endpoints = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT", "ENDPOINT_URL"];
-    let endpoint = endpoints.iter().find_map(|key| options.iter().find(|(name, _)| name == key));
-    if let Some((_, endpoint)) = endpoint.cloned() {
-        if endpoint.starts_with("http://") {
-            options.push(("AWS_ALLOW_HTTP".to_owned(), "true".to_owned()));
-        }
-        options.push(("AWS_ENDPOINT".to_owned(), endpoint));
-    }
-    options
-}
-
-/// Returns the settings of a profile in one of the files of Amazon's tools.
-fn of_profile(text: &str, profile: &str) -> Vec<(String, String)> {
-    let mut is_meant = false;
-    let mut found = Vec::new();
-    for line in text.trim_start_matches('\u{feff}').lines().map(str::trim) {
-        if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-            is_meant = name.trim().trim_start_matches("profile ").trim() == profile;
-        } else if let Some((key, value)) = line.split_once('=')
-            && is_meant
-            && !line.starts_with(['#', ';'])
-        {
-            found.push((key.trim().to_owned(), value.trim().to_owned()));
-        }
-    }
-    found
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -330,7 +306,17 @@ mod tests {
     fn a_missing_directory_is_not_created() {
         let error = Store::open("/no/such/place").unwrap_err();
         assert!(format!("{error:#}").contains("mount its disk"), "{error:#}");
-        assert!(Store::open("ftp://x/y").is_err());
+        for place in ["ftp://x/y", "memory:///", "s4://x"] {
+            assert!(Store::open(place).unwrap_err().to_string().contains("not a valid place"));
+        }
+    }
+
+    #[test]
+    fn credentials_in_the_place_are_refused_and_not_shown() {
+        for place in ["s3://key:very/secret@bucket/x", "az://c/x?sig=secret"] {
+            let error = format!("{:#}", Store::open(place).unwrap_err());
+            assert!(error.contains("credentials") && !error.contains("secret"), "{error}");
+        }
     }
 
     #[test]
@@ -339,13 +325,5 @@ mod tests {
                       right.</Message></Error>";
         assert_eq!(plain(answer), "AccessDenied: No right.");
         assert_eq!(plain("Connection refused"), "Connection refused");
-    }
-
-    #[test]
-    fn the_files_of_amazons_tools_are_read() {
-        let text = "\u{feff}[default]\r\naws_access_key_id = A\r\n# c = d\r\n\r\n[profile backup]\r\nregion=eu-1\r\n";
-        assert_eq!(of_profile(text, "default"), [("aws_access_key_id".to_owned(), "A".to_owned())]);
-        assert_eq!(of_profile(text, "backup"), [("region".to_owned(), "eu-1".to_owned())]);
-        assert_eq!(of_profile(text, "other"), []);
     }
 }

@@ -3,12 +3,13 @@
 use std::fs;
 use std::path::Path;
 
+use hadoop_common::tools::time::now_ms;
 use md5::{Digest, Md5};
 
 use super::catalog::{Image, Piece};
 use super::edits::PieceWriter;
-use super::namenode_source::Namespace;
-use super::restorer::{Restorer, Target};
+use super::namespace::Namespace;
+use super::restorer::{Restored, Restorer, Target};
 use super::store::Store;
 use crate::editlog::{encode_op, verify};
 use crate::types::{LayoutVersion, TxId};
@@ -155,20 +156,74 @@ async fn a_namespace_is_never_overwritten_and_an_interrupted_restore_is_repeated
 #[tokio::test]
 async fn damage_and_gaps_are_found() {
     let archive = Archive::whole().await;
-    assert_eq!(archive.restorer().await.verify().await.unwrap(), 26);
+    let whole = archive.restorer().await.verify().await.unwrap();
+    assert_eq!((whole.txns, whole.problems), (26, vec![]));
     let piece = "edits/00000000000000000021-00000000000000000030.zst";
     let path = archive.directory.path().join("CID-a.7/timeline-1000").join(piece);
     let mut content = fs::read(&path).unwrap();
     let middle = content.len() / 2;
     content[middle] ^= 1;
     fs::write(&path, content).unwrap();
-    let error = archive.restorer().await.verify().await.unwrap_err();
-    assert!(format!("{error:#}").contains(piece), "{error:#}");
+    let problems = archive.restorer().await.verify().await.unwrap().problems;
+    assert!(matches!(&problems[..], [only] if only.contains(piece)), "{problems:?}");
     let directory = tempfile::tempdir().unwrap();
     let restorer = archive.restorer().await;
     assert!(restorer.restore(Target::Transaction(TxId(29)), None, directory.path()).await.is_err());
     assert!(!directory.path().join("current").exists(), "half of it is nothing");
     restorer.restore(Target::Newest, None, directory.path()).await.unwrap();
+    fs::remove_file(path).unwrap();
+    let problems = archive.restorer().await.verify().await.unwrap().problems;
+    assert!(matches!(&problems[..], [only] if only.contains("21 to 29 cannot be")), "{problems:?}");
+}
+
+async fn restored(restorer: &Restorer, target: Target) -> Result<Restored, String> {
+    let directory = tempfile::tempdir().unwrap();
+    restorer.restore(target, None, directory.path()).await.map_err(|error| format!("{error:#}"))
+}
+
+#[tokio::test]
+async fn a_time_is_restored_exactly_or_refused() {
+    let archive = Archive::whole().await;
+    archive.add_image(50, b"fifty").await;
+    archive.add_edits(51, 60, true).await;
+    // A `chmod` has no time.
+    let piece =
+        Piece { first: TxId(61), last: TxId(61), is_finished: false, bytes: 0, written_ms: 0 };
+    let mut writer =
+        PieceWriter::begin(&archive.timeline, &piece, LayoutVersion::CURRENT).await.unwrap();
+    writer.add(&encode_op(7, TxId(61), b"")).await.unwrap();
+    writer.finish().await.unwrap();
+    let restorer = archive.restorer().await;
+    for (at_ms, last) in [(11_000, 11), (36_000, 36), (55_500, 55), (70_000, 60), (now_ms(), 61)] {
+        assert_eq!(restored(&restorer, Target::Time(at_ms)).await.unwrap().last, TxId(last));
+    }
+    for (at_ms, text) in [(5_000, "begins after"), (45_000, "--to-txid 36"), (u64::MAX, "future")] {
+        let refused = restored(&restorer, Target::Time(at_ms)).await.unwrap_err();
+        assert!(refused.contains(text), "{refused}");
+    }
+}
+
+#[tokio::test]
+async fn an_older_image_stands_in_for_a_damaged_one() {
+    let archive = Archive::whole().await;
+    let name = format!("images/{:020}-{}.zst", 30, hex::encode(Md5::digest(b"thirty")));
+    archive.timeline.put(&name, b"rotten".to_vec()).await.unwrap();
+    let restored = restored(&archive.restorer().await, Target::Newest).await.unwrap();
+    assert_eq!((restored.last, restored.at_ms), (TxId(36), Some(36_000)));
+    assert!(restored.warnings[0].contains(&name), "{restored:?}");
+}
+
+#[tokio::test]
+async fn a_part_that_an_archiver_replaces_meanwhile_is_read_from_its_segment() {
+    let archive = Archive::whole().await;
+    fs::create_dir(archive.directory.path().join("lost+found")).unwrap();
+    let restorer = archive.restorer().await;
+    archive.add_edits(31, 40, true).await;
+    fs::remove_dir_all(archive.directory.path().join("CID-a.7/timeline-1000/open")).unwrap();
+    assert!(restorer.verify().await.unwrap().problems.is_empty());
+    let directory = tempfile::tempdir().unwrap();
+    restorer.restore(Target::Newest, None, directory.path()).await.unwrap();
+    assert_eq!(edits(directory.path()), [(31, 33), (34, 36), (37, 41)]);
 }
 
 #[tokio::test]
@@ -177,7 +232,7 @@ async fn what_removed_a_path_is_shown_once() {
     archive.add_edits(15, 25, false).await;
     let found = archive.restorer().await.changes("/d/17").await.unwrap();
     assert_eq!(found.len(), 1, "{found:?}");
-    assert_eq!((found[0].0, found[0].1), (TxId(17), Some(17_000)));
+    assert_eq!((found[0].txid, found[0].at_ms), (TxId(17), Some(17_000)));
 }
 
 #[tokio::test]
@@ -187,7 +242,7 @@ async fn one_deletion_is_left_out_if_nothing_later_depends_on_it() {
     let restorer = archive.restorer().await;
     let restored =
         restorer.restore(Target::Newest, Some(TxId(25)), directory.path()).await.unwrap();
-    assert_eq!((restored.last, restored.unmarked), (TxId(36), None));
+    assert_eq!((restored.last, restored.warnings), (TxId(36), vec![]));
     let current = directory.path().join("current");
     // The image of transaction 30 has the deletion.
     assert!(current.join("fsimage_0000000000000000010").exists());

@@ -136,7 +136,7 @@ impl NodeClient {
         Ok(Answer::Done)
     }
 
-    pub(super) async fn journal_state(&self) -> Result<Answer, NodeFailure> {
+    async fn journal_state(&self) -> Result<Answer, NodeFailure> {
         let request = GetJournalStateRequestProto {
             jid: wire::journal_id_proto(&self.journal),
             name_service_id: self.name_service_id(),

@@ -1,19 +1,28 @@
 //! `journalnode archive`: keeps a copy of the namespace elsewhere.
 
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use hadoop_common::conf::{Configuration, Environment, GenericOptions, TimeUnit};
 use hadoop_common::logging::LogFormat;
+use hadoop_common::prometheus::Exposition;
+use hadoop_common::tools::time::{ago, now_ms};
 use hadoop_common::tools::{ToolExit, report};
+use rustix::fs::Mode;
+use rustix::process::umask;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep_until, timeout};
 use tracing::{info, warn};
 
 use super::block_on;
 use super::status::{Quorum, quorums};
-use crate::archive::{Archiver, ArchiverOptions, Restorer, Store};
+use crate::archive::{Archiver, ArchiverOptions, Progress, Restorer, Store};
 use crate::logging::LogLevels;
 
 /// Keep a copy of the namespace elsewhere, seconds old.
@@ -22,8 +31,8 @@ use crate::logging::LogLevels;
 /// and changes nothing there. It works with Java's daemons alone. `journalnode restore` makes a
 /// NameNode's directory of any moment from it.
 ///
-/// Exit status: 0 after SIGINT or SIGTERM, or if all is well with --once or --verify; 1 if something
-/// is missing or damaged; 2 if it could not start.
+/// Exit status: 0 if the service was stopped, or if all is well with --once or --verify; 1 if --verify
+/// finds something missing or damaged; 2 if it could not do its work.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -44,6 +53,10 @@ pub struct Options {
     /// Delete what is older, such as 30d. The newest moment always stays.
     #[arg(long, value_name = "TIME")]
     keep: Option<String>,
+    /// Write the time of the last complete copy to this file, for the textfile collector of
+    /// Prometheus' node_exporter.
+    #[arg(long, value_name = "FILE", conflicts_with = "verify")]
+    metrics_file: Option<PathBuf>,
     /// The journal; required if there are several.
     #[arg(long, value_name = "JOURNAL")]
     journal: Option<String>,
@@ -55,10 +68,13 @@ pub struct Options {
 /// The time between two passes. What is acknowledged in it is lost with the whole cluster.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// For so many times as long as JournalNodes were busy with it, they are left alone.
-const REST: u32 = 9;
+/// The time between two passes, in multiples of what Java's JournalNodes took to send known edits again.
+const REST: u32 = 10;
 
-/// The time before another try. It lists the archive anew.
+/// The length of a pass from which it is logged.
+const SLOW: Duration = Duration::from_secs(15);
+
+/// The longest time before another try. It lists the archive anew.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The longest time between two passes.
@@ -69,10 +85,14 @@ pub fn run(options: &Options) -> ToolExit {
     let ended = block_on(async {
         let mut terminate = signal(SignalKind::terminate())?;
         tokio::select! {
-            interrupted = tokio::signal::ctrl_c() => Ok(interrupted.map(|()| ToolExit::Clean)?),
-            _ = terminate.recv() => Ok(ToolExit::Clean),
-            ended = options.run() => ended,
+            interrupted = tokio::signal::ctrl_c() => interrupted?,
+            _ = terminate.recv() => {}
+            ended = options.run() => return ended,
         }
+        if options.once || options.verify {
+            bail!("interrupted before the end");
+        }
+        Ok(ToolExit::Clean)
     });
     ended.unwrap_or_else(|error| ToolExit::failed("journalnode", format_args!("{error:#}")))
 }
@@ -81,57 +101,74 @@ impl Options {
     async fn run(&self) -> Result<ToolExit> {
         let store = Store::open(&self.to)?;
         if self.verify {
-            return self.verify(&store).await;
+            return verify(&store).await;
         }
         let conf = self.conf()?;
         let keep = self.keep.as_ref().map(|keep| keep_time(&conf, keep)).transpose()?;
         let quorum = chosen(quorums(&conf)?, self.journal.as_deref())?;
-        let (nameservice, options) = (quorum.nameservice.as_deref(), ArchiverOptions { keep });
+        let options = ArchiverOptions { keep, is_once: self.once };
+        let nameservice = quorum.nameservice.as_deref();
         let mut archiver = Archiver::new(&conf, nameservice, &quorum.uri, store, options)?;
+        let name = nameservice.unwrap_or(&quorum.uri.journal_id);
+        LogLevels::install(LogFormat::of_process("JOURNALNODE_LOG_FORMAT"))?;
+        // An archive has every name in HDFS, and the keys that sign tokens.
+        umask(umask(Mode::RWXO) | Mode::RWXO);
         if self.once {
-            let progress = archiver.run_once().await?;
-            let last = progress.last.map_or_else(|| "nothing".to_owned(), |last| last.to_string());
-            println!("archived up to transaction {last}");
+            let progress = self.pass(&mut archiver, name).await?;
+            println!("archived up to transaction {}", progress.last);
             return Ok(ToolExit::Clean);
         }
-        // A service: its lines have times, and levels that RUST_LOG sets.
-        LogLevels::install(LogFormat::of_process("JOURNALNODE_LOG_FORMAT"))?;
-        let mut said = String::new();
+        let mut failure = None;
+        let mut pause = INTERVAL;
         loop {
-            let pause = match archiver.run_and_announce().await {
+            let begun = Instant::now();
+            match self.pass(&mut archiver, name).await {
                 Ok(progress) => {
-                    if !said.is_empty() {
-                        said.clear();
-                        let last = progress.last.map_or(0, |last| last.0);
-                        info!("archiving again, up to transaction {last}");
+                    if failure.take().is_some() {
+                        info!("archiving again, up to transaction {}", progress.last);
                     }
-                    (progress.reading * REST).clamp(INTERVAL, LONGEST_INTERVAL)
+                    pause = (progress.reading * REST).clamp(INTERVAL, LONGEST_INTERVAL);
                 }
                 Err(error) => {
                     let text = format!("{error:#}");
-                    if text != said {
+                    pause =
+                        if failure.is_some() { (pause * 2).min(RETRY_INTERVAL) } else { INTERVAL };
+                    if failure.as_ref() != Some(&text) {
                         warn!("{text}; trying again");
-                        said = text;
                     }
-                    RETRY_INTERVAL
+                    failure = Some(text);
                 }
-            };
-            sleep(pause).await;
+            }
+            sleep_until(begun + pause).await;
         }
     }
 
-    async fn verify(&self, store: &Store) -> Result<ToolExit> {
-        let restorer = Restorer::open(store, None).await?;
-        match restorer.verify().await {
-            Ok(txns) => {
-                println!("{txns} transactions and all images are whole");
-                Ok(ToolExit::Clean)
+    /// Copies all that is new, and reports it.
+    async fn pass(&self, archiver: &mut Archiver, nameservice: &str) -> Result<Progress> {
+        let begun_ms = now_ms();
+        let done = {
+            let (mut copy, mut limit) = (pin!(archiver.copy()), SLOW);
+            loop {
+                match timeout(limit, &mut copy).await {
+                    Ok(done) => break done,
+                    Err(_) => warn!(
+                        "copying began {}: {} or a JournalNode is slow or away, or there is much to catch up",
+                        ago(begun_ms, now_ms()),
+                        self.to
+                    ),
+                }
+                limit *= 2;
             }
-            Err(error) => {
-                report("journalnode", format_args!("{error:#}"));
-                Ok(ToolExit::Found)
-            }
+        };
+        if !self.once {
+            archiver.announce(begun_ms, &done).await;
         }
+        if let (Ok(_), Some(file)) = (&done, &self.metrics_file) {
+            write_metrics(file, nameservice, begun_ms).with_context(|| {
+                format!("all is archived, but {} cannot be written", file.display())
+            })?;
+        }
+        done
     }
 
     fn conf(&self) -> Result<Configuration> {
@@ -143,6 +180,38 @@ impl Options {
         conf.warnings().iter().for_each(|warning| eprintln!("journalnode: {warning}"));
         Ok(conf)
     }
+}
+
+async fn verify(store: &Store) -> Result<ToolExit> {
+    let (mut txns, mut exit) = (0, ToolExit::Clean);
+    for namespace in Restorer::open_all(store).await? {
+        let found = namespace.verify().await?;
+        txns += found.txns;
+        for problem in found.problems {
+            report("journalnode", problem);
+            exit = ToolExit::Found;
+        }
+    }
+    if exit == ToolExit::Clean {
+        println!("{txns} transactions and all images are whole");
+    }
+    Ok(exit)
+}
+
+/// The metric has the controllers' name, so that the same alert holds beside Java's daemons.
+fn write_metrics(file: &Path, nameservice: &str, at_ms: u64) -> io::Result<()> {
+    let mut metrics = Exposition::default();
+    let kind = ("gauge", "When the backup last had everything, as Unix time.");
+    metrics.add(
+        ("zkfc_backup_timestamp_seconds", ""),
+        kind,
+        &[("nameservice", nameservice)],
+        at_ms as f64 / 1e3,
+    );
+    let unfinished = file.with_added_extension("new");
+    fs::write(&unfinished, metrics.text())?;
+    fs::set_permissions(&unfinished, Permissions::from_mode(0o644))?;
+    fs::rename(unfinished, file)
 }
 
 fn keep_time(conf: &Configuration, text: &str) -> Result<Duration> {

@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
-use hadoop_common::tools::ToolExit;
 use hadoop_common::tools::terminal::line;
 use hadoop_common::tools::time::{parse_utc, utc};
+use hadoop_common::tools::{ToolExit, report};
 
 use super::block_on;
-use crate::archive::{Restored, Restorer, Store, Target};
+use crate::archive::{Disappearance, Restored, Restorer, Store, Target};
 use crate::types::TxId;
 
 /// Make a NameNode's directory of any moment from an archive.
@@ -52,6 +52,9 @@ pub struct Options {
     /// The namespace; required if there are several.
     #[arg(long, value_name = "NAMESPACE")]
     namespace: Option<String>,
+    /// The history to use, as --list shows it. After a restore, transaction ids come a second time.
+    #[arg(long, value_name = "NUMBER", conflicts_with = "list")]
+    timeline: Option<u64>,
 }
 
 /// Does what was asked and prints to standard output.
@@ -62,28 +65,44 @@ pub fn run(options: &Options) -> ToolExit {
 
 impl Options {
     async fn run(&self) -> Result<ToolExit> {
-        let restorer = Restorer::open(&Store::open(&self.from)?, self.namespace.as_deref()).await?;
+        let store = Store::open(&self.from)?;
+        if self.list {
+            return self.list(&store).await;
+        }
+        let mut restorer = Restorer::open(&store, self.namespace.as_deref()).await?;
+        if let Some(number) = self.timeline {
+            restorer.choose_timeline(number)?;
+        }
         if let Some(path) = &self.deleted {
             return show_changes(&restorer, path).await;
         }
-        if let Some(into) = &self.into {
-            let restored = restorer.restore(self.target()?, self.without.map(TxId), into).await?;
-            print!("{}", next_steps(&restored));
-            return Ok(ToolExit::Clean);
-        }
-        if !self.list {
-            bail!("say what to do: --list, --deleted PATH or --into DIRECTORY");
-        }
-        let moments = restorer.moments();
-        for moment in &moments {
-            println!(
-                "transactions {} to {}, archived until {}",
-                moment.image.txid,
-                moment.last,
-                utc(moment.until_ms)
+        let into = self
+            .into
+            .as_ref()
+            .context("say what to do: --list, --deleted PATH or --into DIRECTORY")?;
+        let restored = restorer.restore(self.target()?, self.without.map(TxId), into).await?;
+        restored.warnings.iter().for_each(|warning| report("journalnode", warning));
+        print!("{}", next_steps(&restored));
+        Ok(ToolExit::Clean)
+    }
+
+    async fn list(&self, store: &Store) -> Result<ToolExit> {
+        let all = match &self.namespace {
+            Some(name) => vec![Restorer::open(store, Some(name)).await?],
+            None => Restorer::open_all(store).await?,
+        };
+        let ranges = all.iter().flat_map(|one| one.moments().map(|range| (&one.name, range)));
+        let mut ranges: Vec<_> = ranges.collect();
+        ranges.sort_by_key(|(_, (_, range))| range.image.written_ms);
+        for (name, (timeline, range)) in &ranges {
+            let (since, until) = (utc(range.image.written_ms), utc(range.until_ms));
+            let text = format!(
+                "namespace {name}, timeline {timeline}: transactions {} to {}, archived from {since} until {until}",
+                range.image.txid, range.last
             );
+            print!("{}", line(text));
         }
-        Ok(if moments.is_empty() { ToolExit::Found } else { ToolExit::Clean })
+        Ok(if ranges.is_empty() { ToolExit::Found } else { ToolExit::Clean })
     }
 
     fn target(&self) -> Result<Target> {
@@ -98,32 +117,39 @@ impl Options {
 }
 
 async fn show_changes(restorer: &Restorer, path: &str) -> Result<ToolExit> {
-    let changes = restorer.changes(path.trim_end_matches('/')).await?;
-    for (txid, at_ms, change) in &changes {
+    // As `hdfs dfs` takes it.
+    let plain =
+        path.split_once("://").map_or(path, |(_, rest)| rest.trim_start_matches(|c| c != '/'));
+    ensure!(plain.starts_with('/'), "--deleted {path}: give the whole path, such as /user/anna");
+    let changes = restorer.changes(plain.trim_end_matches('/')).await?;
+    for Disappearance { timeline, txid, at_ms, change } in &changes {
         let at = at_ms.map_or_else(|| "at an unknown time".to_owned(), utc);
-        print!("{}", line(format_args!("transaction {txid}, {at}: {change}")));
+        print!("{}", line(format_args!("timeline {timeline}, transaction {txid}, {at}: {change}")));
     }
-    let Some((last, ..)) = changes.last() else {
+    let Some(Disappearance { timeline, txid, .. }) = changes.last() else {
         println!("nothing in the archive made {path} disappear");
         return Ok(ToolExit::Found);
     };
-    println!("--to-txid {} restores the moment before the last one", last.previous());
-    println!("--without {last} keeps what was done later, if it is a deletion");
+    println!(
+        "--to-txid {} --timeline {timeline} restores the moment before the last one",
+        txid.previous()
+    );
+    println!(
+        "--without {txid} --timeline {timeline} keeps what was done later, if it is a deletion"
+    );
     Ok(ToolExit::Clean)
 }
 
 fn next_steps(restored: &Restored) -> String {
-    let Restored { directory, last, namespace, unmarked } = restored;
-    let warning = unmarked.as_ref().map_or_else(String::new, |why| {
-        format!("Archive to another place from now on, as this one cannot be written: {why}\n")
-    });
+    let Restored { directory, timeline, last, at_ms, namespace, .. } = restored;
+    let at = at_ms.map_or_else(String::new, |at_ms| format!(" ({})", utc(at_ms)));
     format!(
-        "{} holds the namespace as of transaction {last}, of Hadoop {}.\n\
-         Next, while all NameNodes and controllers are off:\n\
+        "{} holds the namespace as of transaction {last}{at} in timeline {timeline}, of Hadoop {}.\n\
+         Next, while all NameNodes and controllers are off (docs/restore.md):\n\
          \x20 1. on each JournalNode, stop it, move the journal's directory aside, and start it\n\
          \x20 2. here: hdfs namenode -initializeSharedEdits\n\
-         \x20 3. start this NameNode, in safe mode until its files were checked (docs/restore.md)\n\
-         \x20 4. on the others: hdfs namenode -bootstrapStandby, and start them\n{warning}",
+         \x20 3. start this NameNode, in safe mode until its files were checked\n\
+         \x20 4. on the others: move `current` aside, hdfs namenode -bootstrapStandby, and start them\n",
         directory.display(),
         namespace.software_version,
     )

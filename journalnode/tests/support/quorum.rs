@@ -60,7 +60,7 @@ impl Quorum {
     }
 
     /// The serial number may have gaps, of a node that something was not sent to.
-    fn info(&mut self, committed: u64) -> hadoop_proto::qjournal::RequestInfoProto {
+    pub fn info(&mut self, committed: u64) -> hadoop_proto::qjournal::RequestInfoProto {
         self.serial += 1;
         let committed_tx_id = Some(committed).filter(|txid| *txid > 0);
         let info = requests::info("j", 1, self.serial);

@@ -26,6 +26,7 @@ fn a_namenode_is_converted_checkpointed_and_upgraded() {
         cluster.start_client()?;
         convert_to_ha(&mut cluster).context("conversion to HA")?;
         checkpoint(&mut cluster).context("checkpoints and purges")?;
+        cluster.archive()?;
         restart_with_upgrade(&mut cluster).context("upgrade from what is left")?;
         roll_back(&mut cluster).context("rollback")?;
         finalize(&mut cluster).context("upgrade and finalize")?;
@@ -137,7 +138,10 @@ fn upgrade(cluster: &mut Cluster) -> Result<()> {
     ensure!(promises(cluster)? >= promised, "an upgrade lowered a promise");
     ensure!(!cluster.exists("/upgraded")?, "/upgraded survived the rollback");
     // With -upgrade a NameNode comes up active by itself.
-    cluster.mkdirs("/upgraded")
+    cluster.mkdirs("/upgraded")?;
+    let log = cluster.archive()?;
+    ensure!(log.contains("upgraded or rolled back: beginning timeline"), "{log}");
+    Ok(())
 }
 
 fn roll_back(cluster: &mut Cluster) -> Result<()> {

@@ -49,6 +49,7 @@ fn every_connection_is_authenticated() {
         write_and_replace(&mut cluster, "authentication")?;
         come_back_wiped(&mut cluster).context("a wiped node")?;
         cluster.ensure_segments_whole()?;
+        cluster.archive().context("archive")?;
         let status = tool(&cluster, &["status"], None)?;
         let said = String::from_utf8_lossy(&status.stdout).into_owned();
         ensure!(status.status.success(), "{said}{}", String::from_utf8_lossy(&status.stderr));

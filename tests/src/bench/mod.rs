@@ -24,3 +24,8 @@ pub use samples::{Samples, Verdict};
 
 /// Time limit for a JournalNode with many segments to answer.
 const START_LIMIT: Duration = Duration::from_secs(120);
+
+/// Returns the processor time that a daemon has used so far.
+pub fn cpu_of(daemon: &crate::process::Daemon) -> anyhow::Result<Duration> {
+    journal::cpu(&std::fs::read_to_string(format!("/proc/{}/stat", daemon.pid()))?)
+}

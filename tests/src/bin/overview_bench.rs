@@ -7,9 +7,10 @@ use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
+use system_tests::bench::cpu_of;
 use system_tests::ha::HaCluster;
 use system_tests::hadoop::{FailoverControllerKind::Rust, http_body};
-use system_tests::process::{Daemon, WorkDir};
+use system_tests::process::WorkDir;
 
 const DEFAULT_SECONDS: u64 = 60;
 
@@ -78,10 +79,4 @@ fn watch(address: Option<SocketAddrV4>, length: Duration) -> Result<()> {
 /// Returns the processor time of the first JournalNode and of the second controller so far.
 fn cpu(cluster: &mut HaCluster) -> Result<[Duration; 2]> {
     Ok([cpu_of(cluster.journalnodes[0].daemon()?)?, cpu_of(cluster.controllers[1].daemon()?)?])
-}
-
-fn cpu_of(daemon: &Daemon) -> Result<Duration> {
-    let pid = daemon.pid().as_raw_nonzero();
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
-    system_tests::bench::journal::cpu(&stat)
 }

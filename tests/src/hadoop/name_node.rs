@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use rustix::process::Signal;
 
-use super::{Site, java, jmx_bean};
+use super::{Jvm, Site, java_on, jmx_bean};
 use crate::process::{Daemon, Launcher, PortLease, run_to_end};
 
 /// Time limit for a NameNode to answer for its HA state.
@@ -21,6 +21,7 @@ pub struct NameNode {
     root: PathBuf,
     rpc: PortLease,
     http: PortLease,
+    jvm: Jvm,
     daemon: Option<Daemon>,
 }
 
@@ -31,7 +32,12 @@ impl NameNode {
     /// Creates a NameNode that keeps everything under `root`; not started.
     pub fn new(id: &str, root: &Path) -> Result<Self> {
         let (rpc, http) = (PortLease::take()?, PortLease::take()?);
-        Ok(Self { id: id.into(), root: root.join(id), rpc, http, daemon: None })
+        Ok(Self { id: id.into(), root: root.join(id), rpc, http, jvm: Jvm::Quick, daemon: None })
+    }
+
+    /// Uses such a JVM from the next start on.
+    pub fn run_on(&mut self, jvm: Jvm) {
+        self.jvm = jvm;
     }
 
     /// Writes its site files: `shared` and its own id and directory.
@@ -47,14 +53,14 @@ impl NameNode {
     /// Runs `hdfs namenode <args>` to its end, answering yes to what it asks.
     pub fn run(&self, args: &[&str]) -> Result<()> {
         let name = format!("{} {}", self.id, args.join(" "));
-        let mut command = java(&Launcher::here(), &self.conf_dir(), Self::CLASS)?;
+        let mut command = java_on(self.jvm, &Launcher::here(), &self.conf_dir(), Self::CLASS)?;
         command.args(args);
         run_to_end(&name, command, &self.log(), COMMAND_LIMIT)
     }
 
     /// Starts the daemon, with a start option such as `-upgrade` if any, without waiting.
     pub fn spawn(&mut self, args: &[&str]) -> Result<()> {
-        let mut command = java(&Launcher::here(), &self.conf_dir(), Self::CLASS)?;
+        let mut command = java_on(self.jvm, &Launcher::here(), &self.conf_dir(), Self::CLASS)?;
         command.args(args);
         self.daemon = Some(Daemon::spawn(&self.id, command, &self.log())?);
         Ok(())

@@ -111,7 +111,7 @@ impl Trial {
 const FENCED_LIMIT: Duration = Duration::from_secs(10);
 
 /// The steps for a cluster, by the names of the columns.
-const STEPS: [(&str, Take<Trial>); 14] = [
+const STEPS: [(&str, Take<Trial>); 15] = [
     ("format", format),
     ("formatZK", |trial| trial.format_zookeeper()),
     ("shared edits", initialize_shared_edits),
@@ -123,6 +123,7 @@ const STEPS: [(&str, Take<Trial>); 14] = [
     ("kill controller", kill_controller),
     ("kill JournalNode", kill_journalnode),
     ("beside Java's", mix),
+    ("archive", |trial| trial.cluster.archive().map(drop)),
     ("nothing lost", |trial| trial.conclude()),
     ("format again", format_again),
     ("hand over", hand_over),

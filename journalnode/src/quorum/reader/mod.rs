@@ -15,14 +15,14 @@ use tokio::time::{Instant, timeout_at};
 use tracing::debug;
 
 use super::engine::{
-    Answer, NodeFailure, NodeIndex, Op, OpDecoder, Operation, QuorumError, QuorumLost, Tally,
-    Verdict, agreed_prefix,
+    NodeFailure, NodeIndex, Op, OpDecoder, Operation, QuorumError, QuorumLost, Tally, Verdict,
+    agreed_prefix,
 };
 use super::node_client::{NodeClient, ask, names};
 use super::{NamespaceInfo, QuorumOptions};
 use crate::engine::ManifestEntry;
 use crate::fetch::segment_url::segment_url;
-use crate::types::{Epoch, JournalId, LayoutVersion, StorageInfo, TxId};
+use crate::types::{JournalId, LayoutVersion, StorageInfo, TxId};
 
 pub use segment_stream::{ReadError, SegmentReadError};
 
@@ -97,42 +97,6 @@ impl QuorumReader {
             Err(error) => debug!("no cached edits from {since} on, reading files: {error}"),
         }
         self.edits_of_files(since).await.map(CommittedEdits::new)
-    }
-
-    /// Returns the same with the last transactions that were acknowledged. A writer tells with the next
-    /// batch that one is committed, and Hadoop 2.7 does not tell it at all. So what a majority has
-    /// written counts, unless a recovery is under way, which may take it back.
-    pub(crate) async fn acknowledged_edits(
-        &self,
-        since: TxId,
-    ) -> Result<CommittedEdits, ReadError> {
-        let committed = self.committed_edits(since).await?;
-        if !committed.is_empty() {
-            return Ok(committed);
-        }
-        let before = self.common_promise().await?;
-        let manifests = self.manifest(since, true).await?;
-        let sources = sources(since, &manifests, |entry| entry.end.filter(|_| entry.in_progress));
-        if before.is_none() || sources.is_empty() {
-            return Ok(committed);
-        }
-        let written = self.agreed(since, &sources).await?;
-        let is_calm = self.common_promise().await? == before;
-        Ok(if is_calm { CommittedEdits::new(written) } else { committed })
-    }
-
-    /// Returns the epoch that a majority has promised; `None` if they differ.
-    async fn common_promise(&self) -> Result<Option<Epoch>, QuorumError> {
-        let call = async |node: Arc<NodeClient>| node.journal_state().await;
-        let tally = Tally::majority_of(self.nodes.len());
-        let limit = self.options.timeouts.read;
-        let tally = ask(&self.nodes, Operation::JournalState, tally, limit, call).await?;
-        let mut promises = tally.successes().filter_map(|(_, answer)| match answer {
-            Answer::JournalState { promised, .. } => Some(*promised),
-            _ => None,
-        });
-        let first = promises.next();
-        Ok(first.filter(|first| promises.all(|promise| promise == *first)))
     }
 
     /// `None` if the nodes do not agree on anything: their files may have more.

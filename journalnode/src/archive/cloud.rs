@@ -1,0 +1,167 @@
+//! Credentials and addresses, from where the clouds' own tools take them.
+
+use std::collections::BTreeMap;
+use std::{env, fs};
+
+use object_store::ObjectStoreScheme;
+
+type Variables = BTreeMap<String, String>;
+
+/// They come from one source together: a token is valid with its own key only.
+const AWS_CREDENTIALS: [&str; 3] =
+    ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
+
+/// Returns the options of the library for a store; `None` if that is of none of the three clouds.
+pub(super) fn options(scheme: &ObjectStoreScheme) -> Option<Vec<(String, String)>> {
+    let variables = env::vars_os()
+        .filter_map(|(key, value)| Some((key.into_string().ok()?, value.into_string().ok()?)));
+    options_of(scheme, variables.collect())
+}
+
+fn options_of(
+    scheme: &ObjectStoreScheme,
+    mut variables: Variables,
+) -> Option<Vec<(String, String)>> {
+    variables.retain(|_, value| !value.is_empty());
+    let prefix = match scheme {
+        ObjectStoreScheme::AmazonS3 => {
+            add_amazons_files(&mut variables);
+            "AWS_"
+        }
+        ObjectStoreScheme::MicrosoftAzure => {
+            add_azures_names(&mut variables);
+            "AZURE_"
+        }
+        ObjectStoreScheme::GoogleCloudStorage => "GOOGLE_",
+        _ => return None,
+    };
+    // The library would also take TOKEN, REGION or TIMEOUT, which are other programs'.
+    variables.retain(|name, _| name.starts_with(prefix));
+    // Only an address that says so is reached without TLS.
+    let is_plain =
+        variables.iter().any(|(name, url)| name.contains("ENDPOINT") && url.starts_with("http://"));
+    // The library's limit of 30 s for a whole request would end each download of a large image.
+    let defaults = [("timeout", "24h"), ("read_timeout", "60s")].into_iter();
+    let defaults = defaults.chain(is_plain.then_some(("allow_http", "true")));
+    Some(defaults.map(|(key, value)| (key.to_owned(), value.to_owned())).chain(variables).collect())
+}
+
+fn add_amazons_files(variables: &mut Variables) {
+    let profile = variables.get("AWS_PROFILE").map_or("default", String::as_str).to_owned();
+    let home = variables.get("HOME").cloned().unwrap_or_default();
+    for (alias, name) in
+        [("AWS_DEFAULT_REGION", "AWS_REGION"), ("AWS_ENDPOINT", "AWS_ENDPOINT_URL")]
+    {
+        rename(variables, alias, name);
+    }
+    for (variable, file) in
+        [("AWS_SHARED_CREDENTIALS_FILE", "credentials"), ("AWS_CONFIG_FILE", "config")]
+    {
+        let path =
+            variables.get(variable).cloned().unwrap_or_else(|| format!("{home}/.aws/{file}"));
+        let has_credentials = variables.contains_key(AWS_CREDENTIALS[0]);
+        let content = fs::read(path).unwrap_or_default();
+        // A byte order mark chooses another encoding.
+        let (text, ..) = encoding_rs::UTF_8.decode(&content);
+        for (key, value) in of_profile(&text, &profile) {
+            let name = format!("AWS_{}", key.to_ascii_uppercase().trim_start_matches("AWS_"));
+            if !(has_credentials && AWS_CREDENTIALS.contains(&name.as_str())) {
+                variables.entry(name).or_insert(value);
+            }
+        }
+    }
+}
+
+/// The command `az` has other names than the library.
+fn add_azures_names(variables: &mut Variables) {
+    rename(variables, "AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_ACCOUNT_NAME");
+    rename(variables, "AZURE_STORAGE_KEY", "AZURE_STORAGE_ACCOUNT_KEY");
+    let connection = variables.remove("AZURE_STORAGE_CONNECTION_STRING").unwrap_or_default();
+    for (key, value) in connection.split(';').filter_map(|part| part.trim().split_once('=')) {
+        let name = match key {
+            "AccountName" => "AZURE_STORAGE_ACCOUNT_NAME",
+            "AccountKey" => "AZURE_STORAGE_ACCOUNT_KEY",
+            "BlobEndpoint" => "AZURE_STORAGE_ENDPOINT",
+            "SharedAccessSignature" => "AZURE_STORAGE_SAS_TOKEN",
+            _ => continue,
+        };
+        variables.insert(name.to_owned(), value.to_owned());
+    }
+}
+
+fn rename(variables: &mut Variables, alias: &str, name: &str) {
+    if let Some(value) = variables.remove(alias) {
+        variables.entry(name.to_owned()).or_insert(value);
+    }
+}
+
+/// Returns the settings of a profile in one of the files of Amazon's tools.
+fn of_profile(text: &str, profile: &str) -> Vec<(String, String)> {
+    let mut is_meant = false;
+    let mut found = Vec::new();
+    for line in text.trim_start_matches('\u{feff}').lines().map(str::trim) {
+        if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
+            is_meant = name.trim().trim_start_matches("profile ").trim() == profile;
+        } else if let Some((key, value)) = line.split_once('=')
+            && is_meant
+            && !line.starts_with(['#', ';'])
+        {
+            found.push((key.trim().to_owned(), value.trim().to_owned()));
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn chosen(scheme: &ObjectStoreScheme, variables: &[(&str, &str)]) -> Vec<String> {
+        let variables =
+            variables.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
+        let options = options_of(scheme, variables.collect()).unwrap();
+        options[2..].iter().map(|(key, value)| format!("{key}={value}")).collect()
+    }
+
+    #[test]
+    fn credentials_come_from_one_source_and_other_programs_variables_do_not_count() {
+        let home = tempfile::tempdir().unwrap();
+        fs::create_dir(home.path().join(".aws")).unwrap();
+        let file =
+            "\u{feff}[default]\r\naws_access_key_id=old\r\naws_session_token=t\r\nregion=eu-1\r\n";
+        let as_powershell_saves: Vec<u8> = file.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        fs::write(home.path().join(".aws/credentials"), as_powershell_saves).unwrap();
+        let variables =
+            [("HOME", home.path().to_str().unwrap()), ("TOKEN", "x"), ("AWS_ACCESS_KEY_ID", "new")];
+        assert_eq!(
+            chosen(&ObjectStoreScheme::AmazonS3, &variables),
+            ["AWS_ACCESS_KEY_ID=new", "AWS_REGION=eu-1"]
+        );
+    }
+
+    #[test]
+    fn a_connection_string_of_azure_is_read() {
+        let text =
+            "DefaultEndpointsProtocol=http;AccountName=a;AccountKey=k==;BlobEndpoint=http://h/a;";
+        assert_eq!(
+            chosen(
+                &ObjectStoreScheme::MicrosoftAzure,
+                &[("AZURE_STORAGE_CONNECTION_STRING", text)]
+            ),
+            [
+                "allow_http=true",
+                "AZURE_STORAGE_ACCOUNT_KEY=k==",
+                "AZURE_STORAGE_ACCOUNT_NAME=a",
+                "AZURE_STORAGE_ENDPOINT=http://h/a"
+            ]
+        );
+    }
+
+    #[test]
+    fn the_files_of_amazons_tools_are_read() {
+        let text = "\u{feff}[default]\r\naws_access_key_id = A\r\n# c = d\r\n\r\n[profile backup]\r\nregion=eu-1\r\n";
+        assert_eq!(of_profile(text, "default"), [("aws_access_key_id".to_owned(), "A".to_owned())]);
+        assert_eq!(of_profile(text, "backup"), [("region".to_owned(), "eu-1".to_owned())]);
+        assert_eq!(of_profile(text, "other"), []);
+    }
+}

@@ -1,0 +1,247 @@
+//! Appends a journal's edits to a timeline, as long as they are of the same history.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use hadoop_common::tools::time::now_ms;
+use tracing::warn;
+
+use super::catalog::Piece;
+use super::edits::{OpStream, PieceWriter};
+use super::journal_source::{JournalSource, Listing, Segment};
+use super::namespace::Namespace;
+use super::open_segment::{OpenSegment, Part, Position, Wanted};
+use super::operation::Meaning;
+use super::reservation;
+use super::timeline::Timeline;
+use crate::quorum::engine::Op;
+use crate::types::TxId;
+
+/// Most pieces searched for an operation with a time: an idle cluster writes none.
+const SEARCHED_PIECES: usize = 16;
+
+const CHANGED: &str = "the journal does not continue what was archived";
+
+/// A timeline and its place in the journal. After an error it must be opened and checked again.
+pub(super) struct Follower {
+    pub(super) timeline: Timeline,
+    pub(super) namespace: Namespace,
+    /// The journal's `cTime` when the timeline was opened.
+    c_time: i64,
+    /// The last archived operation.
+    last: Option<Op>,
+    /// The last one with a time when the timeline was opened: others look alike in any history.
+    dated: Option<Op>,
+    /// The first transaction of the open segment; `None` before the first pass.
+    segment: Option<TxId>,
+    /// Of `last` in that segment.
+    position: Option<Position>,
+}
+
+impl Follower {
+    /// Reads the end of a timeline.
+    pub(super) async fn open(timeline: Timeline, c_time: i64) -> Result<Self> {
+        let namespace = timeline.namespace(timeline.newest_image()?).await?;
+        let mut pieces: Vec<_> = timeline.catalog.pieces.iter().collect();
+        pieces.sort_by_key(|piece| (piece.last, piece.is_finished));
+        let (mut last, mut dated) = (None, None);
+        for (age, piece) in pieces.into_iter().rev().take(SEARCHED_PIECES).enumerate() {
+            let mut ops = OpStream::of_piece(&timeline.store, piece).await?;
+            while let Some(op) = ops.next_op().await? {
+                if Meaning::of(&op).at_ms.is_some() {
+                    dated = Some(op.clone());
+                }
+                if age == 0 {
+                    last = Some(op);
+                }
+            }
+            if dated.is_some() {
+                break;
+            }
+        }
+        Ok(Self { timeline, namespace, c_time, last, dated, segment: None, position: None })
+    }
+
+    /// Whether the journal has the last archived operations, or has purged them.
+    pub(super) async fn is_continued(&self, journal: &JournalSource) -> Result<bool> {
+        let Some(last) = &self.last else { return Ok(true) };
+        let listing = journal.list(self.dated.as_ref().unwrap_or(last).txid, true).await?;
+        for op in self.dated.iter().filter(|dated| *dated != last).chain([last]) {
+            if !self.is_in_journal(journal, &listing, op).await? {
+                return Ok(false);
+            }
+        }
+        match listing.segments().find(|segment| segment.first == last.txid.next()) {
+            Some(next) => Ok(!self.is_of_restore(journal, &next).await?),
+            None => Ok(true),
+        }
+    }
+
+    async fn is_in_journal(
+        &self,
+        journal: &JournalSource,
+        listing: &Listing,
+        op: &Op,
+    ) -> Result<bool> {
+        let Some(segment) = listing.segments().rfind(|segment| segment.first <= op.txid) else {
+            return Ok(listing.segments().next().is_some());
+        };
+        let found = if segment.last.is_some() {
+            self.read_op(journal, &segment, op.txid).await?
+        } else {
+            let wanted =
+                Wanted { segment: segment.first, since: op.txid, is_known: true, position: None };
+            let mut open =
+                OpenSegment::read(journal, &listing.servers, &self.namespace, wanted).await?;
+            open.next_part().await.and_then(|part| part.ops.into_iter().next())
+        };
+        Ok(found.as_ref() == Some(op))
+    }
+
+    /// A namespace that was restored without a deletion ends like the archive, but for this segment.
+    async fn is_of_restore(&self, journal: &JournalSource, segment: &Segment<'_>) -> Result<bool> {
+        if segment
+            .last
+            .is_none_or(|last| !reservation::TXNS.contains(&(last.0 - segment.first.0 + 1)))
+        {
+            return Ok(false);
+        }
+        let second = self.read_op(journal, segment, segment.first.next()).await?;
+        Ok(second.is_some_and(|op| reservation::is_reservation(&op)))
+    }
+
+    async fn read_op(
+        &self,
+        journal: &JournalSource,
+        segment: &Segment<'_>,
+        txid: TxId,
+    ) -> Result<Option<Op>> {
+        let read = segment.read_any(async |copy| {
+            let mut ops = journal.open(copy, &self.namespace).await?;
+            ops.skip_to(txid).await?;
+            ops.next_op().await
+        });
+        read.await
+    }
+
+    /// Copies finished segments, then what there is of the open one. Returns how long the JournalNodes
+    /// took to reach the new part of that.
+    pub(super) async fn copy_edits(&mut self, journal: &JournalSource) -> Result<Duration> {
+        self.ensure_in_place().await?;
+        let is_first_pass = self.segment.is_none();
+        let mut next = self.next_finished();
+        let listing = journal.list(next.previous(), is_first_pass).await?;
+        for segment in listing.segments() {
+            if let Some(last) = segment.last.filter(|last| *last >= next) {
+                if !is_first_pass {
+                    self.ensure_follows(journal, &segment).await?;
+                }
+                self.copy_finished(journal, &segment, last).await?;
+                next = last.next();
+            }
+        }
+        let open = listing.segments().next_back().filter(|segment| segment.last.is_none());
+        let first = open.map(|segment| segment.first).or(self.segment).unwrap_or(next);
+        self.segment = Some(first);
+        let reading = self.copy_open(journal, &listing, first).await?;
+        // A journal that ends before the archive must not pass as one without news.
+        let has_end = self.position.is_some() || listing.segments().next().is_some();
+        ensure!(has_end || self.last.is_none(), CHANGED);
+        Ok(reading)
+    }
+
+    /// A directory whose disk was unmounted takes files like any other.
+    async fn ensure_in_place(&self) -> Result<()> {
+        let name = self.timeline.newest_image()?.description();
+        ensure!(self.timeline.store.has(&name).await?, "{}/{name} is gone", self.timeline.store);
+        Ok(())
+    }
+
+    async fn ensure_follows(&self, journal: &JournalSource, segment: &Segment<'_>) -> Result<()> {
+        let has_all_parts = segment.last >= self.last.as_ref().map(|op| op.txid);
+        ensure!(Some(segment.first) == self.segment && has_all_parts, CHANGED);
+        ensure!(!self.is_of_restore(journal, segment).await?, CHANGED);
+        ensure!(!self.timeline.has_successor().await?, CHANGED);
+        self.ensure_not_upgraded(journal).await
+    }
+
+    async fn ensure_not_upgraded(&self, journal: &JournalSource) -> Result<()> {
+        ensure!(journal.c_time().await? == self.c_time, CHANGED);
+        Ok(())
+    }
+
+    async fn copy_finished(
+        &mut self,
+        journal: &JournalSource,
+        segment: &Segment<'_>,
+        last: TxId,
+    ) -> Result<()> {
+        let piece =
+            Piece { first: segment.first, last, is_finished: true, bytes: 0, written_ms: now_ms() };
+        let copied = segment.read_any(async |copy| {
+            let ops = journal.open(copy, &self.namespace).await?;
+            let writer = PieceWriter::begin(&self.timeline.store, &piece, ops.layout_version());
+            writer.await?.copy(ops, self.last.as_ref()).await
+        });
+        let end = copied.await?;
+        self.add(piece, end);
+        (self.segment, self.position) = (Some(last.next()), None);
+        Ok(())
+    }
+
+    async fn copy_open(
+        &mut self,
+        journal: &JournalSource,
+        listing: &Listing,
+        segment: TxId,
+    ) -> Result<Duration> {
+        // It is read again, as proof that the segment is still the same.
+        let mut known = self.last.clone().filter(|op| op.txid >= segment);
+        let since = known.as_ref().map_or(segment, |op| op.txid);
+        let wanted = Wanted { segment, since, is_known: known.is_some(), position: self.position };
+        let mut open =
+            OpenSegment::read(journal, &listing.servers, &self.namespace, wanted).await?;
+        let reading = open.skipping();
+        if known.is_none() {
+            self.ensure_not_upgraded(journal).await?;
+        }
+        while let Some(Part { mut ops, position }) = open.next_part().await {
+            ensure!(known.take().is_none_or(|known| known == ops.remove(0)), CHANGED);
+            if let Some((first, last)) = ops.first().zip(ops.last()) {
+                let (first, last) = (first.txid, last.txid);
+                let piece =
+                    Piece { first, last, is_finished: false, bytes: 0, written_ms: now_ms() };
+                let mut writer =
+                    PieceWriter::begin(&self.timeline.store, &piece, position.layout_version)
+                        .await?;
+                for op in &ops {
+                    writer.add(&op.bytes).await?;
+                }
+                writer.finish().await?;
+                self.add(piece, ops.pop());
+            }
+            self.position = Some(position);
+        }
+        ensure!(known.is_none(), CHANGED);
+        Ok(reading)
+    }
+
+    fn add(&mut self, piece: Piece, end: Option<Op>) {
+        let next = self.last.as_ref().map_or_else(|| self.next_finished(), |op| op.txid.next());
+        if piece.first > next {
+            let last = piece.first.previous();
+            warn!("transactions {next} to {last} are purged: they are missing in the archive");
+        }
+        if self.last.is_none() || piece.last >= next {
+            self.last = end;
+        }
+        self.timeline.catalog.add(piece);
+    }
+
+    /// Returns the first transaction that no finished segment has.
+    fn next_finished(&self) -> TxId {
+        let catalog = &self.timeline.catalog;
+        let image = catalog.images.first().map_or(TxId(0), |image| image.txid);
+        catalog.newest_finished().map_or(image, |piece| piece.last).next()
+    }
+}

@@ -1,0 +1,74 @@
+use std::collections::BTreeMap;
+use std::time::SystemTime;
+
+use hadoop_common::tools::time::java_date;
+use hadoop_proto::hdfs::NamespaceInfoProto;
+use serde::{Deserialize, Serialize};
+
+use crate::types::{LayoutVersion, StorageInfo};
+
+/// The ids of a namespace, and all else that its NameNodes keep in VERSION.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Namespace {
+    pub(crate) namespace_id: u32,
+    pub(crate) cluster_id: String,
+    pub(crate) c_time: u64,
+    pub(crate) block_pool_id: String,
+    /// Negative; a later one needs a later release of Hadoop.
+    pub(crate) layout_version: i32,
+    /// The release of the NameNode, for the reader.
+    pub(crate) software_version: String,
+}
+
+impl Namespace {
+    pub(crate) fn of(info: NamespaceInfoProto) -> Self {
+        Self {
+            namespace_id: info.storage_info.namespce_id,
+            cluster_id: info.storage_info.cluster_id,
+            c_time: info.storage_info.c_time,
+            block_pool_id: info.block_pool_id,
+            layout_version: info.storage_info.layout_version as i32,
+            software_version: info.software_version,
+        }
+    }
+
+    /// Returns the name of its folder in the archive.
+    pub(crate) fn folder(&self) -> String {
+        format!("{}.{}", self.cluster_id, self.namespace_id)
+    }
+
+    /// Whether a folder has such a name.
+    pub(crate) fn is_folder(name: &str) -> bool {
+        name.rsplit_once('.').is_some_and(|(_, id)| id.parse::<u32>().is_ok())
+    }
+
+    /// Whether both are the same namespace, with no upgrade or rollback between them.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        self.folder() == other.folder() && self.c_time == other.c_time
+    }
+
+    /// Returns what JournalNodes compare before they send a segment.
+    pub(crate) fn storage_info(&self) -> StorageInfo {
+        StorageInfo {
+            layout_version: LayoutVersion(self.layout_version),
+            namespace_id: self.namespace_id.cast_signed(),
+            cluster_id: self.cluster_id.clone(),
+            c_time: self.c_time.cast_signed(),
+        }
+    }
+
+    /// Returns the content of a NameNode's VERSION.
+    pub(crate) fn version_file(&self) -> String {
+        let entries = [
+            ("namespaceID", self.namespace_id.to_string()),
+            ("clusterID", self.cluster_id.clone()),
+            ("cTime", self.c_time.to_string()),
+            ("storageType", "NAME_NODE".to_owned()),
+            ("blockpoolID", self.block_pool_id.clone()),
+            ("layoutVersion", self.layout_version.to_string()),
+        ];
+        let lines: BTreeMap<_, _> = entries.into_iter().collect();
+        let lines = lines.iter().map(|(key, value)| format!("{key}={value}\n"));
+        format!("#{}\n{}", java_date(SystemTime::now()), lines.collect::<String>())
+    }
+}

@@ -1,0 +1,108 @@
+//! Finds the transaction of a time.
+//!
+//! Only some operations have a time. The others count as done by then if a later one was, or if they
+//! were archived by then: a `chmod` that came afterwards must not be restored.
+
+use anyhow::{Result, bail, ensure};
+use hadoop_common::tools::time::{now_ms, utc};
+
+use super::catalog::{Moment, Piece};
+use super::edits::OpStream;
+use super::operation::Meaning;
+use super::store::Store;
+use super::timeline::Timeline;
+use crate::types::TxId;
+
+/// The last transaction of a range that was certainly done by a time.
+struct Candidate {
+    last: TxId,
+    /// The latest sign, up to that time, that its timeline was the cluster's.
+    seen_ms: u64,
+}
+
+/// Returns the timeline that the cluster had at a time, and its last transaction then.
+pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timeline, TxId)> {
+    let at = utc(at_ms);
+    ensure!(
+        at_ms <= now_ms(),
+        "{at} is in the future: times are in UTC, unless they end with an offset such as +02:00"
+    );
+    let mut best: Option<(&Timeline, Candidate)> = None;
+    for timeline in timelines {
+        for range in timeline.catalog.moments() {
+            // A restored timeline repeats the end of the one before: of two equals, the older one.
+            if let Some(found) = search(timeline, &range, at_ms).await?
+                && best.as_ref().is_none_or(|(_, best)| best.seen_ms < found.seen_ms)
+            {
+                best = Some((timeline, found));
+            }
+        }
+    }
+    let Some((timeline, Candidate { last, seen_ms })) = best else {
+        bail!("the archive begins after {at}; --list shows what it has");
+    };
+    ensure!(
+        seen_ms == at_ms || !timeline.catalog.gaps().iter().any(|(first, _)| *first == last.next()),
+        "the edits of {at} are missing; --to-txid {last} restores the last moment before them, of {}",
+        utc(seen_ms)
+    );
+    Ok((timeline, last))
+}
+
+async fn search(timeline: &Timeline, range: &Moment, at_ms: u64) -> Result<Option<Candidate>> {
+    let (store, image) = (&timeline.store, &range.image);
+    let pieces = timeline.catalog.pieces_after(image.txid, None);
+    let begun = count_begun(store, &pieces, at_ms).await?;
+    let mut found = (image.written_ms <= at_ms)
+        .then_some(Candidate { last: image.txid, seen_ms: image.written_ms });
+    let mut note = |last: TxId, seen_ms: u64| {
+        if last >= image.txid {
+            let seen_ms = found.as_ref().map_or(seen_ms, |before| before.seen_ms.max(seen_ms));
+            found = Some(Candidate { last, seen_ms });
+        }
+    };
+    'pieces: for (index, piece) in pieces.iter().enumerate().skip(begun.saturating_sub(1)) {
+        let is_archived = piece.written_ms <= at_ms;
+        if index >= begun && !is_archived {
+            break;
+        }
+        let mut ops = OpStream::of_piece(store, piece).await?;
+        while let Some(op) = ops.next_op().await? {
+            match Meaning::of(&op).at_ms {
+                Some(time_ms) if time_ms > at_ms => break 'pieces,
+                Some(time_ms) => note(op.txid, time_ms),
+                None => {}
+            }
+        }
+        if is_archived {
+            note(piece.last, piece.written_ms);
+        }
+    }
+    Ok(found)
+}
+
+/// Returns the number of pieces up to the last one whose first time is not later.
+async fn count_begun(store: &Store, pieces: &[&Piece], at_ms: u64) -> Result<usize> {
+    let (mut low, mut high) = (0, pieces.len());
+    while low < high {
+        let middle = low.midpoint(high);
+        match first_time(store, &pieces[middle..high]).await? {
+            Some((index, begin_ms)) if begin_ms <= at_ms => low = middle + index + 1,
+            _ => high = middle,
+        }
+    }
+    Ok(low)
+}
+
+/// Returns the first piece with a time, and that time.
+async fn first_time(store: &Store, pieces: &[&Piece]) -> Result<Option<(usize, u64)>> {
+    for (index, piece) in pieces.iter().enumerate() {
+        let mut ops = OpStream::of_piece(store, piece).await?;
+        while let Some(op) = ops.next_op().await? {
+            if let Some(at_ms) = Meaning::of(&op).at_ms {
+                return Ok(Some((index, at_ms)));
+            }
+        }
+    }
+    Ok(None)
+}

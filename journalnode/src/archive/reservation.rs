@@ -1,0 +1,49 @@
+//! The segment with which a restored log ends. It continues the ids of blocks and their generation
+//! stamps far behind all that were ever given. A replica that was written after the restored moment may
+//! still be on a DataNode, and would else pass as a copy of a new file with the same id.
+
+use std::ops::RangeInclusive;
+
+use crate::editlog::{encode_header, encode_op};
+use crate::quorum::engine::Op;
+use crate::types::{LayoutVersion, TxId};
+
+pub(super) const START_LOG_SEGMENT: u8 = 24;
+const END_LOG_SEGMENT: u8 = 23;
+const SET_GENSTAMP_V2: u8 = 31;
+const ALLOCATE_BLOCK_ID: u8 = 32;
+
+/// Since then there are also groups of blocks, with negative ids.
+const ERASURE_CODING: LayoutVersion = LayoutVersion(-64);
+
+/// No cluster makes this many blocks a second, so ids by the clock are behind those of any earlier time.
+const IDS_PER_SECOND: i64 = 1 << 20;
+
+/// The number of its transactions, by layout.
+pub(super) const TXNS: RangeInclusive<i64> = 4..=5;
+
+/// Returns its content and its last transaction.
+pub(super) fn segment(first: TxId, layout_version: LayoutVersion, now_ms: u64) -> (Vec<u8>, TxId) {
+    let reserved = (now_ms / 1000).cast_signed() * IDS_PER_SECOND;
+    let with_groups = layout_version.supports(ERASURE_CODING);
+    let operations = [
+        Some((START_LOG_SEGMENT, None)),
+        Some((ALLOCATE_BLOCK_ID, Some(reserved))),
+        with_groups.then_some((ALLOCATE_BLOCK_ID, Some(i64::MIN + reserved))),
+        Some((SET_GENSTAMP_V2, Some(reserved))),
+        Some((END_LOG_SEGMENT, None)),
+    ];
+    let (mut content, mut next) = (encode_header(layout_version).to_vec(), first);
+    for (opcode, value) in operations.into_iter().flatten() {
+        let body = value.map(i64::to_be_bytes);
+        content.extend(encode_op(opcode, next, body.as_ref().map_or(&[], |body| &body[..])));
+        next = next.next();
+    }
+    (content, next.previous())
+}
+
+/// Whether an operation is the second one of such a segment.
+pub(super) fn is_reservation(op: &Op) -> bool {
+    let id = op.bytes.get(13..).and_then(<[u8]>::first_chunk).map(|id| i64::from_be_bytes(*id));
+    op.bytes.first() == Some(&ALLOCATE_BLOCK_ID) && id.is_some_and(|id| id % IDS_PER_SECOND == 0)
+}

@@ -1,0 +1,180 @@
+use anyhow::{Context, Result};
+use tracing::info;
+
+use super::catalog::{Catalog, Image, Piece};
+use super::namespace::Namespace;
+use super::store::Store;
+
+/// One history of a namespace in the archive. After a restore or a rollback the same transaction ids
+/// come again, in the next timeline.
+pub(crate) struct Timeline {
+    /// With the other timelines.
+    parent: Store,
+    pub(crate) number: u64,
+    pub(crate) store: Store,
+    pub(crate) catalog: Catalog,
+}
+
+fn timeline_name(number: u64) -> String {
+    format!("timeline-{number}")
+}
+
+impl Timeline {
+    /// Returns the numbers of the timelines in a namespace's folder, the oldest first.
+    pub(crate) async fn numbers(parent: &Store) -> Result<Vec<u64>> {
+        let names = parent.folders().await?;
+        let numbers = names.iter().filter_map(|name| name.strip_prefix("timeline-")?.parse().ok());
+        let mut numbers: Vec<u64> = numbers.collect();
+        numbers.sort_unstable();
+        Ok(numbers)
+    }
+
+    /// Reads what it has, which is nothing for a new number.
+    pub(crate) async fn read(parent: &Store, number: u64) -> Result<Self> {
+        let store = parent.folder(&timeline_name(number));
+        Ok(Self { parent: parent.clone(), number, catalog: Catalog::read(&store).await?, store })
+    }
+
+    /// Returns the newest one that has content.
+    pub(crate) async fn newest(parent: &Store) -> Result<Option<Self>> {
+        for number in Self::numbers(parent).await?.into_iter().rev() {
+            let timeline = Self::read(parent, number).await?;
+            if timeline.catalog != Catalog::default() {
+                return Ok(Some(timeline));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether another archiver has begun a later one.
+    pub(crate) async fn has_successor(&self) -> Result<bool> {
+        Ok(!Self::read(&self.parent, self.number + 1).await?.catalog.images.is_empty())
+    }
+
+    pub(crate) fn newest_image(&self) -> Result<&Image> {
+        self.catalog.images.last().with_context(|| format!("{} has no whole image", self.store))
+    }
+
+    /// Returns the namespace at the time of an image.
+    pub(crate) async fn namespace(&self, image: &Image) -> Result<Namespace> {
+        let name = image.description();
+        let description = serde_json::from_slice(&self.store.get(&name).await?);
+        description.with_context(|| format!("{}/{name} is damaged", self.store))
+    }
+
+    /// Lets an image count whose content is stored.
+    pub(crate) async fn add_image(&mut self, image: Image, namespace: &Namespace) -> Result<()> {
+        self.store.put(&image.description(), serde_json::to_vec_pretty(namespace)?).await?;
+        info!("archived the image of transaction {}", image.txid);
+        let at = self.catalog.images.partition_point(|one| one.txid <= image.txid);
+        self.catalog.images.insert(at, image);
+        Ok(())
+    }
+
+    /// Deletes up to this many parts of segments that are archived as a whole.
+    pub(crate) async fn remove_replaced(&mut self, most: usize) -> Result<()> {
+        let parts = self.catalog.pieces.iter().filter(|piece| !piece.is_finished);
+        let replaced = parts.filter(|part| self.catalog.replacement(part).is_some());
+        self.remove(replaced.take(most).cloned().collect()).await
+    }
+
+    /// Deletes what is not needed for a moment since then. The newest moment always stays.
+    pub(crate) async fn prune(&mut self, oldest_ms: u64) -> Result<()> {
+        // A moment within the time needs the image before it.
+        let images = &mut self.catalog.images;
+        let needed = images.iter().rposition(|image| image.written_ms <= oldest_ms).unwrap_or(0);
+        for image in images.drain(..needed) {
+            // Without its description it counts no longer.
+            self.store.delete(&image.description()).await?;
+            self.store.delete(&image.name()).await?;
+        }
+        let Some(first) = images.first().map(|image| image.txid) else { return Ok(()) };
+        let old = self.catalog.pieces.iter().filter(|piece| piece.last <= first);
+        self.remove(old.cloned().collect()).await?;
+        self.prune_earlier_timelines(oldest_ms).await
+    }
+
+    async fn prune_earlier_timelines(&self, oldest_ms: u64) -> Result<()> {
+        for number in
+            Self::numbers(&self.parent).await?.into_iter().filter(|one| *one < self.number)
+        {
+            let store = self.parent.folder(&timeline_name(number));
+            let objects = store.objects().await?;
+            if objects.iter().all(|object| object.written_ms < oldest_ms) {
+                info!("deleting {store}, which is too old");
+                for object in objects {
+                    store.delete(&object.name).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// `pieces` are in the order of the catalog.
+    async fn remove(&mut self, pieces: Vec<Piece>) -> Result<()> {
+        let mut removed = pieces.iter().peekable();
+        self.catalog.pieces.retain(|piece| removed.next_if_eq(&piece).is_none());
+        for piece in &pieces {
+            self.store.delete(&piece.name()).await?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs::File;
+    use std::path::Path;
+    use std::time::{Duration, SystemTime};
+
+    use super::*;
+    use crate::types::TxId;
+
+    const OLDEST_MS: u64 = 50_000;
+
+    async fn add(timeline: &Store, directory: &Path, name: &str, written_ms: u64) {
+        timeline.put(name, b"content".to_vec()).await.unwrap();
+        let file = File::options().append(true).open(directory.join(name)).unwrap();
+        file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_millis(written_ms)).unwrap();
+    }
+
+    fn image(txid: i64) -> Image {
+        Image { txid: TxId(txid), md5: "0".repeat(32), bytes: 7, written_ms: 0 }
+    }
+
+    fn piece(first: i64, last: i64) -> Piece {
+        Piece { first: TxId(first), last: TxId(last), is_finished: true, bytes: 7, written_ms: 0 }
+    }
+
+    #[tokio::test]
+    async fn what_is_kept_can_be_restored_and_only_the_rest_is_deleted() {
+        let directory = tempfile::tempdir().unwrap();
+        let namespace = Store::open(directory.path().to_str().unwrap()).unwrap();
+        let name = timeline_name(3);
+        let (store, path) = (namespace.folder(&name), directory.path().join(&name));
+        for (txid, written_ms) in [(10, 20_000), (20, 40_000), (30, 60_000)] {
+            add(&store, &path, &image(txid).name(), written_ms).await;
+            add(&store, &path, &image(txid).description(), written_ms).await;
+            add(&store, &path, &piece(txid + 1, txid + 10).name(), written_ms + 20_000).await;
+        }
+        // The second one was still written to within the time; the third is newer than this one.
+        for (number, last_ms) in [(1, 45_000), (2, 55_000), (4, 45_000)] {
+            let name = timeline_name(number);
+            let (store, path) = (namespace.folder(&name), directory.path().join(&name));
+            add(&store, &path, &piece(1, 5).name(), 10_000).await;
+            add(&store, &path, &piece(6, 9).name(), last_ms).await;
+        }
+        let mut timeline = Timeline::read(&namespace, 3).await.unwrap();
+        timeline.prune(OLDEST_MS).await.unwrap();
+
+        let left = Catalog::read(&store).await.unwrap();
+        assert_eq!(left, timeline.catalog);
+        let images: Vec<_> = left.images.iter().map(|image| image.txid.0).collect();
+        let pieces: Vec<_> = left.pieces.iter().map(|one| (one.first.0, one.last.0)).collect();
+        // The image of 20 leads to the moments between the oldest one to keep and the image of 30.
+        assert_eq!((images, pieces), (vec![20, 30], vec![(21, 30), (31, 40)]));
+        let timelines: Vec<_> = [2, 3, 4].map(timeline_name).into();
+        assert_eq!(namespace.folders().await.unwrap(), timelines);
+        assert_eq!(namespace.folder(&timelines[0]).objects().await.unwrap().len(), 2);
+    }
+}

@@ -1,0 +1,184 @@
+//! Three JournalNodes, a directory for the archive, and a server that answers the two questions that an
+//! archiver has for a NameNode. Real NameNodes are in `tests/failover/restore.rs`.
+
+use std::fs;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::process::{Child, Command};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, Server, ServerOptions};
+use hadoop_proto::Message;
+use hadoop_proto::hdfs::{NamespaceInfoProto, VersionResponseProto};
+use md5::{Digest, Md5};
+use tokio::runtime::Runtime;
+
+use crate::support::quorum::Quorum;
+use crate::support::{ConfigDir, Ended, requests, run_to_the_end};
+
+pub struct Site {
+    pub quorum: Quorum,
+    pub namenode: Arc<NameNode>,
+    /// `None` stops the NameNode.
+    pub serving: Option<Runtime>,
+    pub config: ConfigDir,
+}
+
+pub struct NameNode {
+    pub namespace: Mutex<NamespaceInfoProto>,
+    /// The transaction of its image; `None` if a request for that hangs.
+    pub image: Mutex<Option<u64>>,
+}
+
+impl Protocol for NameNode {
+    fn descriptor(&self) -> &ProtocolDescriptor {
+        &ProtocolDescriptor {
+            name: "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol",
+            version: 1,
+            pb_class: "org.apache.hadoop.hdfs.protocolPB.NamenodeProtocolPB",
+            method_hashes: &[],
+        }
+    }
+
+    fn call(self: Arc<Self>, _: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
+        let info = self.namespace.lock().unwrap().clone();
+        async move { Ok(VersionResponseProto { info }.encode_to_vec().into()) }.boxed()
+    }
+}
+
+impl NameNode {
+    async fn serve(self: Arc<Self>) -> [String; 2] {
+        let any = SocketAddr::from(([127, 0, 0, 1], 0));
+        let protocols: Vec<Arc<dyn Protocol>> = vec![self.clone()];
+        let rpc = Server::bind(any, ServerOptions::default(), protocols).await.unwrap();
+        let web = tokio::net::TcpListener::bind(any).await.unwrap();
+        let addresses = [rpc.local_addr(), web.local_addr().unwrap()];
+        tokio::spawn(rpc.serve(std::future::pending()));
+        let image = move || async move {
+            let txid = *self.image.lock().unwrap();
+            let Some(txid) = txid else { return std::future::pending().await };
+            let name = format!("fsimage_{txid:019}");
+            (
+                [
+                    ("X-MD5-Digest", hex::encode(Md5::digest(&name))),
+                    ("X-Image-Edits-Name", name.clone()),
+                ],
+                name,
+            )
+        };
+        tokio::spawn(axum::serve(web, axum::Router::new().fallback(image)).into_future());
+        addresses.map(|address| address.to_string())
+    }
+}
+
+impl Site {
+    pub fn start() -> Self {
+        let quorum = Quorum::formatted(&[]);
+        let namenode =
+            Arc::new(NameNode { namespace: requests::namespace().into(), image: Some(0).into() });
+        let serving = Runtime::new().unwrap();
+        let [rpc, web] = serving.block_on(namenode.clone().serve());
+        let config = ConfigDir::new(&[
+            quorum.uri().split_once('=').unwrap(),
+            ("dfs.nameservices", "j"),
+            ("dfs.ha.namenodes.j", "nn1"),
+            ("dfs.namenode.rpc-address.j.nn1", &rpc),
+            ("dfs.namenode.http-address.j.nn1", &web),
+        ]);
+        let site = Self { quorum, namenode, serving: Some(serving), config };
+        fs::create_dir(site.place()).unwrap();
+        site
+    }
+
+    pub fn place(&self) -> PathBuf {
+        self.config.path().join("archive")
+    }
+
+    fn command(&self, tool: [&str; 2], arguments: &[&str]) -> Command {
+        let mut command = self.config.command();
+        command.args(tool).arg(self.place()).args(arguments);
+        command
+    }
+
+    pub fn archive(&self, argument: &str) -> Ended {
+        run_to_the_end(self.command(["archive", "--to"], &[argument]))
+    }
+
+    /// Archives once, which must reach this transaction, and returns the log.
+    #[track_caller]
+    pub fn archive_up_to(&self, last: u64) -> String {
+        let log = self.archive("--once").log;
+        assert!(log.starts_with(&format!("archived up to transaction {last}\n")), "{log}");
+        log
+    }
+
+    pub fn restore(&self, arguments: &[&str]) -> Ended {
+        run_to_the_end(self.command(["restore", "--from"], arguments))
+    }
+
+    /// Restores, and returns the content of the edits files in their order.
+    pub fn restored(&self, moment: &[&str]) -> Vec<Vec<u8>> {
+        let into = tempfile::tempdir().unwrap();
+        let ended = self.restore(&[moment, &["--into", into.path().to_str().unwrap()]].concat());
+        assert_eq!(ended.status, Some(0), "{}", ended.log);
+        let current = into.path().join("current");
+        let names = crate::support::served::names(&current).into_iter();
+        names
+            .filter(|name| name.starts_with("edits_"))
+            .map(|name| fs::read(current.join(name)).unwrap())
+            .collect()
+    }
+
+    pub fn service(&self, name: &str) -> Service {
+        let log = self.config.path().join(name);
+        let metrics = log.with_extension("prom");
+        let mut command =
+            self.command(["archive", "--to"], &["--metrics-file", metrics.to_str().unwrap()]);
+        Service {
+            child: command.stderr(fs::File::create(&log).unwrap()).spawn().unwrap(),
+            log,
+            metrics,
+        }
+    }
+
+    pub fn await_listed(&self, text: &str) {
+        await_text(text, || self.restore(&["--list"]).log);
+    }
+}
+
+/// A running archiver.
+pub struct Service {
+    pub child: Child,
+    log: PathBuf,
+    metrics: PathBuf,
+}
+
+impl Service {
+    pub fn await_logged(&self, text: &str) {
+        await_text(text, || fs::read_to_string(&self.log).unwrap());
+    }
+
+    pub fn await_metric(&self, text: &str) {
+        await_text(text, || fs::read_to_string(&self.metrics).unwrap_or_default());
+    }
+}
+
+impl Drop for Service {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+        eprintln!("{}", fs::read_to_string(&self.log).unwrap_or_default());
+    }
+}
+
+fn await_text(text: &str, read: impl Fn() -> String) {
+    let deadline = Instant::now() + Duration::from_secs(40);
+    while !read().contains(text) {
+        assert!(Instant::now() < deadline, "no {text:?} in {}", read());
+        std::thread::sleep(Duration::from_millis(100));
+    }
+}

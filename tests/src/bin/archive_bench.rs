@@ -1,0 +1,262 @@
+//! `scripts/bench archive`: the time of a restore, and what an archiver costs.
+//!
+//! The edits are written straight to the JournalNodes: a NameNode on the same cores would take longer
+//! than all that is measured.
+
+use std::fs;
+use std::io::Write;
+use std::path::Path;
+use std::process::Command;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use hadoop_ipc::client::Target;
+use journalnode::editlog::encode_op;
+use journalnode::quorum::{NamespaceInfo, QuorumOptions, QuorumWriter};
+use journalnode::types::{JournalId, LayoutVersion, StorageInfo, TxId};
+use system_tests::bench::cpu_of;
+use system_tests::cluster::{Cluster, NAMESERVICE};
+use system_tests::hadoop::{JournalNodeKind, Jvm, NameNode, jmx_bean};
+use system_tests::process::{Daemon, WorkDir, built_binary};
+use tokio::runtime::Runtime;
+
+const FILES: [u64; 2] = [100_000, 1_000_000];
+const FILES_PER_DIRECTORY: u64 = 1000;
+const TURN: Duration = Duration::from_secs(6);
+const REST: Duration = Duration::from_secs(20);
+
+fn main() -> Result<()> {
+    let rounds = std::env::args().nth(1).map_or(Ok(6), |word| word.parse::<usize>());
+    let rounds = rounds
+        .ok()
+        .filter(|rounds| *rounds > 0)
+        .context("usage: scripts/bench archive [ROUNDS]")?;
+    WorkDir::attempt("archive-bench", measure_restores)?;
+    for kind in [JournalNodeKind::Rust, JournalNodeKind::Java] {
+        WorkDir::attempt("archive-bench", |root| measure_cost(root, kind, rounds))?;
+    }
+    Ok(())
+}
+
+fn measure_restores(root: &Path) -> Result<()> {
+    let (mut cluster, mut writer) = start(root, JournalNodeKind::Rust)?;
+    let mut ends = Vec::new();
+    for files in FILES {
+        while writer.files < files {
+            writer.create(FILES_PER_DIRECTORY)?;
+        }
+        let megabytes = writer.bytes as f64 / 1e6;
+        let open = archive_once(&cluster, root)?;
+        ends.push(writer.roll()?);
+        let finished = archive_once(&cluster, root)?;
+        println!(
+            "a segment of {megabytes:.0} MB: the archiver takes {open} MiB while it is open, then {finished} MiB"
+        );
+    }
+    drop(writer);
+    FILES.into_iter().zip(ends).try_for_each(|(files, last)| restore(&mut cluster, files, last))
+}
+
+fn restore(cluster: &mut Cluster, files: u64, last: TxId) -> Result<()> {
+    let directory = cluster.namenodes[0].name_dir();
+    fs::remove_dir_all(&directory)?;
+    let begun = Instant::now();
+    let mut tool = Command::new(built_binary("journalnode")?);
+    tool.args(["restore", "--to-txid", &last.to_string(), "--from"]).arg(cluster.archive_dir());
+    let output = tool.arg("--into").arg(&directory).output()?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let restored = begun.elapsed();
+    let namenode = &mut cluster.namenodes[0];
+    namenode.run_on(Jvm::AsInstalled);
+    namenode.run(&["-initializeSharedEdits", "-force"])?;
+    namenode.start(&[])?;
+    let serves = begun.elapsed();
+    let found =
+        jmx_bean(namenode.http_address(), "Hadoop:service=NameNode,name=FSNamesystemState")?;
+    ensure!(found["BlocksTotal"] == files, "{found}");
+    namenode.kill()?;
+    let ratio = restored.div_duration_f64(copy_time(&directory)?);
+    println!(
+        "{files} files: restored in {restored:.1?}, {ratio:.1} times a plain copy; a NameNode serves them after {serves:.0?}"
+    );
+    Ok(())
+}
+
+/// Returns the time that the bare disk takes for the bytes of a NameNode's directory.
+fn copy_time(directory: &Path) -> Result<Duration> {
+    let (begun, mut copy) = (Instant::now(), fs::File::create(directory.join("copy"))?);
+    for file in fs::read_dir(directory.join("current"))? {
+        copy.write_all(&fs::read(file?.path())?)?;
+    }
+    copy.sync_all()?;
+    Ok(begun.elapsed())
+}
+
+fn measure_cost(root: &Path, kind: JournalNodeKind, rounds: usize) -> Result<()> {
+    let (mut cluster, mut writer) = start(root, kind)?;
+    let log = root.join("archiver.log");
+    // Java compiles its code meanwhile.
+    writer.write_for(2 * TURN)?;
+    let mut ratios = Vec::new();
+    for round in 0..rounds {
+        let mut batches = [0.0; 2];
+        for is_archived in [round % 2 == 0, round % 2 == 1] {
+            writer.roll()?;
+            writer.create(1)?;
+            archive_once(&cluster, root)?;
+            let archiver =
+                is_archived.then(|| Daemon::spawn("archiver", cluster.archiver()?, &log));
+            let _archiver = archiver.transpose()?;
+            batches[usize::from(is_archived)] = writer.write_for(TURN)? as f64;
+        }
+        ratios.push(batches[1] / batches[0]);
+    }
+    ratios.sort_by(f64::total_cmp);
+    let [least, median, most] = [0, rounds / 2, rounds - 1].map(|at| ratios[at]);
+    println!("{kind}: batches with an archiver ÷ without: {median:.3} ({least:.3} to {most:.3})");
+
+    writer.roll()?;
+    (0..FILES[0] / FILES_PER_DIRECTORY).try_for_each(|_| writer.create(FILES_PER_DIRECTORY))?;
+    archive_once(&cluster, root)?;
+    let alone = share_of_a_core(&mut cluster)?;
+    let _archiver = Daemon::spawn("archiver", cluster.archiver()?, &log)?;
+    sleep(TURN);
+    let (share, megabytes) = (share_of_a_core(&mut cluster)? - alone, writer.bytes as f64 / 1e6);
+    println!(
+        "{kind}: following an open segment of {megabytes:.0} MB costs a JournalNode {share:.2} % of a core"
+    );
+    Ok(())
+}
+
+fn share_of_a_core(cluster: &mut Cluster) -> Result<f64> {
+    let node = cluster.journalnodes[0].daemon()?;
+    let before = cpu_of(node)?;
+    sleep(REST);
+    Ok(100.0 * (cpu_of(node)? - before).div_duration_f64(REST))
+}
+
+/// Returns the most memory that it took, in MiB.
+fn archive_once(cluster: &Cluster, root: &Path) -> Result<u64> {
+    let mut command = cluster.archiver()?;
+    command.arg("--once");
+    let mut archiver = Daemon::spawn("archiver", command, &root.join("archiver.log"))?;
+    let mut most_kib = 0;
+    loop {
+        if let Some(status) = archiver.exited()? {
+            ensure!(status.success(), "{}", fs::read_to_string(archiver.log())?);
+            return Ok(most_kib >> 10);
+        }
+        let status = fs::read_to_string(format!("/proc/{}/status", archiver.pid()))?;
+        let peak = status.split_whitespace().skip_while(|word| *word != "VmHWM:").nth(1);
+        most_kib = peak.map_or(Ok(most_kib), str::parse)?;
+        sleep(Duration::from_millis(5));
+    }
+}
+
+/// Returns JournalNodes whose first image is archived, and their writer.
+fn start(root: &Path, kind: JournalNodeKind) -> Result<(Cluster, Writer)> {
+    let mut cluster = Cluster::builder(root).journalnodes([kind; 3]).build()?;
+    cluster.journalnodes.iter_mut().for_each(|node| node.run_on(Jvm::AsInstalled));
+    cluster.start_namenodes()?;
+    archive_once(&cluster, root)?;
+    cluster.namenodes.iter_mut().try_for_each(NameNode::kill)?;
+    let writer = Writer::open(&cluster)?;
+    Ok((cluster, writer))
+}
+
+/// Logs what a NameNode logs for new files of one block.
+struct Writer {
+    quorum: QuorumWriter,
+    runtime: Runtime,
+    segment: TxId,
+    next: TxId,
+    files: u64,
+    /// Of the open segment.
+    bytes: usize,
+}
+
+impl Writer {
+    fn open(cluster: &Cluster) -> Result<Self> {
+        let version = fs::read_to_string(cluster.namenodes[0].name_dir().join("current/VERSION"))?;
+        let value = |key| version.lines().find_map(|line| line.strip_prefix(key)).context(key);
+        let namespace = NamespaceInfo::of_storage(StorageInfo {
+            layout_version: LayoutVersion::CURRENT,
+            namespace_id: value("namespaceID=")?.parse()?,
+            cluster_id: value("clusterID=")?.to_owned(),
+            c_time: value("cTime=")?.parse()?,
+        });
+        let nodes = cluster.journalnodes.iter().map(|node| node.rpc_address());
+        let nodes: Vec<_> =
+            nodes.map(|node| Target::new(node.ip().to_string(), node.port())).collect();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let (journal, options) = (JournalId::new(NAMESERVICE)?, QuorumOptions::default());
+        let mut quorum =
+            runtime.block_on(QuorumWriter::open(&journal, &nodes, &namespace, options))?;
+        runtime.block_on(quorum.start_segment(TxId(1)))?;
+        Ok(Self { quorum, runtime, segment: TxId(1), next: TxId(1), files: 0, bytes: 0 })
+    }
+
+    /// Writes one batch.
+    fn create(&mut self, files: u64) -> Result<()> {
+        let (first, mut records) = (self.next, Vec::new());
+        for (opcode, body) in (self.files..self.files + files).flat_map(operations) {
+            records.extend(encode_op(opcode, self.next, &body));
+            self.next = self.next.next();
+        }
+        self.files += files;
+        self.bytes += records.len();
+        let count = (self.next.0 - first.0).try_into()?;
+        Ok(self.runtime.block_on(self.quorum.write(first, count, records.into()))?)
+    }
+
+    /// Returns the number of batches.
+    fn write_for(&mut self, length: Duration) -> Result<u64> {
+        let (begun, before) = (Instant::now(), self.files);
+        while begun.elapsed() < length {
+            self.create(1)?;
+        }
+        Ok(self.files - before)
+    }
+
+    /// Returns the last transaction of the finished segment.
+    fn roll(&mut self) -> Result<TxId> {
+        let last = self.next.previous();
+        self.runtime.block_on(self.quorum.finalize(self.segment, last))?;
+        self.runtime.block_on(self.quorum.start_segment(self.next))?;
+        (self.segment, self.bytes) = (self.next, 0);
+        Ok(last)
+    }
+}
+
+/// Returns `OP_ADD` and `OP_CLOSE` of a file, behind `OP_MKDIR` for the first one of a directory.
+fn operations(file: u64) -> impl Iterator<Item = (u8, Vec<u8>)> {
+    const OWNER: &[u8] = b"\x04hdfs\x0asupergroup\x01\xed";
+    const NO_ACL_NOR_ATTRIBUTES: &[u8] = &[0; 5];
+    const NO_POLICIES_NOR_CALL: &[u8] = &[0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xfe];
+    let text = |text: &str| [&(text.len() as u16).to_be_bytes(), text.as_bytes()].concat();
+    let longs =
+        |values: &[u64]| values.iter().flat_map(|value| value.to_be_bytes()).collect::<Vec<_>>();
+    let (inode, times) = (20_000 + 2 * file, longs(&[hadoop_common::tools::time::now_ms(); 2]));
+    let directory = format!("/table-{}", file / FILES_PER_DIRECTORY);
+    let mkdir =
+        [&longs(&[inode]), &text(&directory), &times, OWNER, NO_ACL_NOR_ATTRIBUTES].concat();
+    let path = text(&format!("{directory}/part-{file:07}.parquet"));
+    let block =
+        [&1_u32.to_be_bytes()[..], &longs(&[(1 << 30) + 1 + file, 1000, 1001 + file])].concat();
+    let close =
+        [&longs(&[inode + 1]), &path, &[0, 3][..], &times, &longs(&[128 << 20]), &block, OWNER]
+            .concat();
+    let add = [
+        &close,
+        NO_ACL_NOR_ATTRIBUTES,
+        &text("DFSClient_1"),
+        &text("127.0.0.1"),
+        NO_POLICIES_NOR_CALL,
+    ]
+    .concat();
+    file.is_multiple_of(FILES_PER_DIRECTORY)
+        .then_some((3, mkdir))
+        .into_iter()
+        .chain([(0, add), (9, close)])
+}
