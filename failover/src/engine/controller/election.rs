@@ -137,13 +137,8 @@ impl Controller {
         if self.lifecycle.stopping.is_some() {
             return;
         }
-        if self.lifecycle.paused {
-            self.out.explain(Reason::IdleWhilePaused);
-            // The end of the pause is read there.
-            if self.elector.session.is_none() {
-                self.open_session();
-            }
-            return;
+        if self.is_held_by_pause() {
+            return self.stay_paused();
         }
         self.elector.want = true;
         self.elector.joined_before = true;

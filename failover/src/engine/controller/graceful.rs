@@ -58,15 +58,25 @@ impl Controller {
         let node = self.settings.own.id.clone();
         if self.lifecycle.stopping.is_some() {
             Some(Refusal::Stopping(node))
-        } else if self.lifecycle.paused {
-            Some(Refusal::Paused(node))
         } else if self.namenode.health != Health::Healthy {
             Some(Refusal::NotHealthy { node, health: self.namenode.health })
-        } else if self.namenode.service_state == ServiceState::Observer {
+        } else if self.is_observer_now() {
             Some(Refusal::Observer(node))
         } else {
             None
         }
+    }
+
+    /// A paused controller does not follow what its NameNode reports.
+    fn is_observer_now(&self) -> bool {
+        self.namenode.service_state == ServiceState::Observer
+            || self.lifecycle.paused && self.namenode.reported == Some(ServiceState::Observer)
+    }
+
+    /// Whether a pause keeps this node from acting. It does not once the active was asked to cede to it.
+    pub(super) fn is_held_by_pause(&self) -> bool {
+        let phase = self.graceful.as_ref().map(|graceful| &graceful.phase);
+        self.lifecycle.paused && !matches!(phase, Some(Phase::CedingActive { .. } | Phase::Waiting))
     }
 
     /// Reads the lock as soon as there is a session.
@@ -146,6 +156,10 @@ impl Controller {
         match decoded {
             Err(refusal) => self.end_failover(Err(refusal)),
             Ok(node) if node.id == self.settings.own.id => {
+                // A paused controller keeps the lock of a NameNode that was restarted.
+                if self.lifecycle.paused && self.namenode.reported != Some(ServiceState::Active) {
+                    return self.end_failover(Err(Refusal::Paused(node.id)));
+                }
                 self.out.explain(Reason::FailoverNotNeeded);
                 self.end_failover(Ok(()));
             }
@@ -209,6 +223,9 @@ impl Controller {
         let call = self.ask_to_cede(CedeRequest { peer: active.clone(), zkfc_port });
         self.set_phase(Phase::CedingActive { active, call });
         self.clear_delays();
+        if self.lifecycle.paused {
+            self.catch_up();
+        }
     }
 
     /// Clears all delays: an operator wants this node to become active.

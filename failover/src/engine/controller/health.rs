@@ -26,8 +26,8 @@ impl Controller {
 
     /// Joins or leaves the election, depending on the health (`recheckElectability`).
     pub(super) fn recheck(&mut self) {
-        if self.lifecycle.paused {
-            return self.out.explain(Reason::IdleWhilePaused);
+        if self.is_held_by_pause() {
+            return self.stay_paused();
         }
         if let Some(until) = self.elector.delay_until.filter(|until| self.out.now < *until) {
             if self.namenode.health == Health::Healthy {

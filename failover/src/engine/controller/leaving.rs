@@ -198,11 +198,19 @@ impl Controller {
     /// This stays safe: another node that takes the lock fences this one as usual, and a NameNode
     /// whose controller sees another holder of the lock becomes standby. But there is no automatic
     /// failover: a paused holder keeps the lock if its NameNode dies, and a lost session is not
-    /// reopened. `cedeActive` still works, because an operator asked for it; a graceful failover
-    /// *to* this node is refused.
+    /// reopened. `cedeActive` and a graceful failover still work, because an operator asked for them.
     pub(super) fn pause(&mut self, caller: String) {
         self.lifecycle.paused = true;
         self.out.explain(Reason::Paused { caller });
+    }
+
+    /// Does nothing but keep a session, in which the end of the pause is read.
+    pub(super) fn stay_paused(&mut self) {
+        self.out.explain(Reason::IdleWhilePaused);
+        if self.elector.session.is_none() && self.lifecycle.stopping.is_none() {
+            self.out.cancel_timer(Timer::Reopen);
+            self.open_session();
+        }
     }
 
     pub(super) fn resume(&mut self, caller: String) {
@@ -211,6 +219,11 @@ impl Controller {
         }
         self.out.explain(Reason::Resumed { caller });
         self.namenode.mismatched = false;
+        self.catch_up();
+    }
+
+    /// Acts on what has changed during a pause.
+    pub(super) fn catch_up(&mut self) {
         if self.work.task.is_some() {
             self.out.timers.insert(Timer::Recheck, self.out.now);
             return self.work.deferred.push_back(Event::Timer(Timer::Recheck));

@@ -68,9 +68,46 @@ fn fc_074_an_unhealthy_node_or_an_observer_is_refused() {
     sim.on(Event::Reported(ServiceState::Observer));
     sim.on(ask(1));
     refused(&sim, "ServiceFailedException: ns1/nn1 is an observer");
-    let mut sim = Sim::standby();
+    let mut sim = paused(Sim::standby());
+    sim.on(Event::Reported(ServiceState::Observer)).on(ask(1));
+    refused(&sim, "ServiceFailedException: ns1/nn1 is an observer");
+}
+
+fn paused(mut sim: Sim) -> Sim {
     sim.on(Event::Pause { caller: "root".to_owned() });
-    sim.on(ask(1));
+    sim
+}
+
+#[test]
+fn a_pause_allows_a_planned_failover_and_nothing_after_it() {
+    for has_ceded in [true, false] {
+        let mut sim = paused(Sim::standby());
+        sim.on(ask(1)).lock_data(Ok(Some(data("nn2"))));
+        sim.ceded("nn3", Ok(())).owner(Ok(Some(super::OTHER)));
+        sim.ceded("nn2", if has_ceded { Ok(()) } else { Err(down()) });
+        sim.session(SessionEvent::LockDeleted);
+        if has_ceded {
+            sim.activates();
+            assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
+            sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks"]).is(ElectorState::Active);
+        } else {
+            sim.does([]).says("paused");
+        }
+    }
+}
+
+#[test]
+fn a_paused_node_that_has_ceded_still_learns_of_the_end_of_the_pause() {
+    let mut sim = paused(Sim::standby());
+    sim.on(Event::CedeActive { request: RequestId(1), period_ms: 500, caller: "nn2".to_owned() });
+    sim.told(Ok(())).does(["close 0", "open 1", "reply"]);
+    sim.opened(false).does([]);
+}
+
+#[test]
+fn a_paused_holder_of_the_lock_does_not_pass_a_standby_off_as_active() {
+    let mut sim = paused(Sim::active());
+    sim.on(Event::Reported(ServiceState::Standby)).on(ask(1)).lock_data(Ok(Some(data("nn1"))));
     refused(&sim, "ServiceFailedException: the controller of ns1/nn1 is paused");
 }
 
