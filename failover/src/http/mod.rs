@@ -1,9 +1,10 @@
 //! The state of the controller over HTTP, for operators and monitoring: `/live`, `/ready`,
-//! `/metrics` and `/status`, and the overview of the cluster. Java's controller has no equivalent;
-//! without a configured address, only this host can read it.
+//! `/metrics`, `/status`, health by role, and the overview of the cluster. Java's controller has no
+//! equivalent; without a configured address, only this host can read it.
 
 mod metrics;
 mod readiness;
+mod role;
 mod status;
 
 use std::net::SocketAddr;
@@ -28,6 +29,7 @@ use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use readiness::Readiness;
+use role::{ROLE_PATHS, Role};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
@@ -199,7 +201,14 @@ fn router(source: Source) -> Router {
         .route("/metrics", get(metrics_page));
     let pages = match source.status {
         None => pages,
-        Some(_) => pages.route("/status", get(status)),
+        Some(_) => ROLE_PATHS.into_iter().fold(
+            pages.route("/status", get(status)),
+            |pages, (path, roles)| {
+                let answer = move |source| has_role(source, roles);
+                // HAProxy checks with OPTIONS unless it is told otherwise.
+                pages.route(path, get(answer).options(answer))
+            },
+        ),
     };
     let pages = match source.reports {
         None => pages,
@@ -242,6 +251,15 @@ async fn ready(State(source): State<Source>) -> Response<Body> {
     };
     let code = if readiness.ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     json(code, &readiness)
+}
+
+async fn has_role(State(source): State<Source>, roles: &[Role]) -> Response<Body> {
+    let role =
+        source.status.map_or(Role::Unavailable, |status| Role::from_status(&status.status()));
+    json(
+        if roles.contains(&role) { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE },
+        &role,
+    )
 }
 
 async fn metrics_page(State(source): State<Source>) -> Response<Body> {

@@ -55,6 +55,10 @@ async fn every_page_answers() {
     }));
     let (line, body) = soon(ask(address, "/live")).await;
     assert_eq!((line.as_str(), body.as_str()), ("HTTP/1.0 200 OK", "ok"));
+    for path in ["/primary", "/replica", "/health"] {
+        let (line, body) = soon(ask(address, path)).await;
+        assert!(line.contains("503") && body.contains(r#""role": "unavailable""#), "{line} {body}");
+    }
     let (line, body) = soon(ask(address, "/ready")).await;
     assert_eq!(line, "HTTP/1.0 503 Service Unavailable");
     assert!(body.contains("no session with ZooKeeper"), "{body}");
