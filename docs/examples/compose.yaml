@@ -10,24 +10,26 @@ x-journalnode: &journalnode
 
 x-hadoop: &hadoop
   image: apache/hadoop:3.4.1
-  depends_on: {own-volumes: {condition: service_completed_successfully}}
+  depends_on:
+    own-volumes: {condition: service_completed_successfully}
+    copy-tools: {condition: service_completed_successfully}
   restart: unless-stopped
 
 x-controller: &controller
   image: zkfc-rs:0.1.0
-  depends_on: {format-zookeeper: {condition: service_completed_successfully}}
+  # It ends as long as no NameNode has created the znodes.
   restart: unless-stopped
 
 services:
   zookeeper:
     image: zookeeper:3.8
     restart: unless-stopped
-  # Status 2: it was formatted before.
-  format-zookeeper:
+  # For `zkfc-rs bootstrap` in the NameNodes' containers.
+  copy-tools:
     image: zkfc-rs:0.1.0
-    entrypoint: [bash, -c, "zkfc-rs -D dfs.ha.namenode.id=namenode-0 -formatZK -nonInteractive || [ $$? = 2 ]"]
-    volumes: [*conf]
-    restart: on-failure
+    user: root
+    entrypoint: [cp, --remove-destination, /usr/bin/zkfc-rs, /mnt/tools/]
+    volumes: ["tools:/mnt/tools"]
   # Docker's volumes are root's, where an image has nothing at that place.
   own-volumes:
     image: apache/hadoop:3.4.1
@@ -58,7 +60,7 @@ services:
     <<: *hadoop
     command: [bash, /etc/hadoop/conf/namenode.sh]
     environment: {HADOOP_CONF_DIR: /etc/hadoop/conf, NAMENODE: namenode-0}
-    volumes: [*conf, "namenode-0:/var/hadoop"]
+    volumes: [*conf, "tools:/mnt/tools:ro", "namenode-0:/var/hadoop"]
     network_mode: service:host-0
   zkfc-0:
     <<: *controller
@@ -75,7 +77,7 @@ services:
     <<: *hadoop
     command: [bash, /etc/hadoop/conf/namenode.sh]
     environment: {HADOOP_CONF_DIR: /etc/hadoop/conf, NAMENODE: namenode-1}
-    volumes: [*conf, "namenode-1:/var/hadoop"]
+    volumes: [*conf, "tools:/mnt/tools:ro", "namenode-1:/var/hadoop"]
     network_mode: service:host-1
   zkfc-1:
     <<: *controller
@@ -90,6 +92,7 @@ services:
     volumes: [*conf, "datanode:/var/hadoop"]
 
 volumes:
+  tools:
   journalnode-0:
   journalnode-1:
   journalnode-2:

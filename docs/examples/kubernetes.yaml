@@ -118,17 +118,15 @@ spec:
               labelSelector:
                 matchLabels: {app: namenode}
       securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch}
+      # So the controller can stop a NameNode that hangs or is cut off.
+      shareProcessNamespace: true
       initContainers:
-        # Status 2: it was formatted before.
-        - name: format-zookeeper
+        # For `zkfc-rs bootstrap` in the NameNode's container.
+        - name: copy-tools
           image: zkfc-rs:0.1.0
-          command: [bash, -c, "zkfc-rs -D dfs.ha.namenode.id=$(POD_NAME) -formatZK -nonInteractive || [ $? = 2 ]"]
-          env: &name
-            - name: POD_NAME
-              valueFrom:
-                fieldRef: {fieldPath: metadata.name}
+          command: [cp, --remove-destination, /usr/bin/zkfc-rs, /mnt/tools/]
           volumeMounts:
-            - {name: conf, mountPath: /etc/hadoop/conf}
+            - {name: tools, mountPath: /mnt/tools}
       containers:
         - name: namenode
           image: apache/hadoop:3.4.1
@@ -141,17 +139,22 @@ spec:
           ports:
             - {name: rpc, containerPort: 8020}
             - {name: http, containerPort: 9870}
+          # No liveness probe: it would end a first start that waits for the other pods.
           readinessProbe:
             tcpSocket: {port: rpc}
           resources:
             requests: {cpu: 500m, memory: 2Gi}
           volumeMounts:
             - {name: conf, mountPath: /etc/hadoop/conf}
+            - {name: tools, mountPath: /mnt/tools}
             - {name: image, mountPath: /var/hadoop}
         - name: zkfc
           image: zkfc-rs:0.1.0
           args: [-D, dfs.ha.namenode.id=$(POD_NAME)]
-          env: *name
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
           ports:
             - {name: zkfc, containerPort: 8019}
             - {name: zkfc-http, containerPort: 8029}
@@ -170,6 +173,8 @@ spec:
       volumes:
         - name: conf
           configMap: {name: hadoop-conf}
+        - name: tools
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: image

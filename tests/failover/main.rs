@@ -36,6 +36,7 @@ mod lost_active {
     mod user_hosts;
 }
 
+mod first_start;
 mod haadmin;
 mod manual;
 mod observer;

@@ -100,10 +100,7 @@ async fn format_now(
     request: FormatRequest,
 ) -> Result<u8, StartFailure> {
     let parent = &settings.zookeeper.parent;
-    let ancestors = match settings.format_ancestor_acls {
-        true => AncestorAcls::Set,
-        false => AncestorAcls::Keep,
-    };
+    let ancestors = AncestorAcls::configured(settings);
     let outcome = format(administration, request, ancestors, || proceed(parent)).await;
     let outcome = outcome.map_err(|error| failed_at(settings, error))?;
     match outcome {

@@ -1,10 +1,11 @@
 //! The tools in the daemon's binary: `status`, `history`, `check-fence`, `doctor`, `observe`, `pause`,
 //! `resume`, `confirm-fenced`. The last three store a request in ZooKeeper; the others change
-//! nothing.
+//! nothing. `bootstrap` prepares a NameNode for its first start.
 //!
 //! Each has three parts: its data (values without I/O), the queries and the output. [`cluster`] has
 //! the data that several tools use.
 
+mod bootstrap;
 pub mod check_fence;
 mod context;
 pub mod doctor;
@@ -138,10 +139,11 @@ enum Tool {
     Pause(operator::PauseOptions),
     Resume(operator::ResumeOptions),
     ConfirmFenced(operator::ConfirmOptions),
+    Bootstrap(bootstrap::Options),
 }
 
 /// The names of the tools. As an argument, each makes the binary a tool instead of the daemon.
-const NAMES: [&str; 10] = [
+const NAMES: [&str; 11] = [
     "status",
     "history",
     "check-fence",
@@ -150,6 +152,7 @@ const NAMES: [&str; 10] = [
     "pause",
     "resume",
     "confirm-fenced",
+    "bootstrap",
     "completions",
     "man-pages",
 ];
@@ -232,7 +235,7 @@ impl Tools {
 }
 
 fn run(tool: Tool, generic: Vec<String>) -> anyhow::Result<ToolExit> {
-    let context = Context::load(generic)?;
+    let context = Context::load(generic.clone())?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     runtime.block_on(async {
         match tool {
@@ -241,6 +244,7 @@ fn run(tool: Tool, generic: Vec<String>) -> anyhow::Result<ToolExit> {
             Tool::CheckFence(options) => check_fence::run(&context, &options).await,
             Tool::Doctor(options) => doctor::run(&context, &options).await,
             Tool::Observe(options) => observe::run(&context, &options).await,
+            Tool::Bootstrap(options) => bootstrap::run(&context, &options, &generic).await,
             Tool::Pause(options) => operator::pause(&context, &options).await,
             Tool::Resume(options) => operator::resume(&context, &options).await,
             Tool::ConfirmFenced(options) => operator::confirm_fenced(&context, &options).await,

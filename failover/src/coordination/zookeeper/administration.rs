@@ -4,6 +4,7 @@ use tracing::{info, warn};
 
 use super::{Client, CreateMode, ZooKeeperSession};
 use crate::coordination::{AclEntry, LockError, LockOwner, LockSession};
+use crate::settings::ControllerSettings;
 
 /// A session for `-formatZK`, which prepares ZooKeeper for an election or clears an old one.
 #[derive(Debug)]
@@ -20,6 +21,12 @@ pub enum AncestorAcls {
     Keep,
     /// They become ours, as Java makes them.
     Set,
+}
+
+impl AncestorAcls {
+    pub(crate) fn configured(settings: &ControllerSettings) -> Self {
+        if settings.format_ancestor_acls { Self::Set } else { Self::Keep }
+    }
 }
 
 impl Administration {

@@ -1,0 +1,174 @@
+//! The directories of the local NameNode (`NNStorage`).
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use hadoop_common::conf::Configuration;
+use md5::{Digest, Md5};
+use rustix::io::{FdFlags, fcntl_setfd};
+use url::Url;
+
+pub(super) const DIRECTORY_KEYS: [&str; 2] = ["dfs.namenode.name.dir", "dfs.namenode.edits.dir"];
+
+/// What an upgrade, a rollback or an import leaves beside `current`. The NameNode sorts that out.
+const TRANSITIONS: [&str; 6] = [
+    "previous",
+    "previous.tmp",
+    "removed.tmp",
+    "finalized.tmp",
+    "lastcheckpoint.tmp",
+    "previous.checkpoint",
+];
+
+/// The most that any of them has.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Content {
+    Nothing,
+    /// What an interrupted `-format` or `-bootstrapStandby` leaves.
+    Beginning,
+    /// This file, which may be data, and nothing that a NameNode starts from.
+    Remains(PathBuf),
+    Namespace,
+}
+
+pub(super) struct Directories(Vec<PathBuf>);
+
+impl Directories {
+    pub(super) fn from_conf(conf: &Configuration) -> Result<Self> {
+        let mut paths = Vec::new();
+        for key in DIRECTORY_KEYS {
+            for text in conf.strings(key)? {
+                let path = Url::parse(&text).map_or_else(
+                    |_| Ok(PathBuf::from(&text)),
+                    |url| {
+                        if url.scheme() == "file" { url.to_file_path() } else { Err(()) }
+                    },
+                );
+                // Hadoop decodes or cuts a path at these, and would format another one than was checked.
+                let path = path
+                    .ok()
+                    .filter(|path| path.is_absolute() && !text.contains(['%', '#', '?', '$']));
+                paths.push(
+                    path.with_context(|| format!("{key}: {text} is not a plain, absolute path"))?,
+                );
+            }
+        }
+        Ok(Self(paths))
+    }
+
+    /// Opens the file to lock against another run on this host. Hadoop's commands inherit it, since they
+    /// may outlive a run that is killed.
+    pub(super) fn open_lock(&self) -> Result<File> {
+        let path = self.0.first().with_context(|| format!("{} is empty", DIRECTORY_KEYS[0]))?;
+        let file = fs::create_dir_all(path).and_then(|()| File::open(path));
+        let file =
+            file.with_context(|| format!("{}: run this as the NameNode's user", path.display()))?;
+        fcntl_setfd(&file, FdFlags::empty())?;
+        Ok(file)
+    }
+
+    pub(super) fn content(&self) -> Result<Content> {
+        self.0.iter().try_fold(Content::Nothing, |most, path| Ok(most.max(content(path)?)))
+    }
+
+    /// Compares the images that were just written with their digests. A bad one is given the name of an
+    /// unfinished one, so that the next run replaces it.
+    pub(super) fn check_new_images(&self) -> Result<()> {
+        ensure!(self.content()? == Content::Namespace, "Hadoop left no image");
+        let mut currents: Vec<_> = self.0.iter().map(|path| path.join("current")).collect();
+        currents.sort();
+        currents.dedup();
+        for current in currents {
+            for name in names(&current)?.iter().filter(|name| is_image(name)) {
+                let (image, mut hasher) = (current.join(name), Md5::new());
+                io::copy(&mut File::open(&image)?, &mut hasher)?;
+                let digest = fs::read_to_string(image.with_extension("md5")).unwrap_or_default();
+                if !digest.starts_with(&hex::encode(hasher.finalize())) {
+                    fs::rename(&image, current.join(name.replace('_', ".ckpt_")))?;
+                    bail!("{} is not whole: check the disk", image.display());
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn content(directory: &Path) -> Result<Content> {
+    let current = directory.join("current");
+    let files = names(&current)?;
+    let is_whole =
+        files.iter().any(|name| name == "VERSION") && files.iter().any(|name| is_image(name));
+    if is_whole || names(directory)?.iter().any(|name| TRANSITIONS.contains(&name.as_str())) {
+        return Ok(Content::Namespace);
+    }
+    let holds_no_data = |name: &str| {
+        ["VERSION", "seen_txid", "fsimage.ckpt_"].iter().any(|begin| name.starts_with(begin))
+            || name.contains(".md5")
+    };
+    Ok(match files.iter().find(|name| !holds_no_data(name)) {
+        Some(name) => Content::Remains(current.join(name)),
+        None if files.is_empty() => Content::Nothing,
+        None => Content::Beginning,
+    })
+}
+
+fn is_image(name: &str) -> bool {
+    name.strip_prefix("fsimage_").is_some_and(|txid| txid.parse::<u64>().is_ok())
+}
+
+fn names(directory: &Path) -> Result<Vec<String>> {
+    let names = fs::read_dir(directory).and_then(|entries| {
+        entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
+    });
+    match names {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+        names => names.with_context(|| format!("cannot read {}", directory.display())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn with(files: &str) -> (tempfile::TempDir, Directories) {
+        let root = tempfile::tempdir().unwrap();
+        fs::create_dir(root.path().join("current")).unwrap();
+        for name in files.split_whitespace() {
+            fs::write(root.path().join("current").join(name), "").unwrap();
+        }
+        let directories = Directories(vec![root.path().join("new disk"), root.path().to_owned()]);
+        (root, directories)
+    }
+
+    #[test]
+    fn only_what_is_known_to_be_no_data_may_be_replaced() {
+        for (files, expected) in [
+            ("../lost+found ../in_use.lock", "Nothing"),
+            ("VERSION seen_txid fsimage.ckpt_0 fsimage_0.md5.tmp", "Beginning"),
+            ("VERSION edits_1-2", "Remains"),
+            ("VERSION fsimage_rollback_7", "Remains"),
+            ("fsimage_7", "Remains"),
+            ("VERSION fsimage_7", "Namespace"),
+            ("../previous.tmp", "Namespace"),
+        ] {
+            let (_root, directories) = with(files);
+            assert!(
+                format!("{:?}", directories.content().unwrap()).starts_with(expected),
+                "{files}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_new_image_that_is_not_whole_is_fetched_again() {
+        let (root, directories) = with("VERSION fsimage_7");
+        fs::write(root.path().join("current/fsimage_7.md5"), hex::encode(Md5::digest(b"")))
+            .unwrap();
+        directories.check_new_images().unwrap();
+        fs::write(root.path().join("current/fsimage_7"), "other").unwrap();
+        assert!(directories.check_new_images().unwrap_err().to_string().contains("is not whole"));
+        assert_eq!(directories.content().unwrap(), Content::Beginning);
+    }
+}

@@ -1,0 +1,192 @@
+//! `zkfc-rs bootstrap`: all that has to be done before a NameNode's first start.
+//!
+//! It keeps no record of its progress: each step is chosen by what is there. Hadoop writes the image
+//! last, under another name at first, so a directory with one is complete, and so are the journals.
+
+mod directories;
+mod plan;
+mod survey;
+
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use clap::Args;
+use directories::{Content, DIRECTORY_KEYS, Directories};
+use hadoop_common::conf::nameservices::{shared_journal, suffixed_key};
+use hadoop_common::tools::{ToolExit, report};
+use plan::{Facts, Step, next_step};
+use survey::{LockChange, Survey};
+use tokio::time::sleep;
+
+use super::Context;
+use crate::coordination::zookeeper::ZooKeeperLock;
+use crate::settings::{ControllerSettings, StartFailure};
+use crate::types::NameNodeId;
+
+const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Hadoop's commands also fail if a server is restarted meanwhile.
+const ATTEMPTS: u32 = 3;
+
+/// Prepare this host's NameNode for its start
+///
+/// Run it before each start of each NameNode, as its user. In a new cluster it creates the znodes, one
+/// NameNode formats, and the others copy its image; it waits for the servers that this needs. A
+/// NameNode that has a namespace is left alone, and nothing with data is ever formatted. If it is
+/// killed, the next run finishes the job.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Exit status:
+  0  The NameNode can start
+  2  It cannot; the last line has the reason
+
+Examples:
+  zkfc-rs bootstrap && hdfs namenode
+  zkfc-rs bootstrap --hdfs /opt/hadoop/bin/hdfs -D dfs.ha.namenode.id=nn1")]
+pub(super) struct Options {
+    /// Hadoop's command
+    #[arg(long, value_name = "PROGRAM", default_value = "hdfs")]
+    hdfs: PathBuf,
+}
+
+/// `generic` are Hadoop's options on the command line.
+pub(super) async fn run(
+    context: &Context,
+    options: &Options,
+    generic: &[String],
+) -> Result<ToolExit> {
+    let explain = |failure: StartFailure| anyhow!("{}", failure.explain(&context.conf));
+    let settings = ControllerSettings::from_conf(&context.conf).map_err(explain)?;
+    let journal = shared_journal(&settings.conf, Some(&settings.local.id.nameservice))?;
+    let survey = Survey {
+        settings: &settings,
+        zookeeper: ZooKeeperLock::new(&settings.zookeeper).map_err(explain)?,
+        journal: journal.with_context(|| format!("{SHARED_EDITS} names no JournalNodes"))?,
+        calls: context.calls().map_err(|why| anyhow!(why))?,
+    };
+    let directories = Directories::from_conf(&settings.conf)?;
+    let lock = directories.open_lock()?;
+    if lock.try_lock().is_err() {
+        log("waiting for an earlier run on this host to end");
+        lock.lock().context("cannot lock the NameNode's directory; list a local one first")?;
+    }
+    let hadoop = Hadoop { program: &options.hdfs, settings: &settings, generic };
+    obtain_namespace(&survey, &directories, &hadoop).await?;
+    // An outage of ZooKeeper must not keep a NameNode from starting.
+    if let Err(error) = survey.lock(LockChange::Spend).await {
+        log(format_args!("the znodes were not checked: {error:#}"));
+    }
+    println!("{} has a namespace, and can start", settings.local.id);
+    Ok(ToolExit::Clean)
+}
+
+async fn obtain_namespace(
+    survey: &Survey<'_>,
+    directories: &Directories,
+    hadoop: &Hadoop<'_>,
+) -> Result<()> {
+    let (mut awaited, mut failures) = (String::new(), 0);
+    loop {
+        let (lock, journals, peer) = match was_interrupted(directories)? {
+            None => return Ok(()),
+            Some(_) => {
+                tokio::join!(survey.lock(LockChange::None), survey.journals(), survey.peer())
+            }
+        };
+        // The answers may have taken seconds.
+        let Some(was_interrupted) = was_interrupted(directories)? else { return Ok(()) };
+        let step = match lock {
+            Ok(lock) => next_step(Facts { was_interrupted, peer, lock, journals }),
+            Err(error) => Step::Wait(format!("{error:#}")),
+        };
+        let done = match step {
+            Step::Lock => survey.lock(LockChange::Take).await.map(drop),
+            Step::Format => {
+                log("formatting a new namespace");
+                hadoop.run("-format").and_then(|()| directories.check_new_images())
+            }
+            Step::CopyFrom(peer) => {
+                log(format_args!("copying the image of {peer}"));
+                hadoop.run("-bootstrapStandby").and_then(|()| directories.check_new_images())
+            }
+            Step::Wait(what) => {
+                if what != awaited {
+                    log(format_args!("waiting for {what}"));
+                    awaited = what;
+                }
+                sleep(POLL_INTERVAL).await;
+                Ok(())
+            }
+        };
+        if let Err(error) = done {
+            failures += 1;
+            ensure!(failures < ATTEMPTS, error);
+            log(format_args!("{error:#}; trying again"));
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+}
+
+/// Returns whether an earlier attempt has left something; `None` if there is a namespace.
+fn was_interrupted(directories: &Directories) -> Result<Option<bool>> {
+    match directories.content()? {
+        Content::Namespace => Ok(None),
+        Content::Remains(file) => bail!(
+            "{} may be data, but the image or VERSION is missing, so nothing was changed. Mount all \
+             disks; or move that directory aside to get the image of another NameNode",
+            file.display()
+        ),
+        content => Ok(Some(content == Content::Beginning)),
+    }
+}
+
+/// The command `hdfs namenode`.
+struct Hadoop<'a> {
+    program: &'a PathBuf,
+    settings: &'a ControllerSettings,
+    generic: &'a [String],
+}
+
+impl Hadoop<'_> {
+    fn run(&self, action: &str) -> Result<()> {
+        let (conf, NameNodeId { nameservice, namenode }) =
+            (&self.settings.conf, &self.settings.local.id);
+        let mut command = Command::new(self.program);
+        command
+            .envs(conf.conf_dir().map(|directory| ("HADOOP_CONF_DIR", directory)))
+            .arg("namenode");
+        let mut generic = self.generic.iter();
+        while let Some(word) = generic.next() {
+            match word.strip_prefix("--config") {
+                Some("") => drop(generic.next()),
+                Some(_) => {}
+                None => drop(command.arg(word)),
+            }
+        }
+        command.args(["-D", &format!("dfs.nameservice.id={nameservice}")]);
+        command.args(["-D", &format!("dfs.ha.namenode.id={namenode}")]);
+        // Whatever else Hadoop reads, `-force` reaches only what was found empty.
+        for key in DIRECTORY_KEYS.into_iter().chain([SHARED_EDITS]) {
+            let own = suffixed_key(key, Some(nameservice), Some(namenode));
+            command.args(["-D", &format!("{own}={}", conf.required(key)?)]);
+        }
+        let status =
+            command.args([action, "-force", "-nonInteractive"]).stdin(Stdio::null()).status();
+        let program = self.program.display();
+        let status = status
+            .with_context(|| format!("cannot run {program}; --hdfs names Hadoop's command"))?;
+        ensure!(
+            status.success(),
+            "{program} namenode {action} ended with {status}; its log is above"
+        );
+        Ok(())
+    }
+}
+
+fn log(text: impl std::fmt::Display) {
+    report("zkfc-rs", text);
+}

@@ -1,0 +1,126 @@
+//! The questions to ZooKeeper, JournalNodes and the other NameNodes.
+
+use anyhow::{Context, Result};
+use futures_util::future::join_all;
+use hadoop_cluster::journal::{Caller, JournalNodeClient};
+use hadoop_cluster::reason;
+use hadoop_common::conf::QuorumJournalUri;
+use hadoop_common::journal_nodes::resolve_apart;
+use hadoop_ipc::client::{ClientError, Target};
+
+use super::plan::{FormatLock, Journals};
+use crate::cluster::PATIENCE;
+use crate::coordination::zookeeper::{AncestorAcls, ZooKeeperLock, ZooKeeperSession};
+use crate::coordination::{LockError, LockSession};
+use crate::namenode::{CallOptions, NameNode};
+use crate::settings::ControllerSettings;
+
+/// The content of the lock once the format is complete. Until then it is the id of its holder.
+const SPENT: &[u8] = b"";
+
+/// A change of the lock on formatting.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LockChange {
+    None,
+    Take,
+    Spend,
+}
+
+pub(super) struct Survey<'a> {
+    pub(super) settings: &'a ControllerSettings,
+    pub(super) zookeeper: ZooKeeperLock,
+    pub(super) journal: QuorumJournalUri,
+    pub(super) calls: CallOptions,
+}
+
+impl Survey<'_> {
+    /// Creates the znodes if they are missing, and returns the lock as it was before the change.
+    pub(super) async fn lock(&self, change: LockChange) -> Result<FormatLock> {
+        let lock = async {
+            let session = self.zookeeper.session().await?;
+            let lock = self.lock_in(&session, change).await;
+            session.close().await;
+            lock
+        };
+        lock.await.with_context(|| format!("ZooKeeper at {}", self.settings.zookeeper.quorum))
+    }
+
+    async fn lock_in(
+        &self,
+        session: &ZooKeeperSession,
+        change: LockChange,
+    ) -> Result<FormatLock, LockError> {
+        if !session.parent_exists().await? {
+            let administration = self.zookeeper.administer().await?;
+            let created = administration.create(AncestorAcls::configured(self.settings)).await;
+            administration.close().await;
+            created?;
+        }
+        let (znodes, own) = (session.znodes(), &self.settings.local.id.namenode);
+        let path = format!("{}/zkfc-rs-format", znodes.paths().parent);
+        let was_active = znodes.read(&znodes.paths().breadcrumb).await?.is_some();
+        let lock = match znodes.read(&path).await?.map(|znode| znode.data) {
+            _ if was_active => FormatLock::Spent,
+            None => FormatLock::Free,
+            Some(holder) if holder == SPENT => FormatLock::Spent,
+            Some(holder) if holder == own.as_bytes() => FormatLock::Ours,
+            Some(holder) => FormatLock::Held(String::from_utf8_lossy(&holder).into_owned()),
+        };
+        let changed = match (change, &lock) {
+            (LockChange::Take, FormatLock::Free) => znodes.create(&path, own.clone().into()).await,
+            (LockChange::Spend, FormatLock::Free) => znodes.create(&path, SPENT.into()).await,
+            (LockChange::Spend, FormatLock::Ours | FormatLock::Held(_)) => {
+                znodes.write(&path, SPENT.into(), None).await.map(drop)
+            }
+            _ => Ok(()),
+        };
+        match changed {
+            Ok(()) | Err(LockError::NodeExists) => Ok(lock),
+            Err(error) => Err(error),
+        }
+    }
+
+    pub(super) async fn journals(&self) -> Journals {
+        let uri = match resolve_apart(&self.journal).await {
+            Ok(uri) => uri,
+            Err(error) => return Journals::Unknown(error.to_string()),
+        };
+        let each = uri.journal_nodes.iter().map(async |node| {
+            let (target, nameservice) =
+                (Target::new(&node.host, node.port), self.settings.local.id.nameservice.clone());
+            let caller = (Caller::NameNode, self.calls.to_journalnodes.clone());
+            let client = JournalNodeClient::new(
+                target,
+                &uri.journal_id,
+                Some(nameservice),
+                caller,
+                PATIENCE,
+            );
+            journal(&client)
+                .await
+                .unwrap_or_else(|error| Journals::Unknown(format!("{node}: {}", reason(&error))))
+        });
+        join_all(each).await.into_iter().max().unwrap_or(Journals::Unformatted)
+    }
+
+    /// Returns another NameNode that answers.
+    pub(super) async fn peer(&self) -> Option<String> {
+        let each = self.settings.peers.iter().map(async |peer| {
+            let target = Target::new(&peer.service_address.host, peer.service_address.port);
+            let status = NameNode::new(peer.id.clone(), target, &self.calls)
+                .get_service_status(PATIENCE)
+                .await;
+            status.is_ok().then(|| peer.id.namenode.clone())
+        });
+        join_all(each).await.into_iter().flatten().next()
+    }
+}
+
+async fn journal(client: &JournalNodeClient) -> Result<Journals, ClientError> {
+    if !client.is_formatted().await? {
+        return Ok(Journals::Unformatted);
+    }
+    let is_unused = client.state().await?.last_promised_epoch == 0
+        && client.manifest(0, true).await?.manifest.logs.is_empty();
+    Ok(if is_unused { Journals::Unused } else { Journals::Used })
+}
