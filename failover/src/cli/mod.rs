@@ -6,6 +6,7 @@ use std::io::{stderr, stdin};
 use std::pin::pin;
 use std::sync::Arc;
 
+use hadoop_common::command_line::BUILD;
 use hadoop_common::conf::Configuration;
 use hadoop_ipc::kerberos::Service;
 use tracing::{error, info, warn};
@@ -48,8 +49,7 @@ pub async fn run(conf: &Configuration, arguments: &Arguments) -> Result<u8, Star
 /// so that the first line of the log explains a failed start.
 fn log_configuration(conf: &Configuration, settings: &ControllerSettings) {
     let NameNodeSettings { id, service_address, .. } = &settings.local;
-    let version = env!("CARGO_PKG_VERSION");
-    info!("zkfc-rs {version}, configured for NameNode {id} at {service_address}");
+    info!("zkfc-rs {BUILD}, configured for NameNode {id} at {service_address}");
     conf.log_warnings();
     settings.changed_default().iter().for_each(|default| info!("{default}"));
 }

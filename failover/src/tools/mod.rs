@@ -72,6 +72,7 @@ pub mod cluster {
 #[command(
     name = "zkfc-rs",
     version,
+    long_version = hadoop_common::command_line::BUILD,
     about = "A replacement for the HDFS ZKFailoverController, and its tools",
     long_about = LONG_ABOUT,
     after_long_help = AFTER_HELP,

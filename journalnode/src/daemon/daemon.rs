@@ -203,6 +203,7 @@ impl Daemon {
     pub async fn serve(mut self, stop: impl Future<Output = Exit>) -> Exit {
         let mut stop = pin!(stop);
         let (stopping, stopped) = watch::channel(false);
+        info!("journalnode {}", hadoop_common::command_line::BUILD);
         if let Some(address) = self.inspect_address() {
             info!("inspection service on {address}");
         }

@@ -31,6 +31,7 @@ use tokio::runtime;
 #[command(
     name = "journalnode",
     version,
+    long_version = hadoop_common::command_line::BUILD,
     about = "A drop-in replacement for the HDFS JournalNode, and its tools",
     long_about = LONG_ABOUT,
     after_long_help = AFTER_HELP,

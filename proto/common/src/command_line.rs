@@ -16,6 +16,9 @@ use crate::tools::ToolExit;
 
 pub use clap_complete::Shell;
 
+/// The version of both daemons, in a release build with its commit.
+pub const BUILD: &str = concat!(env!("CARGO_PKG_VERSION"), env!("VERSION_SUFFIX"));
+
 /// Hadoop's generic options, for help, completions and manual pages. Clap never parses them:
 /// [`GenericOptions::split`](crate::conf::GenericOptions::split) takes them out before.
 pub fn generic_options() -> [Arg; 3] {
