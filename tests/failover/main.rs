@@ -38,8 +38,8 @@ mod lost_active {
 
 mod first_start;
 mod haadmin;
+mod ladder;
 mod manual;
-mod observer;
 mod overview;
 mod planned;
 mod restore;
