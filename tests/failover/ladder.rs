@@ -1,14 +1,16 @@
-//! An operator looks at a cluster of Java's daemons with HTTPS alone, then replaces the controllers, and loses the
-//! active NameNode under a pause.
+//! The ladder of docs/swap.md, up and down under load, on a cluster with HTTPS alone. At the top the
+//! active NameNode is lost under a pause.
 
 use std::net::SocketAddrV4;
 use std::path::Path;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use hadoop_common::overview::{Nameservice, Overview};
+use system_tests::cluster::Load;
 use system_tests::ha::HaCluster;
-use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
+use system_tests::hadoop::FailoverControllerKind::{self, Java, Rust};
 use system_tests::hadoop::{
     FENCE_BY_COMMAND, FailoverController, JournalNode, JournalNodeKind, KeyStores, NameNode,
     StoreKind, http_body,
@@ -18,8 +20,8 @@ use system_tests::process::{Daemon, Launcher, PortLease, WorkDir, wait_until};
 const LIMIT: Duration = Duration::from_secs(60);
 
 #[test]
-fn it_sees_javas_daemons_and_a_loss_under_a_pause() {
-    WorkDir::run("failover.observer", |root| {
+fn each_rung_is_climbed_and_taken_back() {
+    WorkDir::run("failover.ladder", |root| {
         let [nn1, nn2] = [PortLease::take()?, PortLease::take()?];
         let mut cluster = HaCluster::builder(root, &[Java, Java])
             .journalnodes(JournalNodeKind::Java)
@@ -31,6 +33,7 @@ fn it_sees_javas_daemons_and_a_loss_under_a_pause() {
             .build()?;
         serve_https(root, &cluster)?;
         cluster.bring_up()?;
+        let load = cluster.start_load("ladder")?;
         let page = PortLease::take()?;
         let _observer = observe(root, &cluster, page.address())?;
         await_seen(page.address(), "nn1 is active.", |seen| {
@@ -47,15 +50,64 @@ fn it_sees_javas_daemons_and_a_loss_under_a_pause() {
         cluster.namenodes[0].kill()?;
         await_seen(page.address(), "nn2 is active.", |seen| seen.failovers.len() == 1)?;
         cluster.recover(0)?;
-        cluster.controllers.iter_mut().try_for_each(FailoverController::kill)?;
-        // The first one to start takes the lock that Java's controller left.
-        for index in [1, 0] {
-            cluster.controllers[index].become_kind(Rust);
-            cluster.controllers[index].start()?;
-            cluster.await_logged(1, "the NameNode is active")?;
-        }
-        under_a_pause(&mut cluster, page.address())
+        replace_journalnodes(&mut cluster, &load, JournalNodeKind::Rust)?;
+        // Without one of our controllers, a JournalNode's page asks the NameNodes itself.
+        ensure_journalnode_shows_lag(&cluster)?;
+        replace_controllers(&mut cluster, 1, Rust)?;
+        under_a_pause(&mut cluster, page.address())?;
+        cluster.recover(1)?;
+        replace_controllers(&mut cluster, 0, Java)?;
+        replace_journalnodes(&mut cluster, &load, JournalNodeKind::Java)?;
+        let log = cluster.archive()?;
+        ensure!(log.contains("timeline-1"), "{log}");
+        cluster.conclude(&load, 1)
     });
+}
+
+/// One after the other, with a roll after each, while nn2 is active.
+fn replace_journalnodes(cluster: &mut HaCluster, load: &Load, kind: JournalNodeKind) -> Result<()> {
+    for index in 0..cluster.journalnodes.len() {
+        let node = &mut cluster.journalnodes[index];
+        node.terminate()?;
+        node.become_kind(kind);
+        node.start()?;
+        load.await_more(20)?;
+        cluster.roll(1)?;
+        cluster.await_all_in_sync()?;
+    }
+    Ok(())
+}
+
+/// The standby's first; the other one after a planned failover.
+fn replace_controllers(
+    cluster: &mut HaCluster,
+    active: usize,
+    kind: FailoverControllerKind,
+) -> Result<()> {
+    let replace = |controller: &mut FailoverController| {
+        controller.terminate()?;
+        controller.become_kind(kind);
+        controller.start()
+    };
+    replace(&mut cluster.controllers[1 - active])?;
+    fail_over(cluster, 1 - active)?;
+    replace(&mut cluster.controllers[active])
+}
+
+fn fail_over(cluster: &HaCluster, to: usize) -> Result<()> {
+    cluster.client()?.fail_over(cluster.namenodes[1 - to].id(), cluster.namenodes[to].id())?;
+    cluster.await_active(to)
+}
+
+fn ensure_journalnode_shows_lag(cluster: &HaCluster) -> Result<()> {
+    let url = format!("https://{}/overview.json", cluster.journalnodes[0].http_address());
+    wait_until("the standby's lag", LIMIT, || {
+        let page = Command::new("curl")
+            .args(["--silent", "--insecure", "--noproxy", "*", &url])
+            .output()?;
+        let overview: Overview = serde_json::from_slice(&page.stdout)?;
+        Ok(overview.nameservices[0].namenodes[0].lag_txns.map(drop))
+    })
 }
 
 /// Gives each daemon a key, and trust in the others.
@@ -97,13 +149,15 @@ fn await_seen(
     })
 }
 
-/// Nobody takes over, and everything says so. The outage counts from the kill, not from the end of the
-/// pause.
+/// A planned failover works. After a kill no NameNode takes over, and everything says so. The outage
+/// counts from the kill, not from the end of the pause.
 fn under_a_pause(cluster: &mut HaCluster, page: SocketAddrV4) -> Result<()> {
     let tool = |cluster: &HaCluster, arguments: &[&str]| {
         Ok::<_, anyhow::Error>(cluster.controllers[0].run(arguments)?.code())
     };
     ensure!(tool(cluster, &["pause", "--reason", "new disks"])? == Some(0));
+    (0..2).try_for_each(|controller| cluster.await_logged(controller, "paused by"))?;
+    fail_over(cluster, 1)?;
     cluster.namenodes[1].kill()?;
     let killed = Instant::now();
     await_seen(page, "No NameNode is active.", |seen| {

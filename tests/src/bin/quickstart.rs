@@ -27,11 +27,12 @@ fn main() -> ExitCode {
 fn run(words: &[&str]) -> Result<()> {
     let folder = cache_dir()?.join("quickstart");
     match words {
-        [] => Front::of(&folder).run(false),
-        ["--keep"] => Front::of(&folder).run(true),
+        [] => Front::of(&folder).run(None),
+        [option @ ("--keep" | "--java")] => Front::of(&folder).run(Some(option)),
         ["--stop"] => Front::of(&folder).stop(),
         [Front::OWNER] => Tour::start(&folder)?.show(),
         [Front::OWNER, "--keep"] => Tour::start(&folder)?.keep(),
-        _ => bail!("the options are --keep, which leaves the cluster running, and --stop"),
+        [Front::OWNER, "--java"] => Tour::keep_javas(&folder),
+        _ => bail!("the options are --keep, which leaves the cluster running, --java and --stop"),
     }
 }

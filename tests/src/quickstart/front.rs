@@ -49,10 +49,10 @@ impl Front {
     }
 
     /// Runs the tour to its end, or to a cluster that is kept.
-    pub fn run(&self, keep: bool) -> Result<()> {
+    pub fn run(&self, option: Option<&str>) -> Result<()> {
         self.make_room()?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        match runtime.block_on(self.show(keep))? {
+        match runtime.block_on(self.show(option))? {
             End::Stays => return Ok(()),
             End::Done => {
                 self.owner.stop()?;
@@ -91,11 +91,11 @@ impl Front {
         ClassPath::of_hadoop(Release::of_this_run()?.hadoop).map(drop)
     }
 
-    async fn show(&self, keep: bool) -> Result<End> {
+    async fn show(&self, option: Option<&str>) -> Result<End> {
         let mut interrupt = signal(SignalKind::interrupt())?;
         let mut terminate = signal(SignalKind::terminate())?;
         let mut hang_up = signal(SignalKind::hangup())?;
-        let mut owner = self.start_owner(keep)?;
+        let mut owner = self.start_owner(option)?;
         let end = tokio::select! {
             end = relay(&mut owner) => end?,
             _ = interrupt.recv() => End::Interrupted,
@@ -108,9 +108,9 @@ impl Front {
         Ok(end)
     }
 
-    fn start_owner(&self, keep: bool) -> Result<Child> {
+    fn start_owner(&self, option: Option<&str>) -> Result<Child> {
         let mut command = Command::new(std::env::current_exe()?);
-        command.arg(Self::OWNER).args(keep.then_some("--keep"));
+        command.arg(Self::OWNER).args(option);
         // In a group of its own: Ctrl-C is for the front, which knows what to do.
         command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped());
         command.stderr(fs::File::create(self.folder.join("owner.log"))?);

@@ -36,6 +36,16 @@ tool() {
   exec @JAVA_TOOL@ "$class" "$@"
 }
 
+# A host with the file `java` starts Hadoop's daemons, and any other ours.
+ours_or_javas() {
+  case "$command" in
+    zkfc) ours=zkfc-rs class=tools.DFSZKFailoverController ;;
+    *) ours=journalnode class=qjournal.server.JournalNode ;;
+  esac
+  [ -e "$files/java" ] || exec "$here/bin/$ours" "$@"
+  exec @JAVA@ "org.apache.hadoop.hdfs.$class" "$@"
+}
+
 command=${1:-}
 [ $# -eq 0 ] || shift
 case "$command" in
@@ -46,7 +56,6 @@ case "$command" in
   fsck) tool org.apache.hadoop.hdfs.tools.DFSck "$@" ;;
   namenode) exec @JAVA@ org.apache.hadoop.hdfs.server.namenode.NameNode "$@" ;;
   datanode) exec @JAVA@ org.apache.hadoop.hdfs.server.datanode.DataNode "$@" ;;
-  zkfc) exec "$here/bin/zkfc-rs" "$@" ;;
-  journalnode) exec "$here/bin/journalnode" "$@" ;;
+  zkfc | journalnode) ours_or_javas "$@" ;;
   *) fail "the commands are dfs, dfsadmin, haadmin, fsck, namenode, datanode, zkfc, journalnode" ;;
 esac

@@ -70,6 +70,32 @@ impl<'a> Commands<'a> {
         Ok(commands)
     }
 
+    /// Does the same, with an `hdfs` that starts Java's daemons.
+    pub fn write_for_javas(folder: &'a Path, hosts: &UserHosts) -> Result<Self> {
+        for host in hosts.lab.hosts() {
+            fs::write(folder.join(host.name()).join("java"), "")?;
+        }
+        Self::write(folder, hosts)
+    }
+
+    /// Returns the rungs of docs/swap.md for this cluster.
+    pub fn ladder(&self, page: &str) -> String {
+        format!(
+            "The ladder of docs/swap.md, after `cd {}`:
+
+1  bin/zkfc-rs observe --listen 0.0.0.0:8029      # its page is {page}
+2  mkdir backup; bin/journalnode archive --to backup --once
+3  bin/node1 hdfs --daemon stop journalnode; rm node1/java; bin/node1 hdfs --daemon start journalnode
+   bin/hdfs dfsadmin -rollEdits; bin/journalnode status
+4  the same on node2 and node3
+5  bin/nn02 hdfs --daemon stop zkfc; rm nn02/java; bin/nn02 hdfs --daemon start zkfc
+6  bin/hdfs haadmin -failover nn1 nn2, and the same on nn01
+
+A host with the file HOST/java starts Java's daemons: to go back, `touch` it instead of `rm`.",
+            self.folder.display()
+        )
+    }
+
     /// Returns commands to try while nn2 is active, in this order.
     pub fn hints(&self) -> String {
         format!(

@@ -10,7 +10,7 @@ use failover::settings::STATUS_HTTP_ADDRESS;
 use super::{Commands, Front, Timeline};
 use crate::cluster::Load;
 use crate::ha::UserHosts;
-use crate::hadoop::{FailoverControllerKind, Site};
+use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use crate::inspect::JournalDir;
 use crate::process::wait_until;
 use crate::ssh::KeyKind;
@@ -106,6 +106,26 @@ impl Tour {
         let commands = Commands::write(&self.folder, &self.hosts)?;
         println!("\nEverything is left running; `scripts/quickstart --stop` ends it.\n");
         println!("{}\n\n{}", self.pages()?, commands.hints());
+        self.stay()
+    }
+
+    /// Starts a cluster of Java's daemons alone, and stays until it is killed.
+    pub fn keep_javas(folder: &Path) -> Result<()> {
+        say("six hosts on this machine, with Java's JournalNodes and controllers");
+        // Java's sshfence reads no other key that today's sshd accepts.
+        let mut hosts = UserHosts::create(folder, KeyKind::EcdsaPem, &Site::new())?;
+        hosts.format_and_start([FailoverControllerKind::Java; 2], JournalNodeKind::Java, &[])?;
+        hosts.start_datanode("node1")?;
+        let commands = Commands::write_for_javas(folder, &hosts)?;
+        let page = hosts.lab.host("client")?.forward(CONTROLLER_PORT)?;
+        println!(
+            "\nnn1 is active. Everything is left running; `scripts/quickstart --stop` ends it.\n"
+        );
+        println!("{}", commands.ladder(&format!("http://{page}")));
+        Self { folder: folder.to_owned(), hosts }.stay()
+    }
+
+    fn stay(mut self) -> Result<()> {
         println!("{}", Front::STAYS);
         loop {
             self.hosts.reap()?;
