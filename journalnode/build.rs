@@ -13,6 +13,8 @@ fn main() {
     println!("cargo:rerun-if-changed=build.rs");
     println!("cargo:rerun-if-env-changed=CXX");
     let with_rocksdb = env::var_os("CARGO_FEATURE_ROCKSDB").is_some();
+    // The archive is this machine's.
+    let with_rocksdb = with_rocksdb && env::var_os("HOST") == env::var_os("TARGET");
     let (Some(out), true) = (env::var_os("OUT_DIR").map(PathBuf::from), with_rocksdb) else {
         return;
     };

@@ -30,9 +30,9 @@ mod tests {
     const PACKET_BYTES: usize = 1 << 20;
 
     fn resident_bytes() -> Option<usize> {
-        let statm = std::fs::read_to_string("/proc/self/statm").ok()?;
-        let pages: usize = statm.split(' ').nth(1)?.parse().ok()?;
-        Some(pages * 4096)
+        let status = std::fs::read_to_string("/proc/self/status").ok()?;
+        let kib = status.split_whitespace().skip_while(|word| *word != "VmRSS:").nth(1)?;
+        Some(kib.parse::<usize>().ok()? << 10)
     }
 
     #[test]

@@ -1,0 +1,55 @@
+# Sets a shell on x86-64 up to compile and run programs for aarch64. All that it fetches stays in the cache.
+#   . scripts/package/aarch64.sh
+# shellcheck shell=bash
+cross="${HDFS_HA_QUORUM_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/hdfs-ha-quorum}/aarch64"
+# The release of RocksDB in Cargo.lock has no published library for ARM. The next one has the same C interface.
+ROCKSDB=10.5.1 ROCKSDB_JAR_SHA256=0932becb931032701aaf1ff965df9bef5e1e4a8a6b89da172f9e4d962de20fe9
+RUST=1.94.0
+
+# once FOLDER FUNCTION: fills a folder, again if that was interrupted.
+once() {
+  [ ! -e "$cross/$1.done" ] || return 0
+  echo "==> fetching $1 for aarch64, once on this machine" >&2
+  rm -rf "${cross:?}/$1"
+  mkdir -p "$cross"
+  "$2" "$cross/$1" >&2
+  touch "$cross/$1.done"
+}
+
+fetch_rust() {
+  command -v micromamba >/dev/null || { echo "first run: rustup target add aarch64-unknown-linux-gnu"; exit 1; }
+  micromamba create --yes --quiet --prefix "$1" --channel conda-forge "rust=$RUST" "rust-std-aarch64-unknown-linux-gnu=$RUST"
+}
+
+fetch_rocksdb() {
+  local jar="$1/rocksdbjni-$ROCKSDB.jar"
+  mvn --batch-mode --quiet dependency:copy "-Dartifact=org.rocksdb:rocksdbjni:$ROCKSDB" "-DoutputDirectory=$1"
+  sha256sum --check --quiet <<<"$ROCKSDB_JAR_SHA256  $jar"
+  (cd "$1" && jar xf "$jar" librocksdbjni-linux-aarch64.so && mv librocksdbjni-linux-aarch64.so librocksdb.so && rm "$jar")
+  patchelf --set-soname "$1/librocksdb.so" "$1/librocksdb.so"
+}
+
+# Debian's libraries and tools, for qemu and the images. With lists of its own, apt leaves this system as it is.
+fetch_system() {
+  local package apt=(apt-get -qq -o APT::Architecture=arm64 -o APT::Architectures=arm64 -o APT::Sandbox::User=root
+    -o "Dir::State::Lists=$1/apt/lists" -o Dir::State::Status=/dev/null -o "Dir::Cache=$1/apt" -o Debug::NoLocking=true)
+  mkdir -p "$1"/apt/{lists,archives}/partial
+  "${apt[@]}" update
+  "${apt[@]}" install --yes --download-only --no-install-recommends libc-bin libstdc++6 libgssapi-krb5-2 bash coreutils openssh-client
+  for package in "$1"/apt/archives/*.deb; do dpkg-deb -x "$package" "$1"; done
+  # qemu would show programs this /etc in the place of the machine's.
+  rm -r "${1:?}"/{apt,etc,var}
+}
+
+if ! command -v qemu-aarch64 >/dev/null || ! command -v aarch64-linux-gnu-strip >/dev/null; then
+  { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends qemu-user binutils-aarch64-linux-gnu; } >&2
+fi
+if [ ! -d "$(rustc --print target-libdir --target aarch64-unknown-linux-gnu)" ]; then
+  once "rust-$RUST" fetch_rust
+  export RUSTC="$cross/rust-$RUST/bin/rustc"
+fi
+once "rocksdb-$ROCKSDB" fetch_rocksdb
+once system fetch_system
+unset ROCKSDB_STATIC
+export PACKAGE_MACHINE=aarch64 PACKAGE_EMULATOR=qemu-aarch64 STRIP=aarch64-linux-gnu-strip
+export ROCKSDB_LIB_DIR="$cross/rocksdb-$ROCKSDB" QEMU_LD_PREFIX="$cross/system"
