@@ -6,11 +6,11 @@
 use anyhow::{Result, bail, ensure};
 use hadoop_common::tools::time::{now_ms, utc};
 
-use super::catalog::{Moment, Piece};
-use super::edits::OpStream;
-use super::operation::Meaning;
-use super::store::Store;
-use super::timeline::Timeline;
+use crate::archive::catalog::{Moment, Piece};
+use crate::archive::edits::OpStream;
+use crate::archive::operation::Meaning;
+use crate::archive::store::Store;
+use crate::archive::timeline::Timeline;
 use crate::types::TxId;
 
 /// The last transaction of a range that was certainly done by a time.

@@ -6,14 +6,14 @@ use anyhow::{Result, ensure};
 use hadoop_common::tools::time::now_ms;
 use tracing::warn;
 
-use super::catalog::Piece;
-use super::edits::{OpStream, PieceWriter};
 use super::journal_source::{JournalSource, Listing, Segment};
-use super::namespace::Namespace;
 use super::open_segment::{OpenSegment, Part, Position, Wanted};
-use super::operation::Meaning;
-use super::reservation;
-use super::timeline::Timeline;
+use crate::archive::catalog::Piece;
+use crate::archive::edits::{OpStream, PieceWriter};
+use crate::archive::namespace::Namespace;
+use crate::archive::operation::Meaning;
+use crate::archive::reservation;
+use crate::archive::timeline::Timeline;
 use crate::quorum::engine::Op;
 use crate::types::TxId;
 

@@ -14,9 +14,9 @@ use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
 use tokio::time::{Instant, timeout};
 
-use super::edits::OpStream;
-use super::namespace::Namespace;
-use super::store::StoreError;
+use crate::archive::edits::OpStream;
+use crate::archive::namespace::Namespace;
+use crate::archive::store::StoreError;
 use crate::engine::ManifestEntry;
 use crate::fetch::segment_url::segment_url;
 use crate::fetch::{Credentials, HttpClient};

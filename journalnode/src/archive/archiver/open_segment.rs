@@ -9,9 +9,9 @@ use anyhow::Result;
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
 
-use super::edits::next_part;
 use super::journal_source::{JournalSource, PATIENCE, gather};
-use super::namespace::Namespace;
+use crate::archive::edits::next_part;
+use crate::archive::namespace::Namespace;
 use crate::editlog::{HEADER_BYTES, Header, encode_header, read_header};
 use crate::quorum::engine::{Op, OpDecoder};
 use crate::types::{LayoutVersion, TxId};

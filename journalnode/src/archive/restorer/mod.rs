@@ -1,13 +1,17 @@
+//! The way out of the archive: what it has, whether that is whole, and a directory of one moment.
+
+mod name_directory;
+mod point_in_time;
+
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 
+use self::name_directory::{NameDirectory, copy_image, ensure_free};
 use super::catalog::{Catalog, Moment, Piece};
 use super::edits::OpStream;
-use super::name_directory::{NameDirectory, copy_image, ensure_free};
 use super::namespace::Namespace;
 use super::operation::{Change, Meaning};
-use super::point_in_time;
 use super::store::{Store, StoreError};
 use super::timeline::Timeline;
 use crate::types::TxId;

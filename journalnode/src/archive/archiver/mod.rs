@@ -1,3 +1,10 @@
+//! The way into the archive: it chooses the timeline, and copies images beside the edits.
+
+mod follower;
+mod journal_source;
+mod namenode_source;
+mod open_segment;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,10 +20,10 @@ use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info, warn};
 
+use self::follower::Follower;
+use self::journal_source::JournalSource;
+use self::namenode_source::NameNodeSource;
 use super::catalog::Image;
-use super::follower::Follower;
-use super::journal_source::JournalSource;
-use super::namenode_source::NameNodeSource;
 use super::namespace::Namespace;
 use super::store::{Store, StoreError};
 use super::timeline::Timeline;

@@ -13,10 +13,10 @@ use hyper::{Response, StatusCode};
 use md5::{Digest, Md5};
 use tokio::time::timeout;
 
-use super::catalog::Image;
-use super::edits::next_part;
-use super::namespace::Namespace;
-use super::store::{Store, StoreError};
+use crate::archive::catalog::Image;
+use crate::archive::edits::next_part;
+use crate::archive::namespace::Namespace;
+use crate::archive::store::{Store, StoreError};
 use crate::fetch::{Credentials, HttpClient};
 use crate::settings::NAMENODE_PRINCIPAL;
 use crate::types::TxId;

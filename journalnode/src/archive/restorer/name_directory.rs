@@ -7,12 +7,12 @@ use anyhow::{Context, Result, ensure};
 use hadoop_common::tools::time::now_ms;
 use md5::{Digest, Md5};
 
-use super::catalog::{Image, Piece};
-use super::edits::OpStream;
-use super::namespace::Namespace;
-use super::operation::Meaning;
-use super::reservation::{self, START_LOG_SEGMENT};
-use super::store::Store;
+use crate::archive::catalog::{Image, Piece};
+use crate::archive::edits::OpStream;
+use crate::archive::namespace::Namespace;
+use crate::archive::operation::Meaning;
+use crate::archive::reservation::{self, START_LOG_SEGMENT};
+use crate::archive::store::Store;
 use crate::editlog::{encode_header, encode_op};
 use crate::types::{LayoutVersion, TxId};
 
