@@ -44,7 +44,7 @@ fn the_namespace_comes_back_after_a_wrong_rm_a_format_and_a_lost_quorum() {
         after_a_wrong_rm(&mut hosts, root).context("rm")?;
         let namespace = after_a_format(&mut hosts, root).context("-format")?;
         after_a_lost_quorum(&mut hosts, root, &namespace).context("lost quorum")?;
-        hosts.namenode_command("nn02", &["-bootstrapStandby", "-nonInteractive"])?;
+        hosts.namenode_command("nn02", &["-bootstrapStandby", "-force"])?;
         hosts.start_namenode("nn02")?;
         hosts.await_state("nn2", "standby")
     });

@@ -149,7 +149,7 @@ fn next_steps(restored: &Restored) -> String {
          \x20 1. on each JournalNode, stop it, move the journal's directory aside, and start it\n\
          \x20 2. here: hdfs namenode -initializeSharedEdits\n\
          \x20 3. start this NameNode, in safe mode until its files were checked\n\
-         \x20 4. on the others: move `current` aside, hdfs namenode -bootstrapStandby, and start them\n",
+         \x20 4. on the others: move `current` aside, hdfs namenode -bootstrapStandby -force, start\n",
         directory.display(),
         namespace.software_version,
     )

@@ -138,9 +138,23 @@ impl JournalSource {
         join_all(reports).await;
     }
 
-    /// Returns the segments with a transaction and later ones. To list the open one, Java's node reads
-    /// all of it, in a handler that the writer needs.
+    /// Returns the segments with a transaction and later ones.
+    ///
+    /// The open one is asked for alone and seldom. Java's node reads all of it for that, in a handler that
+    /// the writer needs; and it refuses a list that would also have a segment left by a restart.
     pub(crate) async fn list(&self, since: TxId, with_open: bool) -> Result<Listing> {
+        let mut listing = self.manifests(since, false).await?;
+        if with_open {
+            let end = listing.copies.iter().filter_map(|copy| copy.last).max();
+            listing
+                .copies
+                .extend(self.manifests(end.map_or(since, TxId::next), true).await?.copies);
+        }
+        listing.copies.sort_by_key(|copy| copy.first);
+        Ok(listing)
+    }
+
+    async fn manifests(&self, since: TxId, with_open: bool) -> Result<Listing> {
         let answers = self.ask_majority(async |node| {
             let answer = node.manifest(since.0.cast_unsigned(), with_open).await?;
             Ok((
@@ -156,7 +170,6 @@ impl JournalSource {
             }
             listing.servers.push(server);
         }
-        listing.copies.sort_by_key(|copy| copy.first);
         Ok(listing)
     }
 
