@@ -5,7 +5,7 @@
 #   hadoop-daemon.sh [--config DIR] reload journalnode
 #   hadoop-daemon.sh [--config DIR] run journalnode|zkfc [OPTIONS OF THE DAEMON]
 # `reload` has a new process of the installed version go on where the running one stops; no writer notices.
-# `run` stays in the foreground.
+# `run` stays in the foreground. Without options it writes the pid file too, for `stop` and `status`.
 # From the environment, and from hadoop-env.sh of the configuration: HADOOP_CONF_DIR, HADOOP_LOG_DIR,
 # HADOOP_PID_DIR, HADOOP_IDENT_STRING, HADOOP_NICENESS, HADOOP_STOP_TIMEOUT. The binaries are looked for in
 # HDFS_HA_QUORUM_BIN, beside this script, and in PATH.
@@ -15,6 +15,7 @@ START_LIMIT_SECONDS=10
 # The daemon itself gives up before that.
 RELOAD_LIMIT_SECONDS=60
 LOG_LINES_SHOWN=20
+FOREGROUND_MARK=proc_foreground=true
 
 say_usage() {
   sed -n '2,12s/^# \?//p' "$0" >&2
@@ -96,6 +97,21 @@ start() {
   echo "$daemon runs as process $pid, and does not serve yet: see $log_file" >&2
 }
 
+run() {
+  local binary pid
+  binary="$(find_binary)"
+  # With arguments it may be a tool, such as -formatZK, which must not pass for the daemon.
+  if [ $# -eq 0 ]; then
+    pid="$(recorded_pid)"
+    # A daemon that runs keeps its pid file. As in Hadoop, one that cannot be written prevents no start.
+    if [ "$(whose "$pid")" = gone ] || { [ "$(whose "$pid")" = other ] && ! is_java_daemon "$pid"; }; then
+      { mkdir -p "$pid_dir" && echo $$ >"$pid_file"; } || echo "$daemon runs without a pid file" >&2
+    fi
+    set -- -D "proc_$daemon=$java_class" -D "$FOREGROUND_MARK"
+  fi
+  HADOOP_CONF_DIR="$conf_dir" exec "$binary" "$@"
+}
+
 stop() {
   local pid waited=0
   pid="$(recorded_pid)"
@@ -131,6 +147,8 @@ reload() {
   lock_pid_file
   pid="$(recorded_pid)"
   [ "$(whose "$pid")" = ours ] || fail "no $daemon to reload"
+  # Whoever waits for it would see it end, and a container would end with it.
+  ! grep -qzx "$FOREGROUND_MARK" "/proc/$pid/cmdline" || fail "$daemon runs in the foreground: stop and start it"
   log_begin="$(log_length)"
   echo "reloading $daemon"
   kill -USR2 "$pid" || fail "process $pid cannot be told to by this user"
@@ -210,6 +228,6 @@ case "$verb" in
   stop) stop ;;
   status) status ;;
   reload) reload ;;
-  run) binary="$(find_binary)"; HADOOP_CONF_DIR="$conf_dir" exec "$binary" "$@" ;;
+  run) run "$@" ;;
   *) say_usage ;;
 esac
