@@ -105,11 +105,14 @@ async fn format_now(
     let outcome = outcome.map_err(|error| failed_at(settings, error))?;
     match outcome {
         FormatOutcome::Formatted => info!("{parent} is prepared in ZooKeeper"),
-        FormatOutcome::Denied => error!("{parent} is in ZooKeeper already; nothing was changed"),
+        // Start scripts look for Java's words "already exists".
+        FormatOutcome::Denied => {
+            error!("{parent} already exists in ZooKeeper; nothing was changed")
+        }
         FormatOutcome::Locked(owner) => error!(
-            "nothing was changed: the lock in {parent} is held by session {}, so a controller is \
-             at work. Stop all controllers of the nameservice first, and their NameNodes. To end \
-             them all by force, give -force twice",
+            "nothing was changed: {parent} already exists, and its lock is held by session {}, so \
+             a controller is at work. Stop all controllers of the nameservice first, and their \
+             NameNodes. To end them all by force, give -force twice",
             owner.session
         ),
     }

@@ -1,7 +1,9 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use hadoop_common::conf::nameservices::{effective_key, namenode_rpc_addresses};
+use hadoop_common::conf::nameservices::{
+    effective_key, internal_nameservices, namenode_rpc_addresses, shared_journal,
+};
 use hadoop_common::conf::{ConfError, Configuration};
 use hadoop_common::security::{
     AuthToLocal, HostNames, PrincipalPattern, SecurityError, SystemHostNames, default_realm,
@@ -31,7 +33,9 @@ pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, Set
     let users = local_users(conf)?;
     let (keys, guarded) = match (options.kind(), login) {
         (Kind::Kerberos, _) => (Some(filter_keys(conf, &users)?), &[][..]),
-        (Kind::Simple { .. }, Some(_)) => (segment_keys(conf, &users)?, &[SEGMENTS][..]),
+        (Kind::Simple { .. }, Some(login)) => {
+            (segment_keys(conf, login, &users, &names)?, &[SEGMENTS][..])
+        }
         (Kind::Simple { .. }, None) => (None, &[][..]),
     };
     let guarded = if keys.is_some() { guarded } else { &[] };
@@ -79,7 +83,12 @@ fn filter_keys(conf: &Configuration, users: &AuthToLocal) -> Result<Keys, Settin
 /// Returns the keys for segments. Java gives segments to any caller that gives the right name,
 /// unless all pages are closed. Where this node has a key for its web server, NameNodes and peers
 /// use it anyway, and others get nothing.
-fn segment_keys(conf: &Configuration, users: &AuthToLocal) -> Result<Option<Keys>, SettingsError> {
+fn segment_keys(
+    conf: &Configuration,
+    login: &Login,
+    users: &AuthToLocal,
+    names: &dyn HostNames,
+) -> Result<Option<Keys>, SettingsError> {
     let first = |keys: [&str; 2]| -> Result<Option<String>, SettingsError> {
         for key in keys {
             if let Some(value) = conf.trimmed(key)?.filter(|value| !value.is_empty()) {
@@ -91,9 +100,15 @@ fn segment_keys(conf: &Configuration, users: &AuthToLocal) -> Result<Option<Keys
     let principal = first([keys::SPNEGO_PRINCIPAL, keys::WEB_PRINCIPAL])?;
     let keytab = first([keys::WEB_KEYTAB, keys::KEYTAB])?;
     let why = match (principal, keytab) {
-        (Some(_), Some(keytab)) => {
-            match Spnego::with_all_keys(&PathBuf::from(keytab), users.clone()) {
-                Ok(keys) => return Ok(Some(Arc::new(keys))),
+        (Some(principal), Some(keytab)) => {
+            let has_key =
+                |principal: &String| Spnego::new(principal, keytab.as_ref(), users.clone()).is_ok();
+            // Operators for Kubernetes give all pods the keys of one service's name, which no caller uses.
+            let is_for_this_host = principal.starts_with("HTTP/")
+                || web_principals(conf, login, names)?.iter().any(has_key);
+            match Spnego::with_all_keys(keytab.as_ref(), users.clone()) {
+                Ok(keys) if is_for_this_host => return Ok(Some(Arc::new(keys))),
+                Ok(_) => format!("{keytab} has HTTP/ keys for other names only"),
                 Err(error) => error.to_string(),
             }
         }
@@ -106,6 +121,22 @@ fn segment_keys(conf: &Configuration, users: &AuthToLocal) -> Result<Option<Keys
         keys::HTTP_AUTHENTICATION
     );
     Ok(None)
+}
+
+/// Returns the principals for which callers may ask for a ticket to this node.
+fn web_principals(
+    conf: &Configuration,
+    login: &Login,
+    names: &dyn HostNames,
+) -> Result<Vec<String>, ConfError> {
+    let mut hosts = vec![conf.socket_address(keys::RPC_ADDRESS, 0)?.host, names.local_name()];
+    for nameservice in internal_nameservices(conf)? {
+        let journal = shared_journal(conf, Some(&nameservice)).ok().flatten();
+        hosts.extend(journal.into_iter().flat_map(|uri| uri.journal_nodes).map(|node| node.host));
+    }
+    let realm = login.principal().rsplit('@').next().unwrap_or_default();
+    let pattern = PrincipalPattern::new(&format!("HTTP/_HOST@{realm}"));
+    Ok(hosts.iter().map(|host| pattern.on_host(host, names)).collect())
 }
 
 /// Returns the NameNodes' principals, the SecondaryNameNode's, and the user that this node is

@@ -10,7 +10,7 @@ use hadoop_ipc::client::{Client, ClientOptions, Target};
 use hadoop_proto::qjournal::{GetJournalStateRequestProto, GetJournalStateResponseProto};
 use system_tests::cluster::{Cluster, NAMESERVICE};
 use system_tests::hadoop::JournalNodeKind::Rust;
-use system_tests::hadoop::{JournalNode, add_tickets};
+use system_tests::hadoop::{JournalNode, add_tickets, http_body};
 use system_tests::kerberos::Kdc;
 use system_tests::process::{Launcher, WorkDir, built_binary, wait_until};
 
@@ -49,15 +49,43 @@ fn every_connection_is_authenticated() {
         write_and_replace(&mut cluster, "authentication")?;
         come_back_wiped(&mut cluster).context("a wiped node")?;
         cluster.ensure_segments_whole()?;
-        cluster.archive().context("archive")?;
         let status = tool(&cluster, &["status"], None)?;
         let said = String::from_utf8_lossy(&status.stdout).into_owned();
         ensure!(status.status.success(), "{said}{}", String::from_utf8_lossy(&status.stderr));
         let tail = tool(&cluster, &["tail", "--from-start", "--count", "3"], None)?;
         let lines = String::from_utf8_lossy(&tail.stdout).lines().count();
         ensure!(lines == 3, "{lines} lines; {}", String::from_utf8_lossy(&tail.stderr));
-        Ok(())
+        // The majority is one of ours and one of Java's.
+        cluster.journalnodes[1].kill()?;
+        cluster.archive().context("archive")?;
+        serve_without_a_key_for_the_host(&kdc, &mut cluster).context("keys of a service")
     });
+}
+
+/// Stackable's keytabs have `HTTP/` for a name that no caller uses. As in Java, a name must do then.
+fn serve_without_a_key_for_the_host(kdc: &Kdc, cluster: &mut Cluster) -> Result<()> {
+    let mut site = cluster.site().clone();
+    site.set(
+        "dfs.web.authentication.kerberos.keytab",
+        kdc.keytab("service", &["HTTP/service"])?.display(),
+    );
+    cluster.journalnodes[1].configure(&site)?;
+    cluster.journalnodes[1].start()?;
+    let fetch = |node: &JournalNode, user: &str| {
+        let first = node.journal_dir(NAMESERVICE).ranges()?[0].0;
+        http_body(
+            node.http_address(),
+            &format!("/getJournal?jid={NAMESERVICE}&segmentTxId={first}&user.name={user}"),
+        )
+    };
+    let (with_key, without) = (&cluster.journalnodes[0], &cluster.journalnodes[1]);
+    fetch(without, "nn/localhost@HADOOP.TEST")?;
+    ensure!(fetch(without, "ann").is_err(), "any name will do");
+    ensure!(
+        with_key.kind() != Rust || fetch(with_key, "nn/localhost@HADOOP.TEST").is_err(),
+        "no ticket is needed"
+    );
+    Ok(())
 }
 
 /// Formats the JournalNodes and starts both; nn1, the active one, with privacy, nn2 with integrity.

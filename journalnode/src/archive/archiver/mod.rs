@@ -87,7 +87,9 @@ impl Archiver {
         let login = login(conf)?;
         let mut credentials = Credentials::from_conf(conf);
         if let Some(login) = &login {
-            credentials = credentials.logged_in(KerberosLogin::from_conf(conf, login.clone())?);
+            // Java's JournalNodes know a NameNode by its whole principal.
+            credentials =
+                credentials.logged_in(KerberosLogin::new(login.clone(), login.principal()));
         }
         let shown = Archive { place: archive.to_string().into(), ..Archive::default() };
         Ok(Self {

@@ -199,13 +199,14 @@ impl Requestors {
         }
     }
 
-    /// Whether the caller may fetch segments. Java compares the principals with the caller's short
-    /// name, which never matches. So it refuses a NameNode that runs as another user than the
-    /// JournalNode.
+    /// Whether the caller may fetch segments. Where a name is enough, a NameNode gives its whole
+    /// principal as that.
     fn admit(&self, caller: &Caller) -> bool {
         let is_namenode = match caller {
-            Caller::Proven { principal, .. } => self.principals.contains(principal),
-            _ => false,
+            Caller::Proven { principal, .. } | Caller::Claimed(principal) => {
+                self.principals.contains(principal)
+            }
+            Caller::Anonymous => false,
         };
         is_namenode || caller.user() == Some(&self.own_user)
     }
@@ -281,7 +282,8 @@ mod tests {
         assert!(proven("nn", "nn/nn1@R") && proven("hdfs", "jn/jn2@R"));
         assert!(!proven("nn", "nn/nn2@R") && !proven("ann", "ann@R"));
         assert!(requestors.admit(&Caller::Claimed("hdfs".to_owned())));
-        assert!(!requestors.admit(&Caller::Claimed("nn/nn1@R".to_owned())));
+        assert!(requestors.admit(&Caller::Claimed("nn/nn1@R".to_owned())));
+        assert!(!requestors.admit(&Caller::Claimed("nn/nn2@R".to_owned())));
         assert!(!requestors.admit(&Caller::Anonymous));
     }
 
