@@ -152,6 +152,12 @@ impl Load {
         Ok(Self { client, name: name.to_owned(), acked_file: acked_file.to_owned() })
     }
 
+    /// Keeps its full pace. Else it slows down a second after its operations were last counted.
+    pub fn at_full_pace(self) -> Result<Self> {
+        self.client.call(&["load-keep-pace", &self.name])?;
+        Ok(self)
+    }
+
     /// Returns the number of operations acknowledged so far.
     pub fn acked(&self) -> Result<u64> {
         Ok(self.client.call(&["load-acked", &self.name])?.parse()?)

@@ -147,6 +147,7 @@ public final class Driver {
       case "count": return String.valueOf(at(args[0]).listStatus(new Path(args[1])).length);
       case "load-start": return startLoad(args[0], args[1], args[2], args[3]);
       case "load-acked": return String.valueOf(loads.get(args[0]).acked());
+      case "load-keep-pace": loads.get(args[0]).keepPace(); return "";
       case "load-stop": return loads.get(args[0]).stop();
       case "load-missing": return loads.get(args[0]).missing(at(args[1]));
       case "history-start": return startHistory(args);

@@ -16,6 +16,9 @@ import org.apache.hadoop.fs.Path;
 final class WriteLoad {
   /** Between two operations: as fast as it can, it would take the processor from what is tested. */
   private static final int PAUSE_MS = 4;
+  /** The same while its test waits for a JVM to start, and not for operations. Faults follow a wait for operations. */
+  private static final int UNWATCHED_PAUSE_MS = 50;
+  private static final long WATCHED_FOR_NANOS = 1_000_000_000;
 
   private final FileSystem fs;
   private final String dir;
@@ -23,6 +26,8 @@ final class WriteLoad {
   private final List<String> acked = new ArrayList<>();
   private final Thread thread = new Thread(this::write, "write-load");
   private volatile boolean stopping;
+  private volatile long watched = System.nanoTime();
+  private volatile boolean isMeasured;
   private int failed;
   private String lastFailure = "";
 
@@ -35,7 +40,13 @@ final class WriteLoad {
   }
 
   synchronized int acked() {
+    watched = System.nanoTime();
     return acked.size();
+  }
+
+  /** For a measurement, which reads the file. */
+  void keepPace() {
+    isMeasured = true;
   }
 
   String stop() throws InterruptedException {
@@ -66,7 +77,7 @@ final class WriteLoad {
           throw new IOException("mkdirs said false");
         }
         acknowledge(name);
-        Thread.sleep(PAUSE_MS);
+        Thread.sleep(isMeasured || System.nanoTime() - watched < WATCHED_FOR_NANOS ? PAUSE_MS : UNWATCHED_PAUSE_MS);
       } catch (IOException | InterruptedException unknown) {
         failed++;
         lastFailure = unknown.toString();

@@ -41,7 +41,8 @@ pub(super) fn measure(
         .map(|name| Ok(format!("{}:2181", hosts.lab.host(name)?.address())))
         .collect::<Result<_>>()?;
     let acked = root.join("lost.acked");
-    let load = Load::start(hosts.client(), "lost", &format!("hdfs://{NAMESERVICE}"), &acked)?;
+    let load = Load::start(hosts.client(), "lost", &format!("hdfs://{NAMESERVICE}"), &acked)?
+        .at_full_pace()?;
     let mut marks = Vec::new();
     for round in 1..=rounds {
         load.await_more(30)?;

@@ -88,7 +88,7 @@ pub fn measure(
         host.lead_to(cluster.sshd.port());
     }
     cluster.bring_up()?;
-    let load = cluster.start_load(LOAD)?;
+    let load = cluster.start_load(LOAD)?.at_full_pace()?;
     let mut figures = Figures::default();
     let mut active = 0;
     for (fault, fencing) in CASES {

@@ -9,8 +9,16 @@ use super::packages::run;
 use super::{ClassPath, Release, add_tickets};
 use crate::process::Launcher;
 
-const QUICK_OPTIONS: [&str; 5] =
-    ["-Xms32m", "-Xmx320m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto"];
+const QUICK_OPTIONS: [&str; 7] = [
+    "-Xms32m",
+    "-Xmx320m",
+    "-XX:TieredStopAtLevel=1",
+    "-XX:+UseSerialGC",
+    "-Xshare:auto",
+    "-XX:+UnlockDiagnosticVMOptions",
+    // A tenth of a start.
+    "-XX:-BytecodeVerificationRemote",
+];
 
 const JVM_OPTIONS: [&str; 5] = [
     // A killed JVM would leave its file in /tmp.

@@ -9,6 +9,10 @@ use rustix::process::Pid;
 /// Time between two looks at a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(40);
 
+/// The longest such time. A costly look, such as `haadmin`, must not take the processor from the JVM
+/// that it waits for.
+const SLOWEST_POLL: Duration = Duration::from_millis(250);
+
 /// Polls `look` until it returns `Some`, for at most `limit`.
 ///
 /// An `Err` of `look` means "not yet" and is shown after a timeout: a starting daemon refuses
@@ -20,6 +24,7 @@ pub fn wait_until<T>(
 ) -> Result<T> {
     let deadline = Instant::now() + limit;
     loop {
+        let begun = Instant::now();
         let last = match look() {
             Ok(Some(value)) => return Ok(value),
             Ok(None) => None,
@@ -31,7 +36,7 @@ pub fn wait_until<T>(
                 None => bail!("{what}: not within {limit:?}"),
             }
         }
-        std::thread::sleep(POLL_INTERVAL);
+        std::thread::sleep((begun.elapsed() * 10).clamp(POLL_INTERVAL, SLOWEST_POLL));
     }
 }
 

@@ -1,4 +1,5 @@
 use std::fs;
+use std::io::{Write, stderr};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
@@ -34,7 +35,8 @@ impl WorkDir {
         let mut folder = Self::create(name)?;
         let started = Instant::now();
         let result = scenario(&folder.path);
-        eprintln!("{name}: {:.0} s", started.elapsed().as_secs_f32());
+        // Not by a macro, which the test runner would hide.
+        writeln!(stderr(), "{name}: {:.0} s", started.elapsed().as_secs_f32())?;
         folder.succeeded = result.is_ok();
         result
     }
