@@ -1,7 +1,7 @@
 # Each alert fires when it should, and not before. Run by scripts/alerts.
 #
-# The figures of the first three tests are those of a cluster of `scripts/quickstart --keep` to which
-# that was done. What takes days, or breaks a host's disk or clock, is calculated.
+# The figures of all tests but the last were scraped from a cluster of `scripts/quickstart` to which that was done, and
+# are continued at the rate that they had there. Those of the last one, with broken disks and clocks, are calculated.
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:
@@ -178,69 +178,75 @@ tests:
               description: If nn2 hangs, the controller at nn01:8029 takes over later, or not at all. Run zkfc-rs check-fence there.
               manual: docs/monitoring.md#alert-hdfsfencingwouldfail
 
-  - name: checkpoints stopped, an observer is slow, and one disk fills up and is full at last
+  # Four scrapes, a minute apart, while three clients wrote; times count from the first. The journal's disk had 512 MiB.
+  - name: the standby and the archiver were killed, and the observer read no edits
     interval: 1m
     input_series:
-      - series: zkfc_last_checkpoint_timestamp_seconds{nameservice="ns", instance="nn01:8029"}
-        values: 0x1450
-      - series: zkfc_txns_since_checkpoint{nameservice="ns", instance="nn01:8029"}
-        values: 0+50000x1450
-      - series: zkfc_namenode_lag_txns{nameservice="ns", namenode="nn3", role="observer", instance="nn01:8029"}
-        values: 0+5000x1450
-      - series: zkfc_backup_timestamp_seconds{nameservice="ns", instance="nn01:8029"}
-        values: 0x1450
-      - series: journalnode_free_space_bytes{journal="ns", instance="jn1:8480"}
-        values: 38779572224-26843546x1450
-      - series: journalnode_free_space_reserve_bytes{journal="ns", instance="jn1:8480"}
-        values: 67108864x1450
+      - series: zkfc_last_checkpoint_timestamp_seconds{nameservice="nsd1907", instance="nn01:8029"}
+        values: -145.836x420
+      - series: zkfc_txns_since_checkpoint{nameservice="nsd1907", instance="nn01:8029"}
+        values: 3838 17327 30677 44117+13426x417
+      - series: zkfc_namenode_lag_txns{nameservice="nsd1907", namenode="nn3", role="observer", instance="nn01:8029"}
+        values: 3829 17318 30668 44108+13426x417
+      - series: zkfc_backup_timestamp_seconds{nameservice="nsd1907", instance="nn01:8029"}
+        values: -24.12x420
+      - series: journalnode_free_space_bytes{journal="nsd1907", instance="node3:8480"}
+        values: 532639744 531591168 530538496 528441344-1399467x340
+      - series: journalnode_free_space_reserve_bytes{journal="nsd1907", instance="node3:8480"}
+        values: 67108864x343
     alert_rule_test:
+      - {eval_time: 6h, alertname: HdfsNoCheckpoint, exp_alerts: []}
+      - {eval_time: 6h, alertname: HdfsEditsPileUp, exp_alerts: []}
+      - {eval_time: 1h, alertname: HdfsObserverBehind, exp_alerts: []}
+      - {eval_time: 19m, alertname: HdfsBackupOld, exp_alerts: []}
+      - {eval_time: 330m, alertname: JournalNodeDiskFull, exp_alerts: []}
       - eval_time: 7h
         alertname: HdfsNoCheckpoint
         exp_alerts:
-          - exp_labels: {severity: warning, nameservice: ns}
+          - exp_labels: {severity: warning, nameservice: nsd1907}
             exp_annotations:
-              summary: ns has had no checkpoint for 7h 0m 0s
+              summary: nsd1907 has had no checkpoint for 7h 2m 25s
               description: The standby makes one an hour. Without it edits pile up, and a start takes ever longer.
               manual: docs/monitoring.md#alert-hdfsnocheckpoint
-      - eval_time: 2h
+      - eval_time: 7h
         alertname: HdfsEditsPileUp
         exp_alerts:
-          - exp_labels: {severity: warning, nameservice: ns}
+          - exp_labels: {severity: warning, nameservice: nsd1907}
             exp_annotations:
-              summary: ns has 6M transactions since the last checkpoint
+              summary: nsd1907 has 5.643M transactions since the last checkpoint
               description: A NameNode that starts reads them all first. See why the standby makes no checkpoint.
               manual: docs/monitoring.md#alert-hdfseditspileup
-      - eval_time: 5h
+      - eval_time: 90m
         alertname: HdfsObserverBehind
         exp_alerts:
-          - exp_labels: {severity: warning, nameservice: ns, namenode: nn3}
+          - exp_labels: {severity: warning, nameservice: nsd1907, namenode: nn3}
             exp_annotations:
-              summary: The observer nn3 of ns is 1.5M transactions behind
+              summary: The observer nn3 of nsd1907 is 1.212M transactions behind
               description: Its readers wait, or get old data.
               manual: docs/monitoring.md#alert-hdfsobserverbehind
-      - eval_time: 1h
+      - eval_time: 20m
         alertname: HdfsBackupOld
         exp_alerts:
-          - exp_labels: {severity: warning, nameservice: ns}
+          - exp_labels: {severity: warning, nameservice: nsd1907}
             exp_annotations:
-              summary: The backup of ns is 1h 0m 0s old
+              summary: The backup of nsd1907 is 20m 24s old
               description: What is lost with all NameNodes and JournalNodes is what came since. See the archiver's log.
               manual: docs/monitoring.md#alert-hdfsbackupold
-      - eval_time: 7h
+      - eval_time: 61m
         alertname: JournalNodeDiskFills
         exp_alerts:
-          - exp_labels: {severity: warning, journal: ns, instance: "jn1:8480"}
+          - exp_labels: {severity: warning, journal: nsd1907, instance: "node3:8480"}
             exp_annotations:
-              summary: The disk of jn1:8480 is full in 17h 2m 9s at this rate
+              summary: The disk of node3:8480 is full in 4h 31m 21s at this rate
               description: Checkpoints let old segments go. If they are made, the disk is too small, or others fill it.
               manual: docs/monitoring.md#alert-journalnodediskfills
-      - eval_time: 1450m
+      - eval_time: 333m
         alertname: JournalNodeDiskFull
         exp_alerts:
-          - exp_labels: {severity: critical, journal: ns, instance: "jn1:8480"}
+          - exp_labels: {severity: critical, journal: nsd1907, instance: "node3:8480"}
             exp_annotations:
-              summary: The disk of jn1:8480 is full
-              description: It takes no further segment of ns. With two such nodes of three, HDFS stops.
+              summary: The disk of node3:8480 is full
+              description: It takes no further segment of nsd1907. With two such nodes of three, HDFS stops.
               manual: docs/monitoring.md#alert-journalnodediskfull
 
   - name: one server has trouble
