@@ -1,5 +1,5 @@
 # `make verify` changes nothing. `make fix` rewrites.
-.PHONY: verify format lint documentation crates parts packages models seeds fix test fuzz model sim mutants footprint benches rocksdb
+.PHONY: verify format lint documentation crates parts packages models simulator seeds fix test fuzz model sim mutants footprint benches rocksdb
 
 # Links this machine's RocksDB, if there is one: see `make rocksdb`.
 CARGO = . scripts/env; cargo
@@ -33,6 +33,8 @@ packages:
 # The larger models of the quorum and of the election, and a simulation of many seeds.
 models:
 	$(CARGO) test $(CRATES) --lib --quiet -- --ignored model_tests::larger
+simulator:
+	$(CARGO) test --package simulation --test seeds --quiet --no-run
 seeds:
 	$(CARGO) test --package simulation --test seeds --quiet
 
