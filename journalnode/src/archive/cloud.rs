@@ -99,7 +99,7 @@ fn rename(variables: &mut Variables, alias: &str, name: &str) {
 fn of_profile(text: &str, profile: &str) -> Vec<(String, String)> {
     let mut is_meant = false;
     let mut found = Vec::new();
-    for line in text.trim_start_matches('\u{feff}').lines().map(str::trim) {
+    for line in text.trim_start_matches('\u{feff}').split(['\r', '\n']).map(str::trim) {
         if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             is_meant = name.trim().trim_start_matches("profile ").trim() == profile;
         } else if let Some((key, value)) = line.split_once('=')
@@ -159,7 +159,7 @@ mod tests {
 
     #[test]
     fn the_files_of_amazons_tools_are_read() {
-        let text = "\u{feff}[default]\r\naws_access_key_id = A\r\n# c = d\r\n\r\n[profile backup]\r\nregion=eu-1\r\n";
+        let text = "\u{feff}[default]\r\naws_access_key_id = A\r\n# c = d\r\n\r\n[profile backup]\rregion=eu-1\r\n";
         assert_eq!(of_profile(text, "default"), [("aws_access_key_id".to_owned(), "A".to_owned())]);
         assert_eq!(of_profile(text, "backup"), [("region".to_owned(), "eu-1".to_owned())]);
         assert_eq!(of_profile(text, "other"), []);

@@ -195,7 +195,8 @@ fn explained(place: &str, error: &(dyn std::error::Error + 'static)) -> anyhow::
 fn plain(answer: &str) -> String {
     let part = |name: &str| {
         let (_, rest) = answer.split_once(&format!("<{name}>"))?;
-        Some(rest.split_once("</")?.0)
+        // Azure adds lines with the id of the request, so that no two errors would be the same.
+        rest.split_once("</")?.0.lines().next()
     };
     match (part("Code"), part("Message")) {
         (Some(code), Some(message)) => format!("{code}: {message}"),
@@ -322,7 +323,7 @@ mod tests {
     #[test]
     fn a_refusal_is_readable() {
         let answer = "403 Forbidden: <?xml version=\"1.0\"?>\n<Error><Code>AccessDenied</Code><Message>No \
-                      right.</Message></Error>";
+                      right.\nRequestId:1</Message></Error>";
         assert_eq!(plain(answer), "AccessDenied: No right.");
         assert_eq!(plain("Connection refused"), "Connection refused");
     }

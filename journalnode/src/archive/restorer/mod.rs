@@ -250,7 +250,7 @@ fn is_damage(error: &anyhow::Error) -> bool {
 async fn damage(store: &Store, name: &str, read: Result<()>) -> Result<Option<String>> {
     match read {
         Err(error) if is_damage(&error) => Ok(Some(format!("{error:#}"))),
-        Err(error) if store.has(name).await? => Err(error),
+        Err(error) if store.has(name).await.unwrap_or(true) => Err(error),
         _ => Ok(None),
     }
 }
