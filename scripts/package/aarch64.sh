@@ -37,8 +37,8 @@ fetch_system() {
   "${apt[@]}" update
   "${apt[@]}" install --yes --download-only --no-install-recommends libc-bin libstdc++6 libgssapi-krb5-2 bash coreutils openssh-client
   for package in "$1"/apt/archives/*.deb; do dpkg-deb -x "$package" "$1"; done
-  # qemu would show programs this /etc in the place of the machine's.
-  rm -r "${1:?}"/{apt,etc,var}
+  # qemu would show programs this /etc, /proc and so on in the place of the machine's.
+  find "$1" -mindepth 1 -maxdepth 1 ! -name bin ! -name lib ! -name usr -exec rm -r {} +
 }
 
 if ! command -v qemu-aarch64 >/dev/null || ! command -v aarch64-linux-gnu-strip >/dev/null; then

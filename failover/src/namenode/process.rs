@@ -129,8 +129,15 @@ mod tests {
         let mut child = Command::new("sh").args(["-c", "while :; do :; done"]).spawn().unwrap();
         let pid = Pid::from_child(&child);
         let process = NameNodeProcess { pid, started: Stat::of(pid).unwrap().started };
-        let before = process.work().unwrap();
-        while process.work().unwrap() == before {
+        // While it starts, it may wait for the disk.
+        let work = || loop {
+            assert!(process.is_running());
+            if let Some(ticks) = process.work() {
+                break ticks;
+            }
+        };
+        let before = work();
+        while work() == before {
             std::thread::yield_now();
         }
         child.kill().unwrap();
