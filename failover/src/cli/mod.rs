@@ -107,7 +107,7 @@ async fn format_now(
         FormatOutcome::Formatted => info!("{parent} is prepared in ZooKeeper"),
         // Start scripts look for Java's words "already exists".
         FormatOutcome::Denied => {
-            error!("{parent} already exists in ZooKeeper; nothing was changed")
+            error!("{parent} already exists in ZooKeeper; nothing was changed");
         }
         FormatOutcome::Locked(owner) => error!(
             "nothing was changed: {parent} already exists, and its lock is held by session {}, so \
