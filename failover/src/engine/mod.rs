@@ -27,6 +27,7 @@
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod controller;
+mod ids;
 mod interface;
 #[cfg(test)]
 mod model_tests;
@@ -40,9 +41,9 @@ pub(crate) mod time;
 use time::BackOff;
 
 pub use controller::Controller;
+pub use ids::{CallId, RequestId, SessionId, SessionSeq};
 pub use interface::{
-    Answer, Call, CallId, Command, ElectorState, Event, RequestId, SessionEvent, SessionId,
-    SessionSeq, Status, Step, Stop, Stuck, Timer,
+    Answer, Call, Command, ElectorState, Event, SessionEvent, Status, Step, Stop, Stuck, Timer,
 };
 pub use outcome::{Breadcrumb, Evidence, Fault, FenceOutcome, LockError, Refusal};
 pub use reason::{LeaveReason, Reason};
@@ -52,9 +53,9 @@ pub use settings::{EvidencePolicy, FlapGuard, Settings};
 pub use time::Time;
 
 // The names of the first release.
-pub use interface::CallId as CallNo;
-pub use interface::RequestId as RequestNo;
-pub use interface::SessionId as OwnerId;
-pub use interface::SessionSeq as SessionNo;
+pub use ids::CallId as CallNo;
+pub use ids::RequestId as RequestNo;
+pub use ids::SessionId as OwnerId;
+pub use ids::SessionSeq as SessionNo;
 pub use outcome::LockError as LockFault;
 pub use reason::LeaveReason as Leaving;

@@ -5,7 +5,7 @@ use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
 use thiserror::Error;
 use tracing::warn;
 
-use super::shell::CommaRule;
+use super::shell::{CommaRule, ShellOptions};
 
 /// The options of the fencing methods.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -183,33 +183,6 @@ pub enum FenceConfigError {
     /// The configuration itself cannot be read.
     #[error("{0}")]
     Conf(String),
-}
-
-/// The options of `shell(…)`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ShellOptions {
-    /// The time limit of a command. One that runs longer is killed with all its children, and has
-    /// not fenced. Java waits indefinitely.
-    pub deadline: Option<Duration>,
-    /// The meaning of a comma.
-    pub comma: CommaRule,
-    /// Whether the command gets properties that look like secrets, as in Java.
-    pub export_secrets: bool,
-}
-
-impl ShellOptions {
-    /// The default limit, longer than a power switch takes.
-    pub const DEFAULT_DEADLINE: Duration = Duration::from_secs(300);
-}
-
-impl Default for ShellOptions {
-    fn default() -> Self {
-        Self {
-            deadline: Some(Self::DEFAULT_DEADLINE),
-            comma: CommaRule::default(),
-            export_secrets: true,
-        }
-    }
 }
 
 /// The options of `sshfence`.

@@ -16,8 +16,6 @@ use tokio::time::timeout;
 use super::process::{LogLevel, OutputLog, ProcessGroup};
 use super::{CheckResult, FenceTarget, Outcome};
 
-pub use super::options::ShellOptions;
-
 /// The time limit for reading output after the command has ended. A child in the background may
 /// hold the pipes open indefinitely, and Java waits for it.
 const DRAIN_LIMIT: Duration = Duration::from_millis(200);
@@ -331,6 +329,33 @@ fn is_secret(key: &str) -> bool {
     let key = key.to_ascii_lowercase();
     key.split(['.', '-', '_'])
         .any(|part| part == "auth" || SECRET_WORDS.iter().any(|word| part.contains(word)))
+}
+
+/// The options of `shell(…)`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShellOptions {
+    /// The time limit of a command. One that runs longer is killed with all its children, and has
+    /// not fenced. Java waits indefinitely.
+    pub deadline: Option<Duration>,
+    /// The meaning of a comma.
+    pub comma: CommaRule,
+    /// Whether the command gets properties that look like secrets, as in Java.
+    pub export_secrets: bool,
+}
+
+impl ShellOptions {
+    /// The default limit, longer than a power switch takes.
+    pub const DEFAULT_DEADLINE: Duration = Duration::from_secs(300);
+}
+
+impl Default for ShellOptions {
+    fn default() -> Self {
+        Self {
+            deadline: Some(Self::DEFAULT_DEADLINE),
+            comma: CommaRule::default(),
+            export_secrets: true,
+        }
+    }
 }
 
 #[cfg(test)]

@@ -13,8 +13,9 @@ use hadoop_proto::common::{
 };
 use thiserror::Error;
 
-use super::zkfc_protocol::PROTOCOL;
 use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind};
+
+pub(crate) const PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
 
 /// The calls that a controller serves. Both return when they are done; a caller that hangs up does
 /// not stop them.

@@ -18,9 +18,8 @@ use hadoop_proto::{JsonProto, Message};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 
+use super::calls::PROTOCOL;
 use super::{Admins, CallFailure, ControllerCalls, Reports, Requester};
-
-pub(crate) const PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
 
 /// The maximum number of graceful failovers at a time; Java has this many handlers for all calls. A
 /// graceful failover may take more than a minute, but here it never delays a request to cede, for

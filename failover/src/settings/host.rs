@@ -2,7 +2,10 @@ use std::fmt;
 use std::net::{IpAddr, UdpSocket};
 
 use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::{NameNodeAddress, namenode_rpc_addresses, nameservices};
+use hadoop_common::conf::nameservices::{
+    NameNodeAddress, effective_key, namenode_ids, namenode_rpc_addresses, nameservices,
+    suffixed_key,
+};
 use hadoop_common::security::{HostNames, SystemHostNames};
 
 use super::{StartFailure, keys};
@@ -120,6 +123,38 @@ fn list(addresses: &[&NameNodeAddress]) -> String {
         format!("{} ({})", id.join("/"), at.address)
     });
     names.collect::<Vec<_>>().join(", ")
+}
+
+/// Which key is to be corrected depends on the NameNode of this host.
+impl StartFailure {
+    /// Returns the message with the key and the file to correct.
+    pub fn explain(&self, conf: &Configuration) -> String {
+        let Some(key) = self.missing_address(conf).or_else(|| self.key()) else {
+            return self.to_string();
+        };
+        // It may be set for this NameNode alone.
+        let key = match local_namenode(conf) {
+            Some(id) => effective_key(conf, &key, &id.nameservice, Some(&id.namenode)),
+            None => key,
+        };
+        // Usually it is not formatted yet, and the path is the default.
+        let is_misspelled = || conf.misspellings().iter().any(|found| found.meant == key);
+        match self {
+            Self::NoParentZnode { .. } if conf.is_default(&key) && !is_misspelled() => {
+                self.to_string()
+            }
+            _ => conf.explain(self, Some(&key)),
+        }
+    }
+
+    /// Returns the key of a NameNode's missing address, if there is one.
+    fn missing_address(&self, conf: &Configuration) -> Option<String> {
+        let Self::NotHighlyAvailable { nameservice } = self else { return None };
+        let ids = namenode_ids(conf, nameservice).ok().filter(|ids| ids.len() > 1)?;
+        let keys =
+            ids.iter().map(|id| suffixed_key(keys::RPC_ADDRESS, Some(nameservice), Some(id)));
+        keys.into_iter().find(|key| conf.raw(key).is_none())
+    }
 }
 
 #[cfg(test)]

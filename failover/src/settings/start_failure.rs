@@ -1,12 +1,11 @@
 use std::path::PathBuf;
 
-use hadoop_common::conf::nameservices::{effective_key, namenode_ids, suffixed_key};
-use hadoop_common::conf::{ConfError, Configuration};
+use hadoop_common::conf::ConfError;
 use hadoop_common::security::SecurityError;
 use hadoop_ipc::kerberos::KerberosError;
 use thiserror::Error;
 
-use super::{keys, local_namenode};
+use super::keys;
 
 /// A failure to start the controller. [`StartFailure::exit_code`] is Java's.
 #[derive(Debug, Error)]
@@ -156,35 +155,6 @@ impl StartFailure {
             Self::NoZooKeeper { .. } => 6,
             _ => 1,
         }
-    }
-
-    /// Returns the message with the key and the file to correct.
-    pub fn explain(&self, conf: &Configuration) -> String {
-        let Some(key) = self.missing_address(conf).or_else(|| self.key()) else {
-            return self.to_string();
-        };
-        // It may be set for this NameNode alone.
-        let key = match local_namenode(conf) {
-            Some(id) => effective_key(conf, &key, &id.nameservice, Some(&id.namenode)),
-            None => key,
-        };
-        // Usually it is not formatted yet, and the path is the default.
-        let is_misspelled = || conf.misspellings().iter().any(|found| found.meant == key);
-        match self {
-            Self::NoParentZnode { .. } if conf.is_default(&key) && !is_misspelled() => {
-                self.to_string()
-            }
-            _ => conf.explain(self, Some(&key)),
-        }
-    }
-
-    /// Returns the key of a NameNode's missing address, if there is one.
-    fn missing_address(&self, conf: &Configuration) -> Option<String> {
-        let Self::NotHighlyAvailable { nameservice } = self else { return None };
-        let ids = namenode_ids(conf, nameservice).ok().filter(|ids| ids.len() > 1)?;
-        let keys =
-            ids.iter().map(|id| suffixed_key(keys::RPC_ADDRESS, Some(nameservice), Some(id)));
-        keys.into_iter().find(|key| conf.raw(key).is_none())
     }
 
     /// Returns the key to correct, if there is one.

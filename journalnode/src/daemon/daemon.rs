@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use tracing::{error, info, warn};
 
 use super::bind::{bind_inspect, bind_rpc, bind_web};
-use super::end::{HandOverTrigger, ShutdownCause, SoleOwner};
+use super::end::{HandOverTrigger, ShutdownCause, SoleOwner, until};
 use super::handover::{Addresses, HandOverState, Predecessor, Program, Sockets};
 use super::{Exit, HandOverRequests, StartError, handover};
 use crate::fetch::{Credentials, SegmentFetcher};
@@ -381,8 +381,4 @@ async fn inspect(
     if let Some(server) = server {
         server.serve(inspected, until(stopped)).await;
     }
-}
-
-pub(super) async fn until(mut stopped: watch::Receiver<bool>) {
-    let _ = stopped.wait_for(|stopped| *stopped).await;
 }

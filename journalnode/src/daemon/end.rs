@@ -8,7 +8,6 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 
-use super::daemon::until;
 use super::handover::{HandOverState, Program, Successor};
 
 /// A daemon that can hand over to a new process.
@@ -190,4 +189,8 @@ impl HandOverRequests {
             std::future::pending::<()>().await;
         }
     }
+}
+
+pub(super) async fn until(mut stopped: watch::Receiver<bool>) {
+    let _ = stopped.wait_for(|stopped| *stopped).await;
 }

@@ -1,5 +1,5 @@
 use super::edits::cache::CachedEdits;
-use super::{EditsQuery, Effect, Failure, Fault, Refusal, State, Tail};
+use super::{Effect, Failure, Fault, Refusal, State, Tail};
 use crate::types::{Epoch, PaxosRecord, SegmentFile, SegmentState, StorageInfo, TxId};
 
 /// The next step that the engine requests.
@@ -272,6 +272,24 @@ impl Facts {
 fn mismatch(answer: &Answer) -> Stop {
     let message = format!("internal error: {answer:?} does not answer the query");
     Stop::from(Fault { java_class: "java.io.IOException", message })
+}
+
+/// Consecutive transactions to be read from the edits files.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EditsQuery {
+    /// The files that have them, in order, without a gap.
+    pub segments: Vec<SegmentFile>,
+    /// The first transaction, in the first of the files.
+    pub since: TxId,
+    /// No later transaction may be read: it may be in the middle of being written.
+    pub up_to: TxId,
+    /// The maximum number of transactions.
+    pub max: u32,
+    /// The maximum length in bytes, the header included; the first transaction may have more.
+    pub max_bytes: usize,
+    /// The promise when this was asked. Another writer may replace what the open segment
+    /// holds: then an answer is worth nothing.
+    pub promised: Epoch,
 }
 
 #[cfg(test)]

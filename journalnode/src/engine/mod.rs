@@ -15,6 +15,7 @@ mod effect;
 pub(crate) mod fixture;
 mod refusal;
 mod requests;
+mod segment_files;
 mod segments;
 mod state;
 
@@ -49,5 +50,5 @@ pub use requests::{
     AcceptRecovery, CanRollBack, FinalizeLogSegment, Format, Journal, NewEpoch, PrepareRecovery,
     PurgeLogs, Rejoin, RequestInfo, StartLogSegment,
 };
-pub use segments::SegmentFiles;
+pub use segment_files::SegmentFiles;
 pub use state::{OpenSegment, State};

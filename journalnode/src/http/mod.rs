@@ -20,7 +20,7 @@ mod ui;
 pub use authentication::{
     Accepted, Filter, FilterOptions, Kdc, Kind, KnownCallers, Negotiator, Spnego,
 };
-pub use get_journal::Requestors;
+pub use get_journal::requestors::Requestors;
 pub use server::{HttpListener, HttpServer};
 pub use site::{Access, HttpOptions, Site};
 

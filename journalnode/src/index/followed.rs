@@ -2,18 +2,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::time::{Duration, Instant, SystemTime};
 
-use hadoop_common::tools::time::{remaining, span};
 use tracing::{debug, info};
 
 use super::entries::{Entries, KnownJournal, MAX_EVENTS};
 use super::shared::Shared;
 use super::store::StoreError;
-use super::walk::SegmentWalk;
-use super::{HistoryEvent, HistoryKind, IndexState};
+use super::walk::{Fault, SegmentWalk};
+use super::{HistoryEvent, HistoryKind};
 use crate::editlog::Checkpoint;
 use crate::journal::{Journal, JournalSummary};
-use crate::storage::StorageError;
-use crate::storage::paced_file::{PacedFile, PacedReadError, ReadPace, SegmentRecord};
+use crate::storage::paced_file::{PacedFile, ReadPace, SegmentRecord};
 use crate::types::{SegmentFile, TxId};
 
 /// Delay before a finished segment that cannot be read is tried again. The scrub reports it.
@@ -259,107 +257,4 @@ pub(crate) fn event(journal: &Journal, at: SystemTime, what: HistoryKind) -> His
 fn finished_at(journal: &Journal, file: SegmentFile) -> Option<SystemTime> {
     let path = journal.files().root().join("current").join(file.to_string());
     fs::metadata(path).ok()?.modified().ok()
-}
-
-/// Fewer missing segments than this are read without a word.
-const MANY: u64 = 8;
-
-/// The time until progress is first logged: most rebuilds are complete by then.
-const FIRST_TOLD: Duration = Duration::from_secs(10);
-
-/// The interval of the later progress messages.
-const TELL: Duration = Duration::from_secs(60);
-
-/// The progress in reading the segments that were missing when the index was opened.
-#[derive(Debug)]
-pub(crate) struct Rebuild {
-    done: u64,
-    begun: Instant,
-    tell_at: Instant,
-}
-
-impl Rebuild {
-    /// Whether this many missing segments are worth a progress report.
-    pub(crate) fn is_worth(missing: u64, is_new: bool) -> bool {
-        missing >= MANY || (missing > 0 && is_new)
-    }
-
-    pub(crate) fn begin(missing: u64) -> Self {
-        info!("index: reading {missing} finished segments");
-        let begun = Instant::now();
-        Self { done: 0, begun, tell_at: begun + FIRST_TOLD }
-    }
-
-    pub(crate) fn read_one(&mut self) {
-        self.done += 1;
-    }
-
-    /// Returns the progress and the remaining time. Logs them at intervals.
-    pub(crate) fn state(&mut self, missing: u64) -> (IndexState, Option<Duration>) {
-        let (done, of) = (self.done, self.done + missing);
-        let left = remaining(done, of, self.begun.elapsed());
-        if Instant::now() >= self.tell_at {
-            self.tell_at = Instant::now() + TELL;
-            info!("index: {}", progress(done, of, left));
-        }
-        (IndexState::Rebuilding { done, of }, left)
-    }
-
-    pub(crate) fn end(self) {
-        let (done, took) = (self.done, self.begun.elapsed());
-        info!("index: complete, {done} finished segments read in {took:.1?}");
-    }
-}
-
-fn progress(done: u64, of: u64, left: Option<Duration>) -> String {
-    let percent = (100 * done).checked_div(of).unwrap_or(100);
-    let left = left.map(|left| format!(", {} left", span(left))).unwrap_or_default();
-    format!("{done} of {of} finished segments read, {percent} %{left}")
-}
-
-/// The reason why the update of a journal ended early.
-#[derive(Debug)]
-pub(crate) enum Fault {
-    /// The index failed.
-    Store(StoreError),
-    /// An edits file could not be read, which says nothing about the others.
-    File(String),
-    /// The process is ending.
-    Stopped,
-}
-
-impl From<StoreError> for Fault {
-    fn from(error: StoreError) -> Self {
-        Self::Store(error)
-    }
-}
-
-impl From<PacedReadError> for Fault {
-    fn from(stop: PacedReadError) -> Self {
-        match stop {
-            PacedReadError::Disk(error) => Self::File(error.to_string()),
-            PacedReadError::Stopped => Self::Stopped,
-        }
-    }
-}
-
-impl From<StorageError> for Fault {
-    fn from(error: StorageError) -> Self {
-        Self::File(error.to_string())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_rebuild_says_how_far_it_is_and_how_long_it_takes() {
-        let left = Some(Duration::from_secs(150));
-        assert_eq!(
-            progress(25, 100, left),
-            "25 of 100 finished segments read, 25 %, 2 min 30 s left"
-        );
-        assert_eq!(progress(0, 100, None), "0 of 100 finished segments read, 0 %");
-    }
 }

@@ -13,10 +13,12 @@ use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
 
 use super::entries::{Entries, KnownJournal};
-use super::followed::{Fault, IndexContext, IndexedJournal, Rebuild, event};
+use super::followed::{IndexContext, IndexedJournal, event};
+use super::rebuild::Rebuild;
 use super::shared::Shared;
 use super::store::StoreError;
 use super::store_manager::StoreManager;
+use super::walk::Fault;
 use super::{HistoryEvent, HistoryKind, Index, IndexState};
 use crate::journal::Journal;
 use crate::storage::paced_file::ReadPace;

@@ -10,6 +10,7 @@ mod events;
 mod followed;
 mod follower;
 mod key;
+mod rebuild;
 mod segments;
 mod shared;
 mod store;

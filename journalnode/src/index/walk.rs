@@ -1,7 +1,7 @@
 use super::entries::FinishedSegment;
-use super::followed::Fault;
 use super::store::StoreError;
 use crate::editlog::{Checkpoint, Position, Record, Records};
+use crate::storage::StorageError;
 use crate::storage::paced_file::{Digest, PacedFile, PacedReadError};
 use crate::types::TxId;
 
@@ -110,6 +110,38 @@ impl<'a> SegmentWalk<'a> {
         let header = self.records.layout_version();
         let end = offset + len_bytes;
         self.at = Some(Checkpoint { offset: end, last: txid, last_op_offset: offset, header });
+    }
+}
+
+/// The reason why the update of a journal ended early.
+#[derive(Debug)]
+pub(crate) enum Fault {
+    /// The index failed.
+    Store(StoreError),
+    /// An edits file could not be read, which says nothing about the others.
+    File(String),
+    /// The process is ending.
+    Stopped,
+}
+
+impl From<StoreError> for Fault {
+    fn from(error: StoreError) -> Self {
+        Self::Store(error)
+    }
+}
+
+impl From<PacedReadError> for Fault {
+    fn from(stop: PacedReadError) -> Self {
+        match stop {
+            PacedReadError::Disk(error) => Self::File(error.to_string()),
+            PacedReadError::Stopped => Self::Stopped,
+        }
+    }
+}
+
+impl From<StorageError> for Fault {
+    fn from(error: StorageError) -> Self {
+        Self::File(error.to_string())
     }
 }
 

@@ -12,8 +12,8 @@ use thiserror::Error;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
 use tonic::{Code, Status, Streaming};
 
+use super::limits::{KEEP_ALIVE, KEEP_ALIVE_ANSWER, MAX_ANSWER_BYTES};
 use super::options::Pem;
-use super::server::{KEEP_ALIVE, KEEP_ALIVE_ANSWER, MAX_ANSWER_BYTES};
 use super::{InspectError, TlsFiles};
 use crate::fetch::root_cause;
 

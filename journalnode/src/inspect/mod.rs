@@ -3,7 +3,9 @@
 //! and a slow caller blocks only itself.
 
 mod client;
+mod context;
 mod history;
+mod limits;
 mod options;
 mod server;
 mod service;
@@ -12,12 +14,12 @@ mod tail;
 
 pub use crate::http::site::InspectState;
 pub use client::{InspectClient, InspectClientError};
+pub use context::InspectContext;
 pub use options::{InspectAddress, InspectError, InspectOptions, TlsFiles};
 pub use server::InspectServer;
-pub use service::InspectContext;
 pub use tail::TransactionDescriber;
 
 // The names of the first release.
 pub use crate::http::site::InspectState as Reachable;
-pub use service::InspectContext as Inspected;
+pub use context::InspectContext as Inspected;
 pub use tail::TransactionDescriber as Describer;

@@ -8,8 +8,8 @@ use tokio::time::sleep;
 use tonic::Status;
 
 use super::InspectContext;
-use super::server::{DEFAULT_WATCH_INTERVAL_MS, WATCH_INTERVAL_MS};
-use super::service::ResponseSender;
+use super::context::ResponseSender;
+use super::limits::{DEFAULT_WATCH_INTERVAL_MS, WATCH_INTERVAL_MS};
 use crate::index::{IndexState, IndexStatus};
 use crate::journal::{Journal, JournalStatus, WriterRelation};
 use crate::metrics::{HistogramFigures, LatencyHistogram, LatencyQuantiles};

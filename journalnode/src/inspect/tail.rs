@@ -8,7 +8,7 @@ use tokio::time::{Instant, timeout};
 use tonic::Status;
 
 use super::InspectContext;
-use super::service::ResponseSender;
+use super::context::ResponseSender;
 use crate::engine::{Failure, Refusal};
 use crate::journal::{Journal, Progress};
 use crate::quorum::engine::{Op, OpDecoder};

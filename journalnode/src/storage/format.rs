@@ -2,9 +2,10 @@
 //! directory a member again. There VERSION is the commit point: before it the journal is not
 //! formatted, after it promise and segments are there.
 
+use std::time::SystemTime;
+
 use super::disk::{Disk, DiskError, EntryKind};
 use super::error::StorageError;
-use super::journal_storage::StorageOptions;
 use super::layout::{COMMITTED_TXID, LAST_PROMISED_EPOCH, Layout, VERSION};
 use super::small_files::{BestEffortLong, PersistentLong};
 use super::{paxos_file, version_file};
@@ -84,4 +85,22 @@ fn link_segments(disk: &dyn Disk, layout: &Layout, request: &Rejoin) -> Result<(
         disk.hard_link(&layout.synced(*file), &layout.segment(*file))?;
     }
     Ok(())
+}
+
+/// Options of a journal's storage.
+#[derive(Clone, Copy, Debug)]
+pub struct StorageOptions {
+    /// Permission bits of a freshly formatted `current` (`dfs.journalnode.edits.dir.perm`).
+    pub permission: u32,
+    /// Whether segments are opened with `O_DSYNC` and never synced
+    /// (`dfs.namenode.edits.noeditlogchannelflush`).
+    pub sync_on_write: bool,
+    /// The time for the comment in VERSION; a simulation hands in its own.
+    pub now: fn() -> SystemTime,
+}
+
+impl Default for StorageOptions {
+    fn default() -> Self {
+        Self { permission: 0o700, sync_on_write: false, now: SystemTime::now }
+    }
 }

@@ -15,6 +15,7 @@ use hadoop_common::mutant;
 use super::disk::{Disk, DiskError, DiskFile, HeldLock, LockAttempt, OpenMode};
 use super::error::StorageError;
 use super::finished_segments::Purged;
+use super::format::StorageOptions;
 use super::journal_files::JournalFiles;
 use super::layout::{
     COMMITTED_TXID, LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH, Layout, VERSION, with_suffix,
@@ -516,22 +517,4 @@ pub(super) fn adopt(
 pub(super) fn owner() -> String {
     let host = rustix::system::uname();
     format!("{}@{}", std::process::id(), host.nodename().to_string_lossy())
-}
-
-/// Options of a journal's storage.
-#[derive(Clone, Copy, Debug)]
-pub struct StorageOptions {
-    /// Permission bits of a freshly formatted `current` (`dfs.journalnode.edits.dir.perm`).
-    pub permission: u32,
-    /// Whether segments are opened with `O_DSYNC` and never synced
-    /// (`dfs.namenode.edits.noeditlogchannelflush`).
-    pub sync_on_write: bool,
-    /// The time for the comment in VERSION; a simulation hands in its own.
-    pub now: fn() -> SystemTime,
-}
-
-impl Default for StorageOptions {
-    fn default() -> Self {
-        Self { permission: 0o700, sync_on_write: false, now: SystemTime::now }
-    }
 }

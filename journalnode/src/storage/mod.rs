@@ -22,8 +22,9 @@ mod version_file;
 
 pub use crate::engine::{Contents, Outcome};
 pub use error::{AppendFault, AppendPhase, StorageError};
+pub use format::StorageOptions;
 pub use journal_files::{DownloadFile, EditsRead, JournalFiles, OpenedSegment};
-pub use journal_storage::{JournalStorage, StorageOptions};
+pub use journal_storage::JournalStorage;
 pub use segment_writer::ExportedSegment;
 
 /// The contents of single files, apart from any disk: for tests that make up the bytes.

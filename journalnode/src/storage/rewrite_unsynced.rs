@@ -12,16 +12,13 @@ use std::path::Path;
 
 use hadoop_common::mutant;
 
-use super::disk::{Disk, DiskError, DiskFile, OpenMode};
+use super::disk::{Disk, DiskError, OpenMode};
 use super::error::StorageError;
 use super::layout::{LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH, Layout, VERSION, with_suffix};
-use super::segment_writer::{LONGEST_PADDING_BYTES, UNSYNCED_LIMIT_BYTES};
+use super::segment_writer::{LONGEST_PADDING_BYTES, UNSYNCED_LIMIT_BYTES, copy_content};
 use super::small_files::sync_parent;
 use super::{layout, small_files};
 use crate::types::{SegmentFile, TxId};
-
-/// The length of the piece of a segment that is copied at once, in bytes.
-const PIECE_BYTES: usize = 1024 * 1024;
 
 /// The length of the end of a segment in progress that may not have been synced, in bytes: the most
 /// that may be written before a sync, and the padding behind it.
@@ -97,7 +94,7 @@ fn renew_segment(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
 fn copy_into(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), DiskError> {
     let from = disk.open(from, OpenMode::Read)?;
     let to = disk.open(to, OpenMode::Truncate { sync_on_write: false })?;
-    copy(from.as_ref(), to.as_ref(), 0)?;
+    copy_content(from.as_ref(), to.as_ref(), 0)?;
     to.sync_all()
 }
 
@@ -106,20 +103,6 @@ fn copy_into(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), DiskError> {
 fn rewrite_end(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
     let file = disk.open(path, OpenMode::Update)?;
     let begin = file.len_bytes()?.saturating_sub(DOUBTFUL_BYTES);
-    copy(file.as_ref(), file.as_ref(), begin)?;
+    copy_content(file.as_ref(), file.as_ref(), begin)?;
     file.sync_all()
-}
-
-pub(super) fn copy(from: &dyn DiskFile, to: &dyn DiskFile, begin: u64) -> Result<(), DiskError> {
-    let mut piece = vec![0; PIECE_BYTES];
-    let mut offset = begin;
-    loop {
-        match from.read_at(&mut piece, offset)? {
-            0 => return Ok(()),
-            read => {
-                to.write_all_at(&piece[..read], offset)?;
-                offset += read as u64;
-            }
-        }
-    }
 }

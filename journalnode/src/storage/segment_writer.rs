@@ -6,7 +6,6 @@ use hadoop_common::mutant;
 use super::disk::{Disk, DiskError, DiskFile, OpenMode};
 use super::error::{AppendFault, AppendPhase, StorageError};
 use super::layout::with_suffix;
-use super::rewrite_unsynced;
 use super::small_files::sync_parent;
 use crate::editlog::{HEADER_BYTES, OP_INVALID, Record, Records, encode_header};
 use crate::types::{LayoutVersion, TxId};
@@ -121,7 +120,7 @@ impl SegmentWriter {
     pub(super) fn restore(&mut self, disk: &dyn Disk) -> Result<(), DiskError> {
         let copy = with_suffix(&self.path, ".tmp");
         let file = disk.open(&copy, OpenMode::Truncate { sync_on_write: self.sync_on_write })?;
-        let copied = rewrite_unsynced::copy(self.file.as_ref(), file.as_ref(), 0)
+        let copied = copy_content(self.file.as_ref(), file.as_ref(), 0)
             .and_then(|()| file.sync_all())
             .and_then(|()| disk.rename(&copy, &self.path));
         if let Err(error) = copied {
@@ -338,6 +337,27 @@ impl ExportedSegment {
 
 fn differs(path: &Path, reason: impl Into<String>) -> StorageError {
     StorageError::corrupt(path, reason)
+}
+
+/// The length of the piece of a segment that is copied at once, in bytes.
+const PIECE_BYTES: usize = 1024 * 1024;
+
+pub(super) fn copy_content(
+    from: &dyn DiskFile,
+    to: &dyn DiskFile,
+    begin: u64,
+) -> Result<(), DiskError> {
+    let mut piece = vec![0; PIECE_BYTES];
+    let mut offset = begin;
+    loop {
+        match from.read_at(&mut piece, offset)? {
+            0 => return Ok(()),
+            read => {
+                to.write_all_at(&piece[..read], offset)?;
+                offset += read as u64;
+            }
+        }
+    }
 }
 
 #[cfg(test)]

@@ -2,7 +2,6 @@ use std::collections::BTreeSet;
 
 use thiserror::Error;
 
-use super::syncer::finalized;
 use crate::engine::{ManifestEntry, Rejoin};
 use crate::types::{Epoch, SegmentFile, StorageInfo, TxId};
 
@@ -159,6 +158,12 @@ pub struct PeerReport {
     pub logs: Vec<ManifestEntry>,
     /// The address at which it serves them.
     pub url: String,
+}
+
+/// As a file, if it is finished and its range is one.
+pub(super) fn finalized(log: &ManifestEntry) -> Option<SegmentFile> {
+    let last = log.end.filter(|end| !log.in_progress && log.start.0 > 0 && *end >= log.start)?;
+    Some(SegmentFile::finalized(log.start, last))
 }
 
 #[cfg(test)]

@@ -7,8 +7,7 @@ use hadoop_ipc::client::{ClientError, Identity, Target};
 use regex::Regex;
 use tracing::{info, warn};
 
-use super::syncer::Syncer;
-use super::{Agreement, Goal, Peer, PeerReport, RejoinBlocked, agreed, peer_segment_url};
+use super::{Agreement, Goal, Peer, PeerReport, Peers, RejoinBlocked, agreed, peer_segment_url};
 use crate::engine;
 use crate::engine::Rejoin;
 use crate::fetch::{Credentials, SegmentFetcher};
@@ -30,17 +29,16 @@ impl Rejoining {
         self.say(journal, format!("not formatted; looking for a majority of peers in {settle:?}"));
     }
 
-    pub(super) async fn attempt(&mut self, syncer: &Syncer, journal: &Arc<Journal>) {
-        let asked = syncer.peers.all.iter().enumerate();
-        let answers =
-            asked.map(|(index, peer)| ask(index, peer, journal.id(), &syncer.peers.fetcher));
+    pub(super) async fn attempt(&mut self, peers: &Peers, journal: &Arc<Journal>) {
+        let asked = peers.all.iter().enumerate();
+        let answers = asked.map(|(index, peer)| ask(index, peer, journal.id(), &peers.fetcher));
         let testimonies: Vec<_> = join_all(answers).await.into_iter().flatten().collect();
-        let agreement = match agreed(syncer.peers.nodes, &testimonies) {
+        let agreement = match agreed(peers.nodes, &testimonies) {
             Ok(agreement) => agreement,
             Err(not_yet) => return self.wait(journal, &not_yet),
         };
         let goal = self.goal.get_or_insert_with(|| Goal::of(&agreement)).clone();
-        if !self.fetch(syncer, journal, &agreement, &testimonies).await {
+        if !self.fetch(peers, journal, &agreement, &testimonies).await {
             return;
         }
         match goal.reached(&agreement) {
@@ -52,7 +50,7 @@ impl Rejoining {
     /// Fetches the segments that are missing here, each from any peer that has it.
     async fn fetch(
         &mut self,
-        syncer: &Syncer,
+        peers: &Peers,
         journal: &Arc<Journal>,
         agreement: &Agreement,
         testimonies: &[PeerReport],
@@ -70,7 +68,7 @@ impl Rejoining {
             }
             info!(journal = %id, "back-filling {segment}, {done} of {total} segments are here");
             journal.note_rejoin(format!("back-filling {segment}"));
-            if !fetch_from_any(syncer, journal, agreement, testimonies, *segment).await {
+            if !fetch_from_any(peers, journal, agreement, testimonies, *segment).await {
                 journal.note_rejoin(format!("no peer could send {segment}, see the log"));
                 return false;
             }
@@ -109,7 +107,7 @@ impl Rejoining {
 }
 
 async fn fetch_from_any(
-    syncer: &Syncer,
+    peers: &Peers,
     journal: &Arc<Journal>,
     agreement: &Agreement,
     testimonies: &[PeerReport],
@@ -121,7 +119,7 @@ async fn fetch_from_any(
             .any(|log| !log.in_progress && (log.start, log.end) == (segment.first, segment.last))
     };
     for testimony in testimonies.iter().filter(has) {
-        let Some(peer) = syncer.peers.all.get(testimony.peer) else { continue };
+        let Some(peer) = peers.all.get(testimony.peer) else { continue };
         let (id, host) = (journal.id(), &peer.target().host);
         let namespace = &agreement.namespace;
         let Some(url) =
@@ -129,7 +127,7 @@ async fn fetch_from_any(
         else {
             continue;
         };
-        match journal.fetch_finalized(&syncer.peers.fetcher, segment, &url).await {
+        match journal.fetch_finalized(&peers.fetcher, segment, &url).await {
             Ok(()) => return true,
             Err(error) => warn!(journal = %id, "{segment} was not fetched: {error}"),
         }

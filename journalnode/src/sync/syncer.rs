@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{error, info, warn};
 
+use super::goal::finalized;
 use super::membership::Membership;
 use super::rejoin::Rejoining;
 use super::{Peer, Peers, QuorumMembers, peer_segment_url};
@@ -74,7 +75,7 @@ impl Syncer {
         blank_since: Instant,
     ) {
         if blank_since.elapsed() >= self.options.settle {
-            rejoining.attempt(self, journal).await;
+            rejoining.attempt(&self.peers, journal).await;
         } else {
             rejoining.settling(journal, self.options.settle);
         }
@@ -399,12 +400,6 @@ pub fn missing(ours: &[ManifestEntry], theirs: &[ManifestEntry]) -> Vec<SegmentF
     let absent = theirs.iter().filter(|log| !starts.contains(&log.start));
     let found: BTreeSet<SegmentFile> = absent.filter_map(finalized).collect();
     found.into_iter().collect()
-}
-
-/// As a file, if it is finished and its range is one.
-pub(super) fn finalized(log: &ManifestEntry) -> Option<SegmentFile> {
-    let last = log.end.filter(|end| !log.in_progress && log.start.0 > 0 && *end >= log.start)?;
-    Some(SegmentFile::finalized(log.start, last))
 }
 
 #[cfg(test)]

@@ -28,10 +28,10 @@ use tracing::{debug, warn};
 use super::{AclEntry, AuthEntry, LockError, LockService, LockSession, SessionEvent};
 use crate::settings::{StartFailure, ZooKeeperSettings};
 
-pub use administration::{Administration, AncestorAcls, ElectionPaths};
+pub use administration::{Administration, AncestorAcls};
 pub use client::{Client, CreateMode, Operation, Stat};
 pub use session::ZooKeeperSession;
-pub use znodes::{Znode, Znodes};
+pub use znodes::{ElectionPaths, Znode, Znodes};
 
 /// The connection settings of an ensemble.
 #[derive(Clone, Debug)]

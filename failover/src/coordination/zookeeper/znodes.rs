@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Client, CreateMode, ElectionPaths, Operation, Stat};
+use super::{Client, CreateMode, Operation, Stat};
 use crate::coordination::{AclEntry, LockError, SessionId};
 
 /// Access to any znodes over one session. New ones are persistent and have the ACL of the lock.
@@ -124,5 +124,58 @@ impl Znode {
             mtime_ms: stat.mtime.max(0).unsigned_abs(),
             owner: (stat.ephemeral_owner != 0).then_some(SessionId(stat.ephemeral_owner)),
         }
+    }
+}
+
+/// The paths of an election in ZooKeeper (`ActiveStandbyElector`).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ElectionPaths {
+    /// The znode of the nameservice.
+    pub parent: String,
+    /// The lock.
+    pub lock: String,
+    /// The breadcrumb.
+    pub breadcrumb: String,
+}
+
+impl ElectionPaths {
+    /// Returns the paths of the nameservice with this znode.
+    pub fn below(parent: &str) -> Self {
+        Self {
+            parent: parent.to_owned(),
+            lock: format!("{parent}/ActiveStandbyElectorLock"),
+            breadcrumb: format!("{parent}/ActiveBreadCrumb"),
+        }
+    }
+
+    /// Returns the znode below which this program stores data that Java's controller does not have.
+    pub fn ledger(&self) -> String {
+        format!("{}/zkfc-rs", self.parent)
+    }
+
+    /// Returns the znode of the nameservice and its ancestors, from the top.
+    pub fn components(&self) -> Vec<&str> {
+        let ends = self.parent.match_indices('/').map(|(at, _)| at).skip(1);
+        ends.chain([self.parent.len()]).map(|end| &self.parent[..end]).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fc_001_lock_and_breadcrumb_have_javas_names() {
+        let paths = ElectionPaths::below("/hadoop-ha/ns1");
+        assert_eq!(paths.lock, "/hadoop-ha/ns1/ActiveStandbyElectorLock");
+        assert_eq!(paths.breadcrumb, "/hadoop-ha/ns1/ActiveBreadCrumb");
+    }
+
+    #[test]
+    fn components_come_from_the_top() {
+        let components = |parent: &str| ElectionPaths::below(parent).components().join(" ");
+        assert_eq!(components("/hadoop-ha/ns1"), "/hadoop-ha /hadoop-ha/ns1");
+        assert_eq!(components("/ns1"), "/ns1");
+        assert_eq!(components("/a/b/c/ns1"), "/a /a/b /a/b/c /a/b/c/ns1");
     }
 }

@@ -9,9 +9,9 @@ use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWriteExt, BufRead
 use tokio::time::{Instant, timeout};
 
 use super::SshOptions;
-use super::check::PrivateKey;
-use super::control_master::{ControlMaster, Remarks};
+use super::control_master::{ControlMaster, NO_SUCH_COMMAND, Remarks};
 use super::place::Place;
+use super::private_key::PrivateKey;
 use crate::fence::methods::SshLogin;
 
 /// The maximum output of a command that is read, in bytes.
@@ -150,9 +150,6 @@ async fn key_problems(options: &SshOptions) -> String {
     }
     text
 }
-
-/// The status of a shell that does not find a command.
-pub(super) const NO_SUCH_COMMAND: i32 = 127;
 
 /// The result of a command on the target.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -14,10 +14,12 @@ use tokio::process::Command;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::SshOptions;
-use super::connection::NO_SUCH_COMMAND;
 use super::place::{KnownAs, Place};
 use crate::fence::options::{RUN_DIR, is_unknown_host};
 use crate::fence::process::ProcessGroup;
+
+/// The status of a shell that does not find a command.
+pub(super) const NO_SUCH_COMMAND: i32 = 127;
 
 /// The pause between two attempts to use the control socket of a connecting ssh.
 const POLL: Duration = Duration::from_millis(3);

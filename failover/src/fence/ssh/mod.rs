@@ -5,6 +5,7 @@ mod connection;
 mod control_master;
 mod kill;
 mod place;
+mod private_key;
 mod probe;
 
 use std::pin::pin;

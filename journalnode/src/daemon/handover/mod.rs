@@ -22,7 +22,6 @@ use std::{env, io};
 
 use channel::Channel;
 use hadoop_ipc::server::HandOverControl;
-use predecessor::PREDECESSOR;
 use thiserror::Error;
 use tracing::info;
 
@@ -33,6 +32,9 @@ use crate::types::JournalId;
 pub use predecessor::Predecessor;
 pub(super) use predecessor::gone;
 pub(super) use successor::Successor;
+
+/// The environment variable that marks a process started to take over from another.
+pub(super) const PREDECESSOR: &str = "JOURNALNODE_PREDECESSOR";
 
 /// A failed hand-over. The old process continues to serve.
 #[derive(Debug, Error)]

@@ -10,11 +10,9 @@ use tokio::task::spawn_blocking;
 use tracing::warn;
 
 use super::channel::{Channel, Message, ReceivedMessage};
-use super::{Addresses, HandOverError, Sockets};
+use super::{Addresses, HandOverError, PREDECESSOR, Sockets};
 use crate::node::JournalNode;
 
-/// The environment variable that marks a process started to take over from another.
-pub(super) const PREDECESSOR: &str = "JOURNALNODE_PREDECESSOR";
 /// Time limit for a message from the old process, whose own limits are shorter.
 const LIMIT: Duration = Duration::from_secs(60);
 

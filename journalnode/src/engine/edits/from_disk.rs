@@ -1,8 +1,8 @@
 use super::EditsSource;
 use super::cache::CachedEdits;
-use crate::engine::decision::{Stop, decide};
+use crate::engine::decision::{EditsQuery, Stop, decide};
 use crate::engine::{Decision, Facts, Query, Refusal, State};
-use crate::types::{Epoch, SegmentFile, TxId};
+use crate::types::{SegmentFile, TxId};
 
 /// Returns at most `max` transactions from `since` to `up_to`, as read from the files; `None` if
 /// the first one is missing or unreadable.
@@ -62,24 +62,6 @@ fn serving(state: &State, txid: TxId) -> Option<(SegmentFile, TxId)> {
 /// The maximum size of the edits in an answer from disk, in bytes; a single transaction may have
 /// more. 5000 transactions, the most that a NameNode asks for, have about 1 MiB.
 pub(super) const MAX_BYTES: usize = 8 << 20;
-
-/// Consecutive transactions to be read from the edits files.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EditsQuery {
-    /// The files that have them, in order, without a gap.
-    pub segments: Vec<SegmentFile>,
-    /// The first transaction, in the first of the files.
-    pub since: TxId,
-    /// No later transaction may be read: it may be in the middle of being written.
-    pub up_to: TxId,
-    /// The maximum number of transactions.
-    pub max: u32,
-    /// The maximum length in bytes, the header included; the first transaction may have more.
-    pub max_bytes: usize,
-    /// The promise when this was asked. Another writer may replace what the open segment
-    /// holds: then an answer is worth nothing.
-    pub promised: Epoch,
-}
 
 /// Returns the transactions from `since` on that this node knows to be committed; none if the next
 /// one is not known to be yet. Works without a cache.

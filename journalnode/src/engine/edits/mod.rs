@@ -14,7 +14,8 @@ use super::decision::{Stop, decide};
 use super::{Decision, Facts, Fault, Refusal, State};
 use crate::types::TxId;
 
-pub use from_disk::{EditsQuery, committed_edits};
+pub use super::decision::EditsQuery;
+pub use from_disk::committed_edits;
 
 /// `Journal.getJournaledEdits`. Only durable edits are in the cache; what is not in it comes
 /// from the files, unless a standby catches up sooner after a miss ([`TailPeriod`]).

@@ -1,7 +1,5 @@
 use std::net::IpAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::Request;
@@ -10,12 +8,12 @@ use axum::http::uri::Scheme;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hadoop_common::conf::{ConfError, Configuration};
 use tokio::task::spawn_blocking;
 use tracing::{debug, warn};
 
-use super::cookie::{AuthToken, CookieRules, KERBEROS, SIMPLE, Signer, millis_in};
-use super::{KnownCallers, Negotiator, cookie};
+use super::cookie::{AuthToken, KERBEROS, SIMPLE, Signer, millis_in};
+use super::options::{FilterOptions, Kind};
+use super::{Caller, KnownCallers, Negotiator, cookie};
 use crate::http::page::{ErrorPage, Query};
 
 static HTTP: Scheme = Scheme::HTTP;
@@ -258,106 +256,5 @@ fn claimed(query: Option<&str>, anonymous: bool) -> Result<Caller, Denial> {
             challenge: Some(HeaderValue::from_static(PSEUDO)),
             ..Denial::forbid("Authentication required")
         }),
-    }
-}
-
-const PREFIX: &str = "hadoop.http.authentication";
-
-/// Ten hours, as Java's.
-const VALIDITY_SECONDS: i64 = 36_000;
-
-/// The authentication type (`hadoop.http.authentication.type`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    /// Callers give a name in `user.name`.
-    Simple {
-        /// Whether the name is optional.
-        anonymous: bool,
-    },
-    /// Callers authenticate by SPNEGO.
-    Kerberos,
-}
-
-/// `hadoop.http.authentication.*`, except for the keytab and principal.
-#[derive(Clone, Debug)]
-pub struct FilterOptions {
-    pub(super) kind: Kind,
-    /// `token.validity`.
-    pub(super) validity: Duration,
-    /// `token.max-inactive-interval`.
-    pub(super) max_inactive: Option<Duration>,
-    /// `signature.secret.file`.
-    pub(super) secret_file: Option<PathBuf>,
-    pub(super) cookie: CookieRules,
-    /// `kerberos.endpoint.whitelist`: paths that need no authentication.
-    pub(super) open_paths: Vec<String>,
-}
-
-impl FilterOptions {
-    /// Reads the keys. Returns `None` for a type that only Java can load.
-    pub fn from_conf(conf: &Configuration) -> Result<Option<Self>, ConfError> {
-        let full = |key: &str| format!("{PREFIX}.{key}");
-        let text = |key: &str| -> Result<Option<String>, ConfError> {
-            Ok(conf.trimmed(&full(key))?.filter(|text| !text.is_empty()))
-        };
-        let seconds = |key: &str, default| -> Result<Option<Duration>, ConfError> {
-            let seconds = u64::try_from(conf.long_or(&full(key), default)?).ok();
-            Ok(seconds.filter(|seconds| *seconds > 0).map(Duration::from_secs))
-        };
-        let anonymous = conf.boolean_or(&full("simple.anonymous.allowed"), false)?;
-        let kind = match text("type")?.as_deref() {
-            None | Some("simple") => Kind::Simple { anonymous },
-            Some("kerberos") => Kind::Kerberos,
-            Some(_) => return Ok(None),
-        };
-        let open_paths = text("kerberos.endpoint.whitelist")?.unwrap_or_default();
-        Ok(Some(Self {
-            kind,
-            validity: seconds("token.validity", VALIDITY_SECONDS)?.unwrap_or_default(),
-            max_inactive: seconds("token.max-inactive-interval", -1)?,
-            secret_file: text("signature.secret.file")?.map(PathBuf::from),
-            cookie: CookieRules {
-                domain: text("cookie.domain")?,
-                is_persistent: conf.boolean_or(&full("cookie.persistent"), false)?,
-            },
-            open_paths: hadoop_common::conf::trimmed_strings(&open_paths),
-        }))
-    }
-
-    /// Whether anonymous callers are accepted.
-    pub fn is_open(&self) -> bool {
-        self.kind == Kind::Simple { anonymous: true }
-    }
-
-    /// Returns the configured authentication type.
-    pub fn kind(&self) -> Kind {
-        self.kind
-    }
-}
-
-/// The sender of a request.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::http) enum Caller {
-    /// The request was not authenticated.
-    #[default]
-    Anonymous,
-    /// The caller gave this name without proof.
-    Claimed(String),
-    /// The caller authenticated by Kerberos.
-    Proven {
-        /// The local name of the principal.
-        user: String,
-        /// The principal.
-        principal: String,
-    },
-}
-
-impl Caller {
-    /// Returns the name of the user, if there is one.
-    pub(in crate::http) fn user(&self) -> Option<&str> {
-        match self {
-            Self::Anonymous => None,
-            Self::Claimed(user) | Self::Proven { user, .. } => Some(user),
-        }
     }
 }

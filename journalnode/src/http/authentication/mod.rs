@@ -4,6 +4,7 @@
 
 mod cookie;
 mod filter;
+mod options;
 
 use std::collections::HashMap;
 use std::fmt;
@@ -18,8 +19,9 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tracing::warn;
 
-pub(super) use filter::{Admission, Caller, PeerAddress, RequestParts};
-pub use filter::{Filter, FilterOptions, Kind};
+pub use filter::Filter;
+pub(super) use filter::{Admission, PeerAddress, RequestParts};
+pub use options::{FilterOptions, Kind};
 
 /// The server's side of SPNEGO.
 pub trait Negotiator: fmt::Debug + Send + Sync {
@@ -170,5 +172,32 @@ impl KnownCallers {
         };
         *known = Some((Instant::now(), is_away));
         is_away
+    }
+}
+
+/// The sender of a request.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(in crate::http) enum Caller {
+    /// The request was not authenticated.
+    #[default]
+    Anonymous,
+    /// The caller gave this name without proof.
+    Claimed(String),
+    /// The caller authenticated by Kerberos.
+    Proven {
+        /// The local name of the principal.
+        user: String,
+        /// The principal.
+        principal: String,
+    },
+}
+
+impl Caller {
+    /// Returns the name of the user, if there is one.
+    pub(in crate::http) fn user(&self) -> Option<&str> {
+        match self {
+            Self::Anonymous => None,
+            Self::Claimed(user) | Self::Proven { user, .. } => Some(user),
+        }
     }
 }

@@ -1,9 +1,9 @@
 //! `GET /getJournal`: returns a segment of a journal as a file, for NameNodes that read edits and
 //! for peers that recover. Source: `GetJournalEditServlet`.
 
+pub(super) mod requestors;
 mod transfer;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Extension;
@@ -176,42 +176,6 @@ impl From<NodeError> for Refusal {
     }
 }
 
-const NOBODY: &str = "Security enabled but user not authenticated by filter";
-
-const SOMEBODY_ELSE: &str = "Only Namenode and another JournalNode may access this servlet";
-
-/// Callers that may fetch segments on a secure cluster: NameNodes and other JournalNodes
-/// (`GetJournalEditServlet.isValidRequestor`).
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Requestors {
-    /// Principals of the NameNodes.
-    pub principals: BTreeSet<String>,
-    /// The user of this JournalNode; the other ones have the same.
-    pub own_user: String,
-}
-
-impl Requestors {
-    fn check(&self, caller: &Caller) -> Result<(), Refusal> {
-        match caller {
-            Caller::Anonymous => Err(Refusal::failed(IO, NOBODY)),
-            caller if self.admit(caller) => Ok(()),
-            _ => Err(Refusal::Forbidden(SOMEBODY_ELSE.to_owned())),
-        }
-    }
-
-    /// Whether the caller may fetch segments. Where a name is enough, a NameNode gives its whole
-    /// principal as that.
-    fn admit(&self, caller: &Caller) -> bool {
-        let is_namenode = match caller {
-            Caller::Proven { principal, .. } | Caller::Claimed(principal) => {
-                self.principals.contains(principal)
-            }
-            Caller::Anonymous => false,
-        };
-        is_namenode || caller.user() == Some(&self.own_user)
-    }
-}
-
 /// The parameters of a request, read in Java's order, which decides which of two errors is
 /// reported.
 struct SegmentRequest<'a>(&'a Query);
@@ -270,22 +234,6 @@ fn index_out_of_bounds(index: usize, fields: &[&str]) -> Refusal {
 mod tests {
     use super::*;
     use crate::types::LayoutVersion;
-
-    #[test]
-    fn only_namenodes_and_journalnodes_are_admitted() {
-        let principals = BTreeSet::from(["nn/nn1@R".to_owned()]);
-        let requestors = Requestors { principals, own_user: "hdfs".to_owned() };
-        let proven = |user: &str, principal: &str| {
-            let (user, principal) = (user.to_owned(), principal.to_owned());
-            requestors.admit(&Caller::Proven { user, principal })
-        };
-        assert!(proven("nn", "nn/nn1@R") && proven("hdfs", "jn/jn2@R"));
-        assert!(!proven("nn", "nn/nn2@R") && !proven("ann", "ann@R"));
-        assert!(requestors.admit(&Caller::Claimed("hdfs".to_owned())));
-        assert!(requestors.admit(&Caller::Claimed("nn/nn1@R".to_owned())));
-        assert!(!requestors.admit(&Caller::Claimed("nn/nn2@R".to_owned())));
-        assert!(!requestors.admit(&Caller::Anonymous));
-    }
 
     fn ours() -> StorageInfo {
         StorageInfo {

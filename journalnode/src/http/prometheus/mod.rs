@@ -16,8 +16,6 @@ use super::jmx::journal_beans;
 use super::page::{ErrorPage, TEXT, page};
 use super::site::Shared;
 
-pub(super) use own::Credentials;
-
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 const ENABLED: &str = "hadoop.prometheus.endpoint.enabled";

@@ -2,15 +2,13 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use hadoop_common::prometheus::{Exposition, Labels};
-use hadoop_ipc::kerberos::{Login, ticket_end_seconds};
 
 use crate::http::Site;
 use crate::http::figures::{Figure, counters, gauges};
-use crate::http::site::InspectState;
+use crate::http::site::{CredentialEnds, InspectState};
 use crate::index::IndexStatus;
 use crate::journal::{Journal, JournalStatus, WriterRelation};
 use crate::metrics::{HistogramFigures, LatencyQuantiles, ProcessStatistics};
-use crate::tls::ServerTls;
 
 /// Renders our own metrics in the OpenMetrics text format: base units, one name per quantity, the
 /// journal as a label.
@@ -200,30 +198,6 @@ fn unix_seconds(at: SystemTime) -> f64 {
 /// Returns the seconds since then by this machine's clock; 0 if it was set back.
 fn age_seconds(at: SystemTime) -> f64 {
     SystemTime::now().duration_since(at).unwrap_or_default().as_secs_f64()
-}
-
-/// The certificate and the ticket of this node, which expire.
-#[derive(Clone, Debug, Default)]
-pub(in crate::http) struct Credentials {
-    pub(in crate::http) tls: Option<Arc<ServerTls>>,
-    pub(in crate::http) login: Option<Login>,
-}
-
-/// The expiry of each, as Unix time; 0 if there is none.
-#[derive(Debug, Default)]
-pub(super) struct CredentialEnds {
-    certificate: f64,
-    ticket: f64,
-}
-
-impl Credentials {
-    pub(super) async fn ends(&self) -> CredentialEnds {
-        let certificate = match &self.tls {
-            Some(tls) => tls.ends_at().await.map_or(0.0, |at| at as f64),
-            None => 0.0,
-        };
-        CredentialEnds { certificate, ticket: ticket_end_seconds(self.login.as_ref()).await }
-    }
 }
 
 impl Own {

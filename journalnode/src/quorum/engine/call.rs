@@ -1,7 +1,7 @@
-use std::fmt;
-
 use bytes::Bytes;
 
+use super::error::Operation;
+use super::tally::NodeIndex;
 use super::{NodeFailure, QuorumError};
 use crate::engine::{PreparedRecovery, RequestInfo};
 use crate::types::{Epoch, SegmentState, TxId};
@@ -153,70 +153,3 @@ pub enum Command {
 /// One question to all nodes. Answers to an earlier one no longer count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RoundId(pub u64);
-
-/// An operation of the quorum. Its text is the name in errors and logs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Operation {
-    /// `getJournalState`.
-    JournalState,
-    /// `newEpoch`.
-    NewEpoch(Epoch),
-    /// `prepareRecovery` of the segment that starts here.
-    PrepareRecovery(TxId),
-    /// `acceptRecovery`.
-    AcceptRecovery {
-        /// First transaction of the segment.
-        first: TxId,
-        /// Its last.
-        last: TxId,
-    },
-    /// `startLogSegment`.
-    StartSegment(TxId),
-    /// `journal`.
-    Write {
-        /// First transaction of the batch.
-        first: TxId,
-        /// Its last.
-        last: TxId,
-    },
-    /// `finalizeLogSegment`.
-    Finalize {
-        /// First transaction of the segment.
-        first: TxId,
-        /// Its last.
-        last: TxId,
-    },
-    /// `purgeLogs`.
-    Purge(TxId),
-    /// `format`.
-    Format,
-    /// `isFormatted`.
-    IsFormatted,
-    /// `getEditLogManifest`.
-    Manifest(TxId),
-    /// `getJournaledEdits`.
-    JournaledEdits(TxId),
-}
-
-impl fmt::Display for Operation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::JournalState => write!(f, "getJournalState()"),
-            Self::NewEpoch(epoch) => write!(f, "newEpoch({epoch})"),
-            Self::PrepareRecovery(first) => write!(f, "prepareRecovery({first})"),
-            Self::AcceptRecovery { first, last } => write!(f, "acceptRecovery({first}-{last})"),
-            Self::StartSegment(first) => write!(f, "startLogSegment({first})"),
-            Self::Write { first, last } => write!(f, "journal({first}-{last})"),
-            Self::Finalize { first, last } => write!(f, "finalizeLogSegment({first}-{last})"),
-            Self::Purge(keep_from) => write!(f, "purgeLogs({keep_from})"),
-            Self::Format => write!(f, "format()"),
-            Self::IsFormatted => write!(f, "isFormatted()"),
-            Self::Manifest(since) => write!(f, "getEditLogManifest({since})"),
-            Self::JournaledEdits(since) => write!(f, "getJournaledEdits({since})"),
-        }
-    }
-}
-
-/// The index of a node in the quorum, counted from 0 in the configured order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct NodeIndex(pub usize);

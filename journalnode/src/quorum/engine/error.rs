@@ -2,19 +2,9 @@ use std::fmt;
 
 use thiserror::Error;
 
-use super::{Operation, Phase, RecoveryContradiction, Tally};
-use crate::types::{Epoch, TxId};
-
-/// The answer of one node to a question.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Vote {
-    /// The node succeeded.
-    Succeeded,
-    /// The node failed.
-    Failed(NodeFailure),
-    /// The node had not answered yet.
-    Silent,
-}
+use super::Tally;
+use super::tally::Vote;
+use crate::types::{Epoch, SegmentState, TxId};
 
 /// A node and its vote.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -124,59 +114,135 @@ impl fmt::Display for NodeVote {
     }
 }
 
-/// The exception that JournalNodes throw where an invariant of the protocol is broken. Java's
-/// client stops at one, whatever the others answer (`QuorumCall.checkAssertionErrors`).
-const ASSERTION: &str = "java.lang.AssertionError";
-
-/// Texts of `Journal.checkRequest` and `Journal.newEpoch` that show that there is a newer writer.
-const FENCED: [&str; 3] =
-    ["is less than the last promised epoch", "is not the current writer epoch", "<= last promise"];
-
-/// The reason why an operation failed on one node.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Error)]
-pub enum NodeFailure {
-    /// It refused.
-    #[error("{class}: {message}")]
-    Refused {
-        /// The Java class it threw.
-        class: String,
-        /// Its message.
-        message: String,
+/// An operation of the quorum. Its text is the name in errors and logs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Operation {
+    /// `getJournalState`.
+    JournalState,
+    /// `newEpoch`.
+    NewEpoch(Epoch),
+    /// `prepareRecovery` of the segment that starts here.
+    PrepareRecovery(TxId),
+    /// `acceptRecovery`.
+    AcceptRecovery {
+        /// First transaction of the segment.
+        first: TxId,
+        /// Its last.
+        last: TxId,
     },
-    /// No answer came, or none that makes sense. The node may have done it.
-    #[error("{reason}")]
-    Unanswered {
-        /// The error reported by the connection.
-        reason: String,
+    /// `startLogSegment`.
+    StartSegment(TxId),
+    /// `journal`.
+    Write {
+        /// First transaction of the batch.
+        first: TxId,
+        /// Its last.
+        last: TxId,
     },
-    /// It was not asked: it missed something of this segment (`JournalOutOfSyncException`).
-    #[error("out of sync: not written to until the next segment")]
-    OutOfSync,
-    /// It was not asked: too much waits for it (`LoggerTooFarBehindException`).
-    #[error("too far behind: {queued_bytes} bytes of edits wait for it")]
-    TooFarBehind {
-        /// Edits that wait, in bytes.
-        queued_bytes: usize,
+    /// `finalizeLogSegment`.
+    Finalize {
+        /// First transaction of the segment.
+        first: TxId,
+        /// Its last.
+        last: TxId,
     },
+    /// `purgeLogs`.
+    Purge(TxId),
+    /// `format`.
+    Format,
+    /// `isFormatted`.
+    IsFormatted,
+    /// `getEditLogManifest`.
+    Manifest(TxId),
+    /// `getJournaledEdits`.
+    JournaledEdits(TxId),
 }
 
-impl NodeFailure {
-    /// Whether the node has promised itself to a newer writer.
-    pub fn is_fenced(&self) -> bool {
-        let Self::Refused { message, .. } = self else { return false };
-        FENCED.iter().any(|text| message.contains(text))
+impl fmt::Display for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::JournalState => write!(f, "getJournalState()"),
+            Self::NewEpoch(epoch) => write!(f, "newEpoch({epoch})"),
+            Self::PrepareRecovery(first) => write!(f, "prepareRecovery({first})"),
+            Self::AcceptRecovery { first, last } => write!(f, "acceptRecovery({first}-{last})"),
+            Self::StartSegment(first) => write!(f, "startLogSegment({first})"),
+            Self::Write { first, last } => write!(f, "journal({first}-{last})"),
+            Self::Finalize { first, last } => write!(f, "finalizeLogSegment({first}-{last})"),
+            Self::Purge(keep_from) => write!(f, "purgeLogs({keep_from})"),
+            Self::Format => write!(f, "format()"),
+            Self::IsFormatted => write!(f, "isFormatted()"),
+            Self::Manifest(since) => write!(f, "getEditLogManifest({since})"),
+            Self::JournaledEdits(since) => write!(f, "getJournaledEdits({since})"),
+        }
     }
+}
 
-    /// Whether the node found an invariant broken.
-    pub fn is_assertion(&self) -> bool {
-        matches!(self, Self::Refused { class, .. } if class == ASSERTION)
+/// The phase in the life of a writer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Phase {
+    /// It has sent nothing yet.
+    New,
+    /// It looks for an epoch above every other.
+    Negotiating,
+    /// It completes the last segment of the previous writer.
+    Recovering,
+    /// It writes.
+    Streaming,
+    /// A newer writer took over. This is final.
+    Fenced,
+    /// A quorum was lost, so the content of the log is unknown until the next recovery.
+    Failed,
+}
+
+impl fmt::Display for Phase {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::New => "not open",
+            Self::Negotiating => "negotiating",
+            Self::Recovering => "recovering",
+            Self::Streaming => "streaming",
+            Self::Fenced => "fenced",
+            Self::Failed => "failed",
+        })
     }
+}
+
+/// A contradiction that no correct quorum produces. Java's client throws `AssertionError`: to
+/// continue would lose transactions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
+pub enum RecoveryContradiction {
+    /// A finished segment never changes, so it has one end.
+    #[error("segment {first} is finalized with different ends: {one} and {other}")]
+    TwoEnds {
+        /// Its first transaction.
+        first: TxId,
+        /// The lower end.
+        one: TxId,
+        /// The highest.
+        other: TxId,
+    },
+    /// A committed transaction would be lost.
+    #[error("segment {segment} would be chosen, but txid {committed} is committed")]
+    CommittedBeyondEnd {
+        /// The segment that would be chosen.
+        segment: SegmentState,
+        /// The highest transaction that a node knows to be committed.
+        committed: TxId,
+    },
+    /// A node answered for another segment.
+    #[error("asked for segment {asked}, got segment {told}")]
+    OtherSegment {
+        /// First transaction of the segment to recover.
+        asked: TxId,
+        /// First transaction of the segment in the answer.
+        told: TxId,
+    },
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::quorum::engine::NodeIndex;
+    use crate::quorum::engine::{NodeFailure, NodeIndex};
 
     #[test]
     fn an_error_names_every_node_and_why() {

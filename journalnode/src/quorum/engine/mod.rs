@@ -16,18 +16,14 @@ mod writer;
 #[cfg(test)]
 mod writer_tests;
 
-pub use call::{
-    Answer, Batch, Call, Command, Event, NodeIndex, Operation, Order, Outgoing, RoundId,
-};
+pub use call::{Answer, Batch, Call, Command, Event, Order, Outgoing, RoundId};
 pub use channel::NodeStatus;
-pub use error::{NodeFailure, NodeVote, QuorumError, QuorumLost, Vote};
-pub use op_decoder::{BadOp, OpDecoder};
-pub use recover::{
-    Choice, Op, RecoveryContradiction, agreed_prefix, choose, newest_segment, next_epoch,
-};
-pub use tally::{Deadline, Tally, Verdict};
-pub use writer::{Phase, Writer, WriterStatus};
+pub use error::{NodeVote, Operation, Phase, QuorumError, QuorumLost, RecoveryContradiction};
+pub use op_decoder::{BadOp, Op, OpDecoder, agreed_prefix};
+pub use recover::{Choice, choose, newest_segment, next_epoch};
+pub use tally::{Deadline, NodeFailure, NodeIndex, Tally, Verdict, Vote};
+pub use writer::{Writer, WriterStatus};
 
 // The names of the first release.
 pub use error::QuorumLost as Lost;
-pub use recover::RecoveryContradiction as RecoveryFault;
+pub use error::RecoveryContradiction as RecoveryFault;

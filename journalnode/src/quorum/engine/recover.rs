@@ -1,9 +1,8 @@
 use std::cmp::Ordering;
 
-use bytes::Bytes;
 use hadoop_common::mutant;
-use thiserror::Error;
 
+use super::error::RecoveryContradiction;
 use super::{NodeIndex, QuorumError};
 use crate::engine::PreparedRecovery;
 use crate::types::{Epoch, SegmentState, TxId};
@@ -15,38 +14,6 @@ pub struct Choice {
     pub source: NodeIndex,
     /// The segment as it must become everywhere.
     pub segment: SegmentState,
-}
-
-/// A contradiction that no correct quorum produces. Java's client throws `AssertionError`: to
-/// continue would lose transactions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
-pub enum RecoveryContradiction {
-    /// A finished segment never changes, so it has one end.
-    #[error("segment {first} is finalized with different ends: {one} and {other}")]
-    TwoEnds {
-        /// Its first transaction.
-        first: TxId,
-        /// The lower end.
-        one: TxId,
-        /// The highest.
-        other: TxId,
-    },
-    /// A committed transaction would be lost.
-    #[error("segment {segment} would be chosen, but txid {committed} is committed")]
-    CommittedBeyondEnd {
-        /// The segment that would be chosen.
-        segment: SegmentState,
-        /// The highest transaction that a node knows to be committed.
-        committed: TxId,
-    },
-    /// A node answered for another segment.
-    #[error("asked for segment {asked}, got segment {told}")]
-    OtherSegment {
-        /// First transaction of the segment to recover.
-        asked: TxId,
-        /// First transaction of the segment in the answer.
-        told: TxId,
-    },
 }
 
 /// Picks the best copy of segment `first` among the answers of a majority; `None` if no node
@@ -123,37 +90,6 @@ pub fn next_epoch(promises: impl IntoIterator<Item = Epoch>) -> Result<Epoch, Qu
 /// Returns the segment to recover, if any node has one.
 pub fn newest_segment(answers: impl IntoIterator<Item = Option<TxId>>) -> Option<TxId> {
     answers.into_iter().flatten().max()
-}
-
-/// One operation of an edit log, with a good checksum.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Op {
-    /// Its transaction.
-    pub txid: TxId,
-    /// All of it, checksum included.
-    pub bytes: Bytes,
-}
-
-/// Returns the operations that `majority` of the copies begin with, byte for byte: those are
-/// durable.
-///
-/// In length this is Java's rule, the majority-th largest count (`selectRpcInputStreams`). Java
-/// takes any copy of that length; a node that missed a recovery may hold others of the same
-/// numbers, so here the content has to agree too.
-pub fn agreed_prefix(copies: &[Vec<Op>], majority: usize) -> Vec<Op> {
-    let mut group: Vec<&Vec<Op>> = copies.iter().collect();
-    let mut agreed = Vec::new();
-    for at in 0.. {
-        let holders = |op: &Op| group.iter().filter(|copy| copy.get(at) == Some(op)).count();
-        let ops = group.iter().filter_map(|copy| copy.get(at));
-        let Some(op) = ops.max_by_key(|op| holders(op)).filter(|op| holders(op) >= majority) else {
-            break;
-        };
-        let op = op.clone();
-        group.retain(|copy| copy.get(at) == Some(&op));
-        agreed.push(op);
-    }
-    agreed
 }
 
 #[cfg(test)]
@@ -298,43 +234,5 @@ mod tests {
     fn the_newest_segment_is_recovered() {
         assert_eq!(newest_segment([None, Some(TxId(3)), Some(TxId(9))]), Some(TxId(9)));
         assert_eq!(newest_segment([None, None]), None);
-    }
-
-    fn copy(contents: &[u8]) -> Vec<Op> {
-        let op = |(at, byte): (usize, &u8)| Op {
-            txid: TxId(at as i64 + 1),
-            bytes: Bytes::copy_from_slice(&[*byte]),
-        };
-        contents.iter().enumerate().map(op).collect()
-    }
-
-    #[test]
-    fn what_two_of_three_hold_is_durable() {
-        let copies = [copy(b"abcde"), copy(b"abc"), copy(b"a")];
-        assert_eq!(agreed_prefix(&copies, 2), copy(b"abc"));
-        assert_eq!(agreed_prefix(&copies[..2], 2), copy(b"abc"));
-        assert_eq!(agreed_prefix(&copies[..1], 2), []);
-        assert_eq!(agreed_prefix(&copies, 1), copy(b"abcde"));
-    }
-
-    #[test]
-    fn a_copy_that_differs_is_not_counted() {
-        let copies = [copy(b"aXXX"), copy(b"abc"), copy(b"abcd")];
-        assert_eq!(agreed_prefix(&copies, 2), copy(b"abc"));
-        assert_eq!(agreed_prefix(&copies[..2], 2), copy(b"a"));
-    }
-
-    proptest! {
-        #[test]
-        fn of_equal_copies_the_length_is_javas(
-            lengths in prop::collection::vec(0_usize..9, 1..6), majority in 1_usize..4
-        ) {
-            let whole = copy(b"abcdefgh");
-            let copies: Vec<_> = lengths.iter().map(|n| whole[..*n.min(&8)].to_vec()).collect();
-            let mut sorted = lengths;
-            sorted.sort_unstable();
-            let expected = sorted.len().checked_sub(majority).map_or(0, |at| sorted[at]);
-            prop_assert_eq!(agreed_prefix(&copies, majority).len(), expected);
-        }
     }
 }

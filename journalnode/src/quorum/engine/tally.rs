@@ -1,8 +1,7 @@
 use std::time::Duration;
 
 use hadoop_common::mutant;
-
-use super::{NodeFailure, NodeIndex, Vote};
+use thiserror::Error;
 
 /// The answers of the nodes to one question, in any order.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -136,6 +135,70 @@ impl Deadline {
         }
         self.wake_at = (now + self.limit / WAKE_UPS).min(self.end);
         now >= self.end
+    }
+}
+
+/// The index of a node in the quorum, counted from 0 in the configured order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct NodeIndex(pub usize);
+
+/// The answer of one node to a question.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Vote {
+    /// The node succeeded.
+    Succeeded,
+    /// The node failed.
+    Failed(NodeFailure),
+    /// The node had not answered yet.
+    Silent,
+}
+
+/// The exception that JournalNodes throw where an invariant of the protocol is broken. Java's
+/// client stops at one, whatever the others answer (`QuorumCall.checkAssertionErrors`).
+const ASSERTION: &str = "java.lang.AssertionError";
+
+/// Texts of `Journal.checkRequest` and `Journal.newEpoch` that show that there is a newer writer.
+const FENCED: [&str; 3] =
+    ["is less than the last promised epoch", "is not the current writer epoch", "<= last promise"];
+
+/// The reason why an operation failed on one node.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Error)]
+pub enum NodeFailure {
+    /// It refused.
+    #[error("{class}: {message}")]
+    Refused {
+        /// The Java class it threw.
+        class: String,
+        /// Its message.
+        message: String,
+    },
+    /// No answer came, or none that makes sense. The node may have done it.
+    #[error("{reason}")]
+    Unanswered {
+        /// The error reported by the connection.
+        reason: String,
+    },
+    /// It was not asked: it missed something of this segment (`JournalOutOfSyncException`).
+    #[error("out of sync: not written to until the next segment")]
+    OutOfSync,
+    /// It was not asked: too much waits for it (`LoggerTooFarBehindException`).
+    #[error("too far behind: {queued_bytes} bytes of edits wait for it")]
+    TooFarBehind {
+        /// Edits that wait, in bytes.
+        queued_bytes: usize,
+    },
+}
+
+impl NodeFailure {
+    /// Whether the node has promised itself to a newer writer.
+    pub fn is_fenced(&self) -> bool {
+        let Self::Refused { message, .. } = self else { return false };
+        FENCED.iter().any(|text| message.contains(text))
+    }
+
+    /// Whether the node found an invariant broken.
+    pub fn is_assertion(&self) -> bool {
+        matches!(self, Self::Refused { class, .. } if class == ASSERTION)
     }
 }
 

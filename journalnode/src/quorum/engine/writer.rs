@@ -1,7 +1,7 @@
-use std::fmt;
 use std::time::Duration;
 
 use super::channel::{Channel, Next};
+use super::error::Phase;
 use super::{
     Answer, Batch, Call, Command, Event, NodeFailure, NodeIndex, NodeStatus, Operation, Order,
     Outgoing, QuorumError, QuorumLost, RoundId, Tally, Verdict, choose, newest_segment, next_epoch,
@@ -319,36 +319,6 @@ fn prepared(tally: &Tally<Answer>) -> Vec<(NodeIndex, PreparedRecovery)> {
         _ => None,
     });
     answers.collect()
-}
-
-/// The phase in the life of a writer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Phase {
-    /// It has sent nothing yet.
-    New,
-    /// It looks for an epoch above every other.
-    Negotiating,
-    /// It completes the last segment of the previous writer.
-    Recovering,
-    /// It writes.
-    Streaming,
-    /// A newer writer took over. This is final.
-    Fenced,
-    /// A quorum was lost, so the content of the log is unknown until the next recovery.
-    Failed,
-}
-
-impl fmt::Display for Phase {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::New => "not open",
-            Self::Negotiating => "negotiating",
-            Self::Recovering => "recovering",
-            Self::Streaming => "streaming",
-            Self::Fenced => "fenced",
-            Self::Failed => "failed",
-        })
-    }
 }
 
 /// The status of a writer.

@@ -9,11 +9,9 @@ use std::{
 pub(super) use look_alikes::look_alike;
 use strsim::osa_distance;
 
-use super::{
-    configuration::{Configuration, StoredValue, current_name},
-    generic_options::{BY_DEFAULT, COMMAND_LINE},
-    values::{java_trim, trimmed_strings},
-};
+use super::configuration::{Configuration, Noted, StoredValue, current_name};
+use super::generic_options::{BY_DEFAULT, COMMAND_LINE};
+use super::values::{java_trim, trimmed_strings};
 
 /// A key that nothing reads, and the one that was probably meant.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,13 +34,6 @@ impl fmt::Display for Misspelling {
             "{place} has {found}, which is not a known key; if {meant} is meant, correct the name"
         )
     }
-}
-
-/// The keys that were read from a configuration and the warnings that were logged, shared by all its copies.
-#[derive(Debug, Default)]
-pub(super) struct Noted {
-    read: BTreeSet<String>,
-    logged: BTreeSet<String>,
 }
 
 impl Configuration {

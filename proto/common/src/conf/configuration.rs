@@ -4,14 +4,11 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use super::{
-    advice::Noted,
-    defaults::{CORE, Defaults, HDFS},
-    environment::{Environment, substitute},
-    error::{ConfError, Warning},
-    values::java_trim,
-    xml::{ParsedProperty, ResourceReader},
-};
+use super::defaults::{CORE, Defaults, HDFS};
+use super::environment::{Environment, substitute};
+use super::error::{ConfError, Warning};
+use super::values::java_trim;
+use super::xml::{ParsedProperty, ResourceReader};
 
 /// Key and value pairs, each with the place it came from.
 ///
@@ -269,6 +266,13 @@ pub(super) fn replacement(key: &str) -> Option<&'static str> {
 /// The name under which a key is stored and looked up.
 pub(super) fn current_name(key: &str) -> &str {
     replacement(key).unwrap_or(key)
+}
+
+/// The keys that were read from a configuration and the warnings that were logged, shared by all its copies.
+#[derive(Debug, Default)]
+pub(super) struct Noted {
+    pub(super) read: BTreeSet<String>,
+    pub(super) logged: BTreeSet<String>,
 }
 
 #[cfg(test)]

@@ -1,9 +1,8 @@
 use std::{fmt, io, path::PathBuf};
 
-use super::{
-    ProviderProblem,
-    xml::{MAX_FILE_BYTES, MAX_INCLUDE_DEPTH, MAX_INCLUDES, MAX_SUBSTITUTIONS},
-};
+use super::ProviderProblem;
+use super::encoding::MAX_FILE_BYTES;
+use super::xml::{MAX_INCLUDE_DEPTH, MAX_INCLUDES, MAX_SUBSTITUTIONS};
 
 /// An invalid configuration. Each message names the place and the remedy.
 #[derive(Debug, thiserror::Error)]

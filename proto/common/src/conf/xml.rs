@@ -6,11 +6,9 @@ use std::{
 
 use roxmltree::{Document, Node, ParsingOptions};
 
-use super::{
-    encoding::{Entities, decode},
-    error::ConfError,
-    values::java_trim,
-};
+use super::encoding::{Entities, MAX_FILE_BYTES, decode};
+use super::error::ConfError;
+use super::values::java_trim;
 use crate::host::files;
 
 /// One `<property>`, in the order of the file. No value: the property only carries `is_final`.
@@ -298,9 +296,6 @@ fn read_text(path: &Path) -> Result<Option<String>, ConfError> {
     }
     decode(bytes, path).map(Some)
 }
-
-/// Largest configuration file read, in bytes. Hadoop's own hdfs-default.xml has 0.25 MB.
-pub const MAX_FILE_BYTES: u64 = 16 << 20;
 
 /// The maximum depth of nested `xi:include` elements.
 pub const MAX_INCLUDE_DEPTH: usize = 16;

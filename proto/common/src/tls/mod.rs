@@ -7,6 +7,7 @@ mod constraints;
 mod exchange;
 mod names;
 mod path;
+mod refusal;
 mod renewed;
 mod resource;
 mod signature;
@@ -20,10 +21,11 @@ use std::sync::Arc;
 use rustls::{ClientConfig, Error, crypto::ring::default_provider, sign::SingleCertAndKey};
 
 pub use names::{HostCheck, Names};
+pub use refusal::explain;
 pub use renewed::Renewed;
 pub use resource::{SslResource, is_own_key, pem_authorities, pem_identity, reload_interval};
 pub use sources::{IdentitySource, TlsError, Trust, TrustSource, first_end};
-pub use verifier::{CallerVerifier, explain};
+pub use verifier::CallerVerifier;
 pub use weakness::Weakness;
 
 /// The configuration of a client, which shows its certificate to servers that ask for one.

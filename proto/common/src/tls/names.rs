@@ -7,9 +7,8 @@ use rustls::{
     CertificateError,
     pki_types::{CertificateDer, ServerName},
 };
+use x509_parser::parse_x509_certificate;
 use x509_parser::{certificate::X509Certificate, extensions::GeneralName, x509::X509Name};
-
-use super::path::parse;
 
 /// The rule for the host name in a certificate (`hadoop.ssl.hostname.verifier`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -147,6 +146,13 @@ fn is_below(name: &str, host: &str) -> bool {
         host.to_ascii_lowercase().ends_with(&domain.to_ascii_lowercase())
             && host.parse::<IpAddr>().is_err()
     })
+}
+
+pub(super) fn parse<'a>(
+    certificate: &'a CertificateDer<'_>,
+) -> Result<X509Certificate<'a>, CertificateError> {
+    let parsed = parse_x509_certificate(certificate);
+    parsed.map(|(_, parsed)| parsed).map_err(|_| CertificateError::BadEncoding)
 }
 
 #[cfg(test)]

@@ -12,20 +12,16 @@ use rustls::{
     CertificateError,
     pki_types::{CertificateDer, UnixTime},
 };
-use x509_parser::{
-    certificate::X509Certificate,
-    extensions::ParsedExtension,
-    oid_registry::Oid,
-    parse_x509_certificate,
-    x509::{X509Name, X509Version},
-};
+use x509_parser::certificate::X509Certificate;
+use x509_parser::extensions::ParsedExtension;
+use x509_parser::oid_registry::Oid;
+use x509_parser::x509::{X509Name, X509Version};
 
-use super::{
-    constraints::{allow, plain},
-    signature::{PublicKey, check_certificate},
-    sources::Trust,
-    verifier::refused,
-};
+use super::constraints::{allow, plain};
+use super::names::parse;
+use super::refusal::refused;
+use super::signature::{PublicKey, check_certificate};
+use super::sources::Trust;
 
 /// The authorities between a certificate and the truststore, as in Java.
 const MAX_BETWEEN: usize = 5;
@@ -51,13 +47,6 @@ const KNOWN_EXTENSIONS: [&str; 9] = [
 pub(super) enum Side {
     Server,
     Client,
-}
-
-pub(super) fn parse<'a>(
-    certificate: &'a CertificateDer<'_>,
-) -> Result<X509Certificate<'a>, CertificateError> {
-    let parsed = parse_x509_certificate(certificate);
-    parsed.map(|(_, parsed)| parsed).map_err(|_| CertificateError::BadEncoding)
 }
 
 /// Checks a peer's certificate with the others that it has sent.

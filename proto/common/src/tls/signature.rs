@@ -19,7 +19,7 @@ use x509_parser::{
     x509::{AlgorithmIdentifier, SubjectPublicKeyInfo},
 };
 
-use super::verifier::refused;
+use super::refusal::refused;
 
 /// `rsa_pss_pss_sha256`, `384` and `512`: of keys that may sign by RSASSA-PSS alone. `rustls` has
 /// no names for them.

@@ -10,12 +10,10 @@ use rustls::{
 use thiserror::Error;
 use x509_parser::{prelude::FromDer, x509::SubjectPublicKeyInfo};
 
-use super::{
-    constraints::{PlainName, plain},
-    path::parse,
-    signature::{PublicKey, RSA_PSS},
-    signing::signing_key,
-};
+use super::constraints::{PlainName, plain};
+use super::names::parse;
+use super::signature::{PublicKey, RSA_PSS};
+use super::signing::signing_key;
 use crate::keystore::{Identity, KeyStore, KeyStoreError, Passwords};
 
 /// The location of a private key and its certificates.

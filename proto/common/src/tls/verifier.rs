@@ -1,21 +1,15 @@
 //! The rules of [`path`](super::path) for `rustls`.
 
-use std::{fmt, sync::Arc};
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
-use rustls::{
-    CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, SignatureScheme,
-    client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
-    pki_types::{CertificateDer, ServerName, UnixTime},
-    server::danger::{ClientCertVerified, ClientCertVerifier},
-};
-use x509_parser::time::ASN1Time;
-
-use super::{
-    HostCheck, Names,
-    path::{Side, check, parse},
-    signature::{check_handshake, offered},
-    sources::Trust,
-};
+use super::names::parse;
+use super::path::{Side, check};
+use super::signature::{check_handshake, offered};
+use super::sources::Trust;
+use super::{HostCheck, Names};
 
 /// A verifier of servers.
 #[derive(Debug)]
@@ -122,60 +116,4 @@ impl ClientCertVerifier for CallerVerifier {
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         offered()
     }
-}
-
-/// A reason that `rustls` has no name for.
-struct Reason(String);
-
-impl fmt::Display for Reason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-/// `rustls` shows it in this way.
-impl fmt::Debug for Reason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for Reason {}
-
-pub(super) fn refused(reason: impl Into<String>) -> CertificateError {
-    CertificateError::Other(OtherError(Arc::new(Reason(reason.into()))))
-}
-
-/// Returns the reason why a peer was refused, and the remedy. `truststore` is the file or the key of
-/// the configuration that says whom to trust. `None` if the peer's certificate is not the reason.
-pub fn explain(error: &Error, truststore: &str) -> Option<String> {
-    let Error::InvalidCertificate(reason) = error else { return None };
-    let remedy = match reason {
-        CertificateError::Other(reason) => {
-            return Some(format!("invalid peer certificate: {reason}"));
-        }
-        CertificateError::UnknownIssuer => {
-            format!("add the authority that signed it, or itself, to {truststore}")
-        }
-        CertificateError::BadSignature => {
-            format!("its authority may have a new key: add its new certificate to {truststore}")
-        }
-        CertificateError::ExpiredContext { not_after, .. } => {
-            let end = i64::try_from(not_after.as_secs()).map(ASN1Time::from_timestamp);
-            let end = end.ok().and_then(Result::ok).map(|end| end.to_string()).unwrap_or_default();
-            return Some(format!(
-                "invalid peer certificate: it, or that of its authority, expired on {end}; renew it on \
-                 the peer"
-            ));
-        }
-        CertificateError::NotValidYetContext { .. } => {
-            "compare the clocks of both hosts".to_owned()
-        }
-        CertificateError::NotValidForNameContext { .. } => {
-            "make it again with the host in its subjectAltName, or use a name that it has"
-                .to_owned()
-        }
-        _ => return Some(error.to_string()),
-    };
-    Some(format!("{error}; {remedy}"))
 }

@@ -9,9 +9,9 @@ use x509_parser::{
     x509::{SubjectPublicKeyInfo, X509Version},
 };
 
-use super::{
-    IdentitySource, TlsError, TrustSource, names::Names, path::parse, signature::PublicKey,
-};
+use super::names::{Names, parse};
+use super::signature::PublicKey;
+use super::{IdentitySource, TlsError, TrustSource};
 use crate::keystore::KeyStore;
 
 const SOON: Duration = Duration::from_secs(30 * 24 * 60 * 60);

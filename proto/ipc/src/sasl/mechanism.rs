@@ -2,14 +2,10 @@ use std::{fmt, sync::Arc};
 
 use bytes::Bytes;
 use hadoop_proto::common::rpc_sasl_proto::SaslAuth;
-use thiserror::Error;
 
 use super::Qop;
-use crate::{
-    call::RpcException,
-    class_name,
-    frame::{FrameDecoder, FrameError},
-};
+use super::error::SaslError;
+use crate::frame::{FrameDecoder, FrameError};
 
 /// The one way to authenticate a server advertises.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -104,38 +100,6 @@ impl Offer {
             server_id: Some(self.server_id.clone()),
             challenge: None,
         }
-    }
-}
-
-/// A failed negotiation. The client gets the error, and its connection is closed.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-pub enum SaslError {
-    /// Java's `SaslException`: bad tokens, messages out of turn.
-    #[error("{0}")]
-    Sasl(String),
-    /// Java's `AccessControlException`: a way to authenticate that is not offered.
-    #[error("{0}")]
-    AccessControl(String),
-}
-
-impl SaslError {
-    /// A `SaslException`.
-    pub fn sasl(message: impl Into<String>) -> Self {
-        Self::Sasl(message.into())
-    }
-
-    /// The error of a Kerberos mechanism for a token it cannot accept, whatever the reason.
-    pub fn gss_initiate_failed() -> Self {
-        Self::sasl("GSS initiate failed")
-    }
-
-    /// The exception a Java client reads.
-    pub fn exception(&self) -> RpcException {
-        let class = match self {
-            Self::Sasl(_) => class_name::SASL,
-            Self::AccessControl(_) => class_name::ACCESS_CONTROL,
-        };
-        RpcException::new(class, self.to_string())
     }
 }
 

@@ -4,16 +4,18 @@
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod error;
 mod gssapi;
 mod mechanism;
 mod negotiation;
 mod qop;
 
+pub use error::SaslError;
 pub use gssapi::{GssContext, GssMechanism, GssStep, GssWrapper};
 pub use hadoop_common::security::UnknownProtection;
 pub use mechanism::{
-    Auth, Established, ExportedContext, Mechanism, MechanismFactory, Offer, SaslError, Step,
-    Unwrapper, Wrapper,
+    Auth, Established, ExportedContext, Mechanism, MechanismFactory, Offer, Step, Unwrapper,
+    Wrapper,
 };
 pub use negotiation::{SaslClient, SaslProgress, SaslReply, SaslServer};
 pub use qop::{Qop, QopMask, SecurityLayerChoice, security_layer_offer};

@@ -1,16 +1,12 @@
-use std::{
-    collections::BTreeMap,
-    future::pending,
-    io,
-    net::SocketAddr,
-    os::fd::OwnedFd,
-    pin::pin,
-    sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicU64, Ordering::Relaxed},
-    },
-    time::Duration,
-};
+use std::future::pending;
+use std::io;
+use std::net::SocketAddr;
+use std::os::fd::OwnedFd;
+use std::pin::pin;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use hadoop_common::host::descriptors::{AcceptFailures, Episode, RPC_PART, connections_in};
 use tokio::{
@@ -20,20 +16,18 @@ use tokio::{
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::warn;
 
+use super::execute::{Executor, Gauge, Limits};
+use super::gate::{ACCEPTING, HandOverGate, Mode};
+use super::options::{Usage, connection_to_replace, connections_to_close};
+use super::session::{MAX_THREADS, Session, SessionState, Sessions, Shared, lock};
 use super::{
     CarriedProtection, Connection, ConnectionSettings, ExportedConnection, HandOverControl,
     IdleRules, Protocol, Router, RpcMetrics, ServerOptions,
-    execute::{Executor, Gauge, Limits},
-    hand_over::{ACCEPTING, HandOverGate, Mode},
-    options::{Usage, connection_to_replace, connections_to_close},
-    session::{MAX_THREADS, Session, SessionState, Shared},
 };
 use crate::net::{Passed, TcpListener, TcpStream, adopt, listen, prepare};
 
 /// The longest time after an accepted connection that those closed for it may hold up the next one.
 const LONGEST_END: Duration = Duration::from_secs(1);
-
-pub(super) type Sessions = Arc<Mutex<BTreeMap<u64, Arc<SessionState>>>>;
 
 /// A Hadoop RPC server on one port.
 pub struct Server {
@@ -351,10 +345,6 @@ impl Shared {
             started: Instant::now(),
         }
     }
-}
-
-pub(super) fn lock(sessions: &Sessions) -> MutexGuard<'_, BTreeMap<u64, Arc<SessionState>>> {
-    sessions.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The heartbeat of the loop that accepts connections: a callback and its longest interval.

@@ -5,6 +5,7 @@ mod authorize;
 mod connection;
 mod dedicated_thread;
 mod execute;
+mod gate;
 mod hand_over;
 mod listener;
 pub mod metrics;
@@ -20,7 +21,8 @@ pub use connection::{
     Action, CallerState, CarriedProtection, CloseReason, Connection, ConnectionSettings,
     ConnectionState, IncomingCall,
 };
-pub use hand_over::{ExportedConnection, HaltError, HandOverControl};
+pub use gate::ExportedConnection;
+pub use hand_over::{HaltError, HandOverControl};
 pub use listener::Server;
 pub use metrics::{MetricsSnapshot, RpcMetrics};
 pub use options::{IdleRules, ServerOptions};
@@ -29,5 +31,5 @@ pub use router::{Call, Caller, Protocol, ProtocolDescriptor, Router};
 // The names of the first release.
 pub use connection::CallerState as CarriedCaller;
 pub use connection::ConnectionState as Carried;
-pub use hand_over::ExportedConnection as PassedConnection;
+pub use gate::ExportedConnection as PassedConnection;
 pub use hand_over::HandOverControl as Passage;

@@ -1,3 +1,5 @@
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{
     io,
     net::SocketAddr,
@@ -16,13 +18,11 @@ use tokio::{
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{debug, error, info, warn};
 
-use super::{
-    Action, Authorize, Caller, CloseReason, Connection, ConnectionSettings, IncomingCall,
-    execute::{Executor, Limits, QueuedCall},
-    hand_over::{ExportedConnection, HandOverGate, Mode, Parked},
-    metrics::CountedUser,
-    writer::{Writer, linger},
-};
+use super::execute::{Executor, Limits, QueuedCall};
+use super::gate::{ExportedConnection, HandOverGate, Mode, Parked};
+use super::metrics::CountedUser;
+use super::writer::{Writer, linger};
+use super::{Action, Authorize, Caller, CloseReason, Connection, ConnectionSettings, IncomingCall};
 use crate::net::{OwnedReadHalf, Passed, TcpStream};
 
 /// One connection: reads, lets [`Connection`] judge, and does what it says.
@@ -309,4 +309,10 @@ impl SessionState {
             closed,
         }
     }
+}
+
+pub(super) type Sessions = Arc<Mutex<BTreeMap<u64, Arc<SessionState>>>>;
+
+pub(super) fn lock(sessions: &Sessions) -> MutexGuard<'_, BTreeMap<u64, Arc<SessionState>>> {
+    sessions.lock().unwrap_or_else(PoisonError::into_inner)
 }

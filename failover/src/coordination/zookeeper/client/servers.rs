@@ -10,7 +10,6 @@ use hadoop_ipc::net::{Race, TcpStream, connect_any, resolve};
 use rand::seq::SliceRandom;
 use tokio::time::{sleep, timeout};
 
-use super::session::patience;
 use crate::coordination::LockError;
 
 /// The port of ZooKeeper if the list names none.
@@ -160,6 +159,12 @@ impl Servers {
         self.left.clear();
         (self.rounds, self.last) = (0, Some(address));
     }
+}
+
+/// Returns the longest time without a message from a server: two others can be tried before the
+/// session expires.
+pub(super) fn patience(session_timeout: Duration) -> Duration {
+    session_timeout * 2 / 5
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use tracing::warn;
 use super::connection::xid;
 use super::operation::code;
 use super::record::Record;
-use super::servers::{Server, Servers, Unreached};
+use super::servers::{Server, Servers, Unreached, patience};
 use super::{Connection, Refusal};
 use crate::coordination::zookeeper::Ensemble;
 use crate::coordination::{LockError, SessionId};
@@ -181,10 +181,4 @@ impl Session {
         connection.set_patience(patience(timeout));
         Ok((id, password, timeout))
     }
-}
-
-/// Returns the longest time without a message from a server: two others can be tried before the
-/// session expires.
-pub(super) fn patience(session_timeout: Duration) -> Duration {
-    session_timeout * 2 / 5
 }

@@ -1,0 +1,79 @@
+//! The progress of an index that has many segments to read.
+
+use std::time::{Duration, Instant};
+
+use hadoop_common::tools::time::{remaining, span};
+use tracing::info;
+
+use super::IndexState;
+
+/// Fewer missing segments than this are read without a word.
+const MANY: u64 = 8;
+
+/// The time until progress is first logged: most rebuilds are complete by then.
+const FIRST_TOLD: Duration = Duration::from_secs(10);
+
+/// The interval of the later progress messages.
+const TELL: Duration = Duration::from_secs(60);
+
+/// The progress in reading the segments that were missing when the index was opened.
+#[derive(Debug)]
+pub(crate) struct Rebuild {
+    done: u64,
+    begun: Instant,
+    tell_at: Instant,
+}
+
+impl Rebuild {
+    /// Whether this many missing segments are worth a progress report.
+    pub(crate) fn is_worth(missing: u64, is_new: bool) -> bool {
+        missing >= MANY || (missing > 0 && is_new)
+    }
+
+    pub(crate) fn begin(missing: u64) -> Self {
+        info!("index: reading {missing} finished segments");
+        let begun = Instant::now();
+        Self { done: 0, begun, tell_at: begun + FIRST_TOLD }
+    }
+
+    pub(crate) fn read_one(&mut self) {
+        self.done += 1;
+    }
+
+    /// Returns the progress and the remaining time. Logs them at intervals.
+    pub(crate) fn state(&mut self, missing: u64) -> (IndexState, Option<Duration>) {
+        let (done, of) = (self.done, self.done + missing);
+        let left = remaining(done, of, self.begun.elapsed());
+        if Instant::now() >= self.tell_at {
+            self.tell_at = Instant::now() + TELL;
+            info!("index: {}", progress(done, of, left));
+        }
+        (IndexState::Rebuilding { done, of }, left)
+    }
+
+    pub(crate) fn end(self) {
+        let (done, took) = (self.done, self.begun.elapsed());
+        info!("index: complete, {done} finished segments read in {took:.1?}");
+    }
+}
+
+pub(super) fn progress(done: u64, of: u64, left: Option<Duration>) -> String {
+    let percent = (100 * done).checked_div(of).unwrap_or(100);
+    let left = left.map(|left| format!(", {} left", span(left))).unwrap_or_default();
+    format!("{done} of {of} finished segments read, {percent} %{left}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rebuild_says_how_far_it_is_and_how_long_it_takes() {
+        let left = Some(Duration::from_secs(150));
+        assert_eq!(
+            progress(25, 100, left),
+            "25 of 100 finished segments read, 25 %, 2 min 30 s left"
+        );
+        assert_eq!(progress(0, 100, None), "0 of 100 finished segments read, 0 %");
+    }
+}
