@@ -1,7 +1,6 @@
-//! A module imports only modules to its left. This excludes cycles, and each module can be
-//! understood with only those before it.
+//! Imports form no rings, so each folder and each file can be understood with only those before it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
@@ -10,6 +9,7 @@ use syn::{Attribute, ItemMod, ItemUse, UseTree};
 
 use super::{files_below, root, shown};
 
+/// The modules at the top of each crate. One imports only those to its left.
 const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
@@ -30,75 +30,71 @@ const ORDER: [(&str, &str); 5] = [
     ),
 ];
 
-/// The imports of one file between modules at the top of its crate.
-struct Imports<'a> {
-    /// The module of the code.
-    module: Vec<String>,
-    top: &'a [&'a str],
-    found: BTreeSet<String>,
+type Names = Vec<String>;
+
+/// The paths in one file, without those of its tests.
+#[derive(Default)]
+struct Paths {
+    /// By the name that `use` gives them.
+    imported: BTreeMap<String, Names>,
+    in_code: Vec<Names>,
+    /// The number of `mod NAME {` around the present place.
+    depth: usize,
 }
 
-impl Imports<'_> {
-    fn note(&mut self, path: &[String]) {
-        let mut absolute = match path.first().map(String::as_str) {
-            Some("crate") => Vec::new(),
-            Some("super") => self.module.clone(),
-            _ => return,
-        };
-        for name in path {
-            match name.as_str() {
-                "crate" => {}
-                "super" => drop(absolute.pop()),
-                name => absolute.push(name.to_owned()),
-            }
-        }
-        if let Some(top) = absolute.first()
-            && self.top.contains(&top.as_str())
-            && self.module.first() != Some(top)
-        {
-            self.found.insert(top.clone());
-        }
+impl Paths {
+    fn parse(text: &str) -> Self {
+        let mut paths = Self::default();
+        paths.visit_file(&syn::parse_file(text).unwrap());
+        paths
     }
 
-    fn note_tree(&mut self, path: &mut Vec<String>, tree: &UseTree) {
-        let leaf = match tree {
+    /// Returns the path as it would stand at the top of the file.
+    fn unnest(&self, mut path: Names) -> Names {
+        let steps = path.iter().take(self.depth).take_while(|name| *name == "super").count();
+        path.split_off(steps)
+    }
+
+    fn import(&mut self, mut path: Names, tree: &UseTree) {
+        let (leaf, alias) = match tree {
             UseTree::Path(inner) => {
                 path.push(inner.ident.to_string());
-                self.note_tree(path, &inner.tree);
-                path.pop();
-                return;
+                return self.import(path, &inner.tree);
             }
             UseTree::Group(group) => {
-                return group.items.iter().for_each(|tree| self.note_tree(path, tree));
+                return group.items.iter().for_each(|tree| self.import(path.clone(), tree));
             }
-            UseTree::Name(name) => name.ident.to_string(),
-            UseTree::Rename(rename) => rename.ident.to_string(),
-            UseTree::Glob(_) => String::new(),
+            UseTree::Name(name) => (name.ident.to_string(), None),
+            UseTree::Rename(rename) => (rename.ident.to_string(), Some(rename.rename.to_string())),
+            UseTree::Glob(_) => ("*".to_owned(), Some(path.join("::"))),
         };
-        path.push(leaf);
-        self.note(path);
-        path.pop();
+        path.extend((leaf != "self").then_some(leaf));
+        let name = alias.unwrap_or_else(|| path.last().unwrap().clone());
+        let path = self.unnest(path);
+        if path != [name.as_str()] {
+            self.imported.insert(name, path);
+        }
     }
 }
 
-impl<'ast> Visit<'ast> for Imports<'_> {
+impl<'ast> Visit<'ast> for Paths {
     fn visit_item_mod(&mut self, module: &'ast ItemMod) {
         if !is_for_tests(&module.attrs) {
-            self.module.push(module.ident.to_string());
+            self.depth += 1;
             visit::visit_item_mod(self, module);
-            self.module.pop();
+            self.depth -= 1;
         }
     }
 
     fn visit_item_use(&mut self, item: &'ast ItemUse) {
         if !is_for_tests(&item.attrs) {
-            self.note_tree(&mut Vec::new(), &item.tree);
+            self.import(Vec::new(), &item.tree);
         }
     }
 
     fn visit_path(&mut self, path: &'ast syn::Path) {
-        let names: Vec<_> = path.segments.iter().map(|part| part.ident.to_string()).collect();
-        self.note(&names);
+        let names = path.segments.iter().map(|part| part.ident.to_string()).collect();
+        self.in_code.push(self.unnest(names));
         visit::visit_path(self, path);
     }
 }
@@ -123,24 +119,107 @@ fn module(source: &Path, file: &Path) -> Option<Vec<String>> {
     (!is_root && !names.iter().any(tests)).then_some(names)
 }
 
-#[test]
-fn a_module_imports_only_what_stands_before_it() {
-    let mut wrong = Vec::new();
-    for (source, order) in ORDER {
-        let (source, order) = (root().join(source), order.split(' ').collect::<Vec<_>>());
-        for file in files_below(&source, ".rs") {
-            let Some(module) = module(&source, &file) else { continue };
-            let place = order.iter().position(|name| *name == module[0]);
-            let Some(place) = place else {
-                wrong.push(format!("{}: its module has no place in the order", shown(&file)));
-                continue;
-            };
-            let mut imports = Imports { module, top: &order, found: BTreeSet::new() };
-            imports.visit_file(&syn::parse_file(&fs::read_to_string(&file).unwrap()).unwrap());
-            let later =
-                imports.found.iter().filter(|name| !order[..place].contains(&name.as_str()));
-            wrong.extend(later.map(|name| format!("{}: imports {name}", shown(&file))));
+/// The files of a crate, by their module.
+struct Crate(BTreeMap<Names, Paths>);
+
+impl Crate {
+    fn read(source: &Path) -> Self {
+        let parse = |file: &Path| Paths::parse(&fs::read_to_string(file).unwrap());
+        let files = files_below(source, ".rs");
+        Self(files.iter().filter_map(|file| Some((module(source, file)?, parse(file)))).collect())
+    }
+
+    /// Returns the module that defines what a path names, behind all re-exports. What another crate
+    /// defines counts for the module that imports it.
+    fn resolve(&self, from: &[String], path: &[String]) -> Names {
+        let Some((first, rest)) = path.split_first() else { return from.to_vec() };
+        let child = [from, &path[..1]].concat();
+        let imported = self.0.get(from).and_then(|paths| paths.imported.get(first));
+        match (first.as_str(), imported) {
+            ("crate", _) => self.resolve(&[], rest),
+            ("super", _) => self.resolve(&from[..from.len() - 1], rest),
+            ("self", _) => self.resolve(from, rest),
+            _ if !rest.is_empty() && self.0.contains_key(&child) => self.resolve(&child, rest),
+            (_, Some(to)) if to[0] != *first || self.0.contains_key(&child) => {
+                self.resolve(from, &[to, rest].concat())
+            }
+            _ => from.to_vec(),
         }
     }
-    assert!(wrong.is_empty(), "against the order of the modules:\n{}", wrong.join("\n"));
+
+    /// Returns the files that a file needs. A folder's `mod.rs` does not count for the files in it:
+    /// it holds what they share, and calls them.
+    fn needs(&self, module: &[String]) -> BTreeSet<Names> {
+        let paths = &self.0[module];
+        // Names inside of macros are seen only where they are imported. A `mod.rs` imports to export.
+        let imported = paths.imported.values().map(|path| self.resolve(module, path));
+        let imported = imported.filter(|other| !other.starts_with(module));
+        let in_code = paths.in_code.iter().map(|path| self.resolve(module, path));
+        in_code.chain(imported).filter(|other| !module.starts_with(other)).collect()
+    }
+
+    /// Returns the files of a ring, if there is one.
+    fn find_ring(&self) -> Option<Vec<String>> {
+        let mut left: BTreeMap<_, _> = self.0.keys().map(|one| (one, self.needs(one))).collect();
+        while let Some((&leaf, _)) = left.iter().find(|(_, needs)| needs.is_empty()) {
+            left.remove(leaf);
+            left.values_mut().for_each(|needs| _ = needs.remove(leaf));
+        }
+        let mut walk = vec![*left.keys().next()?];
+        loop {
+            let next = left[walk.last()?].first()?;
+            if let Some(begin) = walk.iter().position(|module| *module == next) {
+                return Some(walk[begin..].iter().map(|module| module.join("/")).collect());
+            }
+            walk.push(next);
+        }
+    }
+}
+
+/// Returns the module at the top of the crate through which a path leads.
+fn top_module<'a>(module: &[String], path: &'a [String]) -> Option<&'a str> {
+    let supers = path.iter().take_while(|name| *name == "super").count();
+    let top = match path.first()?.as_str() {
+        "crate" => path.get(1),
+        _ => path.get(supers).filter(|_| supers == module.len()),
+    };
+    top.map(String::as_str)
+}
+
+#[test]
+fn a_module_imports_only_what_stands_before_it() {
+    let mut wrong = BTreeSet::new();
+    for (source, order) in ORDER {
+        let (source, order) = (root().join(source), order.split(' ').collect::<Vec<_>>());
+        for (module, paths) in Crate::read(&source).0 {
+            let file = shown(&source.join(module.join("/")));
+            let Some(place) = order.iter().position(|name| *name == module[0]) else {
+                wrong.insert(format!("{file}: its module has no place in the order"));
+                continue;
+            };
+            let all = paths.imported.values().chain(&paths.in_code);
+            let tops = all.filter_map(|path| top_module(&module, path));
+            let later = tops.filter(|top| order[place + 1..].contains(top));
+            wrong.extend(later.map(|top| format!("{file}: imports {top}")));
+        }
+    }
+    assert!(wrong.is_empty(), "against the order of the modules: {wrong:#?}");
+}
+
+#[test]
+fn no_files_import_each_other_in_a_ring() {
+    for (source, _) in ORDER {
+        assert_eq!(Crate::read(&root().join(source)).find_ring(), None, "in {source}");
+    }
+}
+
+#[test]
+fn a_ring_is_found_behind_a_re_export() {
+    let ring_with = |b: &str| {
+        let files = [("f", "pub use a::A as Old;"), ("f/a", "struct A(super::b::B);"), ("f/b", b)];
+        let names = |module: &str| module.split('/').map(str::to_owned).collect();
+        Crate(files.map(|(module, text)| (names(module), Paths::parse(text))).into()).find_ring()
+    };
+    assert_eq!(ring_with("use crate::f::Old; struct B(Old);").unwrap(), ["f/a", "f/b"]);
+    assert_eq!(ring_with("struct B(super::Shared);"), None);
 }
