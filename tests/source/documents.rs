@@ -9,7 +9,7 @@ use regex::Regex;
 use super::{files_below, root, shown};
 
 /// The short names that `tests/behaviours.md` explains.
-const SHORT: [(&str, &str); 11] = [
+const SHORT: [(&str, &str); 12] = [
     ("rpc/", "proto/ipc/tests/rpc/"),
     ("ipc/", "proto/ipc/src/"),
     ("common/", "proto/common/src/"),
@@ -21,6 +21,7 @@ const SHORT: [(&str, &str); 11] = [
     ("sys/", "tests/failover/"),
     ("fence/", "tests/fence/"),
     ("tests/", "tests/"),
+    ("failover/", "failover/"),
 ];
 
 /// The hosts on which `tests/failover/manual.rs` can run a block.

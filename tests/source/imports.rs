@@ -114,9 +114,8 @@ fn module(source: &Path, file: &Path) -> Option<Vec<String>> {
     if names.last().is_some_and(|name| name == "mod") {
         names.pop();
     }
-    let tests = |name: &String| name.ends_with("tests") || name == "fixture";
     let is_root = names.len() == 1 && ["lib", "main"].contains(&names[0].as_str());
-    (!is_root && !names.iter().any(tests)).then_some(names)
+    (!is_root && !names.iter().any(|name| name.ends_with("tests"))).then_some(names)
 }
 
 /// The files of a crate, by their module.

@@ -93,12 +93,15 @@ fn every_source_file_is_a_module() {
         "proto/cluster/src",
     ];
     for folder in folders {
-        let files = files_below(&root().join(folder), ".rs");
+        let testing = Some(root().join(folder).with_file_name("testing")).filter(|it| it.exists());
+        let mut files = files_below(&root().join(folder), ".rs");
+        files.extend(testing.iter().flat_map(|testing| files_below(testing, ".rs")));
         let sources: String = files.iter().map(|file| fs::read_to_string(file).unwrap()).collect();
         for file in files {
             let named = if file.ends_with("mod.rs") { file.parent().unwrap() } else { &file };
             let name = named.file_stem().unwrap().to_str().unwrap();
-            let by_path = format!("{}\"]", file.file_name().unwrap().to_str().unwrap());
+            let by_path =
+                format!("{}\"]", file.strip_prefix(named.parent().unwrap()).unwrap().display());
             let is_named = sources.contains(&format!("mod {name};")) || sources.contains(&by_path);
             if !is_named && !["lib", "main"].contains(&name) {
                 orphans.push(shown(&file));

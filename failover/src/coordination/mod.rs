@@ -4,6 +4,7 @@
 
 pub(crate) mod history;
 pub mod ledger;
+#[path = "../../testing/memory_ensemble/mod.rs"]
 pub mod memory;
 pub mod zookeeper;
 

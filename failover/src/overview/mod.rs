@@ -4,7 +4,7 @@
 //! read, and only then. [`FencingTests`] tests in advance whether another NameNode could be fenced.
 
 mod election;
-mod fencing_tests;
+mod fencing_checks;
 mod namenodes;
 mod observer;
 
@@ -33,7 +33,7 @@ use crate::rpc::Reports;
 use crate::self_fencing::GuardedNameNode;
 use crate::settings::NameserviceSettings;
 
-pub(crate) use fencing_tests::FencingTests;
+pub(crate) use fencing_checks::FencingTests;
 pub(crate) use observer::Observer;
 
 /// Who wants to see the state of a cluster.

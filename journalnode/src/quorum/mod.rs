@@ -4,18 +4,22 @@
 //! [`engine`] decides, without I/O. [`QuorumWriter`] becomes the journal's only writer,
 //! [`QuorumReader`] reads what is committed and changes nothing, [`QuorumAdmin`] formats.
 
+#[path = "../../testing/quorum/admin.rs"]
+mod admin;
 pub mod engine;
 
 #[cfg(test)]
+#[path = "../../testing/quorum/model_tests/mod.rs"]
 mod model_tests;
 mod node_client;
 mod options;
 mod reader;
+#[path = "../../testing/quorum/writer.rs"]
 mod writer;
 
 pub use crate::wire::NamespaceInfo;
+pub use admin::QuorumAdmin;
 pub use engine::{NodeFailure, NodeVote, Phase, QuorumError, QuorumLost, Vote, WriterStatus};
-pub use node_client::QuorumAdmin;
 pub use options::{QuorumOptions, Timeouts};
 pub use reader::{CommittedEdits, NodeManifest, QuorumReader, ReadError, SegmentReadError};
 pub use writer::QuorumWriter;

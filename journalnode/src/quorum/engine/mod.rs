@@ -6,22 +6,30 @@
 //! each event.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+#[path = "../../../testing/quorum/engine/call.rs"]
 mod call;
+#[path = "../../../testing/quorum/engine/channel.rs"]
 mod channel;
+#[path = "../../../testing/quorum/engine/deadline.rs"]
+mod deadline;
 mod error;
 mod op_decoder;
+#[path = "../../../testing/quorum/engine/recover.rs"]
 mod recover;
 mod tally;
+#[path = "../../../testing/quorum/engine/writer.rs"]
 mod writer;
 #[cfg(test)]
+#[path = "../../../testing/quorum/engine/writer_tests.rs"]
 mod writer_tests;
 
 pub use call::{Answer, Batch, Call, Command, Event, Order, Outgoing, RoundId};
 pub use channel::NodeStatus;
+pub use deadline::Deadline;
 pub use error::{NodeVote, Operation, Phase, QuorumError, QuorumLost, RecoveryContradiction};
 pub use op_decoder::{BadOp, Op, OpDecoder, agreed_prefix};
 pub use recover::{Choice, choose, newest_segment, next_epoch};
-pub use tally::{Deadline, NodeFailure, NodeIndex, Tally, Verdict, Vote};
+pub use tally::{NodeFailure, NodeIndex, Tally, Verdict, Vote};
 pub use writer::{Writer, WriterStatus};
 
 // The names of the first release.
