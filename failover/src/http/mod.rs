@@ -21,7 +21,7 @@ use axum::http::{HeaderValue, Response, StatusCode};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Redirect};
 use axum::routing::get;
-use hadoop_common::host::descriptors::{AcceptFailures, OTHER_PART, connections_in};
+use hadoop_common::host::acceptor::{Acceptor, Overflow, Slot};
 use hadoop_common::overview;
 use hadoop_ipc::kerberos::{Login, ticket_end_seconds};
 use hadoop_ipc::net::{TcpListener, TcpStream, listen};
@@ -31,8 +31,6 @@ use hyper_util::service::TowerToHyperService;
 use readiness::Readiness;
 use role::{ROLE_PATHS, Role};
 use serde::Serialize;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tracing::{debug, info};
 
@@ -51,6 +49,10 @@ const MAX_CONNECTIONS: usize = 64;
 
 /// The time limit for a client to send a request's head, and for its silence between requests.
 const IDLE_LIMIT: Duration = Duration::from_secs(30);
+
+/// The time that a connection has for a request while all slots are taken. A load balancer takes a
+/// late answer for a dead NameNode.
+const REQUEST_TIME: Duration = Duration::from_millis(500);
 
 /// The maximum duration of a connection: a client that does not read its answer must not keep one.
 const CONNECTION_LIMIT: Duration = Duration::from_secs(600);
@@ -125,23 +127,12 @@ impl StatusServer {
             router(Source { status, reports: self.reports.clone(), login: self.login.clone() });
         let pages = Arc::new(self.for_others.clone().unwrap_or_default());
         let closed = open.clone().layer(from_fn_with_state(pages, refuse_others));
-        let permits = Arc::new(Semaphore::new(MAX_CONNECTIONS.min(connections_in(OTHER_PART))));
-        let mut failures = AcceptFailures::new("HTTP server");
-        let mut connections = JoinSet::new();
-        let mut shutdown = pin!(shutdown);
-        loop {
-            let (stream, permit) = tokio::select! {
-                () = &mut shutdown => break,
-                Some(_) = connections.join_next() => continue,
-                accepted = accept(&self.listener, &permits, &mut failures) => accepted,
-            };
+        let serve = |stream, slot| {
             let is_served = self.for_others.is_none() || self.is_own(&stream);
-            let router = if is_served { open.clone() } else { closed.clone() };
-            connections.spawn(async move {
-                serve_connection(stream, router).await;
-                drop(permit);
-            });
-        }
+            serve_connection(stream, slot, if is_served { open.clone() } else { closed.clone() })
+        };
+        let acceptor = Acceptor::new("HTTP server", MAX_CONNECTIONS, Overflow::Wait);
+        acceptor.run(|| self.listener.accept(), serve, shutdown).await;
     }
 
     /// Whether the caller is on this host.
@@ -151,29 +142,21 @@ impl StatusServer {
     }
 }
 
-/// Accepts the next connection, once there is room for it.
-async fn accept(
-    listener: &TcpListener,
-    permits: &Arc<Semaphore>,
-    failures: &mut AcceptFailures,
-) -> (TcpStream, Option<OwnedSemaphorePermit>) {
-    // The semaphore is never closed, so there is always a permit sooner or later.
-    let permit = Arc::clone(permits).acquire_owned().await.ok();
-    loop {
-        match listener.accept().await {
-            Ok((stream, _)) => return (stream, permit),
-            Err(error) => failures.pause(&error).await,
-        }
-    }
-}
-
-async fn serve_connection(stream: TcpStream, router: Router) {
+async fn serve_connection(stream: TcpStream, slot: Slot, router: Router) {
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(IDLE_LIMIT)
         .max_buf_size(MAX_HEADER_BYTES)
         .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
-    match timeout(CONNECTION_LIMIT, connection).await {
+    let served = async {
+        let mut connection = pin!(connection);
+        tokio::select! {
+            ended = connection.as_mut() => return ended,
+            () = slot.wanted(REQUEST_TIME) => connection.as_mut().graceful_shutdown(),
+        }
+        connection.await
+    };
+    match timeout(CONNECTION_LIMIT, served).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => debug!("HTTP connection ended: {error}"),
         Err(_) => debug!("HTTP connection ended: too long"),

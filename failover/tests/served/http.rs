@@ -46,6 +46,18 @@ async fn ask(address: SocketAddr, path: &str) -> (String, String) {
 }
 
 #[tokio::test]
+async fn idle_connections_keep_no_health_check_waiting() {
+    let server = StatusServer::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+    let address = server.local_addr();
+    tokio::spawn(server.serve(Arc::new(Alone), std::future::pending()));
+    let mut idle = Vec::new();
+    for _ in 0..64 {
+        idle.push(TcpStream::connect(address).await.unwrap());
+    }
+    assert_eq!(soon(ask(address, "/live")).await.1, "ok");
+}
+
+#[tokio::test]
 async fn every_page_answers() {
     let server = StatusServer::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let address = server.local_addr();

@@ -9,7 +9,6 @@ mod figures;
 mod get_journal;
 mod jmx;
 mod page;
-mod places;
 mod prometheus;
 mod readiness;
 mod router;

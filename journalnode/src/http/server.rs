@@ -11,14 +11,13 @@ use std::time::Duration;
 use axum::http::uri::Scheme;
 use axum::{Extension, Router};
 use futures_util::future::join_all;
-use hadoop_common::host::descriptors::{AcceptFailures, OTHER_PART, connections_in};
+use hadoop_common::host::acceptor::{Acceptor, Overflow, Slot};
 use hadoop_ipc::kerberos::Login;
 use hadoop_ipc::net::{Passed, TcpListener, TcpStream, listen};
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, Sleep, sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -26,7 +25,6 @@ use tracing::{debug, info, warn};
 
 use super::authentication::PeerAddress;
 use super::get_journal::{FileQueue, FileSocket};
-use super::places::Places;
 use super::site::{Credentials, Shared};
 use super::{HttpOptions, Site, router};
 use crate::journal::Blocking;
@@ -158,53 +156,27 @@ impl HttpListener {
         info!("HTTP server listens on {}://{}", self.scheme(), self.address);
         // Handlers name the address that they were called by.
         let router = router.layer(Extension(self.scheme()));
-        let places = Places::new(options.max_connections.min(connections_in(OTHER_PART)));
-        let mut failures = AcceptFailures::new("HTTP server");
-        let mut connections = JoinSet::new();
-        loop {
-            let (stream, place) = tokio::select! {
-                biased;
-                () = stop.cancelled() => break,
-                Some(_) = connections.join_next() => continue,
-                accepted = self.accept(&places, &mut failures) => accepted,
-            };
-            let (router, options, stop) = (router.clone(), Arc::clone(&options), stop.clone());
-            let tls = self.tls.clone();
-            let places = places.clone();
-            connections.spawn(async move {
-                let end = End { stop, places, request_time: options.idle_timeout / REQUEST_PART };
-                accept_connection(stream, tls, router, &options, blocking, &end).await;
-                drop(place);
-            });
-        }
+        let serve = |stream, slot| {
+            let (router, options, tls) = (router.clone(), Arc::clone(&options), self.tls.clone());
+            let request_time = options.idle_timeout / REQUEST_PART;
+            let end = End { stop: stop.clone(), slot, request_time };
+            async move { accept_connection(stream, tls, router, &options, blocking, &end).await }
+        };
+        let acceptor = Acceptor::new("HTTP server", options.max_connections, Overflow::Wait);
+        let connections = acceptor.run(|| self.listener.accept(), serve, stop.cancelled()).await;
         drop(self.listener);
         drain(connections).await;
     }
-
-    /// Accepts the next connection, once there is room for it.
-    async fn accept(
-        &self,
-        places: &Places,
-        failures: &mut AcceptFailures,
-    ) -> (TcpStream, Option<OwnedSemaphorePermit>) {
-        let place = places.take().await;
-        loop {
-            match self.listener.accept().await {
-                Ok((stream, _)) => return (stream, place),
-                Err(error) => failures.pause(&error).await,
-            }
-        }
-    }
 }
 
-/// The part of the idle timeout that a connection has for a request if others wait for its place.
+/// The part of the idle timeout that a connection has for a request if others wait for its slot.
 const REQUEST_PART: u32 = 60;
 
 /// The reasons for which a connection ends after its present request.
 struct End {
     /// The node stops.
     stop: CancellationToken,
-    places: Places,
+    slot: Slot,
     request_time: Duration,
 }
 
@@ -212,7 +184,7 @@ impl End {
     async fn comes(&self) {
         tokio::select! {
             () = self.stop.cancelled() => {}
-            () = self.places.wanted(self.request_time) => {}
+            () = self.slot.wanted(self.request_time) => {}
         }
     }
 }

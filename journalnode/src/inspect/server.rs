@@ -7,18 +7,18 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use hadoop_common::host::descriptors::{AcceptFailures, OTHER_PART, connections_in};
+use hadoop_common::host::acceptor::{Acceptor, Overflow, Slot};
 use hadoop_common::host::ports::{self, JOURNALNODE};
 use hadoop_proto::inspect::v1::inspect_server::InspectServer as Grpc;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::server::{Connected, TcpConnectInfo};
 use tonic::transport::{Server, ServerTlsConfig};
-use tracing::{debug, error};
+use tracing::error;
 
 use super::limits::{
     DRAIN, FIRST_BYTES, HANDSHAKE, KEEP_ALIVE, KEEP_ALIVE_ANSWER, MAX_ANSWER_BYTES,
@@ -133,40 +133,30 @@ pub(super) fn callers(
     stopping: CancellationToken,
 ) -> ReceiverStream<io::Result<Connection>> {
     let (sender, receiver) = mpsc::channel(1);
-    tokio::spawn(async move { stopping.run_until_cancelled(accept(listener, sender)).await });
+    tokio::spawn(async move {
+        let serve = |stream, slot| accept_connection(stream, slot, sender.clone());
+        let acceptor = Acceptor::new("inspection service", MAX_CONNECTIONS, Overflow::Close);
+        acceptor.run(|| listener.accept(), serve, stopping.cancelled()).await;
+    });
     ReceiverStream::new(receiver)
-}
-
-async fn accept(listener: TcpListener, callers: mpsc::Sender<io::Result<Connection>>) {
-    let places = Arc::new(Semaphore::new(MAX_CONNECTIONS.min(connections_in(OTHER_PART))));
-    let mut failures = AcceptFailures::new("inspection service");
-    loop {
-        match listener.accept().await {
-            Ok((stream, peer)) => match Arc::clone(&places).try_acquire_owned() {
-                Ok(place) => drop(tokio::spawn(accept_connection(stream, place, callers.clone()))),
-                Err(_) => debug!("{peer} is one caller too many"),
-            },
-            Err(error) => failures.pause(&error).await,
-        }
-    }
 }
 
 async fn accept_connection(
     stream: TcpStream,
-    place: OwnedSemaphorePermit,
+    slot: Slot,
     callers: mpsc::Sender<io::Result<Connection>>,
 ) {
     let spoke = timeout(FIRST_BYTES, stream.peek(&mut [0])).await;
     if matches!(spoke, Ok(Ok(1..))) {
         let _ = stream.set_nodelay(true);
-        let _ = callers.send(Ok(Connection { stream, _place: place })).await;
+        let _ = callers.send(Ok(Connection { stream, _slot: slot })).await;
     }
 }
 
 /// A connection, which counts towards the limit.
 pub(super) struct Connection {
     pub(super) stream: TcpStream,
-    pub(super) _place: OwnedSemaphorePermit,
+    pub(super) _slot: Slot,
 }
 
 impl Connected for Connection {

@@ -1,6 +1,7 @@
 //! The owners of files and ports of this host, for daemons that cannot start, to say what is in their
-//! way; and the descriptors that one may have.
+//! way; and the descriptors and connections that one may have.
 
+pub mod acceptor;
 pub mod descriptors;
 pub mod files;
 pub mod ports;

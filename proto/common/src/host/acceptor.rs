@@ -1,0 +1,141 @@
+//! The loop that accepts a limited number of connections, for all ports but those of Hadoop RPC,
+//! which close connections by Java's rules.
+
+use std::io;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+use tracing::debug;
+
+use super::descriptors::{AcceptFailures, OTHER_PART, connections_in};
+
+/// The time between two requests to the open connections to free a slot.
+const REQUEST_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The fate of a caller that finds all slots taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Overflow {
+    /// It waits, and the open connections are [asked](Slot::wanted) to end.
+    Wait,
+    /// Its connection is closed.
+    Close,
+}
+
+/// The limit of one port.
+#[derive(Debug)]
+pub struct Acceptor {
+    free: Arc<Semaphore>,
+    wanted: Arc<Notify>,
+    overflow: Overflow,
+    failures: AcceptFailures,
+}
+
+/// The share of one connection in that limit, until this is dropped.
+#[derive(Debug)]
+pub struct Slot {
+    _permit: OwnedSemaphorePermit,
+    wanted: Arc<Notify>,
+}
+
+impl Acceptor {
+    /// Allows this many connections, or fewer if the process has few descriptors. `server` is for
+    /// the log.
+    pub fn new(server: &'static str, connections: usize, overflow: Overflow) -> Self {
+        let slots = connections.min(connections_in(OTHER_PART)).min(Semaphore::MAX_PERMITS);
+        let free = Arc::new(Semaphore::new(slots));
+        Self { free, wanted: Arc::default(), overflow, failures: AcceptFailures::new(server) }
+    }
+
+    /// Serves each connection in a task, until `stop`. Returns the tasks that still run.
+    pub async fn run<S, A, T>(
+        mut self,
+        accept: impl Fn() -> A,
+        serve: impl Fn(S, Slot) -> T,
+        stop: impl Future<Output = ()>,
+    ) -> JoinSet<()>
+    where
+        A: Future<Output = io::Result<(S, SocketAddr)>>,
+        T: Future<Output = ()> + Send + 'static,
+    {
+        let (mut stop, mut connections) = (pin!(stop), JoinSet::new());
+        loop {
+            let (stream, slot) = tokio::select! {
+                biased;
+                () = &mut stop => return connections,
+                Some(_) = connections.join_next() => continue,
+                admitted = self.admit(&accept) => admitted,
+            };
+            connections.spawn(serve(stream, slot));
+        }
+    }
+
+    async fn admit<S, A>(&mut self, accept: &impl Fn() -> A) -> (S, Slot)
+    where
+        A: Future<Output = io::Result<(S, SocketAddr)>>,
+    {
+        // Only this loop takes slots, so one that is free stays free.
+        while self.overflow == Overflow::Wait
+            && timeout(REQUEST_INTERVAL, self.free.acquire()).await.is_err()
+        {
+            self.wanted.notify_waiters();
+        }
+        loop {
+            match accept().await {
+                Ok((stream, peer)) => match Arc::clone(&self.free).try_acquire_owned() {
+                    Ok(_permit) => return (stream, Slot { _permit, wanted: self.wanted.clone() }),
+                    Err(_) => debug!("{peer} is one caller too many"),
+                },
+                Err(error) => self.failures.pause(&error).await,
+            }
+        }
+    }
+}
+
+impl Slot {
+    /// Ends when all slots are taken, but not before this connection had `time` for a request.
+    pub async fn wanted(&self, time: Duration) {
+        sleep(time).await;
+        self.wanted.notified().await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    /// Whether a second caller is greeted by a server with one slot.
+    async fn is_second_served(overflow: Overflow) -> bool {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let greet = |mut stream: TcpStream, slot: Slot| async move {
+            stream.write_u8(1).await.unwrap();
+            slot.wanted(Duration::ZERO).await;
+        };
+        let mut is_served = false;
+        let callers = async {
+            let mut first = TcpStream::connect(address).await.unwrap();
+            first.read_u8().await.unwrap();
+            is_served = TcpStream::connect(address).await.unwrap().read_u8().await.is_ok();
+        };
+        Acceptor::new("test", 1, overflow).run(|| listener.accept(), greet, callers).await;
+        is_served
+    }
+
+    #[tokio::test]
+    async fn a_connection_without_a_request_ends_for_the_next_one() {
+        assert!(is_second_served(Overflow::Wait).await);
+    }
+
+    #[tokio::test]
+    async fn one_caller_too_many_is_closed() {
+        assert!(!is_second_served(Overflow::Close).await);
+    }
+}
