@@ -60,14 +60,22 @@ impl Executor {
         let namenodes = Arc::clone(&self.namenodes);
         match call {
             Call::CreateLock(session, data) => self.create_lock(no, session, data),
-            Call::StatLock(session) => self.ask_lock(no, session, LockCall::Stat),
-            Call::ReadLock(session) => self.ask_lock(no, session, LockCall::Read),
+            Call::StatLock(seq) => self.ask(no, seq, Answer::LockOwner, async |session| {
+                Ok(session.stat_lock().await?.map(|owner| owner.session))
+            }),
+            Call::ReadLock(seq) => {
+                self.ask(no, seq, Answer::LockData, async |session| session.read_lock().await);
+            }
             Call::ReadBreadcrumb(session) => self.read_breadcrumb(no, session, is_stuck),
             Call::WriteBreadcrumb { session, data, expected } => {
-                self.ask_lock(no, session, LockCall::WriteBreadcrumb(data, expected));
+                self.ask(no, session, Answer::BreadcrumbWritten, async move |session| {
+                    session.write_breadcrumb(data, expected).await
+                });
             }
             Call::DeleteBreadcrumb { session, version } => {
-                self.ask_lock(no, session, LockCall::DeleteBreadcrumb(version));
+                self.ask(no, session, Answer::BreadcrumbDeleted, async move |session| {
+                    session.delete_breadcrumb(version).await
+                });
             }
             Call::Fence { node, force_starting } => {
                 let session = self.sessions.current().map(|(session, _)| session);
@@ -96,29 +104,22 @@ impl Executor {
 
     /// Requests the lock. Only the first session of a process can find a lock that the previous
     /// process left behind.
-    fn create_lock(&mut self, no: CallId, session: SessionSeq, data: Bytes) {
+    fn create_lock(&mut self, no: CallId, seq: SessionSeq, data: Bytes) {
         let namenodes = Arc::clone(&self.namenodes);
-        match self.sessions.find(session) {
-            Some(first) if session == SessionSeq::FIRST => self.spawn(no, async move {
-                (LockTakeover { session: first, namenodes, data }.run().await, None)
-            }),
-            _ => self.ask_lock(no, session, LockCall::Create(data)),
-        }
+        self.ask(no, seq, Answer::LockCreated, async move |session| match seq {
+            SessionSeq::FIRST => LockTakeover { session, namenodes, data }.run().await,
+            _ => session.create_lock(data).await,
+        });
     }
 
     /// Restores the lock only if the local NameNode reports that it is active and no other does.
     fn restore_lock(&mut self, no: CallId, session: SessionSeq, data: Bytes) {
-        let (namenodes, found) = (Arc::clone(&self.namenodes), self.sessions.find(session));
-        self.spawn(no, async move {
-            let Some(session) = found else {
-                return (LockCall::Create(data).without_session(), None);
-            };
-            let (own, other) = tokio::join!(namenodes.own_state(), namenodes.other_active());
-            let restored = match (own, other) {
+        let namenodes = Arc::clone(&self.namenodes);
+        self.ask(no, session, Answer::LockCreated, async move |session| {
+            match tokio::join!(namenodes.own_state(), namenodes.other_active()) {
                 (Some(ServiceState::Active), None) => session.restore_lock(data).await,
                 _ => Err(LockError::NoNode),
-            };
-            (Answer::LockCreated(restored), None)
+            }
         });
     }
 
@@ -130,35 +131,34 @@ impl Executor {
     /// once ends its session before the ledger reports that.
     fn read_breadcrumb(&mut self, no: CallId, session: SessionSeq, is_stuck: bool) {
         let (namenodes, inputs) = (Arc::clone(&self.namenodes), self.inputs.clone());
-        let found = self.sessions.find(session);
-        self.spawn(no, async move {
-            let Some(session) = found else {
-                return (LockCall::ReadBreadcrumb.without_session(), None);
-            };
+        self.ask(no, session, Answer::Breadcrumb, async move |session| {
             let own = timeout(OWN_STATE_LIMIT, namenodes.own_state());
-            let ledger = session.ledger();
-            let (answer, own) = tokio::join!(LockCall::ReadBreadcrumb.run(session), own);
-            if let Answer::Breadcrumb(Ok(Some(breadcrumb))) = &answer
+            let (read, own) = tokio::join!(session.read_breadcrumb(), own);
+            if let Ok(Some(breadcrumb)) = &read
                 && is_stuck
             {
-                ledger_writer::take_confirmation(ledger, breadcrumb.version, &inputs).await;
+                ledger_writer::take_confirmation(session.ledger(), breadcrumb.version, &inputs)
+                    .await;
             }
             if let Ok(Some(state)) = own {
                 let _ = inputs.send(Input::Reported(state));
             }
-            (answer, None)
+            read
         });
     }
 
-    fn ask_lock(&mut self, no: CallId, session: SessionSeq, call: LockCall) {
-        let found = self.sessions.find(session);
-        self.spawn(no, async move {
-            let answer = match found {
-                Some(session) => call.run(session).await,
-                None => call.without_session(),
-            };
-            (answer, None)
-        });
+    /// Makes a request in a session. One that was closed meanwhile counts as expired.
+    fn ask<T: 'static, R>(
+        &mut self,
+        no: CallId,
+        session: SessionSeq,
+        answer: fn(Result<T, LockError>) -> Answer,
+        request: impl FnOnce(Arc<dyn LockSession>) -> R,
+    ) where
+        R: Future<Output = Result<T, LockError>> + Send + 'static,
+    {
+        let request = self.sessions.find(session).map(request).ok_or(LockError::SessionExpired);
+        self.spawn(no, async move { (answer(async { request?.await }.await), None) });
     }
 
     fn spawn(
@@ -198,49 +198,6 @@ impl Executor {
             closed.await;
             let _ = reply.send(result);
         });
-    }
-}
-
-/// A request for the lock or the breadcrumb.
-pub(super) enum LockCall {
-    Create(Bytes),
-    Stat,
-    Read,
-    ReadBreadcrumb,
-    WriteBreadcrumb(Bytes, Option<i32>),
-    DeleteBreadcrumb(i32),
-}
-
-impl LockCall {
-    pub(super) async fn run(self, session: Arc<dyn LockSession>) -> Answer {
-        match self {
-            Self::Create(data) => Answer::LockCreated(session.create_lock(data).await),
-            Self::Stat => {
-                let owner = session.stat_lock().await;
-                Answer::LockOwner(owner.map(|owner| owner.map(|owner| owner.session)))
-            }
-            Self::Read => Answer::LockData(session.read_lock().await),
-            Self::ReadBreadcrumb => Answer::Breadcrumb(session.read_breadcrumb().await),
-            Self::WriteBreadcrumb(data, expected) => {
-                Answer::BreadcrumbWritten(session.write_breadcrumb(data, expected).await)
-            }
-            Self::DeleteBreadcrumb(version) => {
-                Answer::BreadcrumbDeleted(session.delete_breadcrumb(version).await)
-            }
-        }
-    }
-
-    /// Returns the answer for a session that has ended.
-    pub(super) fn without_session(self) -> Answer {
-        let gone = LockError::SessionExpired;
-        match self {
-            Self::Create(_) => Answer::LockCreated(Err(gone)),
-            Self::Stat => Answer::LockOwner(Err(gone)),
-            Self::Read => Answer::LockData(Err(gone)),
-            Self::ReadBreadcrumb => Answer::Breadcrumb(Err(gone)),
-            Self::WriteBreadcrumb(..) => Answer::BreadcrumbWritten(Err(gone)),
-            Self::DeleteBreadcrumb(_) => Answer::BreadcrumbDeleted(Err(gone)),
-        }
     }
 }
 

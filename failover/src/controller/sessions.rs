@@ -10,7 +10,7 @@ use tracing::{info, warn};
 use super::handle::{Input, Inputs};
 use super::namenodes::NameNodes;
 use crate::coordination::{self, LockService, LockSession};
-use crate::engine::{Answer, LockError, SessionEvent, SessionSeq};
+use crate::engine::{LockError, SessionEvent, SessionSeq};
 use crate::types::ServiceState;
 
 /// The sessions with the ensemble: the one in use, one on its way, and those being closed.
@@ -144,12 +144,12 @@ pub(super) struct LockTakeover {
 }
 
 impl LockTakeover {
-    pub(super) async fn run(self) -> Answer {
+    pub(super) async fn run(self) -> Result<(), LockError> {
         let created = self.session.create_lock(self.data.clone()).await;
         if created != Err(LockError::NodeExists) {
-            return Answer::LockCreated(created);
+            return created;
         }
-        Answer::LockCreated(match self.take_over().await {
+        match self.take_over().await {
             Ok(true) => Ok(()),
             Ok(false) => Err(LockError::NodeExists),
             // The lock may be ours: its owner is checked before the NameNode changes its state.
@@ -158,7 +158,7 @@ impl LockTakeover {
                 warn!("cannot take over the lock of the previous process: {error}");
                 Err(LockError::NodeExists)
             }
-        })
+        }
     }
 
     async fn take_over(&self) -> Result<bool, LockError> {
@@ -196,7 +196,8 @@ pub(super) async fn mark(session: Arc<dyn LockSession>, data: Bytes) {
     }
 }
 
-/// Converts a session event to the engine's type.
+/// Converts a session event to the engine's type. Both types are released, and merging them would
+/// break a `match` on either: the engine's has no `LockCreated`.
 fn converted(event: coordination::SessionEvent) -> SessionEvent {
     match event {
         coordination::SessionEvent::Disconnected => SessionEvent::Disconnected,
