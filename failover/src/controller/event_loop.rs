@@ -268,6 +268,7 @@ impl EventLoop {
                 self.reporter.desk.follow(session.ledger());
                 self.executor.sessions.opened(no, session);
                 self.timers.set_session_timeout(timeout);
+                // The lock of a previous process comes by `LockTakeover`, not with its session.
                 let resumed = false;
                 self.step(Event::SessionOpened { session: no, owner, timeout, contact, resumed });
             }

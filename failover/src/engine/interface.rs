@@ -24,7 +24,8 @@ pub enum Event {
         timeout: Duration,
         /// The last time when the ensemble confirmed it; before now if this process has stalled.
         contact: Time,
-        /// Whether it is the session of the previous process, which may hold the lock.
+        /// Whether it is the session of the previous process, which may hold the lock. Only for
+        /// other users of the engine: `zkfc-rs` opens a new session and takes the lock over.
         resumed: bool,
     },
     /// A session could not be opened.
@@ -47,7 +48,8 @@ pub enum Event {
     Answered(CallId, Answer),
     /// The health of the local NameNode has changed.
     Health(Health),
-    /// The health monitor of the local NameNode has ended.
+    /// A task that the controller cannot do without has ended: the health monitor, or one that owed
+    /// the answer to a call. The text names it. The controller ends, as in Java.
     HealthMonitorFailed(String),
     /// The local NameNode reported its state. Sent at every check, before the health.
     Reported(ServiceState),

@@ -5,6 +5,10 @@ use super::{CallId, LockError, SessionId, SessionSeq};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 /// A decision and its reason. Its text is the log line for the operator.
+///
+/// It is more than a log line: the controller makes its history, its metrics and `/status` of these
+/// values and their order, and marks the lock on `Activated`. A text may change freely; when one is
+/// given may not.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Reason {
     /// A session is open.

@@ -92,8 +92,6 @@ impl Journal {
 
 /// Adds effects that became durable to the history. No caller waits for the write.
 impl Journal {
-    /// Records an effect. Must be called before the state changes, which says which segment is
-    /// left.
     pub(super) fn record_history(&self, effect: &Effect, by: Option<SocketAddr>) {
         if self.hints.get().is_none() {
             return;

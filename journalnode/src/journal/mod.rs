@@ -400,6 +400,7 @@ impl Journal {
     fn commit(&self, effect: &Effect, by: Option<SocketAddr>, outcome: Outcome) {
         self.count(effect, &outcome);
         self.note(effect, by);
+        // Before the state changes: afterwards it no longer names a segment that was left.
         self.record_history(effect, by);
         self.note_step(effect);
         self.state_mut().commit(effect, outcome);
@@ -476,29 +477,27 @@ fn fault(error: &StorageError) -> Fault {
 /// Answers the queries of the engine before it decides.
 impl Journal {
     async fn answer_query(&self, query: &Query) -> Result<Answer, Fault> {
-        if let Query::Fetch(fetch) = query {
-            let fetched = self.fetcher.fetch(&self.files, fetch, self.options.blocking).await;
-            return fetched.map(|()| Answer::Fetched).map_err(|error| Fault::from(&error));
-        }
-        self.options.blocking.run(|| self.look_up(query)).map_err(|error| fault(&error))
-    }
-
-    fn look_up(&self, query: &Query) -> Result<Answer, StorageError> {
-        let files = &self.files;
-        Ok(match query {
-            Query::Scan(target) => Answer::Tail(self.scan(*target)?),
-            Query::Edits(query) => self.read_edits(query),
-            Query::Paxos(first) => Answer::Paxos(files.paxos(*first)?),
-            Query::FreeSpace => Answer::FreeSpace(files.free_space_bytes()?),
+        let (files, blocking) = (&self.files, self.options.blocking);
+        let read = match query {
+            Query::Fetch(fetch) => {
+                let fetched = self.fetcher.fetch(files, fetch, blocking).await;
+                return fetched.map(|()| Answer::Fetched).map_err(|error| Fault::from(&error));
+            }
+            Query::Scan(target) => blocking.run(|| self.scan(*target)).map(Answer::Tail),
+            Query::Edits(query) => Ok(blocking.run(|| self.read_edits(query))),
+            Query::Paxos(first) => blocking.run(|| files.paxos(*first)).map(Answer::Paxos),
+            Query::FreeSpace => blocking.run(|| files.free_space_bytes()).map(Answer::FreeSpace),
             Query::Download { first, epoch } => {
-                Answer::Download(files.download_exists(*first, *epoch)?)
+                blocking.run(|| files.download_exists(*first, *epoch)).map(Answer::Download)
             }
-            Query::PreviousVersion => Answer::Version(files.previous_version()?),
-            // A fetch takes a peer, and is answered above.
-            Query::CurrentVersion | Query::Fetch(_) => {
-                Answer::Version(Some(files.current_version()?))
+            Query::PreviousVersion => {
+                blocking.run(|| files.previous_version()).map(Answer::Version)
             }
-        })
+            Query::CurrentVersion => {
+                blocking.run(|| files.current_version()).map(Some).map(Answer::Version)
+            }
+        };
+        read.map_err(|error| fault(&error))
     }
 }
 

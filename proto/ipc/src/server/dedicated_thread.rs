@@ -48,13 +48,16 @@ pub(super) struct BlockingConnection {
 #[derive(Default)]
 pub(super) struct ConnectionSlot(Mutex<SlotState>);
 
+/// The owner of the socket. It moves with the `BlockingConnection`, so there is always exactly one.
 #[derive(Default)]
 enum SlotState {
+    /// The thread, which reads or replies.
     #[default]
-    Nothing,
-    Line(Box<BlockingConnection>, Instant),
-    /// The session continues, and replies are written here; nowhere if the client is gone.
-    Taken(Option<Arc<Writer>>),
+    WithThread,
+    /// The slot, since this time, while the thread runs a call. The first to take it out has it.
+    Parked(Box<BlockingConnection>, Instant),
+    /// The session. The thread writes its reply here; nowhere if the client is gone.
+    WithSession(Option<Arc<Writer>>),
 }
 
 impl BlockingConnection {
@@ -81,12 +84,12 @@ impl DedicatedThread {
             self.desk.lend(line);
             let answered = self.runtime.block_on(self.shared.executor.answer(queued));
             line = match self.desk.take_back() {
-                SlotState::Line(line, _) => line,
-                SlotState::Taken(Some(writer)) => {
+                SlotState::Parked(line, _) => line,
+                SlotState::WithSession(Some(writer)) => {
                     self.runtime.block_on(self.shared.executor.reply(answered, &writer));
                     return None;
                 }
-                SlotState::Taken(None) | SlotState::Nothing => return None,
+                SlotState::WithSession(None) | SlotState::WithThread => return None,
             };
             self.reply(&mut line.socket, answered);
         }
@@ -125,7 +128,7 @@ impl DedicatedThread {
 
 impl ConnectionSlot {
     fn lend(&self, line: Box<BlockingConnection>) {
-        *self.lent() = SlotState::Line(line, Instant::now());
+        *self.lent() = SlotState::Parked(line, Instant::now());
     }
 
     fn take_back(&self) -> SlotState {
@@ -139,7 +142,7 @@ impl ConnectionSlot {
     ) -> Option<io::Result<Session>> {
         let mut lent = self.lent();
         let line = match mem::take(&mut *lent) {
-            SlotState::Line(line, since) if since.elapsed() >= PATIENCE => line,
+            SlotState::Parked(line, since) if since.elapsed() >= PATIENCE => line,
             other => {
                 *lent = other;
                 return None;
@@ -147,7 +150,7 @@ impl ConnectionSlot {
         };
         let session = resume(line);
         // Before the thread can look again: it must find where its reply goes.
-        *lent = SlotState::Taken(session.as_ref().ok().map(Session::writer));
+        *lent = SlotState::WithSession(session.as_ref().ok().map(Session::writer));
         Some(session)
     }
 
@@ -194,9 +197,13 @@ impl Session {
         drop(reader);
         let line = BlockingConnection::new(socket, connection)?;
         let desk = Arc::new(ConnectionSlot::default());
-        let (runtime, lent) = (Handle::current(), desk.clone());
-        let apart =
-            DedicatedThread { shared: shared.clone(), state: state.clone(), desk: lent, runtime };
+        let runtime = Handle::current();
+        let apart = DedicatedThread {
+            shared: shared.clone(),
+            state: state.clone(),
+            desk: desk.clone(),
+            runtime,
+        };
         let resume = |line: Box<BlockingConnection>| {
             let (socket, connection) = line.into_parts();
             let (stream, _) = adopt(socket)?;
