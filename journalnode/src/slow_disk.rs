@@ -14,7 +14,7 @@ use crate::journal::{Journal, Running};
 use crate::node::JournalNode;
 use crate::types::JournalId;
 
-/// Interval between checks of each journal.
+/// Interval between checks of each journal while a disk is busy.
 const LOOK: Duration = Duration::from_millis(250);
 
 const WAITING: &str = "a request that waits behind others of this journal";
@@ -40,7 +40,9 @@ impl SlowDiskWatch {
             for journal in &journals {
                 alarms.entry(journal.id().clone()).or_default().look(journal, Instant::now());
             }
-            sleep(LOOK).await;
+            // What begins from now on is not slow before the first step.
+            let is_busy = alarms.values().any(|alarms| alarms.disk.watched.is_some());
+            sleep(if is_busy { LOOK } else { STEPS[0] }).await;
         }
     }
 }
