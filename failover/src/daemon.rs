@@ -338,7 +338,7 @@ async fn bind_http(settings: &ControllerSettings) -> Result<Option<StatusServer>
     let bound = StatusServer::bind(address);
     let server = bound.map_err(|error| unbound(address, STATUS_HTTP_ADDRESS, &error))?;
     Ok(Some(match pages_for_others(&settings.conf)? {
-        Some(pages) => server.telling_others(pages),
+        Some(pages) => server.open_to_others(pages),
         None => server,
     }))
 }

@@ -15,7 +15,7 @@ use crate::node::JournalNode;
 use crate::types::JournalId;
 
 /// Interval between checks of each journal while a disk is busy.
-const LOOK: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 const WAITING: &str = "a request that waits behind others of this journal";
 
@@ -38,11 +38,11 @@ impl SlowDiskWatch {
             let journals = self.node.loaded();
             alarms.retain(|id, _| journals.iter().any(|journal| journal.id() == id));
             for journal in &journals {
-                alarms.entry(journal.id().clone()).or_default().look(journal, Instant::now());
+                alarms.entry(journal.id().clone()).or_default().check(journal, Instant::now());
             }
             // What begins from now on is not slow before the first step.
             let is_busy = alarms.values().any(|alarms| alarms.disk.watched.is_some());
-            sleep(if is_busy { LOOK } else { STEPS[0] }).await;
+            sleep(if is_busy { POLL_INTERVAL } else { STEPS[0] }).await;
         }
     }
 }
@@ -60,22 +60,22 @@ impl Default for Alarms {
 }
 
 impl Alarms {
-    fn look(&mut self, journal: &Journal, now: Instant) {
+    fn check(&mut self, journal: &Journal, now: Instant) {
         let running = journal.running();
-        if let Some(notice) = self.disk.look(running, now) {
-            tell(journal, notice);
+        if let Some(notice) = self.disk.check(running, now) {
+            log(journal, notice);
         }
         // Only if the disk is busy and its current operation was not reported already.
         let queued =
             journal.queued_since().filter(|_| running.is_some() && !self.disk.has_warned());
         let queued = queued.map(|since| Running { since, what: WAITING });
-        if let Some(notice @ Notice::Stuck { .. }) = self.queue.look(queued, now) {
-            tell(journal, notice);
+        if let Some(notice @ Notice::Stuck { .. }) = self.queue.check(queued, now) {
+            log(journal, notice);
         }
     }
 }
 
-fn tell(journal: &Journal, notice: Notice) {
+fn log(journal: &Journal, notice: Notice) {
     let (id, directory) = (journal.id(), journal.files().root());
     let disk = Mount::of(directory)
         .map_or_else(|| "an unknown disk".to_owned(), |mount| mount.to_string());
@@ -106,7 +106,7 @@ struct Alarm {
     steps: &'static [Duration],
     watched: Option<Running>,
     /// The number of steps reported for the current operation.
-    told: usize,
+    reported: usize,
 }
 
 /// A message for the log.
@@ -126,7 +126,7 @@ enum Notice {
 impl Alarm {
     /// Creates the alarm for the current disk operation.
     fn of_disk() -> Self {
-        Self { steps: &STEPS, watched: None, told: 0 }
+        Self { steps: &STEPS, watched: None, reported: 0 }
     }
 
     /// Creates the alarm for requests queued behind disk operations that are each too fast to be
@@ -138,25 +138,25 @@ impl Alarm {
 
     /// Whether the current operation was reported.
     fn has_warned(&self) -> bool {
-        self.told > 0
+        self.reported > 0
     }
 
     /// Checks the current operation.
-    fn look(&mut self, running: Option<Running>, now: Instant) -> Option<Notice> {
+    fn check(&mut self, running: Option<Running>, now: Instant) -> Option<Notice> {
         if running != self.watched {
             let before = std::mem::replace(&mut self.watched, running);
-            let told = std::mem::take(&mut self.told);
-            if let Some(Running { since, what }) = before.filter(|_| told > 0) {
+            let reported = std::mem::take(&mut self.reported);
+            if let Some(Running { since, what }) = before.filter(|_| reported > 0) {
                 return Some(Notice::Back { what, took: now - since });
             }
         }
         let Running { since, what } = running?;
         let took = now.saturating_duration_since(since);
         let due = self.steps.iter().take_while(|step| took >= **step).count();
-        if due <= self.told {
+        if due <= self.reported {
             return None;
         }
-        self.told = due;
+        self.reported = due;
         Some(Notice::Stuck { what, took, grave: due == self.steps.len() })
     }
 }
@@ -211,21 +211,21 @@ mod tests {
         let start = Instant::now();
         let running = Some(Running { since: start, what: "appending a batch" });
         let mut alarm = Alarm::of_disk();
-        let mut told = Vec::new();
+        let mut reported = Vec::new();
         for ms in (0..=20_000).step_by(250) {
-            if let Some(notice) = alarm.look(running, start + Duration::from_millis(ms)) {
-                told.push((ms, notice));
+            if let Some(notice) = alarm.check(running, start + Duration::from_millis(ms)) {
+                reported.push((ms, notice));
             }
         }
-        let at: Vec<u64> = told.iter().map(|(ms, _)| *ms).collect();
+        let at: Vec<u64> = reported.iter().map(|(ms, _)| *ms).collect();
         assert_eq!(at, [1000, 5000, 10_000, 15_000]);
         let grave = |notice: &Notice| matches!(notice, Notice::Stuck { grave: true, .. });
-        assert!(grave(&told[3].1) && !grave(&told[2].1));
+        assert!(grave(&reported[3].1) && !grave(&reported[2].1));
 
         let took = Duration::from_millis(20_500);
         let back = Notice::Back { what: "appending a batch", took };
-        assert_eq!(alarm.look(None, start + took), Some(back));
-        assert_eq!(alarm.look(None, start + 2 * took), None);
+        assert_eq!(alarm.check(None, start + took), Some(back));
+        assert_eq!(alarm.check(None, start + 2 * took), None);
     }
 
     #[test]
@@ -234,9 +234,10 @@ mod tests {
         let waiting = Some(Running { since: start, what: "a request" });
         let mut alarm = Alarm::of_queue();
         let at = |seconds| start + Duration::from_secs(seconds);
-        let told = [1, 5, 10, 15].map(|seconds| alarm.look(waiting, at(seconds)));
-        assert_eq!(told[0], None);
-        let graves = told.map(|notice| matches!(notice, Some(Notice::Stuck { grave: true, .. })));
+        let reported = [1, 5, 10, 15].map(|seconds| alarm.check(waiting, at(seconds)));
+        assert_eq!(reported[0], None);
+        let graves =
+            reported.map(|notice| matches!(notice, Some(Notice::Stuck { grave: true, .. })));
         assert_eq!(graves, [false, false, false, true]);
     }
 
@@ -247,7 +248,7 @@ mod tests {
         for ms in (0..60_000).step_by(250) {
             let now = start + Duration::from_millis(ms);
             let running = Some(Running { since: now, what: "appending a batch" });
-            assert_eq!(alarm.look(running, now + Duration::from_millis(900)), None);
+            assert_eq!(alarm.check(running, now + Duration::from_millis(900)), None);
         }
     }
 

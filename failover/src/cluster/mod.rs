@@ -129,7 +129,7 @@ async fn ask_by(
 }
 
 /// Checks whether a process accepts connections there.
-pub(crate) async fn knock(address: &HostPort, patience: Duration) -> Result<(), String> {
+pub(crate) async fn probe_port(address: &HostPort, patience: Duration) -> Result<(), String> {
     if address.port == 0 {
         return Err("dfs.ha.zkfc.port is 0 and it holds no lock that shows the port".to_owned());
     }

@@ -102,8 +102,8 @@ impl NameserviceView {
         {
             problems.push(format!("{} is active, and {} has the lock", active.id, holder.id));
         }
-        let all_told = self.namenodes.iter().all(|namenode| namenode.status.is_ok());
-        if let (Some(holder), true, true) = (holder, active.is_empty(), all_told)
+        let all_answered = self.namenodes.iter().all(|namenode| namenode.status.is_ok());
+        if let (Some(holder), true, true) = (holder, active.is_empty(), all_answered)
             && self.to_be_fenced().is_none()
         {
             problems.push(format!("{} has the lock and is not active", holder.id));

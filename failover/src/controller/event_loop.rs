@@ -42,9 +42,9 @@ pub struct EventLoop {
 /// The outputs for the engine's decisions: log, status page and ledger.
 struct Reporter {
     recorder: Recorder,
-    journal: DecisionLog,
+    log: DecisionLog,
     latest: SharedSnapshot,
-    desk: LedgerWriter,
+    ledger: LedgerWriter,
 }
 
 /// The limit of consecutive failures to open a session, after which the process ends if this is
@@ -70,9 +70,9 @@ impl EventLoop {
             executor: Executor::new(parts.lock, parts.namenodes, inputs.clone()),
             reporter: Reporter {
                 recorder: Recorder::new(own.id.clone(), own.hostname.clone()),
-                journal: DecisionLog { own: own.id.clone() },
+                log: DecisionLog { own: own.id.clone() },
                 latest,
-                desk: LedgerWriter::new(
+                ledger: LedgerWriter::new(
                     inputs,
                     OperatorRequests { paused: parts.paused, confirmation: None },
                 ),
@@ -87,7 +87,7 @@ impl EventLoop {
     /// Runs until it is stopped or fails. `turned` is called on each iteration.
     pub async fn run(mut self, mut turned: impl FnMut()) -> ControllerExit {
         let _watch = self.executor.namenodes.watch_peers();
-        if let Some(paused) = self.reporter.desk.standing.paused.clone() {
+        if let Some(paused) = self.reporter.ledger.operator_requests.paused.clone() {
             self.step(Event::Pause { caller: caller_of(&paused) });
         }
         loop {
@@ -126,9 +126,9 @@ impl EventLoop {
             Input::LockRead(owner) => {
                 self.reporter.latest.change(|snapshot| snapshot.lock_owner = owner);
             }
-            Input::Standing(standing) => self.standing_changed(standing),
-            Input::Confirmed(word) => self.confirmed(word),
-            Input::Unwritten(record) => self.reporter.desk.keep(record),
+            Input::OperatorRequests(requests) => self.apply_operator_requests(requests),
+            Input::Confirmed(confirmation) => self.confirmed(confirmation),
+            Input::Unwritten(record) => self.reporter.ledger.keep(record),
             Input::Reported(state) => self.step(Event::Reported(state)),
             Input::Health(report) => self.health_reported(report),
             Input::Asked(ask) => self.asked(ask),
@@ -146,7 +146,7 @@ impl EventLoop {
         self.publish();
         if self.engine.status().connected {
             let session = self.executor.sessions.current();
-            self.reporter.desk.write(|| session.map(|(session, _)| session.ledger()));
+            self.reporter.ledger.write(|| session.map(|(session, _)| session.ledger()));
         }
         self.use_confirmation();
     }
@@ -171,7 +171,7 @@ impl EventLoop {
             Some((session, _)) => session.id().to_string(),
             None => "none".to_owned(),
         };
-        self.reporter.journal.write(&session, call, reason);
+        self.reporter.log.write(&session, call, reason);
         if let Reason::NotFenced { why, .. }
         | Reason::BadBreadcrumb { mismatch: why, .. }
         | Reason::UnreadableBreadcrumb { why, .. } = reason
@@ -203,7 +203,7 @@ impl EventLoop {
             timeline.record.explain(silence.as_millis() as u64, why);
         }
         info!(namenode = %self.own.id, "{timeline}");
-        self.reporter.desk.add(&timeline);
+        self.reporter.ledger.add(&timeline);
     }
 
     /// Notes a failure of the local NameNode in ZooKeeper, if that is active, or that it is well.
@@ -265,7 +265,7 @@ impl EventLoop {
                 self.open_limit.failed = 0;
                 let (owner, timeout) = (session.id(), session.timeout());
                 let contact = self.timers.at(session.last_contact());
-                self.reporter.desk.follow(session.ledger());
+                self.reporter.ledger.follow(session.ledger());
                 self.executor.sessions.opened(no, session);
                 self.timers.set_session_timeout(timeout);
                 // The lock of a previous process comes by `LockTakeover`, not with its session.
@@ -340,9 +340,10 @@ impl EventLoop {
             self.reporter.recorder.note_fencing(tried);
         }
         match &answer {
-            Answer::LockOwner(Ok(owner)) => self.look_at_holder(owner.is_some()),
+            Answer::LockOwner(Ok(owner)) => self.read_holder(owner.is_some()),
             Answer::Breadcrumb(Ok(read)) => {
-                self.reporter.desk.breadcrumb = read.as_ref().map(|breadcrumb| breadcrumb.version);
+                self.reporter.ledger.breadcrumb =
+                    read.as_ref().map(|breadcrumb| breadcrumb.version);
             }
             _ => {}
         }
@@ -350,7 +351,7 @@ impl EventLoop {
     }
 
     /// Reads the lock to show its holder on the status page.
-    fn look_at_holder(&self, is_held: bool) {
+    fn read_holder(&self, is_held: bool) {
         let inputs = self.executor.inputs.clone();
         let Some((session, _)) = self.executor.sessions.current().filter(|_| is_held) else {
             return self.reporter.latest.change(|snapshot| snapshot.lock_owner = None);
@@ -366,10 +367,10 @@ impl EventLoop {
 
 /// Handles the requests that operators leave in the ledger.
 impl EventLoop {
-    fn standing_changed(&mut self, standing: OperatorRequests) {
-        let was_paused = self.reporter.desk.standing.paused.is_some();
-        let paused = standing.paused.clone();
-        self.reporter.desk.standing = standing;
+    fn apply_operator_requests(&mut self, operator_requests: OperatorRequests) {
+        let was_paused = self.reporter.ledger.operator_requests.paused.is_some();
+        let paused = operator_requests.paused.clone();
+        self.reporter.ledger.operator_requests = operator_requests;
         match paused {
             Some(paused) if !was_paused => {
                 self.step(Event::Pause { caller: caller_of(&paused) });
@@ -381,20 +382,22 @@ impl EventLoop {
 
     /// Takes an operator's confirmation, only if this node needs it: it can be used once.
     fn use_confirmation(&mut self) {
-        let Some(word) = &self.reporter.desk.standing.confirmation else { return };
+        let Some(confirmation) = &self.reporter.ledger.operator_requests.confirmation else {
+            return;
+        };
         let stuck = self.engine.status().stuck;
-        if stuck.is_some_and(|stuck| stuck.node.id == word.namenode)
+        if stuck.is_some_and(|stuck| stuck.node.id == confirmation.namenode)
             && let Some((session, _)) = self.executor.sessions.current()
         {
-            self.reporter.desk.take_confirmation(session.ledger());
+            self.reporter.ledger.take_confirmation(session.ledger());
         }
     }
 
-    fn confirmed(&mut self, word: Confirmation) {
+    fn confirmed(&mut self, confirmation: Confirmation) {
         let (reply, _) = oneshot::channel();
         let request = self.executor.requests.add(reply);
-        let caller = format!("{} ({})", word.by, word.why);
-        self.step(Event::ConfirmFenced { request, node: word.namenode, caller });
+        let caller = format!("{} ({})", confirmation.by, confirmation.why);
+        self.step(Event::ConfirmFenced { request, node: confirmation.namenode, caller });
     }
 }
 

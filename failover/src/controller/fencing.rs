@@ -85,7 +85,7 @@ impl Fencing {
             Graceful::Done(outcome) => {
                 drop(force);
                 peer.stop_watching_host();
-                let tried = format!("graceful ({took} ms): {}", told(&outcome));
+                let tried = format!("graceful ({took} ms): {}", describe(&outcome));
                 info!(peer = %namenode.id, "fencing {}: {tried}", self.node);
                 (outcome, tried)
             }
@@ -117,11 +117,13 @@ impl Fencing {
             ServiceState::Standby | ServiceState::Observer => {
                 Graceful::Done(FenceOutcome::Harmless(status.state))
             }
-            ServiceState::Active | ServiceState::Initializing => self.tell(&namenode, limit).await,
+            ServiceState::Active | ServiceState::Initializing => {
+                self.demote(&namenode, limit).await
+            }
         }
     }
 
-    async fn tell(&self, namenode: &NameNode, limit: Duration) -> Graceful {
+    async fn demote(&self, namenode: &NameNode, limit: Duration) -> Graceful {
         match namenode.transition_to_standby(limit).await {
             Ok(()) => {
                 let by = "transitionToStandby".to_owned();
@@ -141,7 +143,7 @@ impl Fencing {
     }
 }
 
-fn told(outcome: &FenceOutcome) -> String {
+fn describe(outcome: &FenceOutcome) -> String {
     match outcome {
         FenceOutcome::Harmless(state) => format!("it is {state}"),
         FenceOutcome::StillStarting => "it is still starting".to_owned(),

@@ -47,17 +47,17 @@ impl ControllerHandle {
 
     /// Asks the controller to stop.
     pub fn stop(&self, stop: Stop) {
-        self.tell(Request::Stop(stop));
+        self.send(Request::Stop(stop));
     }
 
     /// Pauses the controller.
     pub fn pause(&self, caller: String) {
-        self.tell(Request::Pause { caller });
+        self.send(Request::Pause { caller });
     }
 
     /// Resumes the controller.
     pub fn resume(&self, caller: String) {
-        self.tell(Request::Resume { caller });
+        self.send(Request::Resume { caller });
     }
 
     /// Records an operator's confirmation that the old active is gone.
@@ -70,14 +70,14 @@ impl ControllerHandle {
         self.latest.ongoing()
     }
 
-    fn tell(&self, ask: Request) {
+    fn send(&self, ask: Request) {
         // A controller that has ended ignores it.
         let _ = self.inputs.send(Input::Asked(ask));
     }
 
     async fn ask(&self, ask: impl FnOnce(Reply) -> Request) -> Result<(), Refusal> {
         let (reply, answer) = oneshot::channel();
-        self.tell(ask(reply));
+        self.send(ask(reply));
         answer.await.unwrap_or_else(|_| Err(Refusal::Stopping(self.own.clone())))
     }
 }
@@ -131,7 +131,7 @@ pub(super) enum Input {
     /// The holder that the lock names.
     LockRead(Option<ActiveNode>),
     /// The operators' requests have changed.
-    Standing(OperatorRequests),
+    OperatorRequests(OperatorRequests),
     /// An operator's confirmation that the old active is gone, taken for this node.
     Confirmed(Confirmation),
     /// A failover that could not be recorded because ZooKeeper was unreachable.

@@ -20,7 +20,7 @@ const MAX_UNWRITTEN: usize = 16;
 pub(super) struct LedgerWriter {
     inputs: Inputs,
     /// The operators' requests that the engine knows.
-    pub(super) standing: OperatorRequests,
+    pub(super) operator_requests: OperatorRequests,
     /// The version of the breadcrumb that was read last.
     pub(super) breadcrumb: Option<i32>,
     unwritten: VecDeque<FailoverRecord>,
@@ -30,10 +30,10 @@ pub(super) struct LedgerWriter {
 }
 
 impl LedgerWriter {
-    pub(super) fn new(inputs: Inputs, standing: OperatorRequests) -> Self {
+    pub(super) fn new(inputs: Inputs, operator_requests: OperatorRequests) -> Self {
         Self {
             inputs,
-            standing,
+            operator_requests,
             breadcrumb: None,
             unwritten: VecDeque::new(),
             last: None,
@@ -44,13 +44,13 @@ impl LedgerWriter {
 
     /// Watches the operators' requests in this session from now on.
     pub(super) fn follow(&mut self, ledger: Arc<dyn Ledger>) {
-        let (inputs, mut seen) = (self.inputs.clone(), self.standing.clone());
+        let (inputs, mut seen) = (self.inputs.clone(), self.operator_requests.clone());
         let watch = tokio::spawn(async move {
             loop {
                 match ledger.changed(seen.clone()).await {
                     Ok(now) => {
                         seen = now.clone();
-                        let _ = inputs.send(Input::Standing(now));
+                        let _ = inputs.send(Input::OperatorRequests(now));
                     }
                     Err(problem) => {
                         debug!("{problem}");
@@ -107,7 +107,7 @@ impl LedgerWriter {
         let Some(version) = self.breadcrumb.filter(|_| !is_taking) else { return };
         let inputs = self.inputs.clone();
         // Do not take the same confirmation twice; a change is reported again.
-        self.standing.confirmation = None;
+        self.operator_requests.confirmation = None;
         let taking = async move { take_confirmation(ledger, version, &inputs).await };
         self.taking = Some(AbortOnDropHandle::new(tokio::spawn(taking)));
     }

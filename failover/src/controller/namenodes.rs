@@ -100,15 +100,15 @@ impl NameNodes {
             let why = "not promoted: ZooKeeper has not confirmed the session for too long";
             return Answer::Transition(Err(why.to_owned()));
         }
-        let told = self.own.transition_to_active(transitions.new_active_timeout).await;
-        Answer::Transition(told.map_err(|fault| fault.to_string()))
+        let transition = self.own.transition_to_active(transitions.new_active_timeout).await;
+        Answer::Transition(transition.map_err(|fault| fault.to_string()))
     }
 
     /// Calls `transitionToStandby` on the local NameNode.
     pub(super) async fn stand_by(&self) -> Answer {
         let limit = self.settings.transitions.graceful_fence_timeout;
-        let told = self.own.transition_to_standby(limit).await;
-        Answer::Transition(told.map_err(|fault| fault.to_string()))
+        let transition = self.own.transition_to_standby(limit).await;
+        Answer::Transition(transition.map_err(|fault| fault.to_string()))
     }
 
     /// Returns the state of the local NameNode, if it answers.

@@ -26,7 +26,7 @@ struct Open {
     session: Arc<dyn LockSession>,
     opened: Instant,
     /// The last contact that the engine was given.
-    told: Instant,
+    reported_contact: Instant,
     _events: AbortOnDropHandle<()>,
 }
 
@@ -55,9 +55,9 @@ impl Sessions {
                 let _ = inputs.send(Input::Session(no, converted(event)));
             }
         });
-        let (opened, told) = (Instant::now(), session.last_contact());
+        let (opened, reported_contact) = (Instant::now(), session.last_contact());
         let events = AbortOnDropHandle::new(forward);
-        self.open.insert(no, Open { session, opened, told, _events: events });
+        self.open.insert(no, Open { session, opened, reported_contact, _events: events });
     }
 
     pub(super) fn not_opened(&mut self, no: SessionSeq) {
@@ -97,10 +97,10 @@ impl Sessions {
     pub(super) fn new_contact(&mut self) -> Option<(SessionSeq, Instant)> {
         let mut last = self.open.last_entry()?;
         let contact = last.get().session.last_contact();
-        if contact <= last.get().told {
+        if contact <= last.get().reported_contact {
             return None;
         }
-        last.get_mut().told = contact;
+        last.get_mut().reported_contact = contact;
         Some((*last.key(), contact))
     }
 

@@ -84,8 +84,8 @@ pub enum Refusal {
     /// The lock has invalid data.
     #[error("the lock in ZooKeeper names no known NameNode: {0}")]
     BadLock(String),
-    /// The active's controller did not cede.
-    #[error("the controller of the active {peer} did not cede: {fault}")]
+    /// The active's controller did not leave the election.
+    #[error("the controller of the active {peer} did not leave the election: {fault}")]
     NotCeded {
         /// The NameNode of that controller.
         peer: NameNodeId,

@@ -252,7 +252,7 @@ pub enum Reason {
         /// The number of other controllers.
         others: usize,
     },
-    /// One of the other controllers did not cede.
+    /// One of the other controllers did not leave the election.
     PeerNotCeded {
         /// The NameNode.
         peer: NameNodeId,
@@ -355,7 +355,7 @@ impl fmt::Display for Reason {
                 "ZooKeeper has lost its data, and with it who is active: waiting for the \
                  controller of the active NameNode. If that has ended, or no NameNode is active, \
                  make sure that those that do not answer are off, run `zkfc-rs -formatZK`, and \
-                 start the controllers that have ended; next look in {}",
+                 start the controllers that have ended; next check in {}",
                 ms(*again_in)
             ),
             Self::OtherActive { node, again_in } => write!(
@@ -461,19 +461,22 @@ impl fmt::Display for Reason {
                 "the NameNode is {reported} again, expected {expected}: another program ordered it"
             ),
             Self::CedeAsked { caller, period_ms } => {
-                write!(f, "{caller} asks this node to cede for {period_ms} ms")
+                write!(f, "{caller} asks this node to leave the election for {period_ms} ms")
             }
             Self::FailoverAsked { caller } => {
                 write!(f, "{caller} requests a graceful failover to this node")
             }
             Self::FailoverNotNeeded => f.write_str("this node is active already"),
             Self::AskingToCede { active, others } => {
-                write!(f, "asking {others} others and then the active {active} to cede")
+                write!(
+                    f,
+                    "asking {others} others and then the active {active} to leave the election"
+                )
             }
             Self::PeerNotCeded { peer, why } => {
-                write!(f, "continuing without {peer}, which did not cede: {why}")
+                write!(f, "continuing without {peer}, which did not leave the election: {why}")
             }
-            Self::ActiveCeded(peer) => write!(f, "{peer} has ceded"),
+            Self::ActiveCeded(peer) => write!(f, "{peer} has left the election"),
             Self::FailoverEnded(Ok(())) => f.write_str("graceful failover done"),
             Self::FailoverEnded(Err(why)) => write!(f, "graceful failover failed: {why}"),
             Self::Paused { caller } => {
@@ -519,7 +522,7 @@ impl fmt::Display for LeaveReason {
             Self::Health(health) => write!(f, "the NameNode is {health}"),
             Self::Observer => f.write_str("the NameNode is an observer"),
             Self::Mismatch => f.write_str("the NameNode is not in the expected state"),
-            Self::Ceding => f.write_str("asked to cede"),
+            Self::Ceding => f.write_str("asked to leave the election"),
             Self::Stopping => f.write_str("the controller stops"),
         }
     }

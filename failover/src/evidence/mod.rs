@@ -39,19 +39,19 @@ const LONGEST_WAIT: Duration = Duration::from_secs(60);
 /// A periodic probe of one host. It runs until dropped, also between two fencing attempts.
 #[derive(Debug)]
 pub(crate) struct HostWatch {
-    doors: Vec<HostPort>,
+    endpoints: Vec<HostPort>,
     asked: Arc<Mutex<Instant>>,
     silence: watch::Receiver<Silence>,
-    _looking: AbortOnDropHandle<()>,
+    _probing: AbortOnDropHandle<()>,
 }
 
 impl HostWatch {
     /// Starts probing.
-    pub(crate) fn start(doors: Vec<HostPort>) -> Self {
-        let (told, silence) = watch::channel(Silence::default());
+    pub(crate) fn start(endpoints: Vec<HostPort>) -> Self {
+        let (reports, silence) = watch::channel(Silence::default());
         let asked = Arc::new(Mutex::new(Instant::now()));
-        let looking = tokio::spawn(look(doors.clone(), Arc::clone(&asked), told));
-        Self { doors, asked, silence, _looking: AbortOnDropHandle::new(looking) }
+        let probing = tokio::spawn(keep_probing(endpoints.clone(), Arc::clone(&asked), reports));
+        Self { endpoints, asked, silence, _probing: AbortOnDropHandle::new(probing) }
     }
 
     /// Whether it is still running.
@@ -60,8 +60,8 @@ impl HostWatch {
     }
 
     /// Whether it probes exactly these ports.
-    pub(crate) fn looks_at(&self, doors: &[HostPort]) -> bool {
-        self.doors == doors
+    pub(crate) fn watches(&self, endpoints: &[HostPort]) -> bool {
+        self.endpoints == endpoints
     }
 
     /// Extends the watch.
@@ -75,7 +75,7 @@ impl HostWatch {
         let now = Instant::now();
         let mut silence = self.silence.clone();
         let is_decided = |silence: &Silence| {
-            silence.looked().is_some_and(|at| at >= now)
+            silence.last_probe().is_some_and(|at| at >= now)
                 && (silence.since.is_none()
                     || silence.lasted() >= needed
                     || now.elapsed() >= LONGEST_WAIT)
@@ -85,24 +85,28 @@ impl HostWatch {
     }
 }
 
-async fn look(doors: Vec<HostPort>, asked: Arc<Mutex<Instant>>, told: watch::Sender<Silence>) {
+async fn keep_probing(
+    endpoints: Vec<HostPort>,
+    asked: Arc<Mutex<Instant>>,
+    reports: watch::Sender<Silence>,
+) {
     let mut is_silent = false;
     while asked.lock().unwrap_or_else(PoisonError::into_inner).elapsed() < FORGOTTEN_AFTER {
         let begun = Instant::now();
-        let knock = probe_all(&doors, CONNECT_PATIENCE).await;
-        if is_silent != (knock == ProbeResult::Silent) {
+        let probe = probe_all(&endpoints, CONNECT_PATIENCE).await;
+        if is_silent != (probe == ProbeResult::Silent) {
             is_silent = !is_silent;
-            log(&doors, &knock);
+            log(&endpoints, &probe);
         }
-        told.send_modify(|silence| silence.note(begun, knock));
+        reports.send_modify(|silence| silence.note(begun, probe));
         sleep(PAUSE).await;
     }
 }
 
-fn log(doors: &[HostPort], knock: &ProbeResult) {
-    let host = doors.first().map_or("no host", |door| door.host.as_str());
-    match knock {
-        ProbeResult::Silent => info!("{host} answers on none of its {} ports", doors.len()),
+fn log(endpoints: &[HostPort], probe: &ProbeResult) {
+    let host = endpoints.first().map_or("no host", |endpoint| endpoint.host.as_str());
+    match probe {
+        ProbeResult::Silent => info!("{host} answers on none of its {} ports", endpoints.len()),
         ProbeResult::Answered(why) | ProbeResult::Unclear(why) => {
             info!("{host} is not silent any more: {why}");
         }
@@ -113,7 +117,7 @@ fn log(doors: &[HostPort], knock: &ProbeResult) {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Silence {
     since: Option<Instant>,
-    looked: Option<Instant>,
+    last_probe: Option<Instant>,
     broken: Option<String>,
 }
 
@@ -123,13 +127,13 @@ impl Silence {
     const MAX_GAP: Duration = Duration::from_secs(10);
 
     /// Adds the result of a probe that started at `begun`.
-    fn note(&mut self, begun: Instant, knock: ProbeResult) {
-        let gap = self.looked.map(|looked| begun.saturating_duration_since(looked));
+    fn note(&mut self, begun: Instant, probe: ProbeResult) {
+        let gap = self.last_probe.map(|last_probe| begun.saturating_duration_since(last_probe));
         if let Some(gap) = gap.filter(|gap| *gap > Self::MAX_GAP) {
             self.break_off(format!("no probe ran for {} s", gap.as_secs()));
         }
-        self.looked = Some(begun);
-        match knock {
+        self.last_probe = Some(begun);
+        match probe {
             ProbeResult::Silent => {
                 self.since.get_or_insert(begun);
             }
@@ -138,14 +142,16 @@ impl Silence {
     }
 
     /// Returns the start of the latest probe.
-    fn looked(&self) -> Option<Instant> {
-        self.looked
+    fn last_probe(&self) -> Option<Instant> {
+        self.last_probe
     }
 
     /// Returns the length of the silence, up to the latest probe.
     pub(crate) fn lasted(&self) -> Duration {
-        let lasted = self.since.zip(self.looked);
-        lasted.map_or(Duration::ZERO, |(since, looked)| looked.saturating_duration_since(since))
+        let lasted = self.since.zip(self.last_probe);
+        lasted.map_or(Duration::ZERO, |(since, last_probe)| {
+            last_probe.saturating_duration_since(since)
+        })
     }
 
     /// Returns the reason why the previous silence ended.
@@ -172,17 +178,17 @@ enum ProbeResult {
 
 /// Connects to all `doors` concurrently. One answer shows that the host is alive; one unclear
 /// result means that the probe proves nothing.
-async fn probe_all(doors: &[HostPort], patience: Duration) -> ProbeResult {
-    let knocks = join_all(doors.iter().map(|door| knock(door, patience))).await;
-    worst(knocks)
+async fn probe_all(endpoints: &[HostPort], patience: Duration) -> ProbeResult {
+    let probes = join_all(endpoints.iter().map(|endpoint| probe(endpoint, patience))).await;
+    worst(probes)
 }
 
-fn worst(knocks: impl IntoIterator<Item = ProbeResult>) -> ProbeResult {
+fn worst(probes: impl IntoIterator<Item = ProbeResult>) -> ProbeResult {
     let mut all = None;
-    for knock in knocks {
-        match (&all, &knock) {
-            (_, ProbeResult::Answered(_)) => return knock,
-            (None | Some(ProbeResult::Silent), _) => all = Some(knock),
+    for probe in probes {
+        match (&all, &probe) {
+            (_, ProbeResult::Answered(_)) => return probe,
+            (None | Some(ProbeResult::Silent), _) => all = Some(probe),
             _ => {}
         }
     }
@@ -190,18 +196,18 @@ fn worst(knocks: impl IntoIterator<Item = ProbeResult>) -> ProbeResult {
 }
 
 /// Resolves the name for each probe, because a host may have moved.
-async fn knock(door: &HostPort, patience: Duration) -> ProbeResult {
-    match timeout(patience, resolve(&door.host, door.port)).await {
+async fn probe(endpoint: &HostPort, patience: Duration) -> ProbeResult {
+    match timeout(patience, resolve(&endpoint.host, endpoint.port)).await {
         Ok(Ok(addresses)) => {
-            let knocks = addresses.into_iter().map(|address| knock_at(address, patience));
-            worst(join_all(knocks).await)
+            let probes = addresses.into_iter().map(|address| probe_address(address, patience));
+            worst(join_all(probes).await)
         }
         Ok(Err(error)) => ProbeResult::Unclear(error.to_string()),
-        Err(_) => ProbeResult::Unclear(format!("cannot resolve {} in time", door.host)),
+        Err(_) => ProbeResult::Unclear(format!("cannot resolve {} in time", endpoint.host)),
     }
 }
 
-async fn knock_at(address: SocketAddr, patience: Duration) -> ProbeResult {
+async fn probe_address(address: SocketAddr, patience: Duration) -> ProbeResult {
     match timeout(patience, TcpStream::connect(address)).await {
         Err(_) => ProbeResult::Silent,
         Ok(Ok(_)) => ProbeResult::Answered(format!("{address} takes connections")),
@@ -217,7 +223,7 @@ fn failed(address: SocketAddr, error: &io::Error) -> ProbeResult {
         ErrorKind::ConnectionRefused | ErrorKind::ConnectionReset => {
             ProbeResult::Answered(format!("{address} answers: {error}"))
         }
-        _ => ProbeResult::Unclear(format!("cannot knock at {address}: {error}")),
+        _ => ProbeResult::Unclear(format!("cannot probe {address}: {error}")),
     }
 }
 
@@ -241,9 +247,9 @@ mod tests {
         let watch = HostWatch::start(vec![nowhere()]);
         let silence = watch.outlast(PAUSE).await;
         assert!(silence.lasted() >= PAUSE && silence.broken().is_none(), "{silence:?}");
-        assert!(watch.looks_at(&[nowhere()]));
+        assert!(watch.watches(&[nowhere()]));
         let answering = HostPort { host: "127.0.0.1".to_owned(), port };
-        assert!(!watch.looks_at(std::slice::from_ref(&answering)));
+        assert!(!watch.watches(std::slice::from_ref(&answering)));
         let watch = HostWatch::start(vec![nowhere(), answering]);
         let silence = watch.outlast(PAUSE).await;
         assert_eq!(silence.lasted(), Duration::ZERO);
@@ -253,8 +259,8 @@ mod tests {
     fn after(looks: &[(u64, ProbeResult)]) -> Silence {
         let start = Instant::now();
         let mut silence = Silence::default();
-        for (at, knock) in looks {
-            silence.note(start + Duration::from_secs(*at), knock.clone());
+        for (at, probe) in looks {
+            silence.note(start + Duration::from_secs(*at), probe.clone());
         }
         silence
     }
@@ -299,7 +305,7 @@ mod tests {
 
     const PATIENCE: Duration = Duration::from_millis(300);
 
-    fn door(host: &str, port: u16) -> HostPort {
+    fn endpoint(host: &str, port: u16) -> HostPort {
         HostPort { host: host.to_owned(), port }
     }
 
@@ -326,7 +332,7 @@ mod tests {
     #[tokio::test]
     async fn a_connect_that_hangs_is_silence() {
         let (_kept, port) = silent_port().await;
-        assert_eq!(probe_all(&[door("127.0.0.1", port)], PATIENCE).await, ProbeResult::Silent);
+        assert_eq!(probe_all(&[endpoint("127.0.0.1", port)], PATIENCE).await, ProbeResult::Silent);
     }
 
     #[tokio::test]
@@ -335,24 +341,25 @@ mod tests {
         let refusing = refusing_port().await;
         let open = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let open = open.local_addr().unwrap().port();
-        for (port, told) in [(refusing, "refused"), (open, "127.0.0.1:")] {
-            let doors = [door("127.0.0.1", silent), door("127.0.0.1", port)];
-            let ProbeResult::Answered(text) = probe_all(&doors, PATIENCE).await else {
+        for (port, reports) in [(refusing, "refused"), (open, "127.0.0.1:")] {
+            let endpoints = [endpoint("127.0.0.1", silent), endpoint("127.0.0.1", port)];
+            let ProbeResult::Answered(text) = probe_all(&endpoints, PATIENCE).await else {
                 panic!("{port} did not answer")
             };
-            assert!(text.contains(told), "{text}");
+            assert!(text.contains(reports), "{text}");
         }
     }
 
     #[tokio::test]
     async fn a_name_without_an_address_proves_nothing_and_hides_no_answer() {
         let (_kept, silent) = silent_port().await;
-        let nowhere = door("no-such-host.invalid", 1);
-        let look = probe_all(&[door("127.0.0.1", silent), nowhere.clone()], PATIENCE).await;
-        assert!(matches!(look, ProbeResult::Unclear(_)), "{look:?}");
-        let refusing = door("127.0.0.1", refusing_port().await);
-        let look = probe_all(&[nowhere, refusing], PATIENCE).await;
-        assert!(matches!(look, ProbeResult::Answered(_)), "{look:?}");
+        let nowhere = endpoint("no-such-host.invalid", 1);
+        let keep_probing =
+            probe_all(&[endpoint("127.0.0.1", silent), nowhere.clone()], PATIENCE).await;
+        assert!(matches!(keep_probing, ProbeResult::Unclear(_)), "{keep_probing:?}");
+        let refusing = endpoint("127.0.0.1", refusing_port().await);
+        let keep_probing = probe_all(&[nowhere, refusing], PATIENCE).await;
+        assert!(matches!(keep_probing, ProbeResult::Answered(_)), "{keep_probing:?}");
     }
 
     #[test]

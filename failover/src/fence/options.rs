@@ -261,14 +261,14 @@ impl KnownHosts {
     }
 
     /// Whether a host may be tried again as a new one after this message of ssh.
-    pub(crate) fn accepts_after(&self, said: &str) -> bool {
-        matches!(self, Self::AcceptNew(_)) && is_unknown_host(said)
+    pub(crate) fn accepts_after(&self, message: &str) -> bool {
+        matches!(self, Self::AcceptNew(_)) && is_unknown_host(message)
     }
 }
 
 /// Whether ssh refused a host only because it knows no key of it.
-pub(crate) fn is_unknown_host(said: &str) -> bool {
-    said.contains("host key is known for") && said.contains("strict checking")
+pub(crate) fn is_unknown_host(message: &str) -> bool {
+    message.contains("host key is known for") && message.contains("strict checking")
 }
 
 #[cfg(test)]

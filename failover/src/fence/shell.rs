@@ -147,8 +147,8 @@ async fn syntax(method: &str, command: &str) -> CheckResult {
             CheckResult::good(method, "command", found)
         }
         Ok(Ok(output)) => {
-            let said = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-            CheckResult::bad(method, "command", said, "correct the command")
+            let message = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+            CheckResult::bad(method, "command", message, "correct the command")
         }
         Ok(Err(error)) => {
             let found = format!("bash does not start: {error}");

@@ -193,7 +193,11 @@ impl Page {
         self.counter("failed_activations", "The NameNode did not become active.", failed);
         self.counter("fencings", "An old active was fenced.", counted.fencings);
         self.counter("failed_fencings", "Attempts to fence failed.", counted.failed_fencings);
-        self.counter("cedes", "Another controller asked to cede.", counted.cedes);
+        self.counter(
+            "cedes",
+            "Another controller asked this one to leave the election.",
+            counted.cedes,
+        );
         let graceful = counted.graceful_failovers;
         self.counter("graceful_failovers", "Requested graceful failovers.", graceful);
         let expired = counted.expired_sessions;

@@ -86,8 +86,14 @@ impl StatusServer {
 
     /// Restricts other hosts to these pages.
     #[must_use]
-    pub fn telling_others(self, pages: Vec<String>) -> Self {
+    pub fn open_to_others(self, pages: Vec<String>) -> Self {
         Self { for_others: Some(pages), ..self }
+    }
+
+    /// The name of an earlier release.
+    #[deprecated(note = "it is now `open_to_others`")]
+    pub fn telling_others(self, pages: Vec<String>) -> Self {
+        self.open_to_others(pages)
     }
 
     /// Adds the overview page, and the metrics of fencing tests.

@@ -18,7 +18,7 @@ impl Readiness {
     /// NameNode is active.
     pub(super) fn of(status: &ControllerStatus, overview: Option<&Overview>) -> Self {
         let mut reasons = Vec::new();
-        reasons.extend(session_trouble(status));
+        reasons.extend(session_fault(status));
         reasons.extend(absence(status));
         if let Some(stuck) = &status.stuck_fencing {
             let (target, seconds) = (&stuck.target, stuck.since_seconds);
@@ -52,7 +52,7 @@ fn outage(overview: &Overview, status: &ControllerStatus) -> Option<String> {
     is_down.then(|| format!("{} {}", verdict.headline, verdict.sentence))
 }
 
-fn session_trouble(status: &ControllerStatus) -> Option<String> {
+fn session_fault(status: &ControllerStatus) -> Option<String> {
     if status.paused {
         return None;
     }
@@ -147,17 +147,17 @@ pub(super) mod tests {
 
     #[test]
     fn one_that_is_out_because_of_its_namenode_is_not() {
-        let sick = ControllerStatus {
+        let unhealthy = ControllerStatus {
             in_election: false,
             health: Health::NotResponding,
             health_reason: "nn1:8020: refused".to_owned(),
             ..standby()
         };
         assert_eq!(
-            reasons(&sick),
+            reasons(&unhealthy),
             ["not in the election: the NameNode is SERVICE_NOT_RESPONDING (nn1:8020: refused)"]
         );
-        let banned = ControllerStatus { delay_remaining_seconds: 7.25, ..sick };
+        let banned = ControllerStatus { delay_remaining_seconds: 7.25, ..unhealthy };
         assert_eq!(reasons(&banned), ["not in the election for another 7.2 s"]);
     }
 

@@ -21,7 +21,7 @@ const FIRST: Duration = Duration::from_secs(10);
 const LIMIT: Duration = Duration::from_secs(60);
 
 /// The interval at which a test checks whether a failover has begun, which must not wait for it.
-const GLANCE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The longest wait for a test that a tool asked for: it waits 5 s for a report.
 const TOOL_PATIENCE: Duration = Duration::from_secs(4);
@@ -119,7 +119,7 @@ fn jittered(interval: Duration) -> Duration {
 
 async fn failover_begins(controller: &ControllerHandle) {
     while controller.ongoing_failover().is_none() {
-        sleep(GLANCE).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

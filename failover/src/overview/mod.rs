@@ -145,7 +145,7 @@ impl Collector {
     }
 
     /// The same with all details.
-    pub(crate) async fn look(&self) -> Picture {
+    pub(crate) async fn collect_picture(&self) -> Picture {
         let (overview, views) = self.ask().await;
         Picture { overview: overview.judge(), views }
     }

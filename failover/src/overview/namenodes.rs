@@ -13,7 +13,7 @@ use hadoop_ipc::client::Target;
 use hadoop_proto::JsonProto;
 
 use super::Reader;
-use crate::cluster::{NameNodeView, knock};
+use crate::cluster::{NameNodeView, probe_port};
 use crate::namenode::{self, BoundedClient, CallOptions, Fault, FaultKind};
 use crate::rpc::PROTOCOL;
 use crate::settings::NameNodeSettings;
@@ -210,7 +210,7 @@ impl ControllerClient {
         }
         let is_java = self.memory().java_since.is_some_and(|since| since.elapsed() < JAVA_LASTS);
         if is_java {
-            let listens = knock(address, self.reader.patience()).await;
+            let listens = probe_port(address, self.reader.patience()).await;
             return ControllerAnswer::without_report(listens, Some(true));
         }
         let client = self.client(address);

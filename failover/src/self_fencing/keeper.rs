@@ -29,7 +29,7 @@ const PAUSE: Duration = Duration::from_millis(500);
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The longest wait for the NameNode's state before it is stopped.
-const LAST_LOOK: Duration = Duration::from_millis(500);
+const LAST_CHECK: Duration = Duration::from_millis(500);
 
 /// The time between two renewals while the lock is held.
 const RENEWAL: Duration = Duration::from_secs(10);
@@ -128,27 +128,27 @@ impl Keeper {
             loop {
                 // While this process stood still, another controller may have made it standby.
                 if guarded.check(controller.held_lock().is_some())
-                    && !stands_by(&namenode, LAST_LOOK).await
+                    && !stands_by(&namenode, LAST_CHECK).await
                 {
                     guarded.stop();
                 }
                 sleep(TICK).await;
             }
         };
-        let look = async {
+        let check = async {
             loop {
-                self.look().await;
+                self.check().await;
             }
         };
         tokio::select! {
             () = tick => {}
-            () = look => {}
+            () = check => {}
             _ = stopped.wait_for(|stopped| *stopped) => {}
         }
         self.end().await;
     }
 
-    async fn look(&mut self) {
+    async fn check(&mut self) {
         match self.controller.held_lock() {
             Some(lock) => {
                 self.renew(&lock).await;

@@ -47,7 +47,7 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
     if checks.is_empty() {
         bail!("no NameNode but that of this host has an address: there is nothing to fence");
     }
-    tell_controller(context).await;
+    notify_controller(context).await;
     let exit = match checks.iter().all(TargetCheck::works) {
         true => ToolExit::Clean,
         false => ToolExit::Found,
@@ -56,7 +56,7 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
 }
 
 /// Has the controller of this host test again: what it said before may not be true any more.
-async fn tell_controller(context: &Context) {
+async fn notify_controller(context: &Context) {
     let Some(local) = context.local() else { return };
     let namenodes = context.nameservices.iter().flat_map(|settings| settings.good_namenodes());
     let own = namenodes.into_iter().find(|namenode| namenode.id == local);

@@ -57,7 +57,7 @@ impl Context {
     }
 
     /// Returns the collector of the state of these nameservices.
-    pub(super) fn look_at(&self, nameservices: Vec<NameserviceSettings>) -> Collector {
+    pub(super) fn tool_collector(&self, nameservices: Vec<NameserviceSettings>) -> Collector {
         self.collector(nameservices, Reader::Tool)
     }
 

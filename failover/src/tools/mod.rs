@@ -39,21 +39,22 @@ pub mod cluster {
     };
 
     // The names of the first release.
+    pub use self::read_view as look;
     pub use crate::cluster::NodeRecord as Named;
 
     /// Queries all parts of a nameservice at the same time, each with a limit of a few seconds.
-    pub async fn look(context: &Context, settings: &NameserviceSettings) -> NameserviceView {
-        look_closely(context, settings).await.0
+    pub async fn read_view(context: &Context, settings: &NameserviceSettings) -> NameserviceView {
+        read_view_and_overview(context, settings).await.0
     }
 
     /// The same, with what the overview shows of it.
-    pub(super) async fn look_closely(
+    pub(super) async fn read_view_and_overview(
         context: &Context,
         settings: &NameserviceSettings,
     ) -> (NameserviceView, Nameservice) {
         let mut own = NameserviceSettings::all(&context.conf).unwrap_or_default();
         own.retain(|one| one.name == settings.name);
-        let mut picture = context.look_at(own).look().await;
+        let mut picture = context.tool_collector(own).collect_picture().await;
         let seen = picture.views.pop().zip(picture.overview.nameservices.pop());
         seen.unwrap_or_else(|| {
             let view = NameserviceView {
@@ -115,7 +116,7 @@ Exit status of the controller:
 Exit status of a tool:
   0  All is well
   1  Something is not
-  2  It could not be told, or the command line is wrong
+  2  The state is not known, or the command line is wrong
 
 Examples:
   zkfc-rs -formatZK

@@ -37,7 +37,7 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
         anyhow::anyhow!("cannot listen at {}: {error}; {other}", options.listen)
     })?;
     let server = match pages_for_others(&context.conf)? {
-        Some(pages) => server.telling_others(pages),
+        Some(pages) => server.open_to_others(pages),
         None => server,
     };
     let nameservices = NameserviceSettings::all(&context.conf)?;

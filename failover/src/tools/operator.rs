@@ -12,7 +12,7 @@ use serde_json::json;
 use thiserror::Error;
 
 use super::Context;
-use super::cluster::{ElectionView, NameserviceView, NodeRecord, look};
+use super::cluster::{ElectionView, NameserviceView, NodeRecord, read_view};
 use super::context::{PATIENCE, open};
 use crate::cli::confirm;
 use crate::coordination::LockSession;
@@ -63,7 +63,7 @@ pub(super) async fn pause(context: &Context, options: &PauseOptions) -> anyhow::
     session.close().await;
     done?;
     let text = format!("automatic failover of {} is paused; end it with resume", settings.name);
-    tell(options.json, json!({ "nameservice": settings.name, "paused": paused }), &text);
+    print(options.json, json!({ "nameservice": settings.name, "paused": paused }), &text);
     Ok(ToolExit::Clean)
 }
 
@@ -88,11 +88,11 @@ pub(super) async fn resume(context: &Context, options: &ResumeOptions) -> anyhow
         ),
         None => format!("automatic failover of {} was not paused", settings.name),
     };
-    tell(options.json, json!({ "nameservice": settings.name, "paused": null, "was": was }), &text);
+    print(options.json, json!({ "nameservice": settings.name, "paused": null, "was": was }), &text);
     Ok(ToolExit::Clean)
 }
 
-fn tell(as_json: bool, value: serde_json::Value, text: &str) {
+fn print(as_json: bool, value: serde_json::Value, text: &str) {
     if as_json {
         println!("{value}");
     } else {
@@ -135,7 +135,7 @@ pub(super) async fn confirm_fenced(
     };
     let settings = context.nameservice(nameservice)?;
     let namenode = NameNodeId::new(&settings.name, namenode);
-    let view = look(context, settings).await;
+    let view = read_view(context, settings).await;
     let breadcrumb = match check_target(&view, &namenode) {
         Ok(breadcrumb) => breadcrumb,
         Err(Refusal::Unknown(why)) => bail!(why),

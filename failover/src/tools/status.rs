@@ -44,9 +44,9 @@ pub struct Options {
 }
 
 pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
-    let collector = context.look_at(NameserviceSettings::all(&context.conf)?);
+    let collector = context.tool_collector(NameserviceSettings::all(&context.conf)?);
     loop {
-        let picture = collector.look().await;
+        let picture = collector.collect_picture().await;
         let printed = options.print(&picture).map(|()| exit(&picture));
         let Some(seconds) = options.watch.filter(|_| printed.is_ok()) else {
             return Ok(ToolExit::of("zkfc-rs", printed));

@@ -34,7 +34,7 @@ impl MemoryEnsemble {
     pub fn expire(&self, session: SessionId) {
         let mut state = self.state();
         state.end(session);
-        state.tell(session, SessionEvent::Expired);
+        state.notify(session, SessionEvent::Expired);
         state.sessions.remove(&session);
     }
 
@@ -44,7 +44,7 @@ impl MemoryEnsemble {
         if let Some(found) = state.sessions.get_mut(&session) {
             found.connected = false;
         }
-        state.tell(session, SessionEvent::Disconnected);
+        state.notify(session, SessionEvent::Disconnected);
     }
 
     /// Reconnects the session. A missed change of the lock is then reported.
@@ -53,9 +53,9 @@ impl MemoryEnsemble {
         let Some(found) = state.sessions.get_mut(&session) else { return };
         (found.connected, found.last_contact) = (true, Instant::now());
         let missed = std::mem::take(&mut found.missed_a_change);
-        state.tell(session, SessionEvent::Connected);
+        state.notify(session, SessionEvent::Connected);
         if missed {
-            state.tell(session, SessionEvent::LockChanged);
+            state.notify(session, SessionEvent::LockChanged);
         }
     }
 
@@ -80,7 +80,7 @@ impl MemoryEnsemble {
     pub fn refuse_credentials(&self, session: SessionId) {
         let mut state = self.state();
         state.end(session);
-        state.tell(session, SessionEvent::AuthFailed);
+        state.notify(session, SessionEvent::AuthFailed);
         state.sessions.remove(&session);
     }
 
@@ -246,7 +246,7 @@ impl State {
         }
         self.zxid += 1;
         self.lock = Some((LockOwner { session, version: 0, czxid: self.zxid }, data));
-        self.tell_watchers(SessionEvent::LockCreated);
+        self.notify_watchers(SessionEvent::LockCreated);
         Ok(())
     }
 
@@ -263,7 +263,7 @@ impl State {
             return Err(LockError::BadVersion);
         }
         self.lock = Some((LockOwner { version: LockOwner::MARKED, ..*owner }, data));
-        self.tell_watchers(SessionEvent::LockChanged);
+        self.notify_watchers(SessionEvent::LockChanged);
         Ok(())
     }
 
@@ -323,7 +323,7 @@ impl State {
 
     fn delete_lock(&mut self) {
         if self.lock.take().is_some() {
-            self.tell_watchers(SessionEvent::LockDeleted);
+            self.notify_watchers(SessionEvent::LockDeleted);
         }
     }
 
@@ -349,7 +349,7 @@ impl State {
         self.faults.get_mut(&request)?.pop_front()
     }
 
-    fn tell(&self, session: SessionId, event: SessionEvent) {
+    fn notify(&self, session: SessionId, event: SessionEvent) {
         if let Some(found) = self.sessions.get(&session) {
             // The receiver may be gone; that is not an error of the ensemble.
             let _ = found.events.send(event);
@@ -357,7 +357,7 @@ impl State {
     }
 
     /// Fires each watch once; for disconnected sessions when they reconnect.
-    fn tell_watchers(&mut self, event: SessionEvent) {
+    fn notify_watchers(&mut self, event: SessionEvent) {
         for session in self.sessions.values_mut().filter(|session| session.watching) {
             session.watching = false;
             if session.connected {

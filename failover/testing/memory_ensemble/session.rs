@@ -146,7 +146,7 @@ pub struct MemoryLedger {
 #[derive(Debug, Default)]
 pub(super) struct Kept {
     history: History,
-    standing: OperatorRequests,
+    operator_requests: OperatorRequests,
     changed: Arc<tokio::sync::Notify>,
 }
 
@@ -186,15 +186,15 @@ impl Ledger for MemoryLedger {
     }
 
     fn pause(&self, paused: Pause) -> LedgerAnswer<'_, ()> {
-        self.ask(|state| state.kept.standing.paused = Some(paused))
+        self.ask(|state| state.kept.operator_requests.paused = Some(paused))
     }
 
     fn resume(&self) -> LedgerAnswer<'_, bool> {
-        self.ask(|state| state.kept.standing.paused.take().is_some())
+        self.ask(|state| state.kept.operator_requests.paused.take().is_some())
     }
 
     fn paused(&self) -> LedgerAnswer<'_, Option<Pause>> {
-        self.ask(|state| state.kept.standing.paused.clone())
+        self.ask(|state| state.kept.operator_requests.paused.clone())
     }
 
     fn confirm_fenced(&self, confirmation: Confirmation) -> LedgerAnswer<'_, ()> {
@@ -203,21 +203,21 @@ impl Ledger for MemoryLedger {
             if mzxid != Some(confirmation.breadcrumb_mzxid) {
                 return Err(LedgerError::BreadcrumbChanged);
             }
-            state.kept.standing.confirmation = Some(confirmation);
+            state.kept.operator_requests.confirmation = Some(confirmation);
             Ok(())
         });
         Box::pin(ready(left.flatten()))
     }
 
     fn confirmation(&self) -> LedgerAnswer<'_, Option<Confirmation>> {
-        self.ask(|state| state.kept.standing.confirmation.clone())
+        self.ask(|state| state.kept.operator_requests.confirmation.clone())
     }
 
     fn take_confirmation(&self, version: i32) -> LedgerAnswer<'_, Option<Confirmation>> {
         self.ask(move |state| {
             let mzxid = state.breadcrumb_mzxid();
             let is_asked = state.breadcrumb.as_ref().is_some_and(|found| found.version == version);
-            let left = &mut state.kept.standing.confirmation;
+            let left = &mut state.kept.operator_requests.confirmation;
             left.take_if(|left| is_asked && mzxid == Some(left.breadcrumb_mzxid))
         })
     }
@@ -226,13 +226,13 @@ impl Ledger for MemoryLedger {
         Box::pin(async move {
             loop {
                 let changed = Arc::clone(&self.ensemble.state().kept.changed);
-                let mut told = std::pin::pin!(changed.notified());
-                told.as_mut().enable();
-                let now = self.ensemble.state().kept.standing.clone();
+                let mut notified = std::pin::pin!(changed.notified());
+                notified.as_mut().enable();
+                let now = self.ensemble.state().kept.operator_requests.clone();
                 if now != seen {
                     return Ok(now);
                 }
-                told.await;
+                notified.await;
             }
         })
     }
@@ -263,12 +263,12 @@ mod tests {
         one.create_lock(DATA).await.unwrap();
         assert_eq!(two.create_lock(DATA).await, Err(LockError::NodeExists));
         assert_eq!(two.stat_lock().await.unwrap().unwrap().session, one.id());
-        let mut told = two.events();
+        let mut notified = two.events();
         one.close().await;
-        assert_eq!(told.try_recv(), Ok(SessionEvent::LockDeleted));
+        assert_eq!(notified.try_recv(), Ok(SessionEvent::LockDeleted));
         one.create_lock(DATA).await.unwrap_err();
         two.create_lock(DATA).await.unwrap();
-        assert!(told.try_recv().is_err(), "the watch was used up");
+        assert!(notified.try_recv().is_err(), "the watch was used up");
     }
 
     #[tokio::test]
@@ -282,10 +282,10 @@ mod tests {
         ensemble.expire(one.id());
         assert_eq!(ensemble.lock(), None);
         assert_eq!(one.stat_lock().await, Err(LockError::SessionExpired));
-        let mut told = one.events();
-        assert_eq!(told.recv().await, Some(SessionEvent::Disconnected));
-        assert_eq!(told.recv().await, Some(SessionEvent::Expired));
-        assert_eq!(told.recv().await, None);
+        let mut notified = one.events();
+        assert_eq!(notified.recv().await, Some(SessionEvent::Disconnected));
+        assert_eq!(notified.recv().await, Some(SessionEvent::Expired));
+        assert_eq!(notified.recv().await, None);
     }
 
     #[tokio::test]

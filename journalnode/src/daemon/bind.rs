@@ -34,18 +34,18 @@ pub(super) fn bind_web(
     sockets: &mut Sockets,
 ) -> Result<HttpServer, StartError> {
     let options = HttpOptions::from_conf(conf)?;
-    let mut entrances = Vec::new();
+    let mut listeners = Vec::new();
     if let Some(address) = settings.web.http {
         let keys = [HTTP_ADDRESS, HTTP_BIND_HOST];
-        entrances.push(bind_port((Endpoint::Http, address), None, keys, sockets)?);
+        listeners.push(bind_port((Endpoint::Http, address), None, keys, sockets)?);
     }
     if let Some(HttpsOptions { address, tls }) = &settings.web.https {
         let (tls, keys) = (ServerTls::open(tls.clone())?, [HTTPS_ADDRESS, HTTPS_BIND_HOST]);
-        entrances.push(bind_port((Endpoint::Https, *address), Some(tls), keys, sockets)?);
+        listeners.push(bind_port((Endpoint::Https, *address), Some(tls), keys, sockets)?);
     }
-    let mut entrances = entrances.into_iter();
-    let first = entrances.next().ok_or(StartError::NoEntrance)?;
-    Ok(HttpServer::on(first, entrances.next(), options))
+    let mut listeners = listeners.into_iter();
+    let first = listeners.next().ok_or(StartError::NoEntrance)?;
+    Ok(HttpServer::on(first, listeners.next(), options))
 }
 
 fn bind_port(
@@ -74,7 +74,7 @@ pub(super) async fn bind_rpc(
     sockets: &mut Sockets,
 ) -> Result<Server, StartError> {
     let protocols: Vec<Arc<dyn Protocol>> = vec![
-        Arc::new(QJournalProtocol::new(Arc::clone(node), http.clone()).telling(callers)),
+        Arc::new(QJournalProtocol::new(Arc::clone(node), http.clone()).with_known_callers(callers)),
         Arc::new(InterQJournalProtocol::new(Arc::clone(node), http)),
     ];
     let bound = match sockets.take(Endpoint::Rpc, address) {

@@ -130,8 +130,8 @@ impl Daemon {
         };
         let asked = settings.rpc_address;
         let callers = access.filter.as_ref().and_then(Filter::known_callers).map(Arc::clone);
-        let told = (HttpAddress::of(http.main_entrance()), callers);
-        let rpc = bind_rpc(asked, options, &node, told, sockets).await?;
+        let web = (HttpAddress::of(http.main_listener()), callers);
+        let rpc = bind_rpc(asked, options, &node, web, sockets).await?;
         let (inspect, inspect_reachable) = bind_inspect(&settings.inspect, sockets).await;
         let addresses = Addresses {
             rpc: settings.rpc_address,
@@ -141,10 +141,10 @@ impl Daemon {
         };
         log_configuration(&conf, &node);
         // Java writes the bound addresses back, and /conf shows them.
-        for entrance in http.entrances() {
-            let is_https = entrance.scheme() == Scheme::HTTPS;
+        for listener in http.listeners() {
+            let is_https = listener.scheme() == Scheme::HTTPS;
             let key = if is_https { HTTPS_ADDRESS } else { HTTP_ADDRESS };
-            conf.set(key, &entrance.address().to_string(), "programmatically");
+            conf.set(key, &listener.address().to_string(), "programmatically");
         }
         let site = Arc::new(Site {
             node: Arc::clone(&node),
@@ -262,7 +262,7 @@ impl Daemon {
         let inspect = self.inspect.as_ref().map(InspectServer::listener);
         // In the order of the addresses: HTTPS is the last one.
         let (http, https): (Vec<_>, Vec<_>) =
-            self.http.entrances().partition(|entrance| entrance.scheme() == Scheme::HTTP);
+            self.http.listeners().partition(|listener| listener.scheme() == Scheme::HTTP);
         let sockets = [self.rpc.listener()].into_iter();
         let sockets = sockets.chain(http.into_iter().map(HttpListener::listener)).chain(inspect);
         let sockets = sockets.chain(https.into_iter().map(HttpListener::listener));
@@ -270,7 +270,7 @@ impl Daemon {
         let sockets = sockets.inspect_err(|error| warn!("no hand-over is possible: {error}"));
         Some(HandOverState {
             node: Arc::clone(&self.node),
-            passage: self.rpc.passage(),
+            control: self.rpc.hand_over_control(),
             addresses: self.addresses,
             sockets: sockets.ok()?,
         })
@@ -344,9 +344,9 @@ fn journal_node(
 
 /// Returns `, HTTP on ADDRESS, HTTPS on ADDRESS`, without a port that is off.
 fn web_addresses(server: &HttpServer) -> String {
-    let each = server.entrances().map(|entrance| {
-        let scheme = entrance.scheme().as_str().to_ascii_uppercase();
-        format!(", {scheme} on {}", entrance.address())
+    let each = server.listeners().map(|listener| {
+        let scheme = listener.scheme().as_str().to_ascii_uppercase();
+        format!(", {scheme} on {}", listener.address())
     });
     each.collect()
 }

@@ -51,10 +51,10 @@ impl ShutdownCause {
                 exit = stop.as_mut() => return Self::Stopped(exit),
                 () = replaceable.asked() => {}
             }
-            let mut told = None;
-            let stopped = async { told = Some(stop.as_mut().await) };
+            let mut requested = None;
+            let stopped = async { requested = Some(stop.as_mut().await) };
             let HandOverTrigger { program, offer, .. } = &replaceable;
-            match (Successor::install(program, offer, stopped).await, told) {
+            match (Successor::install(program, offer, stopped).await, requested) {
                 (Ok(successor), _) => return Self::Replaced(successor),
                 (Err(_), Some(exit)) => return Self::Stopped(exit),
                 (Err(error), None) => {

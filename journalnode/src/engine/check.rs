@@ -69,7 +69,7 @@ pub(super) fn write_request(draft: &mut Draft<'_>, info: &RequestInfo) -> Result
 mod tests {
     use std::fmt::Debug;
 
-    use crate::engine::fixture::{Given, batch, decided, info, segment, telling};
+    use crate::engine::fixture::{Given, batch, decided, info, segment, with_committed};
     use crate::engine::{
         AcceptRecovery, Decision, Effect, Facts, FinalizeLogSegment, PrepareRecovery, PurgeLogs,
         RequestInfo, StartLogSegment, State, accept_recovery, finalize_log_segment, heartbeat,
@@ -115,7 +115,7 @@ mod tests {
     fn jn_046_a_lower_epoch_is_fenced_and_changes_nothing() {
         let state = promised_3();
         let why = ("IOException", "is less than the last promised epoch 3");
-        for request in [info(2, 99), info(0, 99), info(-1, 99), telling(2, 99, 99)] {
+        for request in [info(2, 99), info(0, 99), info(-1, 99), with_committed(2, 99, 99)] {
             is_refused(&state, heartbeat(&state, &request), why);
             refuses_every_writer(&state, request, why);
         }
@@ -144,7 +144,7 @@ mod tests {
                 state.last_promised_epoch = Epoch(7);
                 state.ipc_serial = State::NO_SERIAL;
             });
-        decided(&state, heartbeat(&state, &telling(7, 4, 49)))
+        decided(&state, heartbeat(&state, &with_committed(7, 4, 49)))
             .fails("IllegalArgumentException", "committed txid backward from 50 to 49")
             .does([promise, Effect::NoteIpcSerial(4)])
             .leaves(|state| {
@@ -173,11 +173,11 @@ mod tests {
     #[test]
     fn jn_049_the_committed_txid_moves_forward_only() {
         let state = promised_3();
-        decided(&state, heartbeat(&state, &telling(3, 11, 49)))
+        decided(&state, heartbeat(&state, &with_committed(3, 11, 49)))
             .fails("IllegalArgumentException", "committed txid backward from 50 to 49")
             .does([Effect::NoteIpcSerial(11)])
             .leaves(|state| state.ipc_serial = 11);
-        decided(&state, heartbeat(&state, &telling(3, 11, 51)))
+        decided(&state, heartbeat(&state, &with_committed(3, 11, 51)))
             .answers(())
             .does([Effect::NoteIpcSerial(11), Effect::SetCommittedTxId(TxId(51))])
             .leaves(|state| {
@@ -189,7 +189,7 @@ mod tests {
     #[test]
     fn jn_049_unknown_counts_as_minus_12345() {
         let state = Given::formatted().state();
-        decided(&state, heartbeat(&state, &telling(0, 0, -12346)))
+        decided(&state, heartbeat(&state, &with_committed(0, 0, -12346)))
             .fails("IllegalArgumentException", "backward from -12345 to -12346")
             .does([Effect::NoteIpcSerial(0)])
             .leaves(|state| state.ipc_serial = 0);
@@ -198,7 +198,7 @@ mod tests {
     #[test]
     fn jn_050_without_a_committed_txid_the_known_one_stays() {
         let state = promised_3();
-        for request in [info(3, 11), telling(3, 11, 50)] {
+        for request in [info(3, 11), with_committed(3, 11, 50)] {
             decided(&state, heartbeat(&state, &request))
                 .does([Effect::NoteIpcSerial(11)])
                 .answers(())
@@ -210,7 +210,7 @@ mod tests {
     fn an_unformatted_journal_has_no_file_to_promise_in() {
         let state = Given::unformatted().state();
         let cases: [(RequestInfo, &[Effect]); 2] =
-            [(info(1, 0), &[]), (telling(0, 0, 5), &[Effect::NoteIpcSerial(0)])];
+            [(info(1, 0), &[]), (with_committed(0, 0, 5), &[Effect::NoteIpcSerial(0)])];
         for (request, effects) in cases {
             let decided = decided(&state, heartbeat(&state, &request))
                 .fails("JournalNotFormattedException", "not formatted");

@@ -22,9 +22,9 @@ pub(crate) fn http_base(host: &str, from_url: Option<&str>, http_port: u32) -> S
     base(host, from_url.and_then(|url| Url::parse(url).ok()).as_ref(), http_port)
 }
 
-fn base(host: &str, said: Option<&Url>, http_port: u32) -> String {
-    let scheme = said.map_or("http", Url::scheme);
-    let port = said.and_then(Url::port_or_known_default).map_or(http_port, u32::from);
+fn base(host: &str, announced: Option<&Url>, http_port: u32) -> String {
+    let scheme = announced.map_or("http", Url::scheme);
+    let port = announced.and_then(Url::port_or_known_default).map_or(http_port, u32::from);
     match host.contains(':') {
         true => format!("{scheme}://[{host}]:{port}"),
         false => format!("{scheme}://{host}:{port}"),

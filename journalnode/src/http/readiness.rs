@@ -42,7 +42,7 @@ impl Readiness {
         for status in statuses {
             let id = status.id.to_string();
             readiness.seen.insert(id.clone());
-            match trouble(status) {
+            match fault(status) {
                 Some(reason) => readiness.reasons.push(reason),
                 None if status.is_formatted() => readiness.add_journal(id, status.standing),
                 None => readiness.waiting.push(id),
@@ -92,7 +92,7 @@ impl Readiness {
         }
     }
 
-    pub(super) fn look_at(&mut self, directory: &Path) {
+    pub(super) fn check_directory(&mut self, directory: &Path) {
         let needed = Access::READ_OK | Access::WRITE_OK | Access::EXEC_OK;
         if let Err(error) = access(directory, needed) {
             let error = std::io::Error::from(error);
@@ -110,7 +110,7 @@ impl Readiness {
     }
 }
 
-fn trouble(status: &JournalStatus) -> Option<String> {
+fn fault(status: &JournalStatus) -> Option<String> {
     let id = &status.id;
     if let Some(reason) = &status.out_of_service {
         return Some(format!("journal {id} is out of service: {reason}"));
@@ -162,19 +162,19 @@ pub(super) async fn live() -> Response<Body> {
 /// Serves `/ready`: 200 if this node is in step with the writer, or honestly idle; else 503 with
 /// the reasons.
 pub(super) async fn ready(State(shared): State<Arc<Shared>>) -> Response<Body> {
-    let look = spawn_blocking(move || {
+    let reading = spawn_blocking(move || {
         let statuses: Vec<JournalStatus> =
             shared.site.node.loaded().iter().map(|journal| journal.status()).collect();
         let mut readiness = Readiness::of(&statuses);
         readiness.failed(shared.site.node.failed());
         let standing = shared.site.node.relation_of_unloaded();
         for directory in shared.site.node.directories().used() {
-            readiness.look_at(&directory);
+            readiness.check_directory(&directory);
             readiness.add_unloaded(&directory, standing);
         }
         readiness.finish()
     });
-    let readiness = look.await.unwrap_or_default();
+    let readiness = reading.await.unwrap_or_default();
     // Texts and lists always have a JSON form.
     let mut response = page(JSON, serde_json::to_string(&readiness).unwrap_or_default());
     if !readiness.is_ready() {
@@ -290,22 +290,22 @@ mod tests {
             fs::write(current.join("last-promised-epoch"), promised).unwrap();
         }
         fs::create_dir(edits.path().join("lost+found")).unwrap();
-        let look = |standing| {
+        let reading = |standing| {
             let mut readiness = Readiness::of(&[status("loaded", true)]);
             readiness.add_unloaded(edits.path(), standing);
             readiness.finish()
         };
-        let early = look(WriterRelation::AwaitingWriter { idle_in: Duration::from_secs(9) });
+        let early = reading(WriterRelation::AwaitingWriter { idle_in: Duration::from_secs(9) });
         assert!(!early.is_ready() && early.reasons[0].contains("ns1 waits for the writer"));
         assert_eq!(early.reasons.len(), 1);
-        let late = look(WriterRelation::Idle);
+        let late = reading(WriterRelation::Idle);
         assert_eq!((late.is_ready(), late.idle), (true, vec!["loaded".into(), "ns1".into()]));
     }
 
     #[test]
     fn a_directory_that_is_gone_makes_the_node_not_ready() {
         let mut readiness = Readiness::of(&[]);
-        readiness.look_at(Path::new("/nonexistent"));
+        readiness.check_directory(Path::new("/nonexistent"));
         assert!(!readiness.finish().is_ready());
     }
 }

@@ -133,11 +133,11 @@ async fn is_forbidden(shared: &Arc<Shared>, uri: Uri, caller: Caller) -> bool {
     }
     let shared = Arc::clone(shared);
     // Group lookups block. If one fails, access is denied.
-    let look = spawn_blocking(move || {
+    let reading = spawn_blocking(move || {
         let site = &shared.site;
         is_refused(&site.conf, site.groups.as_ref(), uri.query(), caller.user())
     });
-    look.await.unwrap_or(true)
+    reading.await.unwrap_or(true)
 }
 
 fn forbidden(request: &Request) -> Response<Body> {

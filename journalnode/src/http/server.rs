@@ -66,13 +66,25 @@ impl HttpServer {
     }
 
     /// Returns the listeners, in the order in which they were given.
-    pub fn entrances(&self) -> impl Iterator<Item = &HttpListener> {
+    pub fn listeners(&self) -> impl Iterator<Item = &HttpListener> {
         [&self.first].into_iter().chain(&self.second)
     }
 
+    /// The name of an earlier release.
+    #[deprecated(note = "it is now `listeners`")]
+    pub fn entrances(&self) -> impl Iterator<Item = &HttpListener> {
+        self.listeners()
+    }
+
     /// Returns the listener announced to peers.
-    pub fn main_entrance(&self) -> &HttpListener {
+    pub fn main_listener(&self) -> &HttpListener {
         &self.first
+    }
+
+    /// The name of an earlier release.
+    #[deprecated(note = "it is now `main_listener`")]
+    pub fn main_entrance(&self) -> &HttpListener {
+        self.main_listener()
     }
 
     /// Returns the address of that listener.
@@ -93,8 +105,8 @@ impl HttpServer {
         let shared = Shared { overview, credentials, ..shared };
         let router = router::router(Arc::new(shared));
         let (options, stop) = (Arc::new(options), CancellationToken::new());
-        let serving = [Some(first), second].into_iter().flatten().map(|entrance| {
-            entrance.serve(router.clone(), Arc::clone(&options), blocking, stop.clone())
+        let serving = [Some(first), second].into_iter().flatten().map(|listener| {
+            listener.serve(router.clone(), Arc::clone(&options), blocking, stop.clone())
         });
         let stopping = async {
             shutdown.await;

@@ -28,7 +28,7 @@ pub(crate) struct IndexContext<'a> {
 /// A journal, with the state of its entries in the index.
 #[derive(Debug)]
 pub(crate) struct IndexedJournal {
-    glance: Option<JournalSummary>,
+    summary: Option<JournalSummary>,
     indexed: BTreeSet<SegmentFile>,
     checkpoints: BTreeMap<TxId, Checkpoint>,
     newest: Option<SegmentFile>,
@@ -42,12 +42,12 @@ pub(crate) struct IndexedJournal {
 impl IndexedJournal {
     /// Takes up a formatted journal where the index left it.
     pub(crate) fn begin(
-        tools: IndexContext<'_>,
+        context: IndexContext<'_>,
         journal: &Journal,
         namespace: &KnownJournal,
         waiting: &[HistoryEvent],
     ) -> Result<Self, StoreError> {
-        let (entries, id) = (tools.entries, journal.id());
+        let (entries, id) = (context.entries, journal.id());
         let known = entries.known(id)?;
         let mut seeded = None;
         if known.as_ref() != Some(namespace) {
@@ -57,15 +57,15 @@ impl IndexedJournal {
         if known.is_none() {
             let segments = journal.finished_segments();
             // A segment is listed after its event was queued: ask for those only now.
-            let waiting = [waiting, &tools.shared.queued()].concat();
+            let waiting = [waiting, &context.shared.queued()].concat();
             let seeds = seeds(journal, &segments, &waiting);
             seeded = Some(segments.len()).filter(|_| !seeds.is_empty());
             entries.append_events(id, &seeds)?;
         }
         let checkpoints = entries.checkpoints(id)?;
-        tools.shared.set_checkpoints(id, checkpoints.clone());
+        context.shared.set_checkpoints(id, checkpoints.clone());
         Ok(Self {
-            glance: None,
+            summary: None,
             indexed: entries.finished(id)?,
             checkpoints,
             newest: None,
@@ -95,29 +95,36 @@ impl IndexedJournal {
     }
 
     /// Drops segments that are gone, lists missing ones, and reads on in the one being written.
-    pub(crate) fn look(&mut self, tools: IndexContext<'_>, journal: &Journal) -> Result<(), Fault> {
-        let glance = journal.glance();
-        if self.glance == Some(glance) {
+    pub(crate) fn update(
+        &mut self,
+        context: IndexContext<'_>,
+        journal: &Journal,
+    ) -> Result<(), Fault> {
+        let summary = journal.summary();
+        if self.summary == Some(summary) {
             return Ok(());
         }
-        let relisted = self.glance.is_none_or(|before| before.files != glance.files);
-        let unfinished =
-            if relisted { self.relist(tools, journal)? } else { glance.open.into_iter().collect() };
+        let relisted = self.summary.is_none_or(|before| before.files != summary.files);
+        let unfinished = if relisted {
+            self.relist(context, journal)?
+        } else {
+            summary.open.into_iter().collect()
+        };
         for first in unfinished {
-            match self.read_unfinished(tools, journal, first, glance.highest_written) {
+            match self.read_unfinished(context, journal, first, summary.highest_written) {
                 // It was finished in between, or the scrub will report it.
                 Err(Fault::File(why)) => debug!(journal = %journal.id(), "not indexed: {why}"),
                 read => read?,
             }
         }
-        self.glance = Some(glance);
+        self.summary = Some(summary);
         Ok(())
     }
 
     /// Returns the segments in progress.
     fn relist(
         &mut self,
-        tools: IndexContext<'_>,
+        context: IndexContext<'_>,
         journal: &Journal,
     ) -> Result<Vec<TxId>, StoreError> {
         let (id, segments) = (journal.id(), journal.segments());
@@ -127,16 +134,16 @@ impl IndexedJournal {
         let finished: BTreeSet<SegmentFile> = finished.collect();
         let gone: Vec<_> = self.indexed.difference(&finished).copied().collect();
         if !gone.is_empty() {
-            tools.entries.forget_finished(id, &gone)?;
+            context.entries.forget_finished(id, &gone)?;
             self.indexed.retain(|file| finished.contains(file));
         }
         let ended = self.checkpoints.keys().filter(|first| !unfinished.contains(first));
         for first in ended.copied().collect::<Vec<_>>() {
             let begins = |file: &SegmentFile| file.first == first;
             let is_finished = finished.range(SegmentFile::in_progress(first)..).next();
-            tools.entries.forget_unfinished(id, first, is_finished.is_some_and(begins))?;
+            context.entries.forget_unfinished(id, first, is_finished.is_some_and(begins))?;
             self.checkpoints.remove(&first);
-            tools.shared.forget_checkpoint(id, first);
+            context.shared.forget_checkpoint(id, first);
         }
         let now = Instant::now();
         self.later.retain(|file, until| finished.contains(file) && *until > now);
@@ -148,14 +155,14 @@ impl IndexedJournal {
 
     fn read_unfinished(
         &mut self,
-        tools: IndexContext<'_>,
+        context: IndexContext<'_>,
         journal: &Journal,
         first: TxId,
         through: TxId,
     ) -> Result<(), Fault> {
-        let (id, entries) = (journal.id(), tools.entries);
+        let (id, entries) = (journal.id(), context.entries);
         let opened = journal.files().open_segment(SegmentFile::in_progress(first))?;
-        let file = PacedFile::growing(opened.file.as_ref(), tools.pace);
+        let file = PacedFile::growing(opened.file.as_ref(), context.pace);
         let Some(mut walk) = SegmentWalk::begin(&file, first)? else { return Ok(()) };
         if let Some(checkpoint) = self.checkpoints.get(&first).copied() {
             let kept = entries.position_in(id, first, checkpoint.last)?;
@@ -163,14 +170,14 @@ impl IndexedJournal {
                 info!(journal = %id, segment = first.0, "the segment in progress is another one \
                     than before; it is read from its begin");
                 self.checkpoints.remove(&first);
-                tools.shared.forget_checkpoint(id, first);
+                context.shared.forget_checkpoint(id, first);
                 entries.forget_unfinished(id, first, false)?;
             }
         }
         walk.read(through, |positions, at| {
             entries.write_positions(id, positions, Some((first, at)))?;
             self.checkpoints.insert(first, at);
-            tools.shared.set_checkpoint(id, first, at);
+            context.shared.set_checkpoint(id, first, at);
             Ok(())
         })
     }
@@ -178,11 +185,11 @@ impl IndexedJournal {
     /// Reads one finished segment, the newest that is missing.
     pub(crate) fn index_next(
         &mut self,
-        tools: IndexContext<'_>,
+        context: IndexContext<'_>,
         journal: &Journal,
     ) -> Result<(), Fault> {
         let Some(file) = self.missing.last().copied() else { return Ok(()) };
-        let done = match self.read_finished(tools, journal, file) {
+        let done = match self.read_finished(context, journal, file) {
             Err(Fault::File(why)) => {
                 debug!(journal = %journal.id(), "{file} is not indexed: {why}");
                 false
@@ -201,18 +208,18 @@ impl IndexedJournal {
     /// Reads a finished segment. Returns false if its content does not match its name.
     fn read_finished(
         &self,
-        tools: IndexContext<'_>,
+        context: IndexContext<'_>,
         journal: &Journal,
         segment: SegmentFile,
     ) -> Result<bool, Fault> {
-        let (id, entries) = (journal.id(), tools.entries);
+        let (id, entries) = (journal.id(), context.entries);
         let last = segment.last.unwrap_or(segment.first);
         let opened = journal.files().open_segment(segment)?;
         // The newest one is what standbys are about to read.
         let file = if Some(segment) == self.newest {
-            PacedFile::cached(opened.file.as_ref(), tools.pace)
+            PacedFile::cached(opened.file.as_ref(), context.pace)
         } else {
-            PacedFile::new(opened.file.as_ref(), tools.pace)
+            PacedFile::new(opened.file.as_ref(), context.pace)
         };
         let Some(mut walk) = SegmentWalk::begin(&file, segment.first)? else { return Ok(false) };
         walk.read(last, |positions, _| entries.write_positions(id, positions, None))?;
@@ -236,13 +243,13 @@ fn seeds(
     let kept = segments.len().saturating_sub(MAX_EVENTS as usize);
     let segments = segments.get(kept..).unwrap_or_default();
     let waiting: Vec<_> = waiting.iter().filter(|event| event.journal == *journal.id()).collect();
-    let told_from = waiting.first().map(|event| event.at);
+    let recorded_from = waiting.first().map(|event| event.at);
     let events = segments.iter().filter_map(|file| {
         let what = HistoryKind::SegmentFinalized { first: file.first, last: file.last? };
         let at = finished_at(journal, *file)?;
-        let is_told = told_from.is_some_and(|from| at >= from)
+        let is_recorded = recorded_from.is_some_and(|from| at >= from)
             || waiting.iter().any(|event| event.what == what);
-        (!is_told).then(|| event(journal, at, what))
+        (!is_recorded).then(|| event(journal, at, what))
     });
     let mut events: Vec<_> = events.collect();
     events.sort_by_key(|event| event.at);

@@ -25,7 +25,7 @@ use crate::storage::paced_file::ReadPace;
 use crate::types::JournalId;
 
 /// The interval at which every journal is checked.
-const LOOK: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The journals of a process, with the index that is to hold them.
 pub trait Journals: Debug + Send + Sync {
@@ -58,22 +58,22 @@ impl Follower {
         let Some(directory) = self.index.0.options.directory.clone() else { return };
         let (journals, shared, pace) =
             (Arc::clone(&self.journals), Arc::clone(&self.index.0), Arc::clone(&self.pace));
-        let mut look = IndexLoop::new(journals, shared, pace, &directory);
+        let mut index_loop = IndexLoop::new(journals, shared, pace, &directory);
         while !self.stopping.is_cancelled() {
-            let looked = spawn_blocking(move || {
-                let more = look.look();
-                (look, more)
+            let updated = spawn_blocking(move || {
+                let more = index_loop.update();
+                (index_loop, more)
             });
             let more;
-            (look, more) = match looked.await {
-                Ok(looked) => looked,
+            (index_loop, more) = match updated.await {
+                Ok(updated) => updated,
                 Err(panic) => return self.give_up(&panic.to_string()),
             };
             if !more {
-                self.stopping.run_until_cancelled(sleep(LOOK)).await;
+                self.stopping.run_until_cancelled(sleep(POLL_INTERVAL)).await;
             }
         }
-        if let Err(panic) = spawn_blocking(move || look.close()).await {
+        if let Err(panic) = spawn_blocking(move || index_loop.close()).await {
             error!("the index was not closed: {panic}");
         }
     }
@@ -101,7 +101,7 @@ struct IndexLoop {
     journals: Arc<dyn Journals>,
     shared: Arc<Shared>,
     pace: Arc<ReadPace>,
-    keeper: StoreManager,
+    store: StoreManager,
     generation: u64,
     followed: BTreeMap<JournalId, IndexedJournal>,
     rebuild: Option<Rebuild>,
@@ -114,20 +114,20 @@ impl IndexLoop {
         pace: Arc<ReadPace>,
         directory: &Path,
     ) -> Self {
-        let keeper = StoreManager::new(Arc::clone(&shared), directory);
+        let store = StoreManager::new(Arc::clone(&shared), directory);
         let (followed, rebuild) = (BTreeMap::new(), None);
-        Self { journals, shared, pace, keeper, generation: 0, followed, rebuild }
+        Self { journals, shared, pace, store, generation: 0, followed, rebuild }
     }
 
     /// Looks once. Whether there is more to do at once.
-    fn look(&mut self) -> bool {
-        let Some(entries) = self.keeper.entries() else { return false };
-        let looked = self.follow(&entries);
+    fn update(&mut self) -> bool {
+        let Some(entries) = self.store.entries() else { return false };
+        let updated = self.follow(&entries);
         drop(entries);
-        match looked {
+        match updated {
             Ok(more) => more,
             Err(Fault::Store(error)) => {
-                self.keeper.failed(&error);
+                self.store.failed(&error);
                 false
             }
             Err(Fault::File(_) | Fault::Stopped) => false,
@@ -141,7 +141,7 @@ impl IndexLoop {
         {
             warn!("the last events of the history were not written: {error}");
         }
-        self.keeper.close();
+        self.store.close();
     }
 
     fn follow(&mut self, entries: &Entries) -> Result<bool, Fault> {
@@ -151,7 +151,7 @@ impl IndexLoop {
         }
         let journals = self.journals.loaded();
         self.followed.retain(|id, _| journals.iter().any(|journal| journal.id() == id));
-        self.look_at_all(entries, &journals)?;
+        self.update_all(entries, &journals)?;
         self.index_finished(entries, &journals)?;
         self.publish(&journals);
         Ok(self.missing() > 0)
@@ -159,25 +159,26 @@ impl IndexLoop {
 
     /// Takes up the journals that are new here before their events are written: a history
     /// begins with what was before them.
-    fn look_at_all(&mut self, entries: &Entries, journals: &[Arc<Journal>]) -> Result<(), Fault> {
+    fn update_all(&mut self, entries: &Entries, journals: &[Arc<Journal>]) -> Result<(), Fault> {
         let waiting = self.shared.take_queued();
-        let taken_up =
-            journals.iter().try_for_each(|journal| self.take_up(entries, journal, &waiting));
-        let written = taken_up.and_then(|()| self.write(entries, &waiting));
+        let started = journals
+            .iter()
+            .try_for_each(|journal| self.start_following(entries, journal, &waiting));
+        let written = started.and_then(|()| self.write(entries, &waiting));
         if let Err(error) = written {
             self.shared.counters.events_dropped.fetch_add(waiting.len() as u64, Relaxed);
             return Err(error.into());
         }
-        let tools = IndexContext { shared: &self.shared, entries, pace: &self.pace };
+        let context = IndexContext { shared: &self.shared, entries, pace: &self.pace };
         for journal in journals {
             if let Some(followed) = self.followed.get_mut(journal.id()) {
-                followed.look(tools, journal)?;
+                followed.update(context, journal)?;
             }
         }
         Ok(())
     }
 
-    fn take_up(
+    fn start_following(
         &mut self,
         entries: &Entries,
         journal: &Journal,
@@ -193,9 +194,9 @@ impl IndexLoop {
         }
         let Some(namespace) = journal.namespace() else { return Ok(()) };
         if !self.followed.contains_key(journal.id()) {
-            let tools = IndexContext { shared: &self.shared, entries, pace: &self.pace };
+            let context = IndexContext { shared: &self.shared, entries, pace: &self.pace };
             let namespace = KnownJournal::of(&namespace);
-            let followed = IndexedJournal::begin(tools, journal, &namespace, waiting)?;
+            let followed = IndexedJournal::begin(context, journal, &namespace, waiting)?;
             self.followed.insert(journal.id().clone(), followed);
         }
         Ok(())
@@ -225,10 +226,10 @@ impl IndexLoop {
                 self.followed.get(journal.id()).is_some_and(|followed| followed.missing() > 0)
             });
             let Some(journal) = next else { break };
-            self.tell(missing);
-            let tools = IndexContext { shared: &self.shared, entries, pace: &self.pace };
+            self.publish_state(missing);
+            let context = IndexContext { shared: &self.shared, entries, pace: &self.pace };
             if let Some(followed) = self.followed.get_mut(journal.id()) {
-                followed.index_next(tools, journal)?;
+                followed.index_next(context, journal)?;
             }
             if let Some(rebuild) = &mut self.rebuild {
                 rebuild.read_one();
@@ -258,10 +259,10 @@ impl IndexLoop {
                 }
             }
         }
-        self.tell(missing);
+        self.publish_state(missing);
     }
 
-    fn tell(&mut self, missing: u64) {
+    fn publish_state(&mut self, missing: u64) {
         let rebuilding = self.rebuild.as_mut().map(|rebuild| rebuild.state(missing));
         let (state, left) = rebuilding.unwrap_or((IndexState::Ready, None));
         self.shared.set_rebuild_left(left);

@@ -11,17 +11,17 @@ use super::IndexState;
 const MANY: u64 = 8;
 
 /// The time until progress is first logged: most rebuilds are complete by then.
-const FIRST_TOLD: Duration = Duration::from_secs(10);
+const FIRST_REPORT: Duration = Duration::from_secs(10);
 
 /// The interval of the later progress messages.
-const TELL: Duration = Duration::from_secs(60);
+const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The progress in reading the segments that were missing when the index was opened.
 #[derive(Debug)]
 pub(crate) struct Rebuild {
     done: u64,
     begun: Instant,
-    tell_at: Instant,
+    report_at: Instant,
 }
 
 impl Rebuild {
@@ -33,7 +33,7 @@ impl Rebuild {
     pub(crate) fn begin(missing: u64) -> Self {
         info!("index: reading {missing} finished segments");
         let begun = Instant::now();
-        Self { done: 0, begun, tell_at: begun + FIRST_TOLD }
+        Self { done: 0, begun, report_at: begun + FIRST_REPORT }
     }
 
     pub(crate) fn read_one(&mut self) {
@@ -44,8 +44,8 @@ impl Rebuild {
     pub(crate) fn state(&mut self, missing: u64) -> (IndexState, Option<Duration>) {
         let (done, of) = (self.done, self.done + missing);
         let left = remaining(done, of, self.begun.elapsed());
-        if Instant::now() >= self.tell_at {
-            self.tell_at = Instant::now() + TELL;
+        if Instant::now() >= self.report_at {
+            self.report_at = Instant::now() + REPORT_INTERVAL;
             info!("index: {}", progress(done, of, left));
         }
         (IndexState::Rebuilding { done, of }, left)

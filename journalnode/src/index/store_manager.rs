@@ -46,13 +46,13 @@ pub(super) struct StoreManager {
     aside: PathBuf,
     retry_at: Instant,
     /// Logged already.
-    told: Option<String>,
+    logged: Option<String>,
 }
 
 impl StoreManager {
     pub(super) fn new(shared: Arc<Shared>, directory: &Path) -> Self {
         let (store, aside) = (directory.join(STORE), directory.join(ASIDE));
-        Self { shared, store, aside, retry_at: Instant::now(), told: None }
+        Self { shared, store, aside, retry_at: Instant::now(), logged: None }
     }
 
     /// Returns the entries, opened now if necessary; `None` if the index is unavailable.
@@ -110,7 +110,7 @@ impl StoreManager {
     fn open(&mut self) {
         match self.try_open() {
             Ok((entries, checkpoints)) => {
-                self.told = None;
+                self.logged = None;
                 // A journal may ask for them before it is followed: when it is loaded.
                 for (journal, checkpoints) in checkpoints {
                     self.shared.set_checkpoints(&journal, checkpoints);
@@ -168,14 +168,14 @@ impl StoreManager {
     fn off(&mut self, why: &str) {
         self.retry_at = Instant::now() + RETRY;
         self.shared.set_state(IndexState::Off(why.to_owned()));
-        if self.told.as_deref() != Some(why) {
+        if self.logged.as_deref() != Some(why) {
             warn!(
                 "no index: {why}. Journals are served without it, slower after a restart; make \
                 {} writable, or set dfs.journalnode.index.dir to another directory, or to off. It \
                 is tried again every {RETRY:?}",
                 self.store.display()
             );
-            self.told = Some(why.to_owned());
+            self.logged = Some(why.to_owned());
         }
     }
 }
@@ -190,11 +190,11 @@ mod tests {
     use super::*;
     use crate::index::{Index, IndexOptions, IndexStatus};
 
-    fn keeper(directory: &Path) -> (Index, StoreManager) {
+    fn store(directory: &Path) -> (Index, StoreManager) {
         let options = IndexOptions { directory: Some(directory.to_owned()), bandwidth: None };
         let index = Index::new(options);
-        let keeper = StoreManager::new(Arc::clone(&index.0), directory);
-        (index, keeper)
+        let store = StoreManager::new(Arc::clone(&index.0), directory);
+        (index, store)
     }
 
     fn rebuilds(index: &Index) -> (IndexState, u64) {
@@ -205,28 +205,28 @@ mod tests {
     #[test]
     fn a_removed_index_is_rebuilt() {
         let directory = tempfile::tempdir().unwrap();
-        let (index, mut keeper) = keeper(&directory.path().join("index"));
+        let (index, mut store) = store(&directory.path().join("index"));
         assert_eq!(rebuilds(&index), (IndexState::Opening, 0));
-        assert!(keeper.entries().is_some());
+        assert!(store.entries().is_some());
         assert_eq!(rebuilds(&index), (IndexState::Ready, 1));
         index.0.counters.segments.store(7, Relaxed);
         fs::remove_file(directory.path().join("index").join(STORE).join(MARK)).unwrap();
-        assert!(keeper.entries().is_none(), "a new store would block the removal of the rest");
+        assert!(store.entries().is_none(), "a new store would block the removal of the rest");
         assert_eq!(rebuilds(&index), (IndexState::Opening, 1));
         assert_eq!(index.status().segments, 0);
         fs::remove_dir_all(directory.path().join("index")).unwrap();
-        keeper.retry_at = Instant::now();
-        assert!(keeper.entries().is_some());
+        store.retry_at = Instant::now();
+        assert!(store.entries().is_some());
         assert_eq!(rebuilds(&index), (IndexState::Ready, 2));
-        assert!(keeper.entries().is_some());
+        assert!(store.entries().is_some());
         assert_eq!(rebuilds(&index), (IndexState::Ready, 2));
     }
 
     #[test]
     fn a_directory_that_cannot_be_made_leaves_no_index_and_a_reason() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let (index, mut keeper) = keeper(&file.path().join("index"));
-        assert!(keeper.entries().is_none());
+        let (index, mut store) = store(&file.path().join("index"));
+        assert!(store.entries().is_none());
         let IndexState::Off(why) = index.status().state else { panic!() };
         assert!(why.contains("Not a directory"), "{why}");
     }
@@ -236,14 +236,14 @@ mod tests {
     fn a_broken_index_is_moved_aside_and_one_of_them_is_kept() {
         let directory = tempfile::tempdir().unwrap();
         for round in 1..=2 {
-            let (index, mut keeper) = keeper(directory.path());
-            assert!(keeper.entries().is_some());
-            keeper.close();
+            let (index, mut store) = store(directory.path());
+            assert!(store.entries().is_some());
+            store.close();
             fs::write(directory.path().join(STORE).join(MARK), "broken").unwrap();
-            assert!(keeper.entries().is_none());
-            assert!(keeper.entries().is_some());
+            assert!(store.entries().is_none());
+            assert!(store.entries().is_some());
             assert_eq!(rebuilds(&index), (IndexState::Ready, if round == 1 { 2 } else { 1 }));
-            keeper.close();
+            store.close();
             let aside = fs::read(directory.path().join(ASIDE).join(MARK)).unwrap();
             assert_eq!(aside, b"broken");
         }
@@ -253,9 +253,9 @@ mod tests {
     #[test]
     fn an_index_of_another_process_is_left_alone() {
         let directory = tempfile::tempdir().unwrap();
-        let (_first, mut holder) = keeper(directory.path());
+        let (_first, mut holder) = store(directory.path());
         assert!(holder.entries().is_some());
-        let (second, mut other) = keeper(directory.path());
+        let (second, mut other) = store(directory.path());
         assert!(other.entries().is_none());
         assert!(matches!(second.status().state, IndexState::Off(_)));
         assert!(holder.entries().is_some());

@@ -36,11 +36,11 @@ pub(super) async fn of(
 
 fn message(event: HistoryEvent) -> v1::HistoryEvent {
     let HistoryEvent { seq, at, what, peer, .. } = event;
-    v1::HistoryEvent { seq, at_ms: millis_since_epoch(at), peer, ..said(what) }
+    v1::HistoryEvent { seq, at_ms: millis_since_epoch(at), peer, ..to_proto(what) }
 }
 
 /// Returns the words for an event. They must not change: scripts depend on them.
-fn said(what: HistoryKind) -> v1::HistoryEvent {
+fn to_proto(what: HistoryKind) -> v1::HistoryEvent {
     use HistoryKind as K;
     let of = |what: &str| v1::HistoryEvent { what: what.to_owned(), ..Default::default() };
     let segment = |what: &str, first: TxId, last: TxId| v1::HistoryEvent {

@@ -101,8 +101,8 @@ async fn run_scrub(
     unpaced: bool,
     answers: ResponseSender<ScrubResponse>,
 ) -> Result<(), Status> {
-    let (told, mut events) = mpsc::channel(1);
-    let check = tokio::spawn(async move { scrubber.check_now(&journals, unpaced, &told).await });
+    let (sender, mut events) = mpsc::channel(1);
+    let check = tokio::spawn(async move { scrubber.check_now(&journals, unpaced, &sender).await });
     while let Some(event) = events.recv().await {
         answers.send(ScrubResponse { event: Some(scrub_event(event)) }).await?;
     }

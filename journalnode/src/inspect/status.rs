@@ -21,11 +21,11 @@ use crate::version;
 pub(super) async fn of(inspected: &Arc<InspectContext>) -> Result<v1::StatusResponse, Status> {
     let inspected = Arc::clone(inspected);
     // Free space is read from a disk that may hang.
-    let looked = spawn_blocking(move || look(&inspected)).await;
-    looked.map_err(|panic| Status::internal(panic.to_string()))
+    let read = spawn_blocking(move || read_status(&inspected)).await;
+    read.map_err(|panic| Status::internal(panic.to_string()))
 }
 
-fn look(inspected: &InspectContext) -> v1::StatusResponse {
+fn read_status(inspected: &InspectContext) -> v1::StatusResponse {
     let uptime = inspected.started.elapsed().unwrap_or_default();
     v1::StatusResponse {
         version: version(),
@@ -216,12 +216,12 @@ pub(super) async fn run(
     interval: Duration,
     answers: ResponseSender<StatusResponse>,
 ) -> Result<(), Status> {
-    let mut told = None;
+    let mut last_sent = None;
     loop {
         let now = of(&inspected).await?;
         let lasting = Some(without_clocks(now.clone()));
-        if lasting != told {
-            told = lasting;
+        if lasting != last_sent {
+            last_sent = lasting;
             answers.send(now).await?;
         }
         sleep(interval).await;

@@ -25,7 +25,7 @@ const ANSWER_BYTES: usize = 1 << 20;
 const MISSING: Duration = Duration::from_secs(300);
 
 /// Longest interval between checks for it.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A caller that follows the committed transactions of a journal.
 pub(super) struct Tail {
@@ -66,7 +66,7 @@ impl Tail {
                     if self.is_purged() || since.elapsed() > MISSING {
                         return Err(not_had(&failure));
                     }
-                    let _ = timeout(LOOK_AGAIN, self.wait()).await;
+                    let _ = timeout(POLL_INTERVAL, self.wait()).await;
                 }
             }
         }

@@ -51,8 +51,11 @@ impl Journal {
             }
             Err(error) => {
                 self.note_changes([None; 2]);
-                if let Some(untold) = self.waiting.not_restored.tell(std::time::Instant::now()) {
-                    error!(journal = %self.id, untold, "cannot write again what another program \
+                if let Some(unreported) =
+                    self.waiting.not_restored.report(std::time::Instant::now())
+                {
+                    error!(journal = %self.id, untold = unreported,
+                        "cannot write again what another program \
                         deleted in {directory}/current: {error}");
                 }
                 Err(fault(&error).into())
@@ -62,7 +65,7 @@ impl Journal {
 
     /// Takes over manual changes. A journal whose VERSION or open segment is gone is read again
     /// from scratch.
-    pub(super) async fn look_again(&self, owner: &mut Owner) -> Result<(), Failure> {
+    pub(super) async fn reread_if_changed(&self, owner: &mut Owner) -> Result<(), Failure> {
         if !matches!(owner, Owner::Serving(_)) || !self.was_changed() {
             return Ok(());
         }

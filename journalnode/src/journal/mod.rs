@@ -199,7 +199,7 @@ impl Journal {
             out_of_step: self.writer_state.out_of_step.load(Relaxed),
             running: self.running(),
             queued_since: self.queued_since(),
-            standing: self.standing(),
+            standing: self.writer_relation(),
             writer: self.writer(),
             last_write: self.metrics.last_write(),
             ..status
@@ -228,7 +228,7 @@ impl Journal {
         let waited = asked.elapsed();
         match *owner {
             Owner::Unread => self.read_directory(&mut owner).await?,
-            _ => self.look_again(&mut owner).await?,
+            _ => self.reread_if_changed(&mut owner).await?,
         }
         let answer = self.act(&mut owner, by, decide).await;
         self.note_turn(by, waited, asked);
@@ -315,7 +315,7 @@ impl Journal {
         if self.was_changed()
             && let Ok(mut owner) = self.owner.try_lock()
         {
-            self.look_again(&mut owner).await?;
+            self.reread_if_changed(&mut owner).await?;
         }
         self.decide(decide, false).await.1
     }

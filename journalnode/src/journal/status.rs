@@ -156,9 +156,9 @@ impl Journal {
             return;
         }
         // Read the state in here, so that an older one never replaces a newer one.
-        self.progress.send_if_modified(|told| {
+        self.progress.send_if_modified(|published| {
             let now = Progress::of(&self.state());
-            std::mem::replace(told, now) != now
+            std::mem::replace(published, now) != now
         });
     }
 }
@@ -177,7 +177,7 @@ pub(crate) struct JournalSummary {
 /// Provides the data that the index needs of a journal.
 impl Journal {
     /// Returns a summary of the present state, cheaply.
-    pub(crate) fn glance(&self) -> JournalSummary {
+    pub(crate) fn summary(&self) -> JournalSummary {
         let state = self.state();
         let segments = &state.segments;
         JournalSummary {

@@ -126,25 +126,25 @@ const PAUSE: Duration = Duration::from_secs(10);
 
 /// Limits how often a message that any request can trigger is logged.
 #[derive(Debug, Default)]
-pub(super) struct RateLimitedLog(Mutex<Told>);
+pub(super) struct RateLimitedLog(Mutex<LastReport>);
 
 #[derive(Debug, Default)]
-struct Told {
+struct LastReport {
     last: Option<Instant>,
-    untold: u64,
+    unreported: u64,
 }
 
 impl RateLimitedLog {
     /// Whether to log the message now: if so, how often it was suppressed since the last time.
-    pub(super) fn tell(&self, now: Instant) -> Option<u64> {
-        let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if told.last.is_some_and(|last| now.saturating_duration_since(last) < PAUSE) {
-            told.untold += 1;
+    pub(super) fn report(&self, now: Instant) -> Option<u64> {
+        let mut last_report = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if last_report.last.is_some_and(|last| now.saturating_duration_since(last) < PAUSE) {
+            last_report.unreported += 1;
             return None;
         }
-        let untold = std::mem::take(&mut told.untold);
-        told.last = Some(now);
-        Some(untold)
+        let unreported = std::mem::take(&mut last_report.unreported);
+        last_report.last = Some(now);
+        Some(unreported)
     }
 }
 
@@ -190,9 +190,9 @@ mod tests {
     #[test]
     fn it_is_logged_rarely_with_the_number_of_omissions() {
         let (seldom, start) = (RateLimitedLog::default(), Instant::now());
-        let tell = |seconds| seldom.tell(start + Duration::from_secs(seconds));
+        let report = |seconds| seldom.report(start + Duration::from_secs(seconds));
         assert_eq!(
-            [tell(0), tell(1), tell(9), tell(10), tell(21)],
+            [report(0), report(1), report(9), report(10), report(21)],
             [Some(0), None, None, Some(2), Some(0)]
         );
     }

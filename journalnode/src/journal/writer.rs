@@ -45,7 +45,7 @@ impl WriterState {
 pub(super) struct WriterWatch {
     writer: Option<Writer>,
     /// The time of the last request of a writer; at first the time from which on one could come.
-    heard: Instant,
+    last_contact: Instant,
     /// The time of the last answer to the writer; `None` while it waits for one.
     answered: Option<Instant>,
     waiting: u32,
@@ -55,19 +55,19 @@ pub(super) struct WriterWatch {
 impl WriterWatch {
     /// Creates the state before the first request.
     pub(super) fn new(started: Instant) -> Self {
-        Self { writer: None, heard: started, answered: None, waiting: 0, left_whole: false }
+        Self { writer: None, last_contact: started, answered: None, waiting: 0, left_whole: false }
     }
 
     /// Sets the time since which the process serves.
     pub(super) fn served_since(&mut self, started: Instant) {
         if self.writer.is_none() {
-            self.heard = self.heard.min(started);
+            self.last_contact = self.last_contact.min(started);
         }
     }
 
     /// Continues for another process, whose writer is still connected.
     pub(super) fn resume(&mut self, left_whole: bool, now: Instant) {
-        (self.heard, self.left_whole) = (now, left_whole);
+        (self.last_contact, self.left_whole) = (now, left_whole);
     }
 
     /// Notes a request. Returns how long the writer had nothing to ask, if it is the one that was
@@ -87,7 +87,7 @@ impl WriterWatch {
             before.is_some_and(|writer| writer.epoch == epoch && writer.address.ip() == by.ip());
         let since = before.filter(|_| is_same).map_or(at, |writer| writer.since);
         self.writer = Some(Writer { address: by, epoch, since, last_request: at });
-        self.heard = now;
+        self.last_contact = now;
         self.waiting += 1;
         let answered = self.answered.take().filter(|_| is_same);
         answered.map(|answered| now.saturating_duration_since(answered))
@@ -103,13 +103,13 @@ impl WriterWatch {
     pub(super) fn note(&mut self, effect: &Effect, now: Instant) {
         match effect {
             Effect::OpenSegment { .. } => {
-                (self.heard, self.left_whole) = (now, false);
+                (self.last_contact, self.left_whole) = (now, false);
             }
             Effect::FinalizeSegment { .. } => self.left_whole = true,
             Effect::AbortSegment => self.left_whole = false,
             // A new writer is about to start, or returns to a quorum that continues.
             Effect::PromiseEpoch(_) | Effect::Rejoin(_) => {
-                (self.heard, self.left_whole) = (now, false);
+                (self.last_contact, self.left_whole) = (now, false);
             }
             _ => {}
         }
@@ -124,7 +124,7 @@ impl WriterWatch {
     }
 
     pub(super) fn silent_for(&self, now: Instant) -> Duration {
-        now.saturating_duration_since(self.heard)
+        now.saturating_duration_since(self.last_contact)
     }
 }
 
@@ -162,7 +162,7 @@ impl Journal {
     }
 
     /// Returns the relation to its writer.
-    pub fn standing(&self) -> WriterRelation {
+    pub fn writer_relation(&self) -> WriterRelation {
         let (had_writer, segment_open) = {
             let state = self.state();
             (state.last_promised_epoch > Epoch(0), state.open.is_some())
@@ -174,17 +174,23 @@ impl Journal {
         WriterRelation::of(signs, self.options.idle_after)
     }
 
+    /// The name of an earlier release.
+    #[deprecated(note = "it is now `writer_relation`")]
+    pub fn standing(&self) -> WriterRelation {
+        self.writer_relation()
+    }
+
     /// Notes the turn of a request, and how long it waited for it. A late batch says nothing: a
     /// writer without edits sends none. A long wait in the queue does.
     pub(super) fn note_turn(&self, by: Option<SocketAddr>, waited: Duration, asked: Instant) {
         let Some(by) = by else { return };
         self.metrics.times().waits.record(waited);
         if waited >= SLOW_TURN
-            && let Some(untold) = self.waiting.slow_turns.tell(Instant::now())
+            && let Some(unreported) = self.waiting.slow_turns.report(Instant::now())
         {
             warn!(journal = %self.id, peer = %by, "this node was slow, not the writer: a request \
                 waited {waited:.1?} for its turn behind other work of this journal, and was \
-                answered after {:.1?} ({untold} more since the last such line)", asked.elapsed());
+                answered after {:.1?} ({unreported} more since the last such line)", asked.elapsed());
         }
     }
 
@@ -426,7 +432,7 @@ mod tests {
         silent_for: Duration::ZERO,
     };
 
-    fn standing(signs: WriterSigns) -> WriterRelation {
+    fn writer_relation(signs: WriterSigns) -> WriterRelation {
         WriterRelation::of(signs, IDLE_AFTER)
     }
 
@@ -438,34 +444,37 @@ mod tests {
     fn after_a_start_a_writer_may_be_at_work_elsewhere_until_silence_says_no() {
         let idle_in =
             |seconds| WriterRelation::AwaitingWriter { idle_in: Duration::from_secs(seconds) };
-        assert_eq!(standing(RESTARTED), idle_in(240));
-        assert_eq!(standing(silent(RESTARTED, 239)), idle_in(1));
-        assert_eq!(standing(silent(RESTARTED, 240)), WriterRelation::Idle);
-        assert!(!standing(RESTARTED).is_ready());
+        assert_eq!(writer_relation(RESTARTED), idle_in(240));
+        assert_eq!(writer_relation(silent(RESTARTED, 239)), idle_in(1));
+        assert_eq!(writer_relation(silent(RESTARTED, 240)), WriterRelation::Idle);
+        assert!(!writer_relation(RESTARTED).is_ready());
     }
 
     #[test]
     fn a_journal_without_any_writer_waits_for_none() {
-        assert_eq!(standing(WriterSigns { had_writer: false, ..RESTARTED }), WriterRelation::Idle);
+        assert_eq!(
+            writer_relation(WriterSigns { had_writer: false, ..RESTARTED }),
+            WriterRelation::Idle
+        );
     }
 
     #[test]
     fn an_open_segment_is_in_step_while_its_writer_is_heard() {
         let open = WriterSigns { segment_open: true, ..RESTARTED };
-        assert_eq!(standing(silent(open, 239)), WriterRelation::InStep);
-        assert_eq!(standing(silent(open, 240)), WriterRelation::Idle);
+        assert_eq!(writer_relation(silent(open, 239)), WriterRelation::InStep);
+        assert_eq!(writer_relation(silent(open, 240)), WriterRelation::Idle);
     }
 
     #[test]
     fn between_two_segments_of_a_writer_nothing_is_amiss() {
-        assert!(standing(WriterSigns { left_whole: true, ..RESTARTED }).is_ready());
+        assert!(writer_relation(WriterSigns { left_whole: true, ..RESTARTED }).is_ready());
     }
 
     #[test]
     fn a_node_left_out_is_not_ready_however_long_it_lasts() {
         for segment_open in [false, true] {
             let left_out = WriterSigns { left_out: true, segment_open, ..RESTARTED };
-            assert_eq!(standing(silent(left_out, 100_000)), WriterRelation::OutOfStep);
+            assert_eq!(writer_relation(silent(left_out, 100_000)), WriterRelation::OutOfStep);
         }
     }
 }

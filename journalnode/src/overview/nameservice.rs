@@ -214,8 +214,8 @@ impl NameNodeClient {
         }
     }
 
-    fn seen<T>(&self, look: impl FnOnce(&mut ControllerSeen) -> T) -> T {
-        look(&mut self.seen.lock().unwrap_or_else(PoisonError::into_inner))
+    fn seen<T>(&self, access: impl FnOnce(&mut ControllerSeen) -> T) -> T {
+        access(&mut self.seen.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 

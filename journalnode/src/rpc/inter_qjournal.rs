@@ -167,8 +167,8 @@ impl HttpAddress {
     }
 
     /// Returns the address of an entrance, with TLS or without.
-    pub fn of(entrance: &HttpListener) -> Self {
-        let (scheme, bound) = (entrance.scheme(), entrance.address());
+    pub fn of(listener: &HttpListener) -> Self {
+        let (scheme, bound) = (listener.scheme(), listener.address());
         Self { port: bound.port(), url: format!("{scheme}://{bound}") }
     }
 }

@@ -26,7 +26,7 @@ pub struct QJournalProtocol {
     node: Arc<JournalNode>,
     http: HttpAddress,
     /// The callers that were given the list of segments, shared with the web server.
-    told: Option<Arc<KnownCallers>>,
+    known_callers: Option<Arc<KnownCallers>>,
 }
 
 const DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
@@ -63,10 +63,10 @@ impl Protocol for QJournalProtocol {
     }
 
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
-        if let (Some(told), Some(principal)) = (&self.told, &call.caller.user)
+        if let (Some(known_callers), Some(principal)) = (&self.known_callers, &call.caller.user)
             && call.method == "getEditLogManifest"
         {
-            told.remember(call.caller.address.ip(), principal);
+            known_callers.remember(call.caller.address.ip(), principal);
         }
         async move { self.dispatch(&call.method, call.caller.address, call.request).await }.boxed()
     }
@@ -75,13 +75,19 @@ impl Protocol for QJournalProtocol {
 impl QJournalProtocol {
     /// Serves the journals of a node.
     pub fn new(node: Arc<JournalNode>, http: HttpAddress) -> Self {
-        Self { node, http, told: None }
+        Self { node, http, known_callers: None }
     }
 
     /// Records in `callers` which callers get the list of segments. Callers must be authenticated.
     #[must_use]
+    pub fn with_known_callers(self, callers: Option<Arc<KnownCallers>>) -> Self {
+        Self { known_callers: callers, ..self }
+    }
+
+    /// The name of an earlier release.
+    #[deprecated(note = "it is now `with_known_callers`")]
     pub fn telling(self, callers: Option<Arc<KnownCallers>>) -> Self {
-        Self { told: callers, ..self }
+        self.with_known_callers(callers)
     }
 
     async fn dispatch(

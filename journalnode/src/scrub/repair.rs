@@ -46,17 +46,17 @@ impl Repair<'_> {
     }
 
     async fn with_copies(&self, peers: &Peers, info: &StorageInfo) -> RepairOutcome {
-        let (mut candidates, mut said) = (Vec::new(), Vec::new());
+        let (mut candidates, mut reasons) = (Vec::new(), Vec::new());
         for index in 0..peers.all.len() {
             match self.candidate(peers, index, info).await {
                 Ok(candidate) => candidates.push(candidate),
-                Err(why) => said.push(why),
+                Err(why) => reasons.push(why),
             }
         }
         match choose(peers.nodes, self.record.is_some(), self.ours, &candidates) {
             Choice::Take(peer) => self.take(peers, peer).await,
             Choice::Ours => RepairOutcome::NotNeeded,
-            Choice::Nobody => RepairOutcome::Kept(NotRepaired::NoCopy(said)),
+            Choice::Nobody => RepairOutcome::Kept(NotRepaired::NoCopy(reasons)),
             Choice::Disagreement => RepairOutcome::Kept(NotRepaired::Disagreement),
         }
     }
@@ -70,14 +70,14 @@ impl Repair<'_> {
     ) -> Result<Candidate, String> {
         let peer = peers.all.get(index).ok_or("it is gone")?;
         let target = peer.target();
-        let said = |why: String| format!("{target}: {why}");
+        let reasons = |why: String| format!("{target}: {why}");
         let (manifest, from_url) =
-            peer.manifest(false).await.map_err(|error| said(error.to_string()))?;
+            peer.manifest(false).await.map_err(|error| reasons(error.to_string()))?;
         let has = |log: &engine::ManifestEntry| {
             log.start == self.segment.first && log.end == self.segment.last && !log.in_progress
         };
         if !manifest.logs.iter().any(has) {
-            return Err(said("does not have it".to_owned()));
+            return Err(reasons("does not have it".to_owned()));
         }
         let url = from_url.and_then(|from| {
             peer_segment_url(
@@ -88,10 +88,10 @@ impl Repair<'_> {
                 info,
             )
         });
-        let url = url.ok_or_else(|| said("does not say where it serves segments".to_owned()))?;
+        let url = url.ok_or_else(|| reasons("does not say where it serves segments".to_owned()))?;
         let fetched = self.journal.fetch_copy(&peers.fetcher, self.segment, index, &url).await;
-        fetched.map_err(|error| said(error.to_string()))?;
-        let read = self.journal.blocking().run(|| self.read_copy(index)).map_err(said)?;
+        fetched.map_err(|error| reasons(error.to_string()))?;
+        let read = self.journal.blocking().run(|| self.read_copy(index)).map_err(reasons)?;
         let recorded = self.record.is_some_and(|record| read.is_recorded_as(record));
         Ok(Candidate { peer: index, identity: read.identity(), recorded })
     }
@@ -213,7 +213,7 @@ impl fmt::Display for NotRepaired {
                 "no other JournalNode to ask (dfs.namenode.shared.edits.dir, \
                  dfs.journalnode.enable.sync)",
             ),
-            Self::NoCopy(said) => write!(f, "no peer has a good copy ({})", said.join("; ")),
+            Self::NoCopy(reasons) => write!(f, "no peer has a good copy ({})", reasons.join("; ")),
             Self::Disagreement => f.write_str(
                 "the copies of the peers differ and no majority has the same: compare them with \
                  `journalnode verify` and `md5sum`",

@@ -23,7 +23,7 @@ use crate::sync::Peers;
 use crate::types::{JournalId, SegmentFile};
 
 /// The shortest interval at which it looks for segments that are due.
-const LOOK: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The delay before a segment that could not be checked or replaced is tried again, if the syncer
 /// does not set one.
@@ -78,8 +78,9 @@ impl Scrubber {
             for journal in journals {
                 self.scrub(&journal, interval).await;
             }
-            let looked = self.stopping.run_until_cancelled(sleep(interval.min(LOOK))).await;
-            if looked.is_none() {
+            let waited =
+                self.stopping.run_until_cancelled(sleep(interval.min(POLL_INTERVAL))).await;
+            if waited.is_none() {
                 return;
             }
         }
@@ -115,13 +116,13 @@ impl Scrubber {
             }
             let mut known = self.known_of(journal).await;
             if known.is_due(segment, interval) {
-                self.look_at(journal, &mut known, segment, &self.pace).await;
+                self.scrub_segment(journal, &mut known, segment, &self.pace).await;
             }
         }
         self.known_of(journal).await.rest(version, &segments, interval);
     }
 
-    async fn look_at(
+    async fn scrub_segment(
         &self,
         journal: &Arc<Journal>,
         known: &mut ScrubState,
@@ -343,7 +344,7 @@ pub struct ScrubOptions {
 }
 
 /// The minimum time between two progress reports.
-const TELL: Duration = Duration::from_millis(200);
+const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A report to the caller that requested a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -393,27 +394,27 @@ impl Scrubber {
         &self,
         journals: &[Arc<Journal>],
         unpaced: bool,
-        told: &Sender<ScrubEvent>,
+        events: &Sender<ScrubEvent>,
     ) -> Result<(), NotChecked> {
         let _one_at_a_time = self.requested.try_acquire().map_err(|_| NotChecked::Running)?;
         let work: Vec<_> = journals
             .iter()
             .flat_map(|journal| journal.finished_segments().into_iter().map(move |s| (journal, s)))
             .collect();
-        let mut request = Request { told, of: work.len() as u64, totals: ScrubTotals::default() };
-        let mut next_told = Instant::now();
+        let mut request = Request { events, of: work.len() as u64, totals: ScrubTotals::default() };
+        let mut next_report = Instant::now();
         for (journal, segment) in work {
-            if told.is_closed() || self.stopping.is_cancelled() {
+            if events.is_closed() || self.stopping.is_cancelled() {
                 return Ok(());
             }
-            if next_told <= Instant::now() {
+            if next_report <= Instant::now() {
                 request.publish_progress().await;
-                next_told = Instant::now() + TELL;
+                next_report = Instant::now() + REPORT_INTERVAL;
             }
             self.check_one(journal, segment, unpaced, &mut request).await;
         }
         request.publish_progress().await;
-        let _ = told.send(ScrubEvent::Ended(request.totals)).await;
+        let _ = events.send(ScrubEvent::Ended(request.totals)).await;
         Ok(())
     }
 
@@ -433,7 +434,7 @@ impl Scrubber {
         let finding = {
             let mut known = self.known_of(journal).await;
             let pace = if unpaced { &self.unpaced } else { &self.pace };
-            self.look_at(journal, &mut known, segment, pace).await
+            self.scrub_segment(journal, &mut known, segment, pace).await
         };
         // No other check adds to this counter while the segment is held.
         request.totals.bytes += journal.scrub_metrics().bytes_checked() - before;
@@ -443,7 +444,7 @@ impl Scrubber {
 
 /// A requested check.
 struct Request<'a> {
-    told: &'a Sender<ScrubEvent>,
+    events: &'a Sender<ScrubEvent>,
     of: u64,
     totals: ScrubTotals,
 }
@@ -451,7 +452,7 @@ struct Request<'a> {
 impl Request<'_> {
     async fn publish_progress(&self) {
         let ScrubTotals { segments: done, bytes, .. } = self.totals;
-        let _ = self.told.send(ScrubEvent::Progress { done, of: self.of, bytes }).await;
+        let _ = self.events.send(ScrubEvent::Progress { done, of: self.of, bytes }).await;
     }
 
     async fn note(&mut self, journal: &JournalId, segment: SegmentFile, finding: Finding) {
@@ -465,6 +466,6 @@ impl Request<'_> {
             Finding::Unknown(_) => totals.unknown += 1,
             Finding::Sound | Finding::NotRecorded | Finding::Gone | Finding::Stopped => return,
         }
-        let _ = self.told.send(ScrubEvent::Found(journal.clone(), segment, finding)).await;
+        let _ = self.events.send(ScrubEvent::Found(journal.clone(), segment, finding)).await;
     }
 }

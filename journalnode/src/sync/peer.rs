@@ -22,7 +22,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 pub(crate) struct Peer {
     journal: JournalId,
     client: JournalNodeClient,
-    in_trouble: Mutex<bool>,
+    is_failing: Mutex<bool>,
 }
 
 impl Peer {
@@ -35,7 +35,7 @@ impl Peer {
         let caller = (Caller::JournalNode, identity);
         let client =
             JournalNodeClient::new(target, journal.as_str(), nameservice, caller, PATIENCE);
-        Self { journal, client, in_trouble: Mutex::new(false) }
+        Self { journal, client, is_failing: Mutex::new(false) }
     }
 
     pub(crate) fn target(&self) -> &Target {
@@ -43,15 +43,15 @@ impl Peer {
     }
 
     /// Logs that the peer stopped or began to answer, once for each change.
-    pub(super) fn note(&self, trouble: Option<&dyn Display>) {
-        let mut in_trouble = self.in_trouble.lock().unwrap_or_else(PoisonError::into_inner);
+    pub(super) fn note(&self, fault: Option<&dyn Display>) {
+        let mut is_failing = self.is_failing.lock().unwrap_or_else(PoisonError::into_inner);
         let (journal, peer) = (&self.journal, self.target());
-        match trouble {
-            Some(error) if !*in_trouble => warn!(%journal, %peer, "cannot sync with it: {error}"),
-            None if *in_trouble => info!(%journal, %peer, "can sync with it again"),
+        match fault {
+            Some(error) if !*is_failing => warn!(%journal, %peer, "cannot sync with it: {error}"),
+            None if *is_failing => info!(%journal, %peer, "can sync with it again"),
             _ => {}
         }
-        *in_trouble = trouble.is_some();
+        *is_failing = fault.is_some();
     }
 
     /// Returns the peer's segments, and the address at which it serves them.

@@ -21,12 +21,15 @@ pub(super) struct Rejoining {
     goal: Option<Goal>,
     fetched: BTreeSet<SegmentFile>,
     /// The last message logged about it, to avoid repeating it.
-    said: String,
+    last_message: String,
 }
 
 impl Rejoining {
     pub(super) fn settling(&mut self, journal: &Journal, settle: Duration) {
-        self.say(journal, format!("not formatted; looking for a majority of peers in {settle:?}"));
+        self.log_once(
+            journal,
+            format!("not formatted; looking for a majority of peers in {settle:?}"),
+        );
     }
 
     pub(super) async fn attempt(&mut self, peers: &Peers, journal: &Arc<Journal>) {
@@ -57,7 +60,7 @@ impl Rejoining {
     ) -> bool {
         let id = journal.id();
         if let Err(error) = journal.files().create_sync_dir() {
-            self.say(journal, format!("cannot create edits.sync: {error}"));
+            self.log_once(journal, format!("cannot create edits.sync: {error}"));
             return false;
         }
         let total = agreement.segments.len();
@@ -83,7 +86,7 @@ impl Rejoining {
             // edits.sync may have been emptied by hand, so nothing in it counts as fetched any
             // more.
             self.fetched.clear();
-            return self.say(journal, format!("could not rejoin: {failure}"));
+            return self.log_once(journal, format!("could not rejoin: {failure}"));
         }
         rejoin.segments.iter().for_each(|_| journal.metrics().edit_log_synced());
         // The segments are in current/ now.
@@ -94,14 +97,14 @@ impl Rejoining {
     }
 
     fn wait(&mut self, journal: &Journal, why: &RejoinBlocked) {
-        self.say(journal, format!("not formatted, cannot rejoin yet: {why}"));
+        self.log_once(journal, format!("not formatted, cannot rejoin yet: {why}"));
     }
 
-    fn say(&mut self, journal: &Journal, text: String) {
+    fn log_once(&mut self, journal: &Journal, text: String) {
         journal.note_rejoin(text.clone());
-        if text != self.said {
+        if text != self.last_message {
             info!(journal = %journal.id(), "{text}");
-            self.said = text;
+            self.last_message = text;
         }
     }
 }

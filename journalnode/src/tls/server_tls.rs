@@ -50,7 +50,7 @@ impl ServerTls {
         files.extend(options.callers.as_ref().map(|trust| trust.path.clone()));
         let interval = options.reload_interval;
         let renewed = Renewed::new(files, interval, move || config(&options));
-        renewed.look()?;
+        renewed.refresh()?;
         Ok(Self(Arc::new(renewed)))
     }
 

@@ -55,13 +55,13 @@ pub struct Options {
 
 /// Looks at everything and prints to standard output.
 pub fn run(options: &Options) -> ToolExit {
-    look(options).unwrap_or_else(|error| {
+    check_node(options).unwrap_or_else(|error| {
         eprintln!("journalnode: {error:#}");
         ToolExit::Failed
     })
 }
 
-fn look(options: &Options) -> anyhow::Result<ToolExit> {
+fn check_node(options: &Options) -> anyhow::Result<ToolExit> {
     let generic = GenericOptions::parse(options.generic.iter().cloned())?;
     if let Some(argument) = generic.remaining.first() {
         anyhow::bail!("unknown argument {argument:?}; see journalnode check --help");

@@ -66,7 +66,7 @@ impl<W: Write> Dump<'_, W> {
         let mut records = match Records::open(file) {
             Ok(Ok(records)) => records,
             Ok(Err(fault)) => {
-                self.tell(format_args!("{}: {fault}", self.path().display()));
+                self.report(format_args!("{}: {fault}", self.path().display()));
                 return Ok(ToolExit::Found);
             }
             Err(error) => return Ok(self.failed(&error)),
@@ -88,13 +88,13 @@ impl<W: Write> Dump<'_, W> {
     }
 
     /// Tells the user something, in the place of the progress line.
-    fn tell(&self, text: impl fmt::Display) {
+    fn report(&self, text: impl fmt::Display) {
         self.progress.clear();
         report("journalnode", text);
     }
 
     fn failed(&self, error: &DiskError) -> ToolExit {
-        self.tell(error);
+        self.report(error);
         ToolExit::Failed
     }
 
@@ -117,9 +117,9 @@ impl<W: Write> Dump<'_, W> {
         } else if let Record::Damage { offset, reason, resumes_at } = record {
             self.out.flush()?;
             let text = damage_text(*offset, reason, self.summary.last, *resumes_at);
-            self.tell(format_args!("{}: {text}", self.path().display()));
+            self.report(format_args!("{}: {text}", self.path().display()));
             if !self.options.all && resumes_at.is_some() {
-                self.tell("stopped at the damage; use --all to continue after it");
+                self.report("stopped at the damage; use --all to continue after it");
             }
         }
         Ok(self.options.all || !matches!(record, Record::Damage { .. }))

@@ -68,7 +68,7 @@ Exit status of the JournalNode:
 Exit status of a tool:
   0  All is well
   1  Something is not
-  2  It could not be told, or the command line is wrong
+  2  The state is not known, or the command line is wrong
 
 Examples:
   journalnode --config /etc/hadoop/conf

@@ -72,7 +72,7 @@ impl Options {
                 Some(Event::Progress(so_far)) => progress.scrubbed(&so_far),
                 Some(Event::Finding(finding)) => {
                     progress.clear();
-                    self.tell(&finding)?;
+                    self.report(&finding)?;
                 }
                 Some(Event::Summary(summary)) => return Ok(summary),
                 // A verdict of a newer version.
@@ -82,7 +82,7 @@ impl Options {
         anyhow::bail!("the node ended the scrub without a result")
     }
 
-    fn tell(&self, finding: &ScrubFinding) -> io::Result<()> {
+    fn report(&self, finding: &ScrubFinding) -> io::Result<()> {
         let style = OutputStyle::of_stdout();
         print(&if self.json { finding_json(finding).to_string() } else { text(finding, style) })
     }

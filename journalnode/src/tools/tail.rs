@@ -183,8 +183,8 @@ async fn follow(
         let answer = answers.message().await.map_err(|status| client.failed("tail", &status))?;
         let Some(answer) = answer else { anyhow::bail!("the node ended the tail") };
         let first = answer.transactions.first().map(|transaction| TxId(transaction.txid));
-        if let Some(said) = wanted.take().zip(first).and_then(|(w, f)| skipped(w, f)) {
-            eprintln!("journalnode: {said}");
+        if let Some(notice) = wanted.take().zip(first).and_then(|(w, f)| skipped(w, f)) {
+            eprintln!("journalnode: {notice}");
         }
         if lines.print(&answer.transactions)?.is_break() {
             return Ok(());
@@ -193,7 +193,7 @@ async fn follow(
 }
 
 /// Shortest interval between queries of the quorum.
-const LOOK: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Files are read from the beginning each time, so reading is limited to a tenth of the time.
 const REST: u32 = 9;
 
@@ -202,7 +202,7 @@ struct QuorumTail {
     reader: QuorumReader,
     describer: TransactionDescriber,
     /// The last error, to avoid repeating it.
-    said: String,
+    notice: String,
 }
 
 impl QuorumTail {
@@ -223,7 +223,7 @@ impl QuorumTail {
         // The call that returns the namespace is open only to JournalNodes, the one that returns
         // edits only to NameNodes.
         let reader = QuorumReader::of_any_namespace(&journal, &nodes, options);
-        Ok(Self { reader, describer: TransactionDescriber::default(), said: String::new() })
+        Ok(Self { reader, describer: TransactionDescriber::default(), notice: String::new() })
     }
 
     /// Follows until there are enough lines. Waits if the quorum is lost later.
@@ -241,17 +241,19 @@ impl QuorumTail {
             let asked = Instant::now();
             match self.reader.committed_edits(next).await {
                 Ok(edits) => {
-                    self.said.clear();
+                    self.notice.clear();
                     next = edits.last().map_or(next, TxId::next);
                     if lines.print(&self.describe(&edits))?.is_break() {
                         return Ok(());
                     }
                     if edits.is_empty() {
-                        sleep(LOOK.max(asked.elapsed() * REST)).await;
+                        sleep(POLL_INTERVAL.max(asked.elapsed() * REST)).await;
                     }
                 }
                 Err(ReadError::Gone { since, oldest }) => {
-                    skipped(since, oldest).iter().for_each(|said| eprintln!("journalnode: {said}"));
+                    skipped(since, oldest)
+                        .iter()
+                        .for_each(|notice| eprintln!("journalnode: {notice}"));
                     next = oldest;
                 }
                 Err(error) if is_first => return Err(explain(error)),
@@ -276,11 +278,11 @@ impl QuorumTail {
 
     async fn wait(&mut self, error: &ReadError) {
         let text = error.to_string();
-        if text != self.said {
+        if text != self.notice {
             report("journalnode", format_args!("{text}; asking again"));
-            self.said = text;
+            self.notice = text;
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -304,8 +306,8 @@ mod tests {
 
     #[test]
     fn what_is_left_out_is_said() {
-        let said = skipped(TxId(1), TxId(21)).unwrap();
-        assert_eq!(said, "transactions 1 to 20 are purged: continuing with 21");
+        let notice = skipped(TxId(1), TxId(21)).unwrap();
+        assert_eq!(notice, "transactions 1 to 20 are purged: continuing with 21");
         assert_eq!(skipped(TxId(21), TxId(21)), None);
     }
 

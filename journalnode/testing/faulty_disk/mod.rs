@@ -125,16 +125,16 @@ impl FaultyDisk {
         self.state().run(change).map_err(|e| DiskError::new(operation, path, e))
     }
 
-    fn look<T>(
+    fn inspect<T>(
         &self,
         operation: &'static str,
         path: &Path,
-        look: impl FnOnce(&State) -> io::Result<T>,
+        inspect: impl FnOnce(&State) -> io::Result<T>,
     ) -> Result<T, DiskError> {
         let state = self.state();
         state
             .check_power()
-            .and_then(|()| look(&state))
+            .and_then(|()| inspect(&state))
             .map_err(|e| DiskError::new(operation, path, e))
     }
 
@@ -145,7 +145,7 @@ impl FaultyDisk {
     }
 
     fn open_or_create(&self, path: &Path, truncate: bool) -> Result<u64, DiskError> {
-        match self.look("open", path, |state| state.find(path)) {
+        match self.inspect("open", path, |state| state.find(path)) {
             Ok(node) if truncate => self.change("open", path, |state| {
                 state.file_mut(node)?.set_len(0);
                 Ok(node)
@@ -160,7 +160,7 @@ impl FaultyDisk {
 impl Disk for FaultyDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Box<dyn DiskFile>, DiskError> {
         let node = match mode {
-            OpenMode::Read | OpenMode::Update => self.look("open", path, |state| {
+            OpenMode::Read | OpenMode::Update => self.inspect("open", path, |state| {
                 let node = state.find(path)?;
                 state.file(node).map(|_| node)
             })?,
@@ -171,7 +171,7 @@ impl Disk for FaultyDisk {
     }
 
     fn kind(&self, path: &Path) -> Result<Option<EntryKind>, DiskError> {
-        let found = self.look("stat", path, |state| {
+        let found = self.inspect("stat", path, |state| {
             let node = state.find(path)?;
             Ok(if state.dir(node).is_ok() { EntryKind::Directory } else { EntryKind::File })
         });
@@ -189,7 +189,7 @@ impl Disk for FaultyDisk {
     }
 
     fn read_dir(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
-        self.look("list", path, |state| {
+        self.inspect("list", path, |state| {
             let names = &state.dir(state.find(path)?)?.seen;
             Ok(names
                 .iter()
@@ -259,7 +259,7 @@ impl Disk for FaultyDisk {
     }
 
     fn is_writable(&self, path: &Path) -> bool {
-        self.look("stat", path, |state| state.find(path)).is_ok()
+        self.inspect("stat", path, |state| state.find(path)).is_ok()
     }
 
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
@@ -302,7 +302,7 @@ impl Disk for FaultyDisk {
     }
 
     fn free_space_bytes(&self, path: &Path) -> Result<u64, DiskError> {
-        self.look("stat", path, |state| Ok(state.free_bytes))
+        self.inspect("stat", path, |state| Ok(state.free_bytes))
     }
 }
 

@@ -37,17 +37,17 @@ impl Supervisor {
 
     /// Reports that the daemon is ready.
     pub fn ready(&self) {
-        self.tell("READY=1");
+        self.notify("READY=1");
     }
 
     /// Reports that the daemon is stopping.
     pub fn stopping(&self) {
-        self.tell("STOPPING=1");
+        self.notify("STOPPING=1");
     }
 
     /// Reports that another process is the service from now on. This one may then end.
     pub fn main_process(&self, pid: u32) {
-        self.tell(&format!("MAINPID={pid}"));
+        self.notify(&format!("MAINPID={pid}"));
     }
 
     /// Reports that the main loop runs. Returns whether the socket had room: a supervisor that does
@@ -57,7 +57,7 @@ impl Supervisor {
         !matches!(sent, Err(error) if error.kind() == io::ErrorKind::WouldBlock)
     }
 
-    fn tell(&self, what: &str) {
+    fn notify(&self, what: &str) {
         if let Err(error) = self.send(what, false) {
             debug!("cannot notify systemd ({what}): {error}");
         }

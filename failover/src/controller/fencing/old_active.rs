@@ -37,7 +37,9 @@ impl OldActive {
                 }
                 // Scripts get them, and the configuration does not vouch for them.
                 if let Some(name) = names.into_iter().find(|name| !is_plain_host(name)) {
-                    return Err(format!("{name:?} is no name; find out what wrote the breadcrumb"));
+                    return Err(format!(
+                        "{name:?} is not a valid name; find out what wrote the breadcrumb"
+                    ));
                 }
                 let namenode = settings.target_elsewhere(node).map_err(|why| why.to_string())?;
                 Self { namenode, difference: Some(difference) }

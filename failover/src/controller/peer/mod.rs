@@ -197,7 +197,7 @@ impl Peer {
     pub(super) fn watch_host(&self, at: &NameNodeSettings, fencer: &Fencer) -> Arc<HostWatch> {
         let endpoints = endpoints(at, fencer);
         let mut host = self.host.lock().unwrap_or_else(PoisonError::into_inner);
-        match host.as_ref().filter(|watch| watch.is_running() && watch.looks_at(&endpoints)) {
+        match host.as_ref().filter(|watch| watch.is_running() && watch.watches(&endpoints)) {
             Some(watch) => {
                 watch.renew();
                 Arc::clone(watch)

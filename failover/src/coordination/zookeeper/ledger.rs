@@ -124,7 +124,7 @@ impl ZooKeeperLedger {
         }
     }
 
-    async fn standing(&self) -> Result<OperatorRequests, LedgerError> {
+    async fn operator_requests(&self) -> Result<OperatorRequests, LedgerError> {
         Ok(OperatorRequests {
             paused: self.paused().await?,
             confirmation: self.confirmation().await?,
@@ -139,7 +139,7 @@ impl ZooKeeperLedger {
             // Set the watches before reading, so that no change is missed.
             let paused = self.watch(&self.paused_path()).await?;
             let confirmed = self.watch(&self.confirmed_path()).await?;
-            let now = self.standing().await?;
+            let now = self.operator_requests().await?;
             if now != *seen {
                 return Ok(now);
             }
@@ -161,7 +161,10 @@ impl ZooKeeperLedger {
             return Ok(None);
         };
         if breadcrumb.mzxid != confirmation.breadcrumb_mzxid {
-            warn!("{} vouched for an older breadcrumb; that says nothing now", confirmation.by);
+            warn!(
+                "{} confirmed the fencing for an older breadcrumb; that no longer counts",
+                confirmation.by
+            );
             return Ok(None);
         }
         let condition = (breadcrumb_path.as_str(), version);
@@ -212,7 +215,7 @@ impl ZooKeeperLedger {
         format!("{}/self-fencing", self.base)
     }
 
-    async fn say_self_fencing(&self, own: ActiveNode) -> Result<(), LedgerError> {
+    async fn write_self_fencing(&self, own: ActiveNode) -> Result<(), LedgerError> {
         let breadcrumb = self.read(&self.znodes.paths().breadcrumb).await?;
         let is_own = |found: &Znode| {
             ActiveNode::decode(&found.data)
@@ -326,7 +329,7 @@ impl Ledger for ZooKeeperLedger {
     }
 
     fn promise_self_fencing(&self, own: &ActiveNode) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(self.say_self_fencing(own.clone()))
+        Box::pin(self.write_self_fencing(own.clone()))
     }
 
     fn withdraw_self_fencing(&self) -> BoxFuture<'_, Result<(), LedgerError>> {

@@ -59,19 +59,19 @@ impl ZooKeeperSession {
         &self.znodes.paths
     }
 
-    async fn look_at_lock(&self) -> Result<Option<LockOwner>, LockError> {
+    async fn read_lock_owner(&self) -> Result<Option<LockOwner>, LockError> {
         let mut lock_watch = self.lock_watch.lock().await;
         let (client, path) = (self.client(), &self.paths().lock);
         let is_watched = lock_watch.as_ref().is_some_and(|watch| !watch.is_finished());
-        let look = async {
+        let read = async {
             match is_watched {
                 true => Ok((client.exists(path).await?, None)),
                 false => client.watch(path).await.map(|(stat, watch)| (stat, Some(watch))),
             }
         };
-        let (synced, looked) = tokio::join!(biased; client.sync(path), look);
+        let (synced, found) = tokio::join!(biased; client.sync(path), read);
         synced?;
-        let (stat, watch) = looked?;
+        let (stat, watch) = found?;
         if let Some(watch) = watch {
             let events = self.sender.clone();
             *lock_watch = Some(AbortOnDropHandle::new(tokio::spawn(async move {
@@ -148,7 +148,7 @@ impl LockSession for ZooKeeperSession {
     }
 
     fn stat_lock(&self) -> BoxFuture<'_, Result<Option<LockOwner>, LockError>> {
-        Box::pin(self.look_at_lock())
+        Box::pin(self.read_lock_owner())
     }
 
     fn read_lock(&self) -> BoxFuture<'_, Result<Option<Bytes>, LockError>> {

@@ -40,7 +40,7 @@ impl Tls {
         let load = move || client_config(trust.read()?, Some(&identity), HostCheck::Anybody);
         let files = vec![keystore.clone(), truststore.clone()];
         let renewed = Renewed::new(files, Some(Duration::ZERO), load);
-        match renewed.look() {
+        match renewed.refresh() {
             Ok(_) => Ok(Self(Arc::new(renewed))),
             Err(error) if is_trust_readable() => Err(failure(KEYSTORE, &keystore, &error)),
             Err(error) => Err(failure(TRUSTSTORE, &truststore, &error)),

@@ -1,4 +1,4 @@
-use super::health::told;
+use super::health::transition_result;
 use super::{Controller, Task};
 use crate::engine::{
     Answer, BackOff, Breadcrumb, Call, CallId, Command, ElectorState, FenceOutcome, LockError,
@@ -92,7 +92,7 @@ impl Controller {
             (Stage::Writing(_, expected), Answer::BreadcrumbWritten(result)) => {
                 self.breadcrumb_written(activation, expected, result);
             }
-            (Stage::Promoting(_), answer) => self.promoted(&activation, told(answer)),
+            (Stage::Promoting(_), answer) => self.promoted(&activation, transition_result(answer)),
             (_, other) => self.fail(format!("a call was answered by something else: {other:?}")),
         }
     }

@@ -226,7 +226,7 @@ impl Controller {
                 if self.elector.create_retries <= self.settings.lock_retries {
                     self.create_lock();
                 } else {
-                    self.look_later(LockError::ConnectionLoss);
+                    self.retry_later(LockError::ConnectionLoss);
                 }
             }
             Err(LockError::NoNode) => self.parent_is_missing(),
@@ -256,7 +256,7 @@ impl Controller {
                 if self.elector.stat_retries <= self.settings.lock_retries {
                     self.stat_lock();
                 } else {
-                    self.look_later(LockError::ConnectionLoss);
+                    self.retry_later(LockError::ConnectionLoss);
                 }
             }
             Err(LockError::SessionExpired) => {}
@@ -265,7 +265,7 @@ impl Controller {
     }
 
     /// Checks the lock again later. Java ends its process here.
-    fn look_later(&mut self, fault: LockError) {
+    fn retry_later(&mut self, fault: LockError) {
         let again_in = self.elector.lock_retry.next();
         self.out.explain(Reason::LockUnknown { fault, again_in });
         self.out.set_timer(Timer::RetryLock, self.out.now.after(again_in));

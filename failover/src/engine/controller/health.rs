@@ -77,16 +77,18 @@ impl Controller {
         if self.work.task.is_some() || self.lifecycle.paused || self.lifecycle.stopping.is_some() {
             return;
         }
-        let told = self.namenode.service_state;
+        let transition_result = self.namenode.service_state;
         match reported {
-            ServiceState::Observer if told != ServiceState::Observer => self.is_observer(),
-            _ if told == ServiceState::Initializing => {
+            ServiceState::Observer if transition_result != ServiceState::Observer => {
+                self.is_observer();
+            }
+            _ if transition_result == ServiceState::Initializing => {
                 if self.namenode.quit_on_bad_state || self.waits_for_report() {
                     self.recheck();
                 }
             }
-            _ if reported == told => self.namenode.mismatched = false,
-            _ => self.mismatch(told, reported),
+            _ if reported == transition_result => self.namenode.mismatched = false,
+            _ => self.mismatch(transition_result, reported),
         }
     }
 
@@ -136,12 +138,12 @@ impl Controller {
 
     /// Ignores the result: the state that the NameNode reports next decides.
     pub(super) fn demoted(&mut self, answer: &Answer) {
-        let result = told(answer);
+        let result = transition_result(answer);
         self.namenode.service_state = ServiceState::Standby;
-        self.say_demoted(&result);
+        self.report_demotion(&result);
     }
 
-    pub(super) fn say_demoted(&mut self, result: &Result<(), String>) {
+    pub(super) fn report_demotion(&mut self, result: &Result<(), String>) {
         self.out.explain(match result {
             Ok(()) => Reason::Demoted,
             Err(why) => Reason::NotDemoted(why.clone()),
@@ -150,7 +152,7 @@ impl Controller {
 }
 
 /// Returns the result of a transition.
-pub(super) fn told(answer: &Answer) -> Result<(), String> {
+pub(super) fn transition_result(answer: &Answer) -> Result<(), String> {
     match answer {
         Answer::Transition(result) => result.clone(),
         other => Err(format!("answered by something else: {other:?}")),

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::health::told;
+use super::health::transition_result;
 use super::{AfterRelease, Controller, Task};
 use crate::engine::{
     Answer, Breadcrumb, Call, Command, ElectorState, Event, LeaveReason, LockError, Reason,
@@ -49,9 +49,9 @@ impl Controller {
         self.work.task = Some(Task::HandOver(call, after));
     }
 
-    pub(super) fn told_to_hand_over(&mut self, answer: &Answer, after: AfterRelease) {
-        let result = told(answer);
-        self.say_demoted(&result);
+    pub(super) fn continue_hand_over(&mut self, answer: &Answer, after: AfterRelease) {
+        let result = transition_result(answer);
+        self.report_demotion(&result);
         self.namenode.service_state = ServiceState::Standby;
         let why = match after {
             AfterRelease::Cede { .. } => LeaveReason::Ceding,

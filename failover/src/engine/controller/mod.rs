@@ -155,8 +155,8 @@ impl Controller {
     /// Requests a thread dump of an unhealthy NameNode at once, even if the event itself must wait:
     /// the cause may be gone later.
     fn dump_threads_if_unhealthy(&mut self, event: &Event) {
-        let sick = [Health::Unhealthy, Health::NotResponding];
-        if matches!(event, Event::Health(health) if sick.contains(health)) {
+        let unhealthy = [Health::Unhealthy, Health::NotResponding];
+        if matches!(event, Event::Health(health) if unhealthy.contains(health)) {
             self.out.emit(Command::DumpStacks);
         }
     }
@@ -184,7 +184,7 @@ impl Controller {
                 self.lock_owner(result);
             }
             Answer::OtherActive(found) if self.elector.outage.question == Some(call) => {
-                self.active_looked_for(found);
+                self.take_other_active(found);
             }
             // No caller waits for the controllers that are asked to rejoin.
             Answer::Ceded(_) => {}
@@ -199,7 +199,7 @@ impl Controller {
             }
             Some(Task::Demote(waited)) if waited == call => self.demoted(answer),
             Some(Task::HandOver(waited, after)) if waited == call => {
-                self.told_to_hand_over(answer, after);
+                self.continue_hand_over(answer, after);
             }
             Some(Task::ReadOwnBreadcrumb(waited, after)) if waited == call => {
                 self.own_breadcrumb_read(answer, after);

@@ -60,7 +60,7 @@ impl Controller {
         true
     }
 
-    pub(super) fn active_looked_for(&mut self, found: Option<NameNodeId>) {
+    pub(super) fn take_other_active(&mut self, found: Option<NameNodeId>) {
         self.elector.outage.question = None;
         let until = self.elector.outage.waits_until.unwrap_or(self.out.now);
         match found {

@@ -177,7 +177,7 @@ fn what_comes_during_an_activation_waits_in_order() {
     sim.on(Event::CedeActive { request: RequestId(1), period_ms: 500, caller: "nn2".to_owned() });
     sim.does([]);
     sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks"]);
-    sim.told(Ok(())).does(["stat", "to standby"]).says("asks this node to cede");
+    sim.told(Ok(())).does(["stat", "to standby"]).says("asks this node to leave the election");
     sim.told(Ok(())).does(["read crumb"]);
     sim.crumb(Ok(Some(crumb(&node("nn1"), 0)))).does(["delete crumb 0"]);
     sim.deleted(Ok(()));

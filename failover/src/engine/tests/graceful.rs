@@ -33,7 +33,7 @@ fn waiting() -> Sim {
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.does(["Graceful in 70000 ms", "cede ns1/nn3 10000", "CedePeers in 5000 ms"]);
     sim.ceded("nn3", Ok(())).does(["cede ns1/nn2 10000"]);
-    sim.ceded("nn2", Ok(())).does([]).says("ns1/nn2 has ceded");
+    sim.ceded("nn2", Ok(())).does([]).says("ns1/nn2 has left the election");
     sim.session(SessionEvent::LockDeleted).does(["create"]);
     sim.created(Ok(()));
     sim.crumb(Ok(None));
@@ -134,7 +134,10 @@ fn fc_078_the_actives_controller_must_cede() {
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.ceded("nn3", Ok(()));
     sim.ceded("nn2", Err(down())).does(["cede ns1/nn3 -1", "cede ns1/nn2 -1", "reply"]);
-    refused(&sim, "ConnectException: the controller of the active ns1/nn2 did not cede: refused");
+    refused(
+        &sim,
+        "ConnectException: the controller of the active ns1/nn2 did not leave the election: refused",
+    );
     sim.is(ElectorState::Standby);
 }
 

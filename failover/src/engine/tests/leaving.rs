@@ -10,7 +10,9 @@ fn cede(period_ms: i32) -> Event {
 
 fn ceding() -> Sim {
     let mut sim = Sim::active();
-    sim.on(cede(10_000)).does(["to standby"]).says("nn2 asks this node to cede for 10000 ms");
+    sim.on(cede(10_000))
+        .does(["to standby"])
+        .says("nn2 asks this node to leave the election for 10000 ms");
     sim
 }
 

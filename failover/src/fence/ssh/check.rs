@@ -73,7 +73,7 @@ impl Check {
 
     /// Checks the tools, and the permission to kill the owner of the port.
     pub(super) async fn target(&mut self, connection: &Connection, probe: &Probe, user: &str) {
-        let listening = probe.look(connection).await;
+        let listening = probe.check_port(connection).await;
         match &listening {
             Listening::Yes(by) | Listening::No(by) => {
                 self.good("port probe", format!("{by} works there"));

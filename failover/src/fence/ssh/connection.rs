@@ -62,7 +62,7 @@ impl Connection {
             Ok(Ok((master, session))) => {
                 Ok(Self { shell: None, session: Arc::new(session), master })
             }
-            Ok(Err(said)) => Err(said + &key_problems(options).await),
+            Ok(Err(message)) => Err(message + &key_problems(options).await),
             Err(_) => Err(format!("no login within {} ms", limit.as_millis())),
         }
     }
@@ -257,11 +257,11 @@ impl WaitingShell {
             return CommandResult::Lost(format!("the connection broke: {error}"));
         }
         let mut output = stdout.take(MAX_OUTPUT_BYTES);
-        let (mut said, mut errors) = (Vec::new(), Vec::new());
+        let (mut message, mut errors) = (Vec::new(), Vec::new());
         let mut stderr = child.stderr().take();
         let mut whole = pin!(async {
-            while !said.ends_with(format!("{END}\n").as_bytes()) {
-                if output.read_until(b'\n', &mut said).await? == 0 {
+            while !message.ends_with(format!("{END}\n").as_bytes()) {
+                if output.read_until(b'\n', &mut message).await? == 0 {
                     return Err(io::Error::from(io::ErrorKind::UnexpectedEof));
                 }
             }
@@ -276,7 +276,7 @@ impl WaitingShell {
             Err(error) => CommandResult::Lost(format!("the connection broke: {error}")),
             Ok(()) => CommandResult::Exited {
                 status: 0,
-                stdout: String::from_utf8_lossy(&said).into_owned(),
+                stdout: String::from_utf8_lossy(&message).into_owned(),
                 stderr: String::from_utf8_lossy(&errors).into_owned(),
             },
         }

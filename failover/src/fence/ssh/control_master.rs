@@ -60,8 +60,8 @@ impl ControlMaster {
     ) -> Result<(Self, Session), String> {
         let mode = Mode { accepts_new: false, known_as: KnownAs::HostAndPort, remarks };
         let start = async |mode| Self::start(place, user, options, mode).await;
-        let said = match start(mode).await {
-            Err(said) if is_unknown_host(&said) => said,
+        let message = match start(mode).await {
+            Err(message) if is_unknown_host(&message) => message,
             done => return done,
         };
         if place.has_second_name()
@@ -69,9 +69,9 @@ impl ControlMaster {
         {
             return Ok(done);
         }
-        match options.known_hosts.accepts_after(&said) {
+        match options.known_hosts.accepts_after(&message) {
             true => start(Mode { accepts_new: true, ..mode }).await,
-            false => Err(said),
+            false => Err(message),
         }
     }
 
@@ -81,8 +81,8 @@ impl ControlMaster {
     pub(super) async fn has_forced_command(&self) -> bool {
         let deadline = Instant::now() + REMARK_LIMIT;
         loop {
-            let said = std::fs::read(self.dir.log()).unwrap_or_default();
-            match forced_command_in(&String::from_utf8_lossy(&said)) {
+            let message = std::fs::read(self.dir.log()).unwrap_or_default();
+            match forced_command_in(&String::from_utf8_lossy(&message)) {
                 None if Instant::now() < deadline => sleep(POLL).await,
                 known => return known.unwrap_or_default(),
             }
@@ -131,12 +131,13 @@ impl ControlMaster {
 
     /// Returns ssh's messages in one line, or `otherwise` if there are none.
     fn last_line(&self, otherwise: &str) -> String {
-        let said = std::fs::read_to_string(self.dir.log()).unwrap_or_default();
+        let message = std::fs::read_to_string(self.dir.log()).unwrap_or_default();
         let framed = |line: &&str| {
             let notes = ["@", "debug1: ", "Warning: Permanently added "];
             line.is_empty() || notes.iter().any(|note| line.starts_with(note))
         };
-        let lines: Vec<&str> = said.lines().map(str::trim).filter(|line| !framed(line)).collect();
+        let lines: Vec<&str> =
+            message.lines().map(str::trim).filter(|line| !framed(line)).collect();
         if lines.is_empty() { otherwise.to_owned() } else { lines.join(" / ") }
     }
 
@@ -173,10 +174,11 @@ pub(super) enum Remarks {
 /// Returns whether sshd's remarks name a forced command; `None` if there are no remarks yet. Before
 /// 7.7 it reports no other options of a key.
 fn forced_command_in(log: &str) -> Option<bool> {
-    let remarks = log.lines().filter_map(|line| line.split_once("Remote: ").map(|(_, said)| said));
-    let is_forced = |said: &str| {
-        let options = said.split_once("key options:").map(|(_, options)| options);
-        said.contains("Forced command")
+    let remarks =
+        log.lines().filter_map(|line| line.split_once("Remote: ").map(|(_, message)| message));
+    let is_forced = |message: &str| {
+        let options = message.split_once("key options:").map(|(_, options)| options);
+        message.contains("Forced command")
             || options.is_some_and(|options| options.split(' ').any(|option| option == "command"))
     };
     remarks.map(is_forced).reduce(|one, other| one || other)

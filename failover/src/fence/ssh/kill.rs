@@ -13,10 +13,10 @@ use crate::fence::process::{LogLevel, OutputLog};
 /// to exit.
 const GONE_LIMIT: Duration = Duration::from_secs(10);
 /// The pause between two checks of the port.
-const LOOK_AGAIN: Duration = Duration::from_millis(50);
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The number of checks of the port in one remote command, 50 ms apart.
-const REMOTE_LOOKS: u32 = 40;
+const REMOTE_CHECKS: u32 = 40;
 
 /// The prefix of the lines that separate the output of several commands.
 const MARK: &str = "zkfc-rs:";
@@ -35,7 +35,7 @@ impl Kill<'_> {
         let port = self.probe.port;
         // Exactly Java's command: a forced command or sudo rule may refer to it.
         let fuser = format!("{SBIN} fuser -v -k -n tcp {port}");
-        let (killed, seen) = match self.kill_and_look(&fuser).await {
+        let (killed, seen) = match self.kill_and_check(&fuser).await {
             Some(both) => both,
             None => (self.connection.run(&fuser).await, None),
         };
@@ -59,14 +59,14 @@ impl Kill<'_> {
     /// Kills, and checks the port until it is free, with one command: each command costs two round
     /// trips, and some login shells start slowly. `None` if the shell does not run the script, for
     /// example because of a forced command.
-    async fn kill_and_look(&mut self, fuser: &str) -> Option<(CommandResult, Option<Listening>)> {
+    async fn kill_and_check(&mut self, fuser: &str) -> Option<(CommandResult, Option<Listening>)> {
         let port = self.probe.port;
         // A single write: over a slow link, TCP delays each further one by a round trip.
         let script = format!(
             "pids=$({fuser}); killed=$?; looks=0; \
              while list=$({SBIN} {LIST}) || {{ list=; break; }}; do \
              case \"$killed $list\" in \"0 \"*:{port}\" \"*) ;; *) break ;; esac; \
-             looks=$((looks + 1)); [ $looks -lt {REMOTE_LOOKS} ] || break; sleep 0.05; done; \
+             looks=$((looks + 1)); [ $looks -lt {REMOTE_CHECKS} ] || break; sleep 0.05; done; \
              printf \"%s{MARK} %s\\n%s\\n{END}\\n\" \"$pids\" \"$killed $SSH_CONNECTION\" \"$list\""
         );
         let CommandResult::Exited { stdout, stderr, .. } =
@@ -86,10 +86,10 @@ impl Kill<'_> {
     }
 
     /// Returns the known state of the port, or else the result of a probe.
-    async fn look(&self, seen: Option<Listening>) -> Listening {
+    async fn check_port(&self, seen: Option<Listening>) -> Listening {
         match seen {
             Some(seen) => seen,
-            None => self.probe.look(self.connection).await,
+            None => self.probe.check_port(self.connection).await,
         }
     }
 
@@ -109,7 +109,7 @@ impl Kill<'_> {
     /// Returns the outcome if `fuser` found no process, or may not see its owner.
     async fn no_owner_found(&self, seen: Option<Listening>) -> Outcome {
         let port = self.probe.port;
-        match self.look(seen).await {
+        match self.check_port(seen).await {
             Listening::No(by) => {
                 Outcome::Fenced(format!("no process listens on port {port} any more, says {by}"))
             }
@@ -125,7 +125,7 @@ impl Kill<'_> {
 
     async fn without_fuser(&self, seen: Option<Listening>) -> Outcome {
         let port = self.probe.port;
-        match self.look(seen).await {
+        match self.check_port(seen).await {
             Listening::No(by) => {
                 return Outcome::Fenced(format!(
                     "nothing listens on port {port} according to {by}"
@@ -158,7 +158,7 @@ impl Kill<'_> {
     async fn await_gone(&self, done: &str, mut seen: Option<Listening>) -> Outcome {
         let (port, started) = (self.probe.port, Instant::now());
         loop {
-            match self.look(seen.take()).await {
+            match self.check_port(seen.take()).await {
                 Listening::No(by) => {
                     return Outcome::Fenced(format!("{done}; port {port} is free, says {by}"));
                 }
@@ -167,12 +167,12 @@ impl Kill<'_> {
                 }
                 Listening::Yes(by) if started.elapsed() > GONE_LIMIT => {
                     return not_fenced(format!(
-                        "{done}, and {} s later {by} still shows port {port} in use: look whether \
+                        "{done}, and {} s later {by} still shows port {port} in use: check whether \
                          something starts the process again",
                         GONE_LIMIT.as_secs()
                     ));
                 }
-                Listening::Yes(_) => sleep(LOOK_AGAIN).await,
+                Listening::Yes(_) => sleep(CHECK_INTERVAL).await,
             }
         }
     }

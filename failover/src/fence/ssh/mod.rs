@@ -130,8 +130,8 @@ impl SshMethod<'_> {
                 } else {
                     let limit = self.options.command_deadline;
                     let probe = self.probe(target, port_of(target).unwrap_or_default());
-                    let look = check.target(&connection, &probe, self.user());
-                    if timeout(limit, look).await.is_err() {
+                    let checking = check.target(&connection, &probe, self.user());
+                    if timeout(limit, checking).await.is_err() {
                         check.hangs(limit);
                     }
                 }
@@ -161,7 +161,7 @@ impl SshMethod<'_> {
 
     fn hung(&self, target: &FenceTarget) -> String {
         format!(
-            "the commands on {} did not end within {} ms: look what hangs there, a program or a \
+            "the commands on {} did not end within {} ms: check what hangs there, a program or a \
              startup file of the login shell",
             self.place(target),
             self.options.command_deadline.as_millis()
@@ -219,8 +219,8 @@ impl Login {
 
     /// Whether it failed because no packet reaches the host.
     pub(super) fn is_unreachable(&self) -> bool {
-        let says_so = |why: &String| UNREACHABLE.iter().any(|text| why.contains(text));
-        self.0.as_ref().err().is_some_and(says_so)
+        let is_unreachable = |why: &String| UNREACHABLE.iter().any(|text| why.contains(text));
+        self.0.as_ref().err().is_some_and(is_unreachable)
     }
 }
 

@@ -76,10 +76,10 @@ pub(super) enum KeyProblem {
     NotAKey(String),
 }
 
-fn problem_of(said: &str) -> KeyProblem {
-    if said.contains("passphrase") {
+fn problem_of(message: &str) -> KeyProblem {
+    if message.contains("passphrase") {
         return KeyProblem::NeedsPassphrase;
     }
-    let last = said.lines().last().unwrap_or("ssh-keygen failed").trim();
+    let last = message.lines().last().unwrap_or("ssh-keygen failed").trim();
     KeyProblem::NotAKey(last.to_owned())
 }

@@ -50,9 +50,9 @@ impl Probe {
     }
 
     /// Runs one probe after the other until one gives a valid answer.
-    pub(super) async fn look(&self, connection: &Connection) -> Listening {
+    pub(super) async fn check_port(&self, connection: &Connection) -> Listening {
         let mut failed = Vec::new();
-        match self.first_look(connection).await {
+        match self.first_check(connection).await {
             Ok(listening) => return listening,
             Err(why) => failed.push(why),
         }
@@ -75,7 +75,7 @@ impl Probe {
 
     /// Runs the probe that works nearly everywhere together with its own check, in one command:
     /// some login shells start slowly.
-    async fn first_look(&self, connection: &Connection) -> Result<Listening, String> {
+    async fn first_check(&self, connection: &Connection) -> Result<Listening, String> {
         let remote = connection.run(&format!("{VARIABLE}; {SBIN} {LIST}")).await;
         let variable = match &remote {
             CommandResult::Exited { stdout, .. } => stdout.lines().next().unwrap_or_default(),

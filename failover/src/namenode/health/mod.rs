@@ -80,12 +80,12 @@ impl HealthMonitor {
 
     /// Checks the health until the receiver of the reports is dropped.
     pub async fn run(mut self) {
-        let mut then = NextCheck::Look(Duration::ZERO);
+        let mut then = NextCheck::After(Duration::ZERO);
         loop {
             let seen = match then {
-                NextCheck::Look(pause) => match self.pause(pause).await {
+                NextCheck::After(pause) => match self.pause(pause).await {
                     Some(disconnected) => disconnected,
-                    None => self.look().await,
+                    None => self.observe().await,
                 },
                 NextCheck::Probe(pause) => {
                     sleep(pause).await;
@@ -152,7 +152,7 @@ impl HealthMonitor {
         Some(Observation::Disconnected(how, ended.error.to_string()))
     }
 
-    async fn look(&mut self) -> Observation {
+    async fn observe(&mut self) -> Observation {
         self.begin();
         match self.ask().await {
             Ok(()) => Observation::Passed,

@@ -59,19 +59,19 @@ impl HealthWatch {
             Observation::Failed(Failure::Broken(how), why) => self.broke(how, why),
             Observation::Failed(Failure::Other, why) => self.gone(why),
             // This side closed it because it was unused.
-            Observation::Disconnected(HowClosed::Here, _) => look_now(),
+            Observation::Disconnected(HowClosed::Here, _) => check_now(),
             Observation::Disconnected(how, why) => self.broke(how, why),
             Observation::Probed(probe) => self.probed(probe),
         }
     }
 
     fn answered(&mut self, health: Health, why: String) -> WatchStep {
-        let then = NextCheck::Look(self.settings.check_interval);
+        let then = NextCheck::After(self.settings.check_interval);
         self.settle(health, why, then)
     }
 
     fn gone(&mut self, why: String) -> WatchStep {
-        let then = NextCheck::Look(self.settings.sleep_after_disconnect);
+        let then = NextCheck::After(self.settings.sleep_after_disconnect);
         self.settle(Health::NotResponding, why, then)
     }
 
@@ -91,7 +91,7 @@ impl HealthWatch {
         if self.health == Health::NotResponding || self.refusals > self.settings.connect_retries {
             return self.gone(why);
         }
-        WatchStep { settled: None, then: NextCheck::Look(self.settings.connect_retry_interval) }
+        WatchStep { settled: None, then: NextCheck::After(self.settings.connect_retry_interval) }
     }
 
     fn broke(&mut self, how: HowClosed, why: String) -> WatchStep {
@@ -112,7 +112,7 @@ impl HealthWatch {
                 self.broken = Some(broken);
                 WatchStep { settled: None, then: NextCheck::Probe(PAUSE_AFTER_RESET) }
             }
-            _ => look_now(),
+            _ => check_now(),
         }
     }
 
@@ -121,8 +121,8 @@ impl HealthWatch {
     }
 }
 
-fn look_now() -> WatchStep {
-    WatchStep { settled: None, then: NextCheck::Look(Duration::ZERO) }
+fn check_now() -> WatchStep {
+    WatchStep { settled: None, then: NextCheck::After(Duration::ZERO) }
 }
 
 /// The next step of the health monitor.
@@ -145,7 +145,7 @@ pub(super) struct HealthConclusion {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NextCheck {
     /// A complete check, after this pause.
-    Look(Duration),
+    After(Duration),
     /// A bare connect, after this pause.
     Probe(Duration),
 }
@@ -222,7 +222,7 @@ mod tests {
         assert_eq!(health(&first), Some((Health::Healthy, true)));
         let second = watch.step(Observation::Passed);
         assert_eq!(health(&second), Some((Health::Healthy, false)));
-        assert_eq!(second.then, NextCheck::Look(SECOND));
+        assert_eq!(second.then, NextCheck::After(SECOND));
     }
 
     #[test]
@@ -250,7 +250,7 @@ mod tests {
     fn fc_086_a_refusal_that_nothing_explains_is_asked_for_twice() {
         for mut watch in [watch(), healthy()] {
             let first = watch.step(failed(Failure::Refused));
-            assert_eq!((first.settled, first.then), (None, NextCheck::Look(SECOND)));
+            assert_eq!((first.settled, first.then), (None, NextCheck::After(SECOND)));
             assert_eq!(health(&watch.step(failed(Failure::Refused))), GONE);
             let again = watch.step(failed(Failure::Refused));
             assert_eq!(health(&again), Some((Health::NotResponding, false)));
@@ -285,7 +285,7 @@ mod tests {
         watch.step(disconnected(HowClosed::Reset));
         watch.step(Observation::Probed(Probe::Refused));
         let next = watch.step(Observation::Probed(Probe::Accepted));
-        assert_eq!((next.settled, next.then), (None, NextCheck::Look(Duration::ZERO)));
+        assert_eq!((next.settled, next.then), (None, NextCheck::After(Duration::ZERO)));
         assert_eq!(health(&watch.step(Observation::Passed)), Some((Health::Healthy, false)));
     }
 
@@ -294,7 +294,7 @@ mod tests {
         let mut watch = healthy();
         watch.step(disconnected(HowClosed::HungUp));
         let next = watch.step(Observation::Probed(Probe::Accepted));
-        assert_eq!((next.settled, next.then), (None, NextCheck::Look(Duration::ZERO)));
+        assert_eq!((next.settled, next.then), (None, NextCheck::After(Duration::ZERO)));
         assert_eq!(health(&watch.step(Observation::Passed)), Some((Health::Healthy, false)));
     }
 
@@ -326,19 +326,19 @@ mod tests {
         let mut watch = healthy();
         watch.step(disconnected(HowClosed::HungUp));
         let next = watch.step(Observation::Probed(Probe::Unclear));
-        assert_eq!((next.settled, next.then), (None, NextCheck::Look(Duration::ZERO)));
+        assert_eq!((next.settled, next.then), (None, NextCheck::After(Duration::ZERO)));
     }
 
     #[test]
     fn an_unused_connection_that_this_side_closes_proves_nothing() {
         let next = healthy().step(disconnected(HowClosed::Here));
-        assert_eq!((next.settled, next.then), (None, NextCheck::Look(Duration::ZERO)));
+        assert_eq!((next.settled, next.then), (None, NextCheck::After(Duration::ZERO)));
     }
 
     #[test]
     fn one_that_never_answered_gets_no_second_chance() {
         let next = watch().step(failed(Failure::Broken(HowClosed::HungUp)));
         assert_eq!(health(&next), GONE);
-        assert_eq!(next.then, NextCheck::Look(SECOND));
+        assert_eq!(next.then, NextCheck::After(SECOND));
     }
 }

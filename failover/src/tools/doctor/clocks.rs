@@ -20,7 +20,7 @@ const TOLERANCE_SECONDS: i64 = 2;
 pub(super) type Clock = (String, Result<i64, String>);
 
 /// Reads the clocks of all hosts with a web server of Hadoop. This changes nothing.
-pub(super) async fn look(
+pub(super) async fn measure(
     settings: &NameserviceSettings,
     journal: &Journal,
     credentials: &Credentials,

@@ -20,7 +20,7 @@ use hadoop_common::tools::{ToolExit, finding, listening, site_files};
 use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
 use tokio::task::spawn_blocking;
 
-use super::cluster::look_closely;
+use super::cluster::read_view_and_overview;
 use super::{Context, check_fence};
 use crate::settings::{
     ControllerSettings, NameserviceSettings, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
@@ -46,22 +46,22 @@ pub struct Options {
 }
 
 pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
-    let looks = context.nameservices.iter().map(|settings| examine(context, settings));
-    let (looks, start) = tokio::join!(join_all(looks), check_start(context));
-    let findings = [site_files::check(&context.conf), start, looks.concat()].concat();
+    let examinations = context.nameservices.iter().map(|settings| examine(context, settings));
+    let (examinations, start) = tokio::join!(join_all(examinations), check_start(context));
+    let findings = [site_files::check(&context.conf), start, examinations.concat()].concat();
     Ok(finding::report("zkfc-rs", &findings, options.json))
 }
 
 async fn examine(context: &Context, settings: &NameserviceSettings) -> Vec<Finding> {
     let local = context.local();
     let ((view, overview), names, fences) = tokio::join!(
-        look_closely(context, settings),
+        read_view_and_overview(context, settings),
         configuration::check_names(context, settings),
         check_fence::check(&context.conf, settings, local.as_ref()),
     );
     let credentials = context.credentials();
     let (clocks, data_dirs) = tokio::join!(
-        clocks::look(settings, &overview.journal, &credentials),
+        clocks::measure(settings, &overview.journal, &credentials),
         zookeeper::data_dirs(settings, &view),
     );
     let mut findings = configuration::check_configuration(settings, local.as_ref());

@@ -117,10 +117,11 @@ fn member(member: &Member) -> Finding {
 fn majority(members: &Members, has_session: bool) -> Finding {
     let (voters, up, needed) = (members.voters(), members.voters_up(), members.majority());
     let found = format!("{up} of {voters} voters answer, {needed} needed; observers do not count");
-    let is_told = members.seen.iter().all(|seen| !matches!(seen.role, Err(MemberFault::Disabled)));
+    let are_roles_known =
+        members.seen.iter().all(|seen| !matches!(seen.role, Err(MemberFault::Disabled)));
     match () {
         // One name may stand for several servers, of which one was asked.
-        () if has_session && (!is_told || up < needed) => {
+        () if has_session && (!are_roles_known || up < needed) => {
             Finding::good(ENSEMBLE, "majority", "a session was opened, so there is one")
         }
         () if !has_session && up < needed => Finding::bad(

@@ -56,7 +56,7 @@ impl Channel {
     }
 
     /// Sends a message without an attachment.
-    pub(super) fn say(&self, message: &Message, limit: Duration) -> io::Result<()> {
+    pub(super) fn send_plain(&self, message: &Message, limit: Duration) -> io::Result<()> {
         self.send(message, &[], &[], limit)
     }
 
@@ -398,16 +398,16 @@ mod tests {
         let sender = std::thread::spawn({
             let (listener, body) = (listener.try_clone().unwrap(), body.clone());
             move || {
-                from.say(&Message::Ready, LIMIT).unwrap();
+                from.send_plain(&Message::Ready, LIMIT).unwrap();
                 from.send(&Message::Verified, &body, &[listener.as_fd()], LIMIT).unwrap();
                 from.send(&Message::Go, &[], &[listener.as_fd(); 4], LIMIT).unwrap();
             }
         });
-        let parcel = to.receive(Some(LIMIT)).unwrap();
-        assert!(matches!(parcel.message, Message::Ready) && parcel.descriptors.is_empty());
-        let mut parcel = to.receive(Some(LIMIT)).unwrap();
-        assert!(matches!(parcel.message, Message::Verified) && parcel.body == body);
-        let passed = TcpListener::from(parcel.descriptors.remove(0));
+        let incoming = to.receive(Some(LIMIT)).unwrap();
+        assert!(matches!(incoming.message, Message::Ready) && incoming.descriptors.is_empty());
+        let mut incoming = to.receive(Some(LIMIT)).unwrap();
+        assert!(matches!(incoming.message, Message::Verified) && incoming.body == body);
+        let passed = TcpListener::from(incoming.descriptors.remove(0));
         assert_eq!(passed.local_addr().unwrap(), listener.local_addr().unwrap());
         assert_eq!(to.receive(Some(LIMIT)).unwrap().descriptors.len(), 4);
         sender.join().unwrap();

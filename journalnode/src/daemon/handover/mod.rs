@@ -91,7 +91,7 @@ pub enum HandOverError {
 /// The state that a process hands over.
 pub(crate) struct HandOverState {
     pub(crate) node: Arc<JournalNode>,
-    pub(crate) passage: HandOverControl,
+    pub(crate) control: HandOverControl,
     pub(crate) addresses: Addresses,
     /// Second descriptors of the listening sockets, in the order of the addresses.
     pub(crate) sockets: Vec<OwnedFd>,
@@ -123,27 +123,27 @@ pub(crate) struct Sockets(Vec<(Endpoint, SocketAddr, OwnedFd)>);
 impl Addresses {
     /// Returns the addresses in the order in which their sockets are sent. Versions that do not
     /// know the last one ignore it.
-    fn doors(&self) -> impl Iterator<Item = (Endpoint, SocketAddr)> {
-        let doors = [
+    fn endpoints(&self) -> impl Iterator<Item = (Endpoint, SocketAddr)> {
+        let endpoints = [
             (Endpoint::Rpc, Some(self.rpc)),
             (Endpoint::Http, self.http),
             (Endpoint::Inspect, self.inspect),
             (Endpoint::Https, self.https),
         ];
-        doors.into_iter().filter_map(|(door, address)| Some((door, address?)))
+        endpoints.into_iter().filter_map(|(endpoint, address)| Some((endpoint, address?)))
     }
 }
 
 impl Sockets {
     fn new(addresses: &Addresses, sockets: Vec<OwnedFd>) -> Self {
-        let named = addresses.doors().zip(sockets);
-        Self(named.map(|((door, address), socket)| (door, address, socket)).collect())
+        let named = addresses.endpoints().zip(sockets);
+        Self(named.map(|((endpoint, address), socket)| (endpoint, address, socket)).collect())
     }
 
     /// Takes the socket for a configured address. Returns `None` if the configuration has changed:
     /// then a new socket is opened.
-    pub(crate) fn take(&mut self, door: Endpoint, address: SocketAddr) -> Option<TcpListener> {
-        let place = self.0.iter().position(|(of, asked, _)| (*of, *asked) == (door, address));
+    pub(crate) fn take(&mut self, endpoint: Endpoint, address: SocketAddr) -> Option<TcpListener> {
+        let place = self.0.iter().position(|(of, asked, _)| (*of, *asked) == (endpoint, address));
         let Some(place) = place else {
             if !self.0.is_empty() {
                 info!("{address} is new: the previous process did not listen there");

@@ -46,8 +46,8 @@ impl Predecessor {
 
     /// Waits for its first message, which contains the listening sockets.
     pub(crate) async fn greeted(self) -> Result<(GreetedPredecessor, Sockets), HandOverError> {
-        let (channel, parcel) = receive(self.0).await?;
-        let ReceivedMessage { message, descriptors, .. } = parcel;
+        let (channel, incoming) = receive(self.0).await?;
+        let ReceivedMessage { message, descriptors, .. } = incoming;
         let Message::Hello { version, rpc, http, inspect, https, protected } = message else {
             return Err(refuse(channel, "the greeting is missing".to_owned()).await);
         };
@@ -86,12 +86,12 @@ impl GreetedPredecessor {
             true => Message::ReadyForProtected,
             false => Message::Ready,
         };
-        let channel = say(self.channel, ready).await?;
+        let channel = send_plain(self.channel, ready).await?;
         let (channel, connections) = match take_all(channel, node).await? {
             Ok(taken) => taken,
             Err((channel, why)) => return Err(refuse(channel, why).await),
         };
-        let channel = say(channel, Message::Verified).await?;
+        let channel = send_plain(channel, Message::Verified).await?;
         let channel = await_go(channel).await?;
         for journal in node.loaded() {
             journal.take_ownership().await;
@@ -129,9 +129,9 @@ type Taken = Result<(Channel, Connections), (Channel, String)>;
 async fn take_all(mut channel: Channel, node: &JournalNode) -> Result<Taken, HandOverError> {
     let mut connections = Vec::new();
     loop {
-        let parcel;
-        (channel, parcel) = receive(channel).await?;
-        let ReceivedMessage { message, body, mut descriptors } = parcel;
+        let incoming;
+        (channel, incoming) = receive(channel).await?;
+        let ReceivedMessage { message, body, mut descriptors } = incoming;
         let taken = match (message, descriptors.pop()) {
             (Message::Journal(journal), Some(lock)) => match journal.passed(lock) {
                 Ok(passed) => {
@@ -160,7 +160,7 @@ async fn await_go(channel: Channel) -> Result<Channel, HandOverError> {
     let (channel, received) = received.await.map_err(io::Error::other)?;
     match received {
         Ok(ReceivedMessage { message: Message::Go, .. }) => Ok(channel),
-        Ok(parcel) => Err(HandOverError::Language(format!("{:?}", parcel.message))),
+        Ok(incoming) => Err(HandOverError::Language(format!("{:?}", incoming.message))),
         Err(error) if is_gone(&error) => {
             warn!("the previous process was killed during the hand-over: taking over");
             Ok(channel)
@@ -176,19 +176,19 @@ fn is_gone(error: &io::Error) -> bool {
 async fn receive(channel: Channel) -> Result<(Channel, ReceivedMessage), HandOverError> {
     let received = spawn_blocking(move || {
         let received = channel.receive(Some(LIMIT));
-        received.map(|parcel| (channel, parcel))
+        received.map(|incoming| (channel, incoming))
     });
     let received = received.await.map_err(io::Error::other)?;
     received.map_err(HandOverError::Channel)
 }
 
-async fn say(channel: Channel, message: Message) -> Result<Channel, HandOverError> {
-    let said = spawn_blocking(move || channel.say(&message, LIMIT).map(|()| channel));
-    Ok(said.await.map_err(io::Error::other)??)
+async fn send_plain(channel: Channel, message: Message) -> Result<Channel, HandOverError> {
+    let sent = spawn_blocking(move || channel.send_plain(&message, LIMIT).map(|()| channel));
+    Ok(sent.await.map_err(io::Error::other)??)
 }
 
 async fn refuse(channel: Channel, why: String) -> HandOverError {
     // If the message is lost, the old process still notices that this one exits.
-    let _ = say(channel, Message::Refused(why.clone())).await;
+    let _ = send_plain(channel, Message::Refused(why.clone())).await;
     HandOverError::Refused(why)
 }

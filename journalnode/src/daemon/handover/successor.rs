@@ -127,31 +127,31 @@ impl Candidate {
         if passed.is_err() {
             self.kill().await;
             offer.node.set_handed_over(false);
-            offer.passage.resume();
+            offer.control.resume();
         }
         passed
     }
 
     async fn pass(&mut self, offer: &HandOverState) -> Result<(), HandOverError> {
         let began = Instant::now();
-        let mut connections = offer.passage.halt_all(IDLE).await.map_err(|error| match error {
+        let mut connections = offer.control.halt_all(IDLE).await.map_err(|error| match error {
             HaltError::Busy => HandOverError::Busy(IDLE),
             HaltError::Socket(error) => HandOverError::Channel(error),
         })?;
         connections.retain(|(_, protection)| self.takes_protected || protection.is_none());
         let halted = began.elapsed();
         let journals = offer.node.loaded();
-        let all_still = timeout(IDLE, freeze(&journals)).await;
-        let mut still = all_still.map_err(|_| HandOverError::Busy(IDLE))?;
-        let passed = pass_all(&journals, &mut still)?;
+        let all_frozen = timeout(IDLE, freeze(&journals)).await;
+        let mut frozen = all_frozen.map_err(|_| HandOverError::Busy(IDLE))?;
+        let passed = pass_all(&journals, &mut frozen)?;
         let counts = format!("{} connections, {} journals", connections.len(), passed.len());
-        if let Err(error) = self.let_go(passed, connections).await {
+        if let Err(error) = self.transfer(passed, connections).await {
             // The new process must be dead before any journal resumes here.
             self.kill().await;
             return Err(error);
         }
-        still.into_iter().for_each(FrozenJournal::leave);
-        offer.passage.leave();
+        frozen.into_iter().for_each(FrozenJournal::leave);
+        offer.control.leave();
         info!(
             "handed over to process {}: {counts}; nothing was answered for {:?}, of which \
              {halted:?} for calls in flight",
@@ -161,7 +161,7 @@ impl Candidate {
         Ok(())
     }
 
-    async fn let_go(
+    async fn transfer(
         &self,
         journals: Vec<ExportedJournal>,
         connections: Vec<Connection>,
@@ -172,7 +172,7 @@ impl Candidate {
         let limit = deadline.saturating_duration_since(Instant::now()).max(POLL);
         self.expect("verify", limit, |message| matches!(message, Message::Verified)).await?;
         sent?;
-        self.with_channel(|channel| channel.say(&Message::Go, VERIFIED)).await
+        self.with_channel(|channel| channel.send_plain(&Message::Go, VERIFIED)).await
     }
 
     /// Waits for an answer. Call this before checking for send errors: a process that exited early
@@ -231,21 +231,21 @@ impl Candidate {
 }
 
 async fn freeze(journals: &[Arc<Journal>]) -> Vec<FrozenJournal<'_>> {
-    let mut still = Vec::new();
+    let mut frozen = Vec::new();
     for journal in journals {
-        still.push(journal.freeze().await);
+        frozen.push(journal.freeze().await);
     }
-    still
+    frozen
 }
 
 fn pass_all(
     journals: &[Arc<Journal>],
-    still: &mut [FrozenJournal<'_>],
+    frozen: &mut [FrozenJournal<'_>],
 ) -> Result<Vec<ExportedJournal>, HandOverError> {
     let mut passed = Vec::new();
-    for (journal, still) in journals.iter().zip(still) {
+    for (journal, frozen) in journals.iter().zip(frozen) {
         let failed = |source| HandOverError::Journal { id: journal.id().clone(), source };
-        passed.extend(still.pass().map_err(failed)?);
+        passed.extend(frozen.pass().map_err(failed)?);
     }
     Ok(passed)
 }
@@ -266,7 +266,7 @@ fn send_all(
         let read = [&carried.undecoded, unwrapped].concat();
         channel.send(&message, &read, &[stream.as_fd()], left(deadline)?)?;
     }
-    channel.say(&Message::End, left(deadline)?)
+    channel.send_plain(&Message::End, left(deadline)?)
 }
 
 /// Returns the time left until a deadline that several steps share.

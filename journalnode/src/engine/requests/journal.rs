@@ -61,7 +61,9 @@ pub fn heartbeat(state: &State, info: &RequestInfo) -> Decision<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::fixture::{Given, batch, cut_back, decided, file, info, tail, telling};
+    use crate::engine::fixture::{
+        Given, batch, cut_back, decided, file, info, tail, with_committed,
+    };
     use crate::engine::{Effect, RequestInfo};
 
     fn writing() -> Given {
@@ -100,7 +102,7 @@ mod tests {
     fn jn_074_what_a_quorum_has_is_not_waited_for() {
         for (committed, sync) in [(11, true), (12, false), (13, false)] {
             let state = writing().committed(9).state();
-            let request = batch(telling(2, 4, committed), 5, 10, 12);
+            let request = batch(with_committed(2, 4, committed), 5, 10, 12);
             decided(&state, journal(&state, &request))
                 .does([
                     Effect::NoteIpcSerial(4),
@@ -130,7 +132,7 @@ mod tests {
     #[test]
     fn jn_069_an_empty_batch_carries_the_committed_txid_without_a_segment() {
         let state = Given::written_by(2).state();
-        let request = Journal { count: 0, ..batch(telling(2, 0, 7), 99, 1, 1) };
+        let request = Journal { count: 0, ..batch(with_committed(2, 0, 7), 99, 1, 1) };
         decided(&state, journal(&state, &request))
             .does([Effect::NoteIpcSerial(0), Effect::SetCommittedTxId(TxId(7))])
             .answers(())
@@ -192,12 +194,12 @@ mod tests {
     #[test]
     fn jn_075_after_a_failed_sync_nothing_is_accepted() {
         let state = writing().out_of_service().state();
-        let requests: [RequestInfo; 2] = [info(2, 4), telling(2, 4, 9)];
-        let [quiet, telling] = requests.map(|info| journal(&state, &batch(info, 5, 10, 10)));
+        let requests: [RequestInfo; 2] = [info(2, 4), with_committed(2, 4, 9)];
+        let [quiet, with_committed] = requests.map(|info| journal(&state, &batch(info, 5, 10, 10)));
         decided(&state, quiet)
             .fails("IOException", "out of service")
             .leaves(|state| state.ipc_serial = 4);
-        decided(&state, telling).fails("IOException", "out of service").changes_nothing();
+        decided(&state, with_committed).fails("IOException", "out of service").changes_nothing();
     }
 
     #[test]

@@ -71,7 +71,7 @@ fn roll_forward(
 mod tests {
     use super::*;
     use crate::engine::fixture::{
-        Given, cut_back, decided, file, info, segment, tail, telling, with_paxos,
+        Given, cut_back, decided, file, info, segment, tail, with_committed, with_paxos,
     };
     use crate::engine::{Answer, Query, Tail};
 
@@ -234,7 +234,7 @@ mod tests {
     #[test]
     fn jn_086_the_reply_carries_the_committed_txid_of_the_request_itself() {
         let state = Given::written_by(2).state();
-        let request = PrepareRecovery { info: telling(2, 4, 7), segment: TxId(5) };
+        let request = PrepareRecovery { info: with_committed(2, 4, 7), segment: TxId(5) };
         decided(&state, prepare_recovery(&state, &with_paxos(None), &request))
             .does([Effect::NoteIpcSerial(4), Effect::SetCommittedTxId(TxId(7))])
             .answers(PreparedRecovery { committed_txid: Some(TxId(7)), ..nothing_but_epoch(2) })

@@ -79,9 +79,9 @@ impl AuthToken {
             Caller::Claimed(user) => (user, user, SIMPLE),
             Caller::Proven { user, principal } => (user, principal, KERBEROS),
         };
-        let can_be_said = |text: &str| !text.is_empty() && !text.contains('&');
+        let fits_in_cookie = |text: &str| !text.is_empty() && !text.contains('&');
         let (user, principal, kind) = (user.clone(), principal.clone(), kind.to_owned());
-        (can_be_said(&user) && can_be_said(&principal)).then_some(Self {
+        (fits_in_cookie(&user) && fits_in_cookie(&principal)).then_some(Self {
             user,
             principal,
             kind,

@@ -103,8 +103,8 @@ impl Options {
         credentials: &Credentials,
     ) -> io::Result<ToolExit> {
         loop {
-            let looks = quorums.iter().map(|quorum| probe::look(quorum, identity, credentials));
-            let views = join_all(looks).await;
+            let surveys = quorums.iter().map(|quorum| probe::survey(quorum, identity, credentials));
+            let views = join_all(surveys).await;
             self.print(&views)?;
             let Some(seconds) = self.watch else { return Ok(exit(&views)) };
             sleep(Duration::from_secs(seconds)).await;

@@ -41,7 +41,9 @@ pub(super) fn render(view: &QuorumView, style: OutputStyle) -> String {
                 _ => fault,
             });
         }
-        text.extend(remarks.iter().map(|said| line(format_args!("  {}: {said}", node.address))));
+        text.extend(
+            remarks.iter().map(|remark| line(format_args!("  {}: {remark}", node.address))),
+        );
     }
     text
 }

@@ -21,10 +21,10 @@ const NO_CLUSTER_ID: &str =
     "Put it back there from the VERSION of a NameNode: journalnode set-cluster-id DIR VERSION";
 
 /// A node that is in step receives committed transactions within this time.
-const SECOND_LOOK: Duration = Duration::from_millis(500);
+const RECHECK_DELAY: Duration = Duration::from_millis(500);
 
 /// Queries all JournalNodes of a journal in parallel.
-pub(super) async fn look(
+pub(super) async fn survey(
     quorum: &Quorum,
     identity: &Identity,
     credentials: &Credentials,
@@ -34,18 +34,18 @@ pub(super) async fn look(
         nodes.map(|node| Probe::new(quorum, node, identity, credentials)).collect();
     let mut nodes = join_all(probes.iter().map(Probe::view)).await;
     let committed = QuorumView::committed_of(&nodes);
-    look_again(&probes, &mut nodes, committed).await;
+    recheck(&probes, &mut nodes, committed).await;
     QuorumView { quorum: quorum.clone(), committed, nodes }
 }
 
 /// Queries nodes that seem to be behind again after a delay. The nodes answer at different times
 /// while a writer is active.
-async fn look_again(probes: &[Probe<'_>], nodes: &mut [NodeView], committed: Option<TxId>) {
+async fn recheck(probes: &[Probe<'_>], nodes: &mut [NodeView], committed: Option<TxId>) {
     let is_behind = |node: &NodeView| matches!(node.state(committed), NodeState::Behind { .. });
     if !nodes.iter().any(is_behind) {
         return;
     }
-    sleep(SECOND_LOOK).await;
+    sleep(RECHECK_DELAY).await;
     let behind = probes.iter().zip(nodes).filter(|(_, node)| is_behind(node));
     join_all(behind.map(async |(probe, node)| *node = probe.view().await)).await;
 }
@@ -138,9 +138,9 @@ fn with_manifest(answer: Answer, response: GetEditLogManifestResponseProto) -> A
 
 /// Returns the reason, with the advice that only Java's message lacks.
 fn advised(error: &ClientError) -> String {
-    let said = reason(error);
-    let is_javas = said.ends_with("file VERSION has clusterID missing.");
-    if is_javas { said + " " + NO_CLUSTER_ID } else { said }
+    let remark = reason(error);
+    let is_javas = remark.ends_with("file VERSION has clusterID missing.");
+    if is_javas { remark + " " + NO_CLUSTER_ID } else { remark }
 }
 
 fn figures(beans: &JournalBeans) -> JmxFigures {
@@ -187,9 +187,12 @@ mod tests {
         let message =
             "Directory /j is in an inconsistent state: file VERSION has clusterID missing.";
         let exception = RpcException::new("InconsistentFSStateException", message);
-        let said =
+        let remark =
             advised(&ClientError::Remote(RemoteException { exception, code: None, fatal: false }));
-        assert!(said.contains(message) && said.contains("journalnode set-cluster-id"), "{said}");
+        assert!(
+            remark.contains(message) && remark.contains("journalnode set-cluster-id"),
+            "{remark}"
+        );
     }
 
     #[test]

@@ -24,7 +24,7 @@ pub use node_client::{Caller, JournalNodeClient};
 
 /// The time after which a node that is up to date has a transaction that another one reports as
 /// committed.
-const SECOND_LOOK: Duration = Duration::from_millis(300);
+const RECHECK_DELAY: Duration = Duration::from_millis(300);
 
 /// The clients for the JournalNodes of a journal. They keep their connections, and the last reports
 /// of silent nodes.
@@ -88,7 +88,7 @@ impl JournalReader {
         let is_behind =
             |report: &JournalReport| committed.is_some_and(|committed| report.is_behind(committed));
         if reports.iter().any(is_behind) {
-            sleep(SECOND_LOOK).await;
+            sleep(RECHECK_DELAY).await;
             let again = nodes.iter().zip(&mut reports).filter(|(_, report)| is_behind(report));
             let ask = async |(node, report): (&Node, &mut JournalReport)| {
                 *report = node.ask(committed.unwrap_or(0), sources).await;
@@ -143,8 +143,8 @@ impl Node {
         })
     }
 
-    fn memory<T>(&self, look: impl FnOnce(&mut Memory) -> T) -> T {
-        look(&mut self.memory.lock().unwrap_or_else(PoisonError::into_inner))
+    fn memory<T>(&self, access: impl FnOnce(&mut Memory) -> T) -> T {
+        access(&mut self.memory.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     async fn report(

@@ -28,7 +28,7 @@ pub struct Renewed<T> {
 struct State<T> {
     value: Arc<T>,
     versions: Vec<Option<Version>>,
-    looked: Instant,
+    checked: Instant,
 }
 
 /// A file's number, length, and the time at which anything of it was changed. A copy may keep the
@@ -51,17 +51,17 @@ impl<T: Send + Sync + 'static> Renewed<T> {
             return Ok(value);
         }
         let this = Arc::clone(self);
-        let looked = spawn_blocking(move || this.look()).await;
-        looked.unwrap_or_else(|panic| Err(TlsError::Unusable(panic.to_string())))
+        let checked = spawn_blocking(move || this.refresh()).await;
+        checked.unwrap_or_else(|panic| Err(TlsError::Unusable(panic.to_string())))
     }
 
     /// As [`current`](Self::current), for callers that may block. If the files have become
     /// unusable, the previous value stays.
-    pub fn look(&self) -> Result<Arc<T>, TlsError> {
+    pub fn refresh(&self) -> Result<Arc<T>, TlsError> {
         let versions: Vec<_> = self.files.iter().map(|path| version(path)).collect();
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(state) = state.as_mut() {
-            state.looked = Instant::now();
+            state.checked = Instant::now();
             if state.versions == versions {
                 return Ok(Arc::clone(&state.value));
             }
@@ -80,8 +80,14 @@ impl<T: Send + Sync + 'static> Renewed<T> {
             }
             (Err(failure), None) => return Err(failure),
         };
-        *state = Some(State { value: Arc::clone(&value), versions, looked: Instant::now() });
+        *state = Some(State { value: Arc::clone(&value), versions, checked: Instant::now() });
         Ok(value)
+    }
+
+    /// The name of an earlier release.
+    #[deprecated(note = "it is now `refresh`")]
+    pub fn look(&self) -> Result<Arc<T>, TlsError> {
+        self.refresh()
     }
 
     fn fresh(&self) -> Option<Arc<T>> {
@@ -92,7 +98,7 @@ impl<T: Send + Sync + 'static> Renewed<T> {
             Err(TryLockError::WouldBlock) => return None,
         };
         let state = state.as_ref()?;
-        let is_fresh = self.interval.is_none_or(|interval| state.looked.elapsed() < interval);
+        let is_fresh = self.interval.is_none_or(|interval| state.checked.elapsed() < interval);
         is_fresh.then(|| Arc::clone(&state.value))
     }
 }

@@ -288,7 +288,7 @@ impl Login {
         begun.map_err(|error| KerberosError::Target {
             target: target.to_owned(),
             reason: reason(&error),
-            trouble: trouble(&error),
+            trouble: cause_of(&error),
         })
     }
 
@@ -313,7 +313,7 @@ impl Login {
             Some(_) => KerberosError::Login {
                 principal: self.principal.clone(),
                 reason: reason(error),
-                trouble: trouble(error),
+                trouble: cause_of(error),
             },
         }
     }
@@ -351,7 +351,7 @@ fn oid(mech: Mech) -> libgssapi::oid::Oid<'static> {
 }
 
 /// The cause behind the library's code, for codes that an operator can act on.
-fn trouble(error: &Error) -> KerberosCause {
+fn cause_of(error: &Error) -> KerberosCause {
     // krb5.h has them as negative numbers of 32 bits.
     match error.minor as i32 {
         // KRB5_KDC_UNREACH, KRB5_REALM_CANT_RESOLVE

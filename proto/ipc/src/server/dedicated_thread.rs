@@ -33,7 +33,7 @@ const SOCKET_TIMEOUT: Duration = Duration::from_millis(10);
 pub(super) struct DedicatedThread {
     pub(super) shared: Arc<Shared>,
     pub(super) state: Arc<SessionState>,
-    pub(super) desk: Arc<ConnectionSlot>,
+    pub(super) slot: Arc<ConnectionSlot>,
     pub(super) runtime: Handle,
 }
 
@@ -77,29 +77,32 @@ impl BlockingConnection {
 impl DedicatedThread {
     /// Serves the connection until its client pauses or sends anything but a call, or the session
     /// has taken it. Returns the connection if the session is to continue with it.
-    pub(super) fn run(&self, mut line: Box<BlockingConnection>) -> Option<Box<BlockingConnection>> {
-        while let Some(call) = self.next_call(&mut line) {
+    pub(super) fn run(
+        &self,
+        mut blocking: Box<BlockingConnection>,
+    ) -> Option<Box<BlockingConnection>> {
+        while let Some(call) = self.next_call(&mut blocking) {
             let admitted = self.runtime.block_on(self.shared.admit(&self.state, call));
-            let Some(queued) = admitted else { return Some(line) };
-            self.desk.lend(line);
+            let Some(queued) = admitted else { return Some(blocking) };
+            self.slot.park(blocking);
             let answered = self.runtime.block_on(self.shared.executor.answer(queued));
-            line = match self.desk.take_back() {
-                SlotState::Parked(line, _) => line,
+            blocking = match self.slot.take_back() {
+                SlotState::Parked(blocking, _) => blocking,
                 SlotState::WithSession(Some(writer)) => {
                     self.runtime.block_on(self.shared.executor.reply(answered, &writer));
                     return None;
                 }
                 SlotState::WithSession(None) | SlotState::WithThread => return None,
             };
-            self.reply(&mut line.socket, answered);
+            self.reply(&mut blocking.socket, answered);
         }
-        Some(line)
+        Some(blocking)
     }
 
-    fn next_call(&self, line: &mut BlockingConnection) -> Option<IncomingCall> {
+    fn next_call(&self, blocking: &mut BlockingConnection) -> Option<IncomingCall> {
         let begun = Instant::now();
         loop {
-            let BlockingConnection { socket, connection } = &mut *line;
+            let BlockingConnection { socket, connection } = &mut *blocking;
             let call = connection.next_call();
             if call.is_some() || connection.has_actions() || self.shared.interrupts(&self.state) {
                 return call;
@@ -127,12 +130,12 @@ impl DedicatedThread {
 }
 
 impl ConnectionSlot {
-    fn lend(&self, line: Box<BlockingConnection>) {
-        *self.lent() = SlotState::Parked(line, Instant::now());
+    fn park(&self, blocking: Box<BlockingConnection>) {
+        *self.state() = SlotState::Parked(blocking, Instant::now());
     }
 
     fn take_back(&self) -> SlotState {
-        mem::take(&mut *self.lent())
+        mem::take(&mut *self.state())
     }
 
     /// The session that `resume` makes of a connection that has been here for too long.
@@ -140,21 +143,21 @@ impl ConnectionSlot {
         &self,
         resume: impl FnOnce(Box<BlockingConnection>) -> io::Result<Session>,
     ) -> Option<io::Result<Session>> {
-        let mut lent = self.lent();
-        let line = match mem::take(&mut *lent) {
-            SlotState::Parked(line, since) if since.elapsed() >= PATIENCE => line,
+        let mut state = self.state();
+        let blocking = match mem::take(&mut *state) {
+            SlotState::Parked(blocking, since) if since.elapsed() >= PATIENCE => blocking,
             other => {
-                *lent = other;
+                *state = other;
                 return None;
             }
         };
-        let session = resume(line);
+        let session = resume(blocking);
         // Before the thread can look again: it must find where its reply goes.
-        *lent = SlotState::WithSession(session.as_ref().ok().map(Session::writer));
+        *state = SlotState::WithSession(session.as_ref().ok().map(Session::writer));
         Some(session)
     }
 
-    fn lent(&self) -> MutexGuard<'_, SlotState> {
+    fn state(&self) -> MutexGuard<'_, SlotState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -195,32 +198,32 @@ impl Session {
         // The socket stays open by its other descriptor.
         writer.leave().await;
         drop(reader);
-        let line = BlockingConnection::new(socket, connection)?;
-        let desk = Arc::new(ConnectionSlot::default());
+        let blocking = BlockingConnection::new(socket, connection)?;
+        let slot = Arc::new(ConnectionSlot::default());
         let runtime = Handle::current();
-        let apart = DedicatedThread {
+        let dedicated = DedicatedThread {
             shared: shared.clone(),
             state: state.clone(),
-            desk: desk.clone(),
+            slot: slot.clone(),
             runtime,
         };
-        let resume = |line: Box<BlockingConnection>| {
-            let (socket, connection) = line.into_parts();
+        let resume = |blocking: Box<BlockingConnection>| {
+            let (socket, connection) = blocking.into_parts();
             let (stream, _) = adopt(socket)?;
             Ok(Self::new(id, shared.clone(), state.clone(), stream, connection))
         };
         let mut thread = spawn_blocking(move || {
             let _permit = permit;
-            apart.run(line)
+            dedicated.run(blocking)
         });
         let mut session = loop {
             let overdue = tokio::select! {
                 biased;
                 left = &mut thread => {
-                    let line = left.ok().flatten().ok_or(io::ErrorKind::NotConnected)?;
-                    Some(resume(line))
+                    let blocking = left.ok().flatten().ok_or(io::ErrorKind::NotConnected)?;
+                    Some(resume(blocking))
                 }
-                () = sleep(PATIENCE) => desk.take_overdue(resume),
+                () = sleep(PATIENCE) => slot.take_overdue(resume),
             };
             if let Some(session) = overdue {
                 break session?;

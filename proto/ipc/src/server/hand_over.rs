@@ -45,17 +45,17 @@ impl HandOverControl {
         &self,
         patience: Duration,
     ) -> Result<Vec<(ExportedConnection, Option<CarriedProtection>)>, HaltError> {
-        let halting = &self.shared.halting;
-        halting.halt();
+        let gate = &self.shared.gate;
+        gate.halt();
         let sessions = || lock(&self.sessions).keys().copied().collect();
-        if timeout(patience, halting.all_parked(sessions)).await.is_err() {
+        if timeout(patience, gate.all_parked(sessions)).await.is_err() {
             if !self.shared.limits.is_unused() {
                 self.resume();
                 return Err(HaltError::Busy);
             }
             self.close_unparked();
         }
-        halting.take_connections().map_err(|error| {
+        gate.take_connections().map_err(|error| {
             self.resume();
             HaltError::Socket(error)
         })
@@ -63,17 +63,17 @@ impl HandOverControl {
 
     /// Accepts and reads again.
     pub fn resume(&self) {
-        self.shared.halting.serve();
+        self.shared.gate.serve();
     }
 
     /// Ends the server without a word to its clients: another process has them.
     pub fn leave(&self) {
-        self.shared.halting.leave();
+        self.shared.gate.leave();
     }
 
     fn close_unparked(&self) {
         let sessions = lock(&self.sessions);
-        let unparked = sessions.iter().filter(|(id, _)| !self.shared.halting.is_parked(**id));
+        let unparked = sessions.iter().filter(|(id, _)| !self.shared.gate.is_parked(**id));
         for (_, state) in unparked {
             warn!("a client does not read its replies: its connection is closed");
             state.closed.cancel();

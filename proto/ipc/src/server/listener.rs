@@ -102,8 +102,14 @@ impl Server {
     }
 
     /// A handle that halts this server so that another process can take over.
-    pub fn passage(&self) -> HandOverControl {
+    pub fn hand_over_control(&self) -> HandOverControl {
         HandOverControl { shared: self.shared.clone(), sessions: self.sessions.clone() }
+    }
+
+    /// The name of an earlier release.
+    #[deprecated(note = "it is now `hand_over_control`")]
+    pub fn passage(&self) -> HandOverControl {
+        self.hand_over_control()
     }
 
     /// Continues a connection of another process, once this one serves. The client's authentication
@@ -176,7 +182,7 @@ impl Server {
 
     /// Ends when another process has taken over.
     async fn accept(&self, mut turns: AcceptHeartbeat) {
-        let halting = &self.shared.halting;
+        let gate = &self.shared.gate;
         let mut failures = AcceptFailures::new("RPC server");
         // Outside the loop, as a heartbeat starts that anew.
         let mut latest_end = Instant::now();
@@ -184,12 +190,12 @@ impl Server {
             let accepted = tokio::select! {
                 biased;
                 () = turns.next() => continue,
-                mode = halting.leaves(Mode::Serving) => {
+                mode = gate.leaves(Mode::Serving) => {
                     if mode == Mode::Left {
                         return;
                     }
-                    halting.park(ACCEPTING, mode, Ok(None));
-                    halting.leaves(mode).await;
+                    gate.park(ACCEPTING, mode, Ok(None));
+                    gate.leaves(mode).await;
                     continue;
                 }
                 accepted = async {
@@ -230,7 +236,7 @@ impl Server {
             session.run().await;
             drop(open);
             lock(&sessions).remove(&id);
-            shared.halting.forget(id);
+            shared.gate.forget(id);
             ended.notify_waiters();
         });
     }
@@ -340,7 +346,7 @@ impl Shared {
             purge_interval: options.purge_interval,
             calls: TaskTracker::new(),
             stopping: CancellationToken::new(),
-            halting: HandOverGate::default(),
+            gate: HandOverGate::default(),
             threads: Arc::new(Semaphore::new(MAX_THREADS)),
             started: Instant::now(),
         }
@@ -350,7 +356,7 @@ impl Shared {
 /// The heartbeat of the loop that accepts connections: a callback and its longest interval.
 #[derive(Default)]
 pub(super) struct AcceptHeartbeat {
-    heard: Option<HeartbeatListener>,
+    listener: Option<HeartbeatListener>,
 }
 
 struct HeartbeatListener {
@@ -361,17 +367,17 @@ struct HeartbeatListener {
 
 impl AcceptHeartbeat {
     pub(super) fn new(every: Duration, turned: impl FnMut() + Send + Sync + 'static) -> Self {
-        Self { heard: Some(HeartbeatListener { every, due: None, turned: Box::new(turned) }) }
+        Self { listener: Some(HeartbeatListener { every, due: None, turned: Box::new(turned) }) }
     }
 
     /// Waits until a heartbeat is due and sends it; waits indefinitely without a callback. The
     /// first one is due immediately.
     pub(super) async fn next(&mut self) {
-        let Some(heard) = &mut self.heard else { return pending().await };
-        if let Some(due) = heard.due {
+        let Some(listener) = &mut self.listener else { return pending().await };
+        if let Some(due) = listener.due {
             sleep_until(due).await;
         }
-        heard.due = Some(Instant::now() + heard.every);
-        (heard.turned)();
+        listener.due = Some(Instant::now() + listener.every);
+        (listener.turned)();
     }
 }

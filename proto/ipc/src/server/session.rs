@@ -90,7 +90,7 @@ impl Session {
         if let End::Left = end {
             return self.writer.leave().await;
         }
-        self.shared.halting.end(self.id);
+        self.shared.gate.end(self.id);
         self.writer.finish().await;
         if let End::Refused(reason) = end {
             match reason.remedy().filter(|_| self.user.is_some()) {
@@ -112,7 +112,7 @@ impl Session {
                 biased;
                 () = self.state.closed.cancelled() => return Ok(End::Gone),
                 () = self.shared.stopping.cancelled() => return Ok(End::Stopping),
-                mode = self.shared.halting.leaves(Mode::Serving) => Err(mode),
+                mode = self.shared.gate.leaves(Mode::Serving) => Err(mode),
                 read = read_some(&mut self.reader, &mut self.connection) => Ok(read?),
             };
             match read {
@@ -124,7 +124,7 @@ impl Session {
                     }
                 }
                 Err(mode) => {
-                    if let Some(end) = self.stand_still(mode).await {
+                    if let Some(end) = self.park(mode).await {
                         return Ok(end);
                     }
                 }
@@ -134,7 +134,7 @@ impl Session {
 
     /// Waits, once every call is answered, until the server reads again or another process
     /// does.
-    async fn stand_still(&mut self, mode: Mode) -> Option<End> {
+    async fn park(&mut self, mode: Mode) -> Option<End> {
         if mode == Mode::Left {
             // It was not passed on.
             return Some(End::Gone);
@@ -143,15 +143,15 @@ impl Session {
         tokio::select! {
             biased;
             () = self.finish_calls() => {}
-            _ = shared.halting.leaves(mode) => return None,
+            _ = shared.gate.leaves(mode) => return None,
         }
         if self.state.closed.is_cancelled() {
             return Some(End::Gone);
         }
-        shared.halting.park(self.id, mode, self.passed());
+        shared.gate.park(self.id, mode, self.passed());
         tokio::select! {
             biased;
-            now = shared.halting.leaves(mode) => (now == Mode::Left).then_some(End::Left),
+            now = shared.gate.leaves(mode) => (now == Mode::Left).then_some(End::Left),
             // The successor may have it: only this end of it is over.
             () = self.state.closed.cancelled() => Some(End::Left),
         }
@@ -249,7 +249,7 @@ pub(super) struct Shared {
     /// No more requests are read; calls in flight are finished.
     pub(super) stopping: CancellationToken,
     /// Stops the sessions so that another process can take over.
-    pub(super) halting: HandOverGate,
+    pub(super) gate: HandOverGate,
     /// Permits of the threads that serve one connection each.
     pub(super) threads: Arc<Semaphore>,
     pub(super) started: tokio::time::Instant,
@@ -296,7 +296,7 @@ impl Shared {
 
     /// Whether a connection is to read no more for now.
     pub(super) fn interrupts(&self, state: &SessionState) -> bool {
-        state.closed.is_cancelled() || self.stopping.is_cancelled() || !self.halting.is_serving()
+        state.closed.is_cancelled() || self.stopping.is_cancelled() || !self.gate.is_serving()
     }
 }
 

@@ -27,7 +27,7 @@ pub struct TestServer {
     pub address: SocketAddr,
     pub metrics: Arc<RpcMetrics>,
     pub stub: Arc<Stub>,
-    pub passage: HandOverControl,
+    pub control: HandOverControl,
     pub stop: oneshot::Sender<()>,
     pub task: JoinHandle<()>,
 }
@@ -60,12 +60,12 @@ async fn bind(options: ServerOptions, protocol: Arc<dyn Protocol>) -> Server {
 
 fn serve(server: Server, stub: Arc<Stub>) -> TestServer {
     let (address, metrics) = (server.local_addr(), server.metrics());
-    let passage = server.passage();
+    let control = server.hand_over_control();
     let (stop, stopped) = oneshot::channel();
     let task = tokio::spawn(server.serve(async {
         let _ = stopped.await;
     }));
-    TestServer { address, metrics, stub, passage, stop, task }
+    TestServer { address, metrics, stub, control, stop, task }
 }
 
 impl TestServer {

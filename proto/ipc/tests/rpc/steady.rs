@@ -132,10 +132,10 @@ async fn a_client_that_never_reads_is_hung_up_on() {
 async fn its_connection_changes_hands_at_any_moment() {
     let (server, mut stream, mut next) = steady(ServerOptions::default()).await;
     for _ in 0..20 {
-        let (passage, calls) = (server.passage.clone(), 50);
+        let (control, calls) = (server.control.clone(), 50);
         let halting = tokio::spawn(async move {
-            assert_eq!(passage.halt(LONG).await.unwrap().len(), 1);
-            passage.resume();
+            assert_eq!(control.halt(LONG).await.unwrap().len(), 1);
+            control.resume();
         });
         for id in next..next + calls {
             stream.write_all(&call(id, "echo", b"x")).await.unwrap();
@@ -145,9 +145,9 @@ async fn its_connection_changes_hands_at_any_moment() {
         halting.await.unwrap();
     }
     until_steady(&mut stream).await;
-    let connections = server.passage.halt(LONG).await.unwrap();
+    let connections = server.control.halt(LONG).await.unwrap();
     stream.write_all(&call(1, "echo", b"z")).await.unwrap();
-    server.passage.leave();
+    server.control.leave();
     server.task.await.unwrap();
     let [passed] = <[_; 1]>::try_from(connections).ok().unwrap();
     let _next = start_resuming(passed).await;

@@ -21,8 +21,8 @@ async fn a_call_in_flight_is_answered_before_its_connection_changes_hands() {
     let mut stream = server.open().await;
     stream.write_all(&call(0, "slow", b"x")).await.unwrap();
     server.stub.entered.acquire().await.unwrap().forget();
-    let passage = server.passage.clone();
-    let halting = tokio::spawn(async move { passage.halt(LONG).await });
+    let control = server.control.clone();
+    let halting = tokio::spawn(async move { control.halt(LONG).await });
     server.stub.gate.add_permits(1);
     assert_eq!(read_frame(&mut stream).await.unwrap(), success((0, CLIENT_ID, 0), b"x"));
     let connections = halting.await.unwrap().unwrap();
@@ -36,7 +36,7 @@ async fn a_call_that_does_not_end_keeps_the_server() {
     let mut stream = server.open().await;
     stream.write_all(&call(0, "slow", b"x")).await.unwrap();
     server.stub.entered.acquire().await.unwrap().forget();
-    let halted = server.passage.halt(Duration::from_millis(20)).await;
+    let halted = server.control.halt(Duration::from_millis(20)).await;
     assert!(matches!(halted, Err(HaltError::Busy)));
     // It reads and accepts as before.
     stream.write_all(&call(1, "empty", b"")).await.unwrap();
@@ -52,12 +52,12 @@ async fn a_session_parked_for_an_earlier_halt_does_not_count_for_the_next_one() 
     for round in 0..20 {
         stream.write_all(&call(round, "empty", b"")).await.unwrap();
         read_frame(&mut stream).await.unwrap();
-        let connections = server.passage.halt(LONG).await.unwrap();
+        let connections = server.control.halt(LONG).await.unwrap();
         assert_eq!(connections.len(), 1);
-        server.passage.resume();
+        server.control.resume();
         // Without a pause, so that sessions are late for either.
-        assert_eq!(server.passage.halt(LONG).await.unwrap().len(), 1);
-        server.passage.resume();
+        assert_eq!(server.control.halt(LONG).await.unwrap().len(), 1);
+        server.control.resume();
     }
 }
 
@@ -67,9 +67,9 @@ async fn what_is_sent_meanwhile_waits_for_the_next_process() {
     let mut stream = server.open().await;
     stream.write_all(&call(0, "empty", b"")).await.unwrap();
     read_frame(&mut stream).await.unwrap();
-    let connections = server.passage.halt(LONG).await.unwrap();
+    let connections = server.control.halt(LONG).await.unwrap();
     stream.write_all(&call(1, "empty", b"")).await.unwrap();
-    server.passage.leave();
+    server.control.leave();
     server.task.await.unwrap();
     // The socket lives on, with what was sent.
     let [passed] = <[_; 1]>::try_from(connections).ok().unwrap();
@@ -88,7 +88,7 @@ async fn a_client_that_does_not_read_its_replies_is_closed_and_delays_no_other()
     let mut stream = server.open().await;
     stream.write_all(&call(0, "empty", b"")).await.unwrap();
     read_frame(&mut stream).await.unwrap();
-    let connections = server.passage.halt(Duration::from_secs(1)).await.unwrap();
+    let connections = server.control.halt(Duration::from_secs(1)).await.unwrap();
     assert_eq!(connections.len(), 1);
     let mut rest = Vec::new();
     let _ = lazy.read_to_end(&mut rest).await;

@@ -32,7 +32,7 @@ pub(super) struct Session {
     /// The number of consecutive servers that disconnected when the session was presented.
     rebuffs: u32,
     /// The problems that were logged since the last connection.
-    troubles: BTreeSet<String>,
+    logged_faults: BTreeSet<String>,
     /// The reason why the last attempt had no login.
     login_failure: Option<LockError>,
 }
@@ -48,7 +48,7 @@ impl Session {
             timeout: ensemble.session_timeout,
             zxid: 0,
             rebuffs: 0,
-            troubles: BTreeSet::new(),
+            logged_faults: BTreeSet::new(),
             login_failure: None,
             ensemble,
         };
@@ -71,7 +71,7 @@ impl Session {
             match self.connect_over(stream, &server).await {
                 Ok(connection) => {
                     self.servers.found(server.address);
-                    self.troubles.clear();
+                    self.logged_faults.clear();
                     // Nothing reads them from now on, and they may explain a slow start.
                     let refusals = self.ensemble.refusals.take().map(|refusals| refusals.text());
                     if let Some(refusals) = refusals.filter(|text| !text.is_empty()) {
@@ -99,13 +99,13 @@ impl Session {
             Refusal::Login(why) => Some(why.clone()),
             _ => None,
         };
-        let trouble = format!("no session with ZooKeeper on {server}: {refusal}");
-        if !self.troubles.contains(&trouble) {
+        let fault = format!("no session with ZooKeeper on {server}: {refusal}");
+        if !self.logged_faults.contains(&fault) {
             match &self.ensemble.refusals {
                 Some(refusals) => refusals.add(format!("{server}: {refusal}")),
-                None => warn!("{trouble}"),
+                None => warn!("{fault}"),
             }
-            self.troubles.insert(trouble);
+            self.logged_faults.insert(fault);
         }
     }
 

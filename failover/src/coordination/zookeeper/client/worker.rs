@@ -92,7 +92,7 @@ impl Worker {
                     _ => SessionEvent::Expired,
                 };
                 warn!("session {id} with ZooKeeper is over: {last}");
-                self.tell(last);
+                self.report(last);
             }
         }
     }
@@ -111,7 +111,7 @@ impl Worker {
                     return answer;
                 }
                 info!("session {id} is disconnected from ZooKeeper: {refusal}");
-                self.tell(SessionEvent::Disconnected);
+                self.report(SessionEvent::Disconnected);
             }
             match self.session.connect().await {
                 Ok(connected) => *connection = Some(connected),
@@ -119,7 +119,7 @@ impl Worker {
             }
             self.shared.link.send_replace(Link::Up);
             info!("session {id} is connected to ZooKeeper");
-            self.tell(SessionEvent::Connected);
+            self.report(SessionEvent::Connected);
         }
     }
 
@@ -260,7 +260,7 @@ impl Worker {
         self.xid
     }
 
-    fn tell(&self, event: SessionEvent) {
+    fn report(&self, event: SessionEvent) {
         // Without a receiver, the owner of the session is gone.
         let _ = self.shared.events.send(event);
     }

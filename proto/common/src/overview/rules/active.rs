@@ -1,33 +1,33 @@
 //! The rules where one NameNode is active.
 
 use super::names::{brief, list};
-use super::{Look, Opinion, steps, takeover};
+use super::{Opinion, Situation, steps, takeover};
 use crate::overview::model::NameNode;
 use crate::overview::verdict::{Level, Margin};
 
-pub(super) fn judge(look: &Look<'_>, active: &NameNode) -> Opinion {
-    let (namenodes, obstacles) = takeover::of_namenodes(look, active);
+pub(super) fn judge(situation: &Situation<'_>, active: &NameNode) -> Opinion {
+    let (namenodes, obstacles) = takeover::of_namenodes(situation, active);
     let mut findings = Findings::default();
     health(active, &mut findings);
-    lock(look, active, &mut findings);
-    journal(look, &mut findings);
+    lock(situation, active, &mut findings);
+    journal(situation, &mut findings);
     let why: Vec<_> = obstacles.into_iter().map(|obstacle| obstacle.why).collect();
     match namenodes.spare {
         Some(0) => findings.warn(format!("If it fails, no other takes over: {}.", why.join("; "))),
         Some(_) => {}
         None => findings.missing.extend(why),
     }
-    zookeeper(look, &mut findings);
+    zookeeper(situation, &mut findings);
 
-    let mut steps = steps::repairs(look, Some(active));
+    let mut steps = steps::repairs(situation, Some(active));
     let is_broken = !steps.is_empty();
-    steps.extend(steps::fencing_tests(look, active));
+    steps.extend(steps::fencing_tests(situation, active));
     let level = match findings.level() {
         None | Some(Level::Ok) if is_broken => Some(Level::Warning),
         Some(Level::Ok) if !steps.is_empty() => Some(Level::Warning),
         level => level,
     };
-    let sentence = findings.sentence().unwrap_or_else(|| survival(look, &namenodes));
+    let sentence = findings.sentence().unwrap_or_else(|| survival(situation, &namenodes));
     let headline = format!("{} is active.", brief(&active.id));
     Opinion { level, headline, sentence, namenodes, steps, ..Opinion::default() }
 }
@@ -35,7 +35,7 @@ pub(super) fn judge(look: &Look<'_>, active: &NameNode) -> Opinion {
 /// The problems and the unknowns.
 #[derive(Default)]
 struct Findings {
-    troubles: Vec<String>,
+    faults: Vec<String>,
     warnings: Vec<String>,
     missing: Vec<String>,
 }
@@ -47,7 +47,7 @@ impl Findings {
 
     fn level(&self) -> Option<Level> {
         match self {
-            _ if !self.troubles.is_empty() => Some(Level::Trouble),
+            _ if !self.faults.is_empty() => Some(Level::Trouble),
             _ if !self.warnings.is_empty() => Some(Level::Warning),
             _ if !self.missing.is_empty() => None,
             _ => Some(Level::Ok),
@@ -56,7 +56,7 @@ impl Findings {
 
     /// The worst of it.
     fn sentence(&self) -> Option<String> {
-        let worst = if self.troubles.is_empty() { &self.warnings } else { &self.troubles };
+        let worst = if self.faults.is_empty() { &self.warnings } else { &self.faults };
         match worst.as_slice() {
             [] if self.missing.is_empty() => None,
             [] => Some(format!(
@@ -80,9 +80,9 @@ fn health(active: &NameNode, findings: &mut Findings) {
 }
 
 /// Without an election the obstacles of the standbys say so.
-fn lock(look: &Look<'_>, active: &NameNode, findings: &mut Findings) {
-    let Some(election) = &look.ns.election else { return };
-    match look.holder() {
+fn lock(situation: &Situation<'_>, active: &NameNode, findings: &mut Findings) {
+    let Some(election) = &situation.ns.election else { return };
+    match situation.holder() {
         Some(holder) if *holder == *active.id => {}
         Some(holder) => {
             findings.warn(format!("But {} holds the lock: a failover is due.", brief(holder)));
@@ -94,12 +94,12 @@ fn lock(look: &Look<'_>, active: &NameNode, findings: &mut Findings) {
     }
 }
 
-fn journal(look: &Look<'_>, findings: &mut Findings) {
-    let Margin { spare, silent, total, .. } = look.journal;
+fn journal(situation: &Situation<'_>, findings: &mut Findings) {
+    let Margin { spare, silent, total, .. } = situation.journal;
     match spare {
         Some(spare) if spare < 0 => {
             let is = if silent == 0 { "It is" } else { "It may be" };
-            findings.troubles.push(format!("{is} about to end itself: {}.", look.quorum()));
+            findings.faults.push(format!("{is} about to end itself: {}.", situation.quorum()));
         }
         Some(0) => {
             let stops = if silent == 0 { "stops" } else { "may stop" };
@@ -114,8 +114,8 @@ fn journal(look: &Look<'_>, findings: &mut Findings) {
 }
 
 /// With too few servers the obstacles of the standbys say so.
-fn zookeeper(look: &Look<'_>, findings: &mut Findings) {
-    let Margin { spare, silent, total, .. } = look.zookeeper;
+fn zookeeper(situation: &Situation<'_>, findings: &mut Findings) {
+    let Margin { spare, silent, total, .. } = situation.zookeeper;
     match spare {
         Some(0) => {
             let ends = if silent == 0 { "ends" } else { "may end" };
@@ -131,11 +131,11 @@ fn zookeeper(look: &Look<'_>, findings: &mut Findings) {
 }
 
 /// The weakest margins, in words. All are at least one.
-fn survival(look: &Look<'_>, namenodes: &Margin) -> String {
+fn survival(situation: &Situation<'_>, namenodes: &Margin) -> String {
     let kinds = [
         (namenodes.spare, "NameNode"),
-        (look.journal.spare, "JournalNode"),
-        (look.zookeeper.spare, "ZooKeeper server"),
+        (situation.journal.spare, "JournalNode"),
+        (situation.zookeeper.spare, "ZooKeeper server"),
     ];
     let least = kinds.iter().filter_map(|(spare, _)| *spare).min().unwrap_or(0);
     let weakest = kinds.iter().filter(|(spare, _)| *spare == Some(least));

@@ -9,7 +9,7 @@ pub(super) fn is_in_step(node: &JournalNode) -> bool {
 }
 
 /// Whether a JournalNode has said how it is.
-pub(super) fn is_heard(node: &JournalNode) -> bool {
+pub(super) fn has_answered(node: &JournalNode) -> bool {
     !matches!(node.state, None | Some(JournalNodeState::Unreachable))
 }
 
@@ -18,7 +18,7 @@ pub(super) fn of_journalnodes(ns: &Nameservice) -> Margin {
     let margin = Margin {
         total: count(nodes.iter()),
         working: count(nodes.iter().filter(|node| is_in_step(node))),
-        silent: count(nodes.iter().filter(|node| !is_heard(node))),
+        silent: count(nodes.iter().filter(|node| !has_answered(node))),
         needed: ns.journal.needed.unwrap_or(0),
         ..Margin::default()
     };

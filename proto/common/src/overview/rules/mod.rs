@@ -16,26 +16,26 @@ use super::verdict::{Level, Margin, Margins, Step, Verdict};
 /// Judges a nameservice of this overview.
 pub(super) fn judge(overview: &Overview, ns: &Nameservice) -> Verdict {
     let zookeeper = margins::of_zookeeper(&overview.zookeeper, ns.election.is_some());
-    let look = Look { overview, ns, journal: margins::of_journalnodes(ns), zookeeper };
+    let situation = Situation { overview, ns, journal: margins::of_journalnodes(ns), zookeeper };
     let is_active = |node: &&NameNode| node.state == Some(NameNodeState::Active);
     let active: Vec<_> = ns.namenodes.iter().filter(is_active).collect();
     let opinion = match active.as_slice() {
-        [] => none_active::judge(&look),
-        [one] => active::judge(&look, one),
-        several => several_active(&look, several),
+        [] => none_active::judge(&situation),
+        [one] => active::judge(&situation, one),
+        several => several_active(&situation, several),
     };
-    opinion.verdict(look)
+    opinion.verdict(situation)
 }
 
 /// The input of the rules.
-struct Look<'a> {
+struct Situation<'a> {
     overview: &'a Overview,
     ns: &'a Nameservice,
     journal: Margin,
     zookeeper: Margin,
 }
 
-impl<'a> Look<'a> {
+impl<'a> Situation<'a> {
     /// The name of the NameNode that holds the lock.
     fn holder(&self) -> Option<&'a str> {
         let lock = self.ns.election.as_ref()?.lock.as_ref()?;
@@ -90,7 +90,7 @@ struct Opinion {
 }
 
 impl Opinion {
-    fn verdict(mut self, look: Look<'_>) -> Verdict {
+    fn verdict(mut self, situation: Situation<'_>) -> Verdict {
         if self.level != Some(Level::Ok) && self.steps.is_empty() {
             self.steps.push(step("Find out more:", "zkfc-rs doctor", None));
         }
@@ -101,8 +101,8 @@ impl Opinion {
             since_ms: self.since_ms,
             margins: Margins {
                 namenodes: self.namenodes,
-                journalnodes: look.journal,
-                zookeeper: look.zookeeper,
+                journalnodes: situation.journal,
+                zookeeper: situation.zookeeper,
             },
             steps: self.steps,
         }
@@ -110,9 +110,9 @@ impl Opinion {
 }
 
 /// Only one of them can write: the JournalNodes take nothing from the others.
-fn several_active(look: &Look<'_>, active: &[&NameNode]) -> Opinion {
+fn several_active(situation: &Situation<'_>, active: &[&NameNode]) -> Opinion {
     let names: Vec<_> = active.iter().map(|node| brief(&node.id)).collect();
-    let holder = look.holder().filter(|holder| active.iter().any(|node| *node.id == **holder));
+    let holder = situation.holder().filter(|holder| active.iter().any(|node| *node.id == **holder));
     let sentence = match holder {
         Some(holder) => format!(
             "{} holds the lock. Clients that read from another may get old data.",
@@ -139,7 +139,7 @@ fn several_active(look: &Look<'_>, active: &[&NameNode]) -> Opinion {
         sentence,
         namenodes: Margin {
             spare: Some(0),
-            total: look.members(),
+            total: situation.members(),
             working: names.len() as u64,
             needed: 1,
             summary: format!("{} are active", names.len()).into(),

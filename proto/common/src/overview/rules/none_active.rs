@@ -2,49 +2,51 @@
 
 use super::names::{argument, brief, list, namenode};
 use super::steps::step;
-use super::{Look, Opinion, steps, takeover};
+use super::{Opinion, Situation, steps, takeover};
 use crate::overview::model::{Failover, NameNode, NameNodeState, OngoingFailover, Outcome};
 use crate::overview::verdict::{Level, Margin, Step};
 
 /// A failover that takes longer needs an operator.
 const PATIENCE_MS: u64 = 60_000;
 
-pub(super) fn judge(look: &Look<'_>) -> Opinion {
-    let nodes = &look.ns.namenodes;
+pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
+    let nodes = &situation.ns.namenodes;
     // One that does not run is not active either.
     let may_run = |node: &&NameNode| node.state.is_none() && node.is_stopped != Some(true);
     let silent: Vec<_> = nodes.iter().filter(may_run).collect();
-    if let Some(run) = &look.ns.failover {
-        let age_ms = look.overview.at_ms.saturating_sub(run.began_ms);
+    if let Some(run) = &situation.ns.failover {
+        let age_ms = situation.overview.at_ms.saturating_sub(run.began_ms);
         return if run.reason.is_none() && age_ms <= PATIENCE_MS {
-            under_way(look, run)
+            under_way(situation, run)
         } else {
-            down(look, &silent, Some(run))
+            down(situation, &silent, Some(run))
         };
     }
     if silent.len() == nodes.len() && nodes.iter().all(|node| node.state_error.is_none()) {
-        return unknown(look, "Nothing is known yet.", "No NameNode was asked.".to_owned());
+        return unknown(situation, "Nothing is known yet.", "No NameNode was asked.".to_owned());
     }
-    let by = brief(&look.overview.by);
-    if let Some(holder) = look.holder().filter(|id| silent.iter().any(|node| *node.id == **id)) {
+    let by = brief(&situation.overview.by);
+    if let Some(holder) = situation.holder().filter(|id| silent.iter().any(|node| *node.id == **id))
+    {
         let why = format!("It holds the lock, and does not answer {by}.");
-        return maybe(look, brief(holder), why + &outlook(look, holder));
+        return maybe(situation, brief(holder), why + &outlook(situation, holder));
     }
-    if look.ns.election.is_none() && !silent.is_empty() {
+    if situation.ns.election.is_none() && !silent.is_empty() {
         if silent.len() == nodes.len() {
-            let other = if look.has_asked_zookeeper() { "ZooKeeper" } else { "any controller" };
+            let other =
+                if situation.has_asked_zookeeper() { "ZooKeeper" } else { "any controller" };
             let why = format!("Neither does {other}: {by} may be cut off from all of them.");
-            return unknown(look, "No NameNode answers.", why);
+            return unknown(situation, "No NameNode answers.", why);
         }
         let names: Vec<_> = silent.iter().map(|node| brief(&node.id)).collect();
         let why = format!("No answer reaches {by}, and who holds the lock is not known.");
-        return maybe(look, list(&names, "or"), why);
+        return maybe(situation, list(&names, "or"), why);
     }
-    down(look, &silent, None)
+    down(situation, &silent, None)
 }
 
 /// A standby is taking over, and nothing went wrong so far.
-fn under_way(look: &Look<'_>, run: &OngoingFailover) -> Opinion {
+fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
     let next = brief(namenode(&run.to));
     let sentence = match &run.from {
         Some(from) => format!("{next} is taking over from {}.", brief(namenode(from))),
@@ -56,8 +58,8 @@ fn under_way(look: &Look<'_>, run: &OngoingFailover) -> Opinion {
         headline: "No NameNode is active yet.".to_owned(),
         sentence,
         since_ms: Some(run.began_ms),
-        namenodes: margin(look, Some(-1)),
-        steps: vec![Step { text: usual(&look.ns.failovers).into(), ..Step::default() }, late],
+        namenodes: margin(situation, Some(-1)),
+        steps: vec![Step { text: usual(&situation.ns.failovers).into(), ..Step::default() }, late],
     }
 }
 
@@ -85,11 +87,12 @@ fn seconds(ms: u64) -> String {
 }
 
 /// What follows if the holder of the lock stays silent.
-fn outlook(look: &Look<'_>, holder: &str) -> String {
+fn outlook(situation: &Situation<'_>, holder: &str) -> String {
     let has_controller =
-        look.find(holder).is_some_and(|node| node.controller_listens == Some(true));
-    let is_paused = look.ns.election.as_ref().is_some_and(|election| election.paused.is_some());
-    match look.ns.silence_limit_ms.filter(|_| has_controller) {
+        situation.find(holder).is_some_and(|node| node.controller_listens == Some(true));
+    let is_paused =
+        situation.ns.election.as_ref().is_some_and(|election| election.paused.is_some());
+    match situation.ns.silence_limit_ms.filter(|_| has_controller) {
         Some(_) if is_paused => {
             " Automatic failover is paused, so none takes over if it has failed.".to_owned()
         }
@@ -102,88 +105,88 @@ fn outlook(look: &Look<'_>, holder: &str) -> String {
 }
 
 /// These may be active, and cannot be heard.
-fn maybe(look: &Look<'_>, who: String, why: String) -> Opinion {
-    let mut steps = vec![elsewhere(look)];
-    steps.extend(steps::servers(look, None));
+fn maybe(situation: &Situation<'_>, who: String, why: String) -> Opinion {
+    let mut steps = vec![elsewhere(situation)];
+    steps.extend(steps::servers(situation, None));
     Opinion {
         level: Some(Level::Warning),
         headline: format!("{who} may be active."),
         sentence: why,
-        namenodes: margin(look, None),
+        namenodes: margin(situation, None),
         steps,
         ..Opinion::default()
     }
 }
 
 /// There is nothing that a verdict could stand on.
-fn unknown(look: &Look<'_>, headline: &str, sentence: String) -> Opinion {
+fn unknown(situation: &Situation<'_>, headline: &str, sentence: String) -> Opinion {
     Opinion {
         headline: headline.to_owned(),
         sentence,
-        namenodes: margin(look, None),
-        steps: vec![elsewhere(look)],
+        namenodes: margin(situation, None),
+        steps: vec![elsewhere(situation)],
         ..Opinion::default()
     }
 }
 
-fn elsewhere(look: &Look<'_>) -> Step {
-    let text = format!("Look from another host than {}:", brief(&look.overview.by));
+fn elsewhere(situation: &Situation<'_>) -> Step {
+    let text = format!("Look from another host than {}:", brief(&situation.overview.by));
     step(text, "zkfc-rs status", None)
 }
 
-fn down(look: &Look<'_>, silent: &[&NameNode], run: Option<&OngoingFailover>) -> Opinion {
+fn down(situation: &Situation<'_>, silent: &[&NameNode], run: Option<&OngoingFailover>) -> Opinion {
     let headline = match silent {
         [] => "No NameNode is active.",
         _ if run.is_some() => "No NameNode is active.",
-        _ if silent.len() == look.ns.namenodes.len() => "No NameNode answers.",
+        _ if silent.len() == situation.ns.namenodes.len() => "No NameNode answers.",
         _ => "No NameNode is known to be active.",
     };
-    let old = look.ns.to_be_fenced.as_deref().map(namenode);
+    let old = situation.ns.to_be_fenced.as_deref().map(namenode);
     let is_stuck = run.is_some_and(|run| run.reason.is_some());
     let (sentence, mut steps) = match (old, run) {
-        (Some(old), Some(run)) if is_stuck => stuck(look, old, run),
-        _ => (cause(look, silent, run, old), Vec::new()),
+        (Some(old), Some(run)) if is_stuck => stuck(situation, old, run),
+        _ => (cause(situation, silent, run, old), Vec::new()),
     };
-    steps.extend(steps::repairs(look, None));
+    steps.extend(steps::repairs(situation, None));
     Opinion {
         level: Some(Level::Trouble),
         headline: headline.to_owned(),
         sentence,
         since_ms: run.map(|run| run.began_ms),
-        namenodes: margin(look, Some(-1)),
+        namenodes: margin(situation, Some(-1)),
         steps,
     }
 }
 
 /// The old active cannot be fenced. To confirm that it is gone is offered only for one that does
 /// not answer, and only after a look at its host.
-fn stuck(look: &Look<'_>, old: &str, run: &OngoingFailover) -> (String, Vec<Step>) {
+fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String, Vec<Step>) {
     let (name, next) = (brief(old), namenode(&run.to));
     let sentence = format!("{} waits: {name} may still run, and cannot be fenced.", brief(next));
-    let target = look.find(old);
+    let target = situation.find(old);
     let mut steps: Vec<_> = target
         .iter()
         .flat_map(|target| &target.fencing)
         .filter(|test| *test.by == *next)
-        .filter_map(|test| steps::remedy(look, test))
+        .filter_map(|test| steps::remedy(situation, test))
         .collect();
     if target.is_none_or(|target| target.state.is_none()) {
-        let host = look.host_of(old).map_or_else(|| format!("the host of {name}"), brief);
+        let host = situation.host_of(old).map_or_else(|| format!("the host of {name}"), brief);
         if run.reason.as_deref().is_some_and(is_login_refused) {
             // A host that refuses a login is on.
             if steps.is_empty() {
                 let text = format!("{host} refuses the login of {}. See why:", brief(next));
-                steps.push(step(text, "zkfc-rs check-fence", look.host_of(next)));
+                steps.push(step(text, "zkfc-rs check-fence", situation.host_of(next)));
             }
             let text = format!("Or make sure that {name} does not run:");
-            steps.push(step(text, "hdfs --daemon stop namenode", look.host_of(old)));
+            steps.push(step(text, "hdfs --daemon stop namenode", situation.host_of(old)));
         } else {
             let off = format!("Make sure that {host} is off: cut its power.");
             steps.push(Step { text: off.into(), ..Step::default() });
         }
-        let nameservice = match look.overview.nameservices.len() {
+        let nameservice = match situation.overview.nameservices.len() {
             0 | 1 => String::new(),
-            _ => argument(&look.ns.nameservice, "NAMESERVICE") + "/",
+            _ => argument(&situation.ns.nameservice, "NAMESERVICE") + "/",
         };
         let command = format!("zkfc-rs confirm-fenced {nameservice}{}", argument(old, "NAMENODE"));
         steps.push(step("Only when that is certain, say so:", command, None));
@@ -199,14 +202,14 @@ fn is_login_refused(reason: &str) -> bool {
 
 /// The first reason that explains it.
 fn cause(
-    look: &Look<'_>,
+    situation: &Situation<'_>,
     silent: &[&NameNode],
     run: Option<&OngoingFailover>,
     old: Option<&str>,
 ) -> String {
-    let election = look.ns.election.as_ref();
-    if look.journal.spare.is_some_and(|spare| spare < 0) {
-        return format!("None can be: {}.", look.quorum());
+    let election = situation.ns.election.as_ref();
+    if situation.journal.spare.is_some_and(|spare| spare < 0) {
+        return format!("None can be: {}.", situation.quorum());
     }
     if election.is_some_and(|election| election.paused.is_some()) {
         return "Automatic failover is paused, so none takes over.".to_owned();
@@ -220,7 +223,7 @@ fn cause(
             None => format!("{next} has not finished taking over."),
         };
     }
-    if election.is_none() && !look.has_asked_zookeeper() {
+    if election.is_none() && !situation.has_asked_zookeeper() {
         return "Why is not known: no controller reports what is in ZooKeeper.".to_owned();
     }
     if election.is_none() {
@@ -233,21 +236,21 @@ fn cause(
         let old = brief(old);
         return format!("{old} was active last, and must be fenced before another takes over.");
     }
-    if look.ns.namenodes.iter().all(|node| node.is_stopped == Some(true)) {
+    if situation.ns.namenodes.iter().all(|node| node.is_stopped == Some(true)) {
         return "None of them runs.".to_owned();
     }
-    if silent.len() == look.ns.namenodes.len() {
-        return format!("They are down, or cut off from {}.", brief(&look.overview.by));
+    if silent.len() == situation.ns.namenodes.len() {
+        return format!("They are down, or cut off from {}.", brief(&situation.overview.by));
     }
-    match look.holder() {
+    match situation.holder() {
         Some(holder) => format!("{} holds the lock, and does not become active.", brief(holder)),
         None => "The lock is free.".to_owned(),
     }
 }
 
 /// `spare` is -1 where certainly none is active.
-fn margin(look: &Look<'_>, spare: Option<i64>) -> Margin {
-    let nodes = look.ns.namenodes.iter();
+fn margin(situation: &Situation<'_>, spare: Option<i64>) -> Margin {
+    let nodes = situation.ns.namenodes.iter();
     let is_ready = |node: &&NameNode| {
         node.state == Some(NameNodeState::Standby) && takeover::readiness(node).is_none()
     };
@@ -255,7 +258,7 @@ fn margin(look: &Look<'_>, spare: Option<i64>) -> Margin {
     let are = if ready.len() == 1 { "is" } else { "are" };
     Margin {
         spare,
-        total: look.members(),
+        total: situation.members(),
         working: ready.len() as u64,
         silent: nodes.filter(|node| node.state.is_none()).count() as u64,
         needed: 1,

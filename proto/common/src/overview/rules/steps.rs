@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::margins::{is_heard, is_in_step};
+use super::margins::{has_answered, is_in_step};
 use super::names::{brief, distinct, host, list};
-use super::{Look, takeover};
+use super::{Situation, takeover};
 use crate::overview::model::{FencingTest, JournalNode, JournalNodeState, NameNode, NameNodeState};
 use crate::overview::verdict::Step;
 use crate::tools::time::{span, utc};
@@ -28,10 +28,10 @@ pub(super) fn step(
 }
 
 /// Steps that mend what is broken.
-pub(super) fn repairs(look: &Look<'_>, active: Option<&NameNode>) -> Vec<Step> {
-    let mut steps = servers(look, active);
-    for node in &look.ns.namenodes {
-        let is_to_be_fenced = look.ns.to_be_fenced.as_deref().map(super::namenode);
+pub(super) fn repairs(situation: &Situation<'_>, active: Option<&NameNode>) -> Vec<Step> {
+    let mut steps = servers(situation, active);
+    for node in &situation.ns.namenodes {
+        let is_to_be_fenced = situation.ns.to_be_fenced.as_deref().map(super::namenode);
         // Starting an old active does not replace its fencing.
         if active.is_some() || is_to_be_fenced != Some(&*node.id) {
             steps.extend(namenode(node));
@@ -41,20 +41,20 @@ pub(super) fn repairs(look: &Look<'_>, active: Option<&NameNode>) -> Vec<Step> {
 }
 
 /// The same but for the NameNodes.
-pub(super) fn servers(look: &Look<'_>, active: Option<&NameNode>) -> Vec<Step> {
-    let mut steps = journalnodes(look, active);
-    steps.extend(election(look));
-    steps.extend(zookeeper(look));
-    steps.extend(backup(look));
+pub(super) fn servers(situation: &Situation<'_>, active: Option<&NameNode>) -> Vec<Step> {
+    let mut steps = journalnodes(situation, active);
+    steps.extend(election(situation));
+    steps.extend(zookeeper(situation));
+    steps.extend(backup(situation));
     steps
 }
 
 /// A backup gets on every few seconds.
 const OLD_BACKUP_MS: u64 = 600_000;
 
-fn backup(look: &Look<'_>) -> Option<Step> {
-    let archive = look.ns.journal.archive.as_ref()?;
-    let old_ms = look.overview.at_ms.saturating_sub(archive.at_ms);
+fn backup(situation: &Situation<'_>) -> Option<Step> {
+    let archive = situation.ns.journal.archive.as_ref()?;
+    let old_ms = situation.overview.at_ms.saturating_sub(archive.at_ms);
     (old_ms > OLD_BACKUP_MS).then(|| {
         let old = span(Duration::from_millis(old_ms));
         let why = archive.error.as_deref().unwrap_or("its archiver does not run");
@@ -63,20 +63,20 @@ fn backup(look: &Look<'_>) -> Option<Step> {
     })
 }
 
-fn journalnodes(look: &Look<'_>, active: Option<&NameNode>) -> Vec<Step> {
-    let nodes = &look.ns.journal.nodes;
+fn journalnodes(situation: &Situation<'_>, active: Option<&NameNode>) -> Vec<Step> {
+    let nodes = &situation.ns.journal.nodes;
     let names = distinct(nodes.iter().map(|node| &node.address));
     let mut steps: Vec<_> =
         nodes.iter().zip(&names).filter_map(|(node, name)| journalnode(node, name)).collect();
     let is_left_out = |node: &JournalNode| {
         use JournalNodeState::{NotFormatted, OutOfService};
         let waits_for_more = matches!(node.state, Some(NotFormatted | OutOfService));
-        is_heard(node) && !is_in_step(node) && !waits_for_more
+        has_answered(node) && !is_in_step(node) && !waits_for_more
     };
     let left_out = nodes.iter().zip(&names).filter(|(node, _)| is_left_out(node));
     let left_out: Vec<_> = left_out.map(|(_, name)| name.clone()).collect();
     if active.is_some() && !left_out.is_empty() {
-        let filesystem = look.option("-fs hdfs://");
+        let filesystem = situation.option("-fs hdfs://");
         let text = format!(
             "The writer continues without {} until it begins a new segment. Have it do so now, \
              as HDFS's superuser:",
@@ -146,24 +146,28 @@ fn disk(node: &JournalNode, name: &str) -> Vec<Step> {
     low.into_iter().chain(slow).collect()
 }
 
-fn election(look: &Look<'_>) -> Vec<Step> {
-    let Some(election) = &look.ns.election else { return Vec::new() };
+fn election(situation: &Situation<'_>) -> Vec<Step> {
+    let Some(election) = &situation.ns.election else { return Vec::new() };
     let format = (election.formatted == Some(false)).then(|| {
         let text = "ZooKeeper has nothing about this nameservice. If every NameNode that does not \
                     answer is certainly off, prepare it:";
-        step(text, "zkfc-rs -formatZK", look.ns.namenodes.first().map(|node| host(&node.address)))
+        step(
+            text,
+            "zkfc-rs -formatZK",
+            situation.ns.namenodes.first().map(|node| host(&node.address)),
+        )
     });
     let pause = election.paused.as_ref().map(|pause| {
         let why = if pause.why.is_empty() { String::new() } else { format!(" ({})", pause.why) };
         let (by, at) = (brief(&pause.by), utc(pause.at_ms));
         let text = format!("{by} paused automatic failover at {at}{why}. To end that:");
-        step(text, format!("zkfc-rs resume{}", look.option("--nameservice ")), None)
+        step(text, format!("zkfc-rs resume{}", situation.option("--nameservice ")), None)
     });
     format.into_iter().chain(pause).collect()
 }
 
-fn zookeeper(look: &Look<'_>) -> Vec<Step> {
-    let servers = &look.overview.zookeeper.servers;
+fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
+    let servers = &situation.overview.zookeeper.servers;
     let names = distinct(servers.iter().map(|server| &server.address));
     let broken = servers.iter().zip(&names).filter_map(|(server, name)| {
         let error = server.error.as_ref()?;
@@ -210,13 +214,13 @@ fn namenode(node: &NameNode) -> Option<Step> {
 }
 
 /// Steps that are left to make sure that the active NameNode can be fenced.
-pub(super) fn fencing_tests(look: &Look<'_>, active: &NameNode) -> Vec<Step> {
+pub(super) fn fencing_tests(situation: &Situation<'_>, active: &NameNode) -> Vec<Step> {
     let is_standby = |node: &&NameNode| node.state == Some(NameNodeState::Standby);
-    let standbys = look.ns.namenodes.iter().filter(is_standby);
+    let standbys = situation.ns.namenodes.iter().filter(is_standby);
     let steps = standbys.filter_map(|standby| {
-        let obstacle = takeover::fencing(look, active, standby)?;
+        let obstacle = takeover::fencing(situation, active, standby)?;
         let mut tests = active.fencing.iter().filter(|test| test.by == standby.id);
-        tests.find_map(|test| remedy(look, test)).or_else(|| {
+        tests.find_map(|test| remedy(situation, test)).or_else(|| {
             let (id, active_id) = (brief(&standby.id), brief(&active.id));
             let text = match standby.controller_java {
                 _ if obstacle.is_known => format!("{}. See why:", obstacle.why),
@@ -233,10 +237,10 @@ pub(super) fn fencing_tests(look: &Look<'_>, active: &NameNode) -> Vec<Step> {
 }
 
 /// The remedy for a fencing test that failed, if it reported one.
-pub(super) fn remedy(look: &Look<'_>, test: &FencingTest) -> Option<Step> {
+pub(super) fn remedy(situation: &Situation<'_>, test: &FencingTest) -> Option<Step> {
     let remedy = test.remedy.as_deref().filter(|_| test.ok == Some(false))?;
     let mut letters = remedy.trim_end_matches('.').chars();
     let first = letters.next()?.to_uppercase();
     let text = format!("{}{}. Then test it again:", first, letters.as_str());
-    Some(step(text, "zkfc-rs check-fence", look.host_of(&test.by)))
+    Some(step(text, "zkfc-rs check-fence", situation.host_of(&test.by)))
 }

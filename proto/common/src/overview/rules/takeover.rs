@@ -2,7 +2,7 @@
 
 use super::margins::summary;
 use super::names::{brief, list};
-use super::{Look, margins};
+use super::{Situation, margins};
 use crate::overview::model::{NameNode, NameNodeState};
 use crate::overview::verdict::Margin;
 
@@ -27,11 +27,14 @@ impl Obstacle {
 }
 
 /// The number of NameNodes that may fail, the active one among them, and the obstacle to more.
-pub(super) fn of_namenodes(look: &Look<'_>, active: &NameNode) -> (Margin, Vec<Obstacle>) {
-    let others = look.ns.namenodes.iter().filter(|other| may_stand_by(other, active));
+pub(super) fn of_namenodes(
+    situation: &Situation<'_>,
+    active: &NameNode,
+) -> (Margin, Vec<Obstacle>) {
+    let others = situation.ns.namenodes.iter().filter(|other| may_stand_by(other, active));
     let (mut ready, mut obstacles) = (Vec::new(), Vec::new());
     for other in others {
-        match whole_obstacle(look).or_else(|| obstacle(look, active, other)) {
+        match whole_obstacle(situation).or_else(|| obstacle(situation, active, other)) {
             Some(obstacle) => obstacles.push(obstacle),
             None => ready.push(brief(&other.id)),
         }
@@ -50,7 +53,7 @@ pub(super) fn of_namenodes(look: &Look<'_>, active: &NameNode) -> (Margin, Vec<O
     };
     let margin = Margin {
         spare,
-        total: look.members(),
+        total: situation.members(),
         working: 1 + ready.len() as u64,
         silent: missing,
         needed: 1,
@@ -65,11 +68,11 @@ fn may_stand_by(other: &NameNode, active: &NameNode) -> bool {
 }
 
 /// The obstacle that keeps every NameNode from taking over.
-fn whole_obstacle(look: &Look<'_>) -> Option<Obstacle> {
-    if look.zookeeper.spare.is_some_and(|spare| spare < 0) {
+fn whole_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
+    if situation.zookeeper.spare.is_some_and(|spare| spare < 0) {
         return Some(Obstacle::known("too few servers of ZooKeeper answer"));
     }
-    let Some(election) = &look.ns.election else {
+    let Some(election) = &situation.ns.election else {
         return Some(Obstacle::missing("the election in ZooKeeper could not be read"));
     };
     if election.formatted == Some(false) {
@@ -79,8 +82,8 @@ fn whole_obstacle(look: &Look<'_>) -> Option<Obstacle> {
 }
 
 /// The obstacle that keeps this one from taking over from the active one.
-fn obstacle(look: &Look<'_>, active: &NameNode, other: &NameNode) -> Option<Obstacle> {
-    readiness(other).or_else(|| fencing(look, active, other))
+fn obstacle(situation: &Situation<'_>, active: &NameNode, other: &NameNode) -> Option<Obstacle> {
+    readiness(other).or_else(|| fencing(situation, active, other))
 }
 
 /// The obstacle that keeps this one from becoming active, if there were no old active to fence.
@@ -118,7 +121,11 @@ pub(super) fn readiness(node: &NameNode) -> Option<Obstacle> {
 
 /// The obstacle that keeps the controller of this one from fencing the active one. There is none if
 /// that is stopped by its own, seconds later.
-pub(super) fn fencing(look: &Look<'_>, active: &NameNode, other: &NameNode) -> Option<Obstacle> {
+pub(super) fn fencing(
+    situation: &Situation<'_>,
+    active: &NameNode,
+    other: &NameNode,
+) -> Option<Obstacle> {
     if active.self_fencing == Some(true) {
         return None;
     }
@@ -129,7 +136,7 @@ pub(super) fn fencing(look: &Look<'_>, active: &NameNode, other: &NameNode) -> O
             "{id} has not tested that it can fence {active_id}"
         )));
     };
-    let limit_ms = look.overview.at_ms.saturating_sub(TEST_LIFETIME_MS);
+    let limit_ms = situation.overview.at_ms.saturating_sub(TEST_LIFETIME_MS);
     let is_recent = test.tested_ms.is_some_and(|tested_ms| tested_ms >= limit_ms);
     match test.ok {
         Some(false) => Some(Obstacle::known(format!("{id} cannot fence {active_id}"))),
