@@ -256,10 +256,10 @@ mod tests {
         assert!(silence.broken().unwrap().contains("takes connections"), "{silence:?}");
     }
 
-    fn after(looks: &[(u64, ProbeResult)]) -> Silence {
+    fn after(probes: &[(u64, ProbeResult)]) -> Silence {
         let start = Instant::now();
         let mut silence = Silence::default();
-        for (at, probe) in looks {
+        for (at, probe) in probes {
             silence.note(start + Duration::from_secs(*at), probe.clone());
         }
         silence
@@ -274,33 +274,33 @@ mod tests {
         use ProbeResult::Silent;
         assert_eq!(after(&[]).lasted(), Duration::ZERO);
         assert_eq!(after(&[(5, Silent)]).lasted(), Duration::ZERO);
-        let looks = [(5, Silent), (9, Silent), (13, Silent)];
-        assert_eq!(after(&looks).lasted(), Duration::from_secs(8));
-        assert_eq!(after(&looks).broken(), None);
+        let probes = [(5, Silent), (9, Silent), (13, Silent)];
+        assert_eq!(after(&probes).lasted(), Duration::from_secs(8));
+        assert_eq!(after(&probes).broken(), None);
     }
 
     #[test]
     fn one_answer_restarts_the_clock() {
         use ProbeResult::Silent;
-        let looks = [(0, Silent), (4, refused()), (8, Silent), (12, Silent)];
-        assert_eq!(after(&looks).lasted(), Duration::from_secs(4));
-        assert_eq!(after(&looks).broken(), Some("refused"));
-        assert_eq!(after(&looks[..2]).lasted(), Duration::ZERO);
+        let probes = [(0, Silent), (4, refused()), (8, Silent), (12, Silent)];
+        assert_eq!(after(&probes).lasted(), Duration::from_secs(4));
+        assert_eq!(after(&probes).broken(), Some("refused"));
+        assert_eq!(after(&probes[..2]).lasted(), Duration::ZERO);
     }
 
     #[test]
     fn an_unclear_result_restarts_the_clock() {
         let unclear = ProbeResult::Unclear("no name".to_owned());
-        let looks = [(0, ProbeResult::Silent), (4, unclear), (8, ProbeResult::Silent)];
-        assert_eq!(after(&looks).lasted(), Duration::ZERO);
+        let probes = [(0, ProbeResult::Silent), (4, unclear), (8, ProbeResult::Silent)];
+        assert_eq!(after(&probes).lasted(), Duration::ZERO);
     }
 
     #[test]
     fn a_time_without_looks_proves_nothing() {
-        let looks =
+        let probes =
             [(0, ProbeResult::Silent), (60, ProbeResult::Silent), (64, ProbeResult::Silent)];
-        assert_eq!(after(&looks).lasted(), Duration::from_secs(4));
-        assert!(after(&looks).broken().unwrap().contains("60 s"));
+        assert_eq!(after(&probes).lasted(), Duration::from_secs(4));
+        assert!(after(&probes).broken().unwrap().contains("60 s"));
     }
 
     const PATIENCE: Duration = Duration::from_millis(300);
@@ -341,12 +341,12 @@ mod tests {
         let refusing = refusing_port().await;
         let open = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let open = open.local_addr().unwrap().port();
-        for (port, reports) in [(refusing, "refused"), (open, "127.0.0.1:")] {
+        for (port, expected) in [(refusing, "refused"), (open, "127.0.0.1:")] {
             let endpoints = [endpoint("127.0.0.1", silent), endpoint("127.0.0.1", port)];
             let ProbeResult::Answered(text) = probe_all(&endpoints, PATIENCE).await else {
                 panic!("{port} did not answer")
             };
-            assert!(text.contains(reports), "{text}");
+            assert!(text.contains(expected), "{text}");
         }
     }
 
@@ -354,12 +354,12 @@ mod tests {
     async fn a_name_without_an_address_proves_nothing_and_hides_no_answer() {
         let (_kept, silent) = silent_port().await;
         let nowhere = endpoint("no-such-host.invalid", 1);
-        let keep_probing =
+        let result =
             probe_all(&[endpoint("127.0.0.1", silent), nowhere.clone()], PATIENCE).await;
-        assert!(matches!(keep_probing, ProbeResult::Unclear(_)), "{keep_probing:?}");
+        assert!(matches!(result, ProbeResult::Unclear(_)), "{result:?}");
         let refusing = endpoint("127.0.0.1", refusing_port().await);
-        let keep_probing = probe_all(&[nowhere, refusing], PATIENCE).await;
-        assert!(matches!(keep_probing, ProbeResult::Answered(_)), "{keep_probing:?}");
+        let result = probe_all(&[nowhere, refusing], PATIENCE).await;
+        assert!(matches!(result, ProbeResult::Answered(_)), "{result:?}");
     }
 
     #[test]

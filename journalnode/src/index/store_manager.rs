@@ -190,7 +190,7 @@ mod tests {
     use super::*;
     use crate::index::{Index, IndexOptions, IndexStatus};
 
-    fn store(directory: &Path) -> (Index, StoreManager) {
+    fn manager(directory: &Path) -> (Index, StoreManager) {
         let options = IndexOptions { directory: Some(directory.to_owned()), bandwidth: None };
         let index = Index::new(options);
         let store = StoreManager::new(Arc::clone(&index.0), directory);
@@ -205,7 +205,7 @@ mod tests {
     #[test]
     fn a_removed_index_is_rebuilt() {
         let directory = tempfile::tempdir().unwrap();
-        let (index, mut store) = store(&directory.path().join("index"));
+        let (index, mut store) = manager(&directory.path().join("index"));
         assert_eq!(rebuilds(&index), (IndexState::Opening, 0));
         assert!(store.entries().is_some());
         assert_eq!(rebuilds(&index), (IndexState::Ready, 1));
@@ -225,7 +225,7 @@ mod tests {
     #[test]
     fn a_directory_that_cannot_be_made_leaves_no_index_and_a_reason() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let (index, mut store) = store(&file.path().join("index"));
+        let (index, mut store) = manager(&file.path().join("index"));
         assert!(store.entries().is_none());
         let IndexState::Off(why) = index.status().state else { panic!() };
         assert!(why.contains("Not a directory"), "{why}");
@@ -236,7 +236,7 @@ mod tests {
     fn a_broken_index_is_moved_aside_and_one_of_them_is_kept() {
         let directory = tempfile::tempdir().unwrap();
         for round in 1..=2 {
-            let (index, mut store) = store(directory.path());
+            let (index, mut store) = manager(directory.path());
             assert!(store.entries().is_some());
             store.close();
             fs::write(directory.path().join(STORE).join(MARK), "broken").unwrap();
@@ -253,9 +253,9 @@ mod tests {
     #[test]
     fn an_index_of_another_process_is_left_alone() {
         let directory = tempfile::tempdir().unwrap();
-        let (_first, mut holder) = store(directory.path());
+        let (_first, mut holder) = manager(directory.path());
         assert!(holder.entries().is_some());
-        let (second, mut other) = store(directory.path());
+        let (second, mut other) = manager(directory.path());
         assert!(other.entries().is_none());
         assert!(matches!(second.status().state, IndexState::Off(_)));
         assert!(holder.entries().is_some());

@@ -70,14 +70,14 @@ impl Repair<'_> {
     ) -> Result<Candidate, String> {
         let peer = peers.all.get(index).ok_or("it is gone")?;
         let target = peer.target();
-        let reasons = |why: String| format!("{target}: {why}");
+        let with_peer = |why: String| format!("{target}: {why}");
         let (manifest, from_url) =
-            peer.manifest(false).await.map_err(|error| reasons(error.to_string()))?;
+            peer.manifest(false).await.map_err(|error| with_peer(error.to_string()))?;
         let has = |log: &engine::ManifestEntry| {
             log.start == self.segment.first && log.end == self.segment.last && !log.in_progress
         };
         if !manifest.logs.iter().any(has) {
-            return Err(reasons("does not have it".to_owned()));
+            return Err(with_peer("does not have it".to_owned()));
         }
         let url = from_url.and_then(|from| {
             peer_segment_url(
@@ -88,10 +88,11 @@ impl Repair<'_> {
                 info,
             )
         });
-        let url = url.ok_or_else(|| reasons("does not say where it serves segments".to_owned()))?;
+        let url =
+            url.ok_or_else(|| with_peer("does not say where it serves segments".to_owned()))?;
         let fetched = self.journal.fetch_copy(&peers.fetcher, self.segment, index, &url).await;
-        fetched.map_err(|error| reasons(error.to_string()))?;
-        let read = self.journal.blocking().run(|| self.read_copy(index)).map_err(reasons)?;
+        fetched.map_err(|error| with_peer(error.to_string()))?;
+        let read = self.journal.blocking().run(|| self.read_copy(index)).map_err(with_peer)?;
         let recorded = self.record.is_some_and(|record| read.is_recorded_as(record));
         Ok(Candidate { peer: index, identity: read.identity(), recorded })
     }

@@ -72,23 +72,23 @@ impl Controller {
         self.namenode.reported = Some(reported);
         if reported == ServiceState::Observer && self.is_before_promotion() {
             self.stop_activation();
-            return self.is_observer();
+            return self.become_observer();
         }
         if self.work.task.is_some() || self.lifecycle.paused || self.lifecycle.stopping.is_some() {
             return;
         }
-        let transition_result = self.namenode.service_state;
+        let requested = self.namenode.service_state;
         match reported {
-            ServiceState::Observer if transition_result != ServiceState::Observer => {
-                self.is_observer();
+            ServiceState::Observer if requested != ServiceState::Observer => {
+                self.become_observer();
             }
-            _ if transition_result == ServiceState::Initializing => {
+            _ if requested == ServiceState::Initializing => {
                 if self.namenode.quit_on_bad_state || self.waits_for_report() {
                     self.recheck();
                 }
             }
-            _ if reported == transition_result => self.namenode.mismatched = false,
-            _ => self.mismatch(transition_result, reported),
+            _ if reported == requested => self.namenode.mismatched = false,
+            _ => self.mismatch(requested, reported),
         }
     }
 
@@ -100,7 +100,7 @@ impl Controller {
             && self.elector.delay_until.is_none()
     }
 
-    fn is_observer(&mut self) {
+    fn become_observer(&mut self) {
         self.quit(LeaveReason::Observer);
         self.namenode.service_state = ServiceState::Observer;
         self.namenode.mismatched = false;

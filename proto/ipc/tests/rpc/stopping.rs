@@ -22,10 +22,10 @@ async fn a_call_in_flight_is_answered_before_its_connection_changes_hands() {
     stream.write_all(&call(0, "slow", b"x")).await.unwrap();
     server.stub.entered.acquire().await.unwrap().forget();
     let control = server.control.clone();
-    let halting = tokio::spawn(async move { control.halt(LONG).await });
+    let halt = tokio::spawn(async move { control.halt(LONG).await });
     server.stub.gate.add_permits(1);
     assert_eq!(read_frame(&mut stream).await.unwrap(), success((0, CLIENT_ID, 0), b"x"));
-    let connections = halting.await.unwrap().unwrap();
+    let connections = halt.await.unwrap().unwrap();
     assert_eq!(connections.len(), 1);
     assert!(connections[0].carried.greeted && connections[0].carried.caller.is_some());
 }
