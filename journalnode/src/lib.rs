@@ -48,10 +48,10 @@
 //! the server stops or hands over. At most eight journals of an edits directory write a batch at a
 //! time.
 //!
-//! The index has one task, which checks the journals every half second, and three threads of
-//! RocksDB's. No lock of a journal is held while it reads. Events go through a bounded queue that
-//! drops, and counts, rather than waits. The inspection service queues at most four responses per
-//! call; then HTTP/2's flow control holds the call.
+//! The index has one task, which checks the journals every half second (idle ones every five),
+//! and three threads of RocksDB's. No lock of a journal is held while it reads. Events go through a
+//! bounded queue that drops, and counts, rather than waits. The inspection service queues at most
+//! four responses per call; then HTTP/2's flow control holds the call.
 
 pub(crate) mod archive;
 pub mod daemon;

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant, SystemTime};
 
 use tokio::task::spawn_blocking;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
 
@@ -20,12 +20,15 @@ use super::store::StoreError;
 use super::store_manager::StoreManager;
 use super::walk::Fault;
 use super::{HistoryEvent, HistoryKind, Index, IndexState};
-use crate::journal::Journal;
+use crate::journal::{Journal, JournalSummary};
 use crate::storage::paced_file::ReadPace;
 use crate::types::JournalId;
 
 /// The interval at which every journal is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The longest interval while no journal changes. Each check wakes two threads.
+const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The journals of a process, with the index that is to hold them.
 pub trait Journals: Debug + Send + Sync {
@@ -59,6 +62,7 @@ impl Follower {
         let (journals, shared, pace) =
             (Arc::clone(&self.journals), Arc::clone(&self.index.0), Arc::clone(&self.pace));
         let mut index_loop = IndexLoop::new(journals, shared, pace, &directory);
+        let mut idleness = Idleness { summaries: Vec::new(), since: Instant::now() };
         while !self.stopping.is_cancelled() {
             let updated = spawn_blocking(move || {
                 let more = index_loop.update();
@@ -70,7 +74,7 @@ impl Follower {
                 Err(panic) => return self.give_up(&panic.to_string()),
             };
             if !more {
-                self.stopping.run_until_cancelled(sleep(POLL_INTERVAL)).await;
+                self.stopping.run_until_cancelled(self.rest(&mut idleness)).await;
             }
         }
         if let Err(panic) = spawn_blocking(move || index_loop.close()).await {
@@ -84,11 +88,36 @@ impl Follower {
         self.stopping.cancel();
     }
 
+    /// Waits for the next check. The history does not wait longer for an idle node.
+    async fn rest(&self, idleness: &mut Idleness) {
+        let summaries = self.journals.loaded().iter().map(|journal| journal.summary()).collect();
+        let interval = idleness.next_interval(summaries, Instant::now());
+        if interval == POLL_INTERVAL {
+            return sleep(interval).await;
+        }
+        let _ = timeout(interval, self.index.0.event_queued.notified()).await;
+    }
+
     fn give_up(&self, why: &str) {
         error!("the index ended badly, journals are served without it: {why}");
         self.index.0.replace_entries(None);
         self.index.0.forget_checkpoints();
         self.index.0.set_state(IndexState::Off(why.to_owned()));
+    }
+}
+
+/// The state of the journals, and the time since which it is the same.
+struct Idleness {
+    summaries: Vec<JournalSummary>,
+    since: Instant,
+}
+
+impl Idleness {
+    fn next_interval(&mut self, summaries: Vec<JournalSummary>, now: Instant) -> Duration {
+        if self.summaries != summaries {
+            *self = Self { summaries, since: now };
+        }
+        (now.duration_since(self.since) / 4).clamp(POLL_INTERVAL, IDLE_INTERVAL)
     }
 }
 
@@ -271,5 +300,22 @@ impl IndexLoop {
 
     fn missing(&self) -> u64 {
         self.followed.values().map(|followed| followed.missing() as u64).sum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn idle_journals_are_checked_seldom_until_one_changes() {
+        let since = Instant::now();
+        let mut idleness = Idleness { summaries: Vec::new(), since };
+        let intervals = [(0, 1), (2, 1), (8, 1), (600, 1), (605, 2)].map(|(second, txid)| {
+            let highest_written = crate::types::TxId(txid);
+            let summary = JournalSummary { files: (0, None, None), open: None, highest_written };
+            idleness.next_interval(vec![summary], since + Duration::from_secs(second)).as_millis()
+        });
+        assert_eq!(intervals, [500, 500, 2000, 5000, 500]);
     }
 }

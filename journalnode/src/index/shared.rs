@@ -3,7 +3,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use super::entries::Entries;
 use super::{Counters, HistoryEvent, IndexError, IndexOptions, IndexState};
@@ -20,6 +20,7 @@ pub(super) struct Shared {
     pub(super) counters: Counters,
     /// A number that is incremented when the followers' knowledge of the index becomes invalid.
     pub(super) generation: AtomicU64,
+    pub(super) event_queued: Notify,
     state: watch::Sender<IndexState>,
     rebuild_left: Mutex<Option<Duration>>,
     entries: RwLock<Option<Entries>>,
@@ -38,6 +39,7 @@ impl Shared {
             options,
             counters: Counters::default(),
             generation: AtomicU64::new(0),
+            event_queued: Notify::new(),
             state: watch::Sender::new(state),
             rebuild_left: Mutex::default(),
             entries: RwLock::default(),
@@ -122,6 +124,7 @@ impl Shared {
         let room = waiting.len() < MAX_WAITING;
         if room {
             waiting.push(event);
+            self.event_queued.notify_one();
         }
         room
     }
