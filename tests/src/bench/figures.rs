@@ -87,7 +87,8 @@ pub fn table(java: &Figures, rust: &Figures) -> String {
     for Row { name, java, rust } in rows(java, rust) {
         let (java, rust) = (spread(java), spread(rust));
         let ratio = rust[2] / java[2];
-        let _ = writeln!(text, "{name:66}{:>38}{:>38}{ratio:>8.3}", show(java), show(rust));
+        let ratio = if ratio.is_nan() { String::new() } else { format!("{ratio:.3}") };
+        let _ = writeln!(text, "{name:66}{:>38}{:>38}{ratio:>8}", show(java), show(rust));
     }
     text
 }
