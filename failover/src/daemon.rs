@@ -112,6 +112,10 @@ pub struct Daemon {
 impl Daemon {
     /// Checks the prerequisites and binds, in Java's order. The controller does not contact others
     /// before [`Daemon::serve`]. `secure` is its identity in a secure cluster.
+    #[expect(
+        clippy::too_many_lines,
+        reason = "the order of the steps decides which fault is reported"
+    )]
     pub async fn start(
         settings: Arc<ControllerSettings>,
         secure: Option<Service>,
@@ -198,32 +202,21 @@ impl Daemon {
 
     /// Controls the NameNode until `stop` returns a reason to exit, or until it cannot continue.
     pub async fn serve(self, stop: impl Future<Output = Exit>) -> Exit {
-        let Self {
-            settings,
-            event_loop,
-            handle,
-            monitor,
-            mut watchdog,
-            rpc,
-            http,
-            fencing_tests,
-            peers,
-            keeper,
-        } = self;
+        let Self { event_loop, handle, mut watchdog, rpc, .. } = self;
         let (stopping, stopped) = watch::channel(false);
-        info!("serving {} on {}", settings.local.id, rpc.local_addr());
-        let monitor = tokio::spawn(monitor.run());
+        info!("serving {} on {}", self.settings.local.id, rpc.local_addr());
+        let monitor = tokio::spawn(self.monitor.run());
         // An active NameNode fences no other.
         let controller = handle.clone();
         let is_needed = move || controller.service_state() != ServiceState::Active;
-        let logins = tokio::spawn(peers.keep_logins(is_needed));
-        let fencing_tests = tokio::spawn(fencing_tests.run(settings, handle.clone()));
+        let logins = tokio::spawn(self.peers.keep_logins(is_needed));
+        let fencing_tests = tokio::spawn(self.fencing_tests.run(self.settings, handle.clone()));
         let mut parts = vec![tokio::spawn(rpc.serve(until(stopped.clone())))];
-        if let Some(http) = http {
+        if let Some(http) = self.http {
             let source = Arc::new(handle.clone());
             parts.push(tokio::spawn(http.serve(source, until(stopped))));
         }
-        let keeper = keeper.map(Keeper::start).transpose().unwrap_or_else(|error| {
+        let keeper = self.keeper.map(Keeper::start).transpose().unwrap_or_else(|error| {
             warn!("the NameNode is not stopped if this host is cut off: {error}");
             None
         });

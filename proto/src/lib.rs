@@ -11,13 +11,13 @@ pub use prost::Message;
 pub use required::{DecodeError, Required, Schema, decode};
 
 /// `hadoop.common`: RPC headers, connection context, SASL, protocol info, the HA protocols.
-#[allow(missing_docs, unreachable_pub, clippy::all)]
+#[allow(missing_docs, unreachable_pub, clippy::all, clippy::too_many_lines)]
 pub mod common {
     include!(concat!(env!("OUT_DIR"), "/hadoop.common.rs"));
 }
 
 /// `hadoop.hdfs`: storage info, namespace info, edit log manifests, the active node.
-#[allow(missing_docs, unreachable_pub, clippy::all)]
+#[allow(missing_docs, unreachable_pub, clippy::all, clippy::too_many_lines)]
 pub mod hdfs {
     include!(concat!(env!("OUT_DIR"), "/hadoop.hdfs.rs"));
 
@@ -32,7 +32,7 @@ pub use hdfs::qjournal;
 /// `journalnode.inspect`: the gRPC interface of our JournalNode for operators and tests.
 pub mod inspect {
     /// The first version.
-    #[allow(missing_docs, unreachable_pub, clippy::all)]
+    #[allow(missing_docs, unreachable_pub, clippy::all, clippy::too_many_lines)]
     pub mod v1 {
         include!(concat!(env!("OUT_DIR"), "/journalnode.inspect.v1.rs"));
     }

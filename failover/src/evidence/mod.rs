@@ -354,8 +354,7 @@ mod tests {
     async fn a_name_without_an_address_proves_nothing_and_hides_no_answer() {
         let (_kept, silent) = silent_port().await;
         let nowhere = endpoint("no-such-host.invalid", 1);
-        let result =
-            probe_all(&[endpoint("127.0.0.1", silent), nowhere.clone()], PATIENCE).await;
+        let result = probe_all(&[endpoint("127.0.0.1", silent), nowhere.clone()], PATIENCE).await;
         assert!(matches!(result, ProbeResult::Unclear(_)), "{result:?}");
         let refusing = endpoint("127.0.0.1", refusing_port().await);
         let result = probe_all(&[nowhere, refusing], PATIENCE).await;

@@ -188,6 +188,7 @@ impl World {
                 && self.nodes.iter().all(has_heard)
     }
 
+    #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     pub(super) fn act(&mut self, action: Action) {
         match action {
             Action::FromLock(n) => {
@@ -303,6 +304,7 @@ impl World {
         self.nodes[n].from_lock.push_back((clock, opened));
     }
 
+    #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     fn ask(&mut self, n: usize, call: CallId, asked: Call) {
         let alive = self.nodes[n].session.map(|(_, id)| id);
         let expired = LockError::SessionExpired;

@@ -48,6 +48,7 @@ fn run(config: &Path, arguments: &[&str]) -> Output {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn the_first_line_names_the_key_the_file_and_the_remedy() {
     type Row<'a> = (&'a [&'a str], &'a [(&'a str, &'a str)], i32, [&'a str; 2]);
     let rows: [Row<'_>; 11] = [

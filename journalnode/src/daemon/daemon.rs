@@ -12,7 +12,7 @@ use hadoop_common::conf::nameservices::{internal_nameservices, shared_edits_dir}
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
 use hadoop_ipc::client::Identity;
-use hadoop_ipc::kerberos::Service;
+use hadoop_ipc::kerberos::{Login, Service};
 use hadoop_ipc::server::{Auth, Server, ServerOptions, ServiceLevel};
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -86,6 +86,10 @@ impl Daemon {
         Ok(Self { predecessor: Some(predecessor), ..daemon })
     }
 
+    #[expect(
+        clippy::too_many_lines,
+        reason = "the order of the steps decides which fault is reported"
+    )]
     async fn start_on(
         mut conf: Configuration,
         logging: Arc<LogLevels>,
@@ -101,18 +105,8 @@ impl Daemon {
         let login = secure.as_ref().map(|secure| secure.login().clone());
         let access = access(&conf, login.as_ref())?;
         let credentials = introduced(&conf, &settings.credentials, login.as_ref())?;
-        let identity =
-            Identity::of(&conf, login.clone(), PRINCIPAL).map_err(SettingsError::from)?;
-        // Only the overview needs it, which must not stop a node.
-        let to_namenodes = Identity::of(&conf, login.clone(), NAMENODE_PRINCIPAL);
-        let to_namenodes = to_namenodes.unwrap_or_else(|_| identity.clone());
-        let syncers = Syncers::new(conf.clone(), settings.sync.clone(), identity.clone());
-        let syncers = Arc::new(syncers.with_credentials(&credentials));
-        let node = journal_node(&settings, directories, &credentials);
-        let node = Arc::new(node.with_syncers(Arc::clone(&syncers)));
-        let identities = (&to_namenodes, &identity);
-        let overview =
-            OverviewRelay::with_credentials(&conf, Arc::clone(&node), identities, &credentials);
+        let (node, syncers, overview) =
+            assemble_node(&conf, &settings, directories, &credentials, login.as_ref())?;
         let http = bind_web(&settings, &conf, sockets)?;
         let http = http.showing(Arc::new(overview)).logged_in(login);
         if settings.web.http.is_none()
@@ -140,12 +134,7 @@ impl Daemon {
             https: settings.web.https_address(),
         };
         log_configuration(&conf, &node);
-        // Java writes the bound addresses back, and /conf shows them.
-        for listener in http.listeners() {
-            let is_https = listener.scheme() == Scheme::HTTPS;
-            let key = if is_https { HTTPS_ADDRESS } else { HTTP_ADDRESS };
-            conf.set(key, &listener.address().to_string(), "programmatically");
-        }
+        set_bound_addresses(&mut conf, &http);
         let site = Arc::new(Site {
             node: Arc::clone(&node),
             rpc: rpc.metrics(),
@@ -160,8 +149,6 @@ impl Daemon {
         });
         let scrubber = Arc::new(Scrubber::new(Arc::clone(&node), settings.scrub));
         let follower = Arc::new(Follower::new(Arc::clone(&node)));
-        let replaceable = None;
-        let predecessor = None;
         Ok(Self {
             node,
             rpc,
@@ -172,8 +159,8 @@ impl Daemon {
             inspect,
             syncers,
             addresses,
-            replaceable,
-            predecessor,
+            replaceable: None,
+            predecessor: None,
         })
     }
 
@@ -200,14 +187,14 @@ impl Daemon {
 
     /// Serves until `stop` resolves or a new process takes over. Then finishes the requests in
     /// flight and releases the directories, or leaves them to the new process.
+    #[expect(
+        clippy::too_many_lines,
+        reason = "tasks start and stop in an order that is read in one place"
+    )]
     pub async fn serve(mut self, stop: impl Future<Output = Exit>) -> Exit {
         let mut stop = pin!(stop);
         let (stopping, stopped) = watch::channel(false);
-        info!("journalnode {}", hadoop_common::command_line::BUILD);
-        if let Some(address) = self.inspect_address() {
-            info!("inspection service on {address}");
-        }
-        info!("serving RPC on {}{}", self.rpc_address(), web_addresses(&self.http));
+        self.log_addresses();
         let inspected = Arc::new(self.inspected());
         let alone = self.start_background_tasks();
         let replaceable = self.replaceable.take().and_then(|(program, requests)| {
@@ -255,6 +242,14 @@ impl Daemon {
         watch.abort();
         samples.abort();
         end.exit()
+    }
+
+    fn log_addresses(&self) {
+        info!("journalnode {}", hadoop_common::command_line::BUILD);
+        if let Some(address) = self.inspect_address() {
+            info!("inspection service on {address}");
+        }
+        info!("serving RPC on {}{}", self.rpc_address(), web_addresses(&self.http));
     }
 
     /// Returns the state to hand over, if a hand-over is possible.
@@ -329,17 +324,40 @@ fn log_configuration(conf: &Configuration, node: &JournalNode) {
     }
 }
 
-fn journal_node(
+/// Returns the journals, with the two parts that call other servers for them.
+fn assemble_node(
+    conf: &Configuration,
     settings: &Settings,
     directories: EditsDirectories,
     credentials: &Credentials,
-) -> JournalNode {
+    login: Option<&Login>,
+) -> Result<(Arc<JournalNode>, Arc<Syncers>, OverviewRelay), SettingsError> {
+    let identity = Identity::of(conf, login.cloned(), PRINCIPAL)?;
+    // Only the overview needs it, which must not stop a node.
+    let to_namenodes = Identity::of(conf, login.cloned(), NAMENODE_PRINCIPAL);
+    let to_namenodes = to_namenodes.unwrap_or_else(|_| identity.clone());
+    let syncers = Syncers::new(conf.clone(), settings.sync.clone(), identity.clone());
+    let syncers = Arc::new(syncers.with_credentials(credentials));
     // Recoveries fetch without a reserve of disk space: it is kept for the writer, and there is no
     // writer without recoveries.
     let fetcher = SegmentFetcher::new(settings.transfer_timeout).with_credentials(credentials);
     let journals = settings.journals.clone();
     let node = JournalNode::new(directories, Arc::new(RealDisk), Arc::new(fetcher), journals);
-    node.with_index(Index::new(settings.index.clone()))
+    let node = node.with_index(Index::new(settings.index.clone()));
+    let node = Arc::new(node.with_syncers(Arc::clone(&syncers)));
+    let identities = (&to_namenodes, &identity);
+    let overview =
+        OverviewRelay::with_credentials(conf, Arc::clone(&node), identities, credentials);
+    Ok((node, syncers, overview))
+}
+
+/// Java writes the bound addresses back, and `/conf` shows them.
+fn set_bound_addresses(conf: &mut Configuration, http: &HttpServer) {
+    for listener in http.listeners() {
+        let is_https = listener.scheme() == Scheme::HTTPS;
+        let key = if is_https { HTTPS_ADDRESS } else { HTTP_ADDRESS };
+        conf.set(key, &listener.address().to_string(), "programmatically");
+    }
 }
 
 /// Returns `, HTTP on ADDRESS, HTTPS on ADDRESS`, without a port that is off.

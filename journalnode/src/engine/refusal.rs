@@ -367,6 +367,7 @@ pub enum Refusal {
 
 impl Refusal {
     /// Returns the class that Java throws there.
+    #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     pub fn java_class(&self) -> &'static str {
         use Refusal::*;
         match self {

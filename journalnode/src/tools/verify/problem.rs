@@ -256,6 +256,7 @@ impl Problem {
     }
 
     /// Returns the advice for the operator.
+    #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     pub fn advice(&self) -> &'static str {
         match self {
             Self::Unreadable(_) => "run as the user of the JournalNode; else check the disk",

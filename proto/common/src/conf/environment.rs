@@ -244,6 +244,7 @@ mod tests {
 
     /// JN-141. Every row was printed by Hadoop 3.4.3's own Configuration.
     #[test]
+    #[expect(clippy::too_many_lines, reason = "a table of cases")]
     fn variables_are_replaced_as_java_replaces_them() {
         let rows = [
             ("${a}", "A"),

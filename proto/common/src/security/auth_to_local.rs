@@ -280,6 +280,7 @@ mod tests {
     /// Rows printed by Hadoop 3.4.3's KerberosName with default realm EX.COM: the answers of the
     /// mechanisms hadoop and MIT; none where it throws, be it for the rule or for the name.
     #[test]
+    #[expect(clippy::too_many_lines, reason = "a table of cases")]
     fn principals_are_mapped_as_java_maps_them() {
         let rows = [
             ("DEFAULT", "u@EX.COM", Some("u"), Some("u")),

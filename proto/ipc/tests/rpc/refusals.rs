@@ -90,6 +90,7 @@ fn preambles() -> Vec<Case> {
     cases
 }
 
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn packets() -> Vec<Case> {
     let rpc = |to, code, text| fatal(to, (code, RPC, text));
     let call_header = |fields: &[Vec<u8>]| none(&packet(&fields.concat(), b""));
@@ -208,6 +209,7 @@ fn simple_sasl() -> Vec<Case> {
 }
 
 /// JN-034: the misuse table.
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn kerberos_misuse() -> Vec<Case> {
     let offer = || {
         [bytes(1, "KERBEROS"), bytes(2, "GSSAPI"), bytes(3, "jn"), bytes(4, "jn1.example.com")]
