@@ -193,7 +193,9 @@ async fn what_is_no_name_reaches_no_script() {
     strange.hostname = "-oProxyCommand=x".to_owned();
     world.ensemble.set_breadcrumb(strange.encode());
     let timeline = world.run("nn1").await.failover().await;
-    assert!(matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("is no name")));
+    assert!(
+        matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("is not a valid name"))
+    );
     assert!(!world.nn1.is_active());
 }
 
