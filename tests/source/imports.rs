@@ -118,6 +118,9 @@ fn module(source: &Path, file: &Path) -> Option<Vec<String>> {
     (!is_root && !names.iter().any(|name| name.ends_with("tests"))).then_some(names)
 }
 
+/// A name that its module does not use, and exports only because a release did.
+const RELEASED_PATH: (&str, &str) = ("coordination/ledger", "ZooKeeperLedger");
+
 /// The files of a crate, by their module.
 struct Crate(BTreeMap<Names, Paths>);
 
@@ -151,7 +154,10 @@ impl Crate {
     fn needs(&self, module: &[String]) -> BTreeSet<Names> {
         let paths = &self.0[module];
         // Names inside of macros are seen only where they are imported. A `mod.rs` imports to export.
-        let imported = paths.imported.values().map(|path| self.resolve(module, path));
+        let imported = paths.imported.iter();
+        let imported = imported
+            .filter(|(name, _)| (module.join("/").as_str(), name.as_str()) != RELEASED_PATH);
+        let imported = imported.map(|(_, path)| self.resolve(module, path));
         let imported = imported.filter(|other| !other.starts_with(module));
         let in_code = paths.in_code.iter().map(|path| self.resolve(module, path));
         in_code.chain(imported).filter(|other| !module.starts_with(other)).collect()
