@@ -1,19 +1,16 @@
 use std::net::IpAddr;
-use std::path::PathBuf;
 
 use hadoop_common::conf::nameservices::namenode_ids;
 use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::security::{
-    ADMINISTRATORS, Authentication, PrincipalPattern, SecurityError, SystemHostNames,
-};
+use hadoop_common::security::ADMINISTRATORS;
 use hadoop_ipc::kerberos::KerberosOptions;
-use hadoop_ipc::sasl::QopMask;
 use thiserror::Error;
 
+use super::kerberos::kerberos_options;
 use super::{
     EvidenceSettings, HealthSettings, Host, NameNodeSettings, NameserviceSettings, StartFailure,
-    SystemHost, TransitionSettings, ZooKeeperSettings, host, keys, local_namenode, namenodes,
-    nameservice, timing, zookeeper,
+    SystemHost, TransitionSettings, ZooKeeperSettings, host, keys, namenodes, nameservice, timing,
+    zookeeper,
 };
 use crate::types::{ActiveNode, NameNodeId};
 
@@ -287,51 +284,3 @@ pub enum UnknownNode {
 #[cfg(test)]
 #[path = "controller_settings_tests.rs"]
 mod tests;
-
-/// Returns the Kerberos options of a controller's NameNode, from the configuration of that
-/// NameNode; `None` in a cluster without Kerberos (`DFSZKFailoverController.loginAsFCUser`).
-pub(super) fn kerberos_options(
-    conf: &Configuration,
-) -> Result<Option<KerberosOptions>, StartFailure> {
-    if !is_secure(conf)? {
-        return Ok(None);
-    }
-    let principal = required(conf, keys::KERBEROS_PRINCIPAL)?;
-    // Java uses the host of the address for clients, even if there is a service address.
-    let address = conf.optional_address(keys::RPC_ADDRESS, 0)?;
-    let host = address.map(|address| address.host).unwrap_or_default();
-    Ok(Some(KerberosOptions {
-        principal: PrincipalPattern::new(&principal).on_host(&host, &SystemHostNames::new()),
-        keytab: PathBuf::from(required(conf, keys::KEYTAB)?),
-        protections: QopMask::from_configuration(conf).map_err(StartFailure::Security)?,
-    }))
-}
-
-/// Returns the Kerberos options of this host's NameNode, for tools that run beside it.
-pub fn local_kerberos_options(conf: &Configuration) -> Option<KerberosOptions> {
-    let own = namenodes::promoted(conf, &local_namenode(conf)?).ok()?;
-    kerberos_options(&own).ok()?
-}
-
-fn is_secure(conf: &Configuration) -> Result<bool, StartFailure> {
-    match Authentication::from_configuration(conf) {
-        Ok(authentication) => Ok(authentication.is_secure()),
-        Err(SecurityError::UnknownAuthentication { value }) => Err(StartFailure::Value {
-            key: keys::AUTHENTICATION,
-            value,
-            reason: "must be simple or kerberos".to_owned(),
-        }),
-        Err(other) => Err(StartFailure::Security(other)),
-    }
-}
-
-fn required(conf: &Configuration, key: &'static str) -> Result<String, StartFailure> {
-    let value = conf.trimmed(key)?.filter(|value| !value.is_empty());
-    value.ok_or_else(|| StartFailure::Value {
-        key,
-        value: String::new(),
-        reason: "hadoop.security.authentication = kerberos, and the controller logs in as its \
-                 NameNode: set it as for that"
-            .to_owned(),
-    })
-}

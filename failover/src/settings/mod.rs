@@ -7,6 +7,7 @@ pub(crate) mod acl;
 mod controller_settings;
 mod host;
 mod jaas;
+mod kerberos;
 mod keys;
 mod namenodes;
 mod nameservice;
@@ -15,8 +16,9 @@ mod status_pages;
 pub(crate) mod timing;
 mod zookeeper;
 
-pub use controller_settings::{ControllerSettings, UnknownNode, local_kerberos_options};
+pub use controller_settings::{ControllerSettings, UnknownNode};
 pub use host::{Host, SystemHost, local_namenode};
+pub use kerberos::local_kerberos_options;
 pub use keys::{ACL, AUTH, KERBEROS_PRINCIPAL, STATUS_HTTP_ADDRESS, ZKFC_PORT};
 pub use namenodes::NameNodeSettings;
 pub(crate) use nameservice::self_fencing;

@@ -6,8 +6,8 @@ use hadoop_common::conf::{ConfError, Configuration, HostPort};
 use hadoop_common::host::files;
 
 use super::acl::{AclEntry, AuthEntry, DIGEST};
-use super::controller_settings::kerberos_options;
 use super::jaas::LoginModule;
+use super::kerberos::kerberos_options;
 use super::{StartFailure, keys, timing};
 
 const PARENT: &str = "/hadoop-ha";

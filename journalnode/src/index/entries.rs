@@ -9,8 +9,6 @@ use super::key::{Keys, SCHEMA, SCHEMA_KEY};
 use super::store::{Batch, Store, StoreError};
 use crate::types::{JournalId, StorageInfo};
 
-pub(super) use super::events::MAX_EVENTS;
-
 /// A store, with the meaning of its keys and values. Cheap to clone.
 #[derive(Clone, Debug)]
 pub(super) struct Entries(pub(super) Arc<dyn Store>);

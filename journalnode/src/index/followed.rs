@@ -4,7 +4,8 @@ use std::time::{Duration, Instant, SystemTime};
 
 use tracing::{debug, info};
 
-use super::entries::{Entries, KnownJournal, MAX_EVENTS};
+use super::entries::{Entries, KnownJournal};
+use super::events::MAX_EVENTS;
 use super::shared::Shared;
 use super::store::StoreError;
 use super::walk::{Fault, SegmentWalk};

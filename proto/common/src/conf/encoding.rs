@@ -3,10 +3,7 @@ use std::{collections::HashMap, path::Path, sync::LazyLock};
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use regex::Regex;
 
-use super::error::ConfError;
-
-/// Largest configuration file read, in bytes. Hadoop's own hdfs-default.xml has 0.25 MB.
-pub const MAX_FILE_BYTES: u64 = 16 << 20;
+use super::error::{ConfError, MAX_FILE_BYTES};
 
 /// Decodes an XML file in the encoding that its first bytes indicate. Invalid bytes in a declared
 /// encoding become U+FFFD, as in Java: they are usually in comments.

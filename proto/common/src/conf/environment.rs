@@ -1,6 +1,6 @@
 use std::{collections::BTreeMap, ops::Range, time::Duration};
 
-use super::xml::MAX_SUBSTITUTIONS;
+use super::error::MAX_SUBSTITUTIONS;
 use crate::process::run_with_timeout;
 
 /// Longest wait for a directory service to name the user of this process.

@@ -1,8 +1,47 @@
 use std::{fmt, io, path::PathBuf};
 
-use super::ProviderProblem;
-use super::encoding::MAX_FILE_BYTES;
-use super::xml::{MAX_INCLUDE_DEPTH, MAX_INCLUDES, MAX_SUBSTITUTIONS};
+use crate::keystore::KeyStoreError;
+
+/// Largest configuration file read, in bytes. Hadoop's own hdfs-default.xml has 0.25 MB.
+pub const MAX_FILE_BYTES: u64 = 16 << 20;
+
+/// The maximum depth of nested `xi:include` elements.
+pub const MAX_INCLUDE_DEPTH: usize = 16;
+
+/// The maximum number of `xi:include` elements that one site file may lead to.
+pub const MAX_INCLUDES: usize = 256;
+
+/// Rounds of substitution; a value that still holds a variable after them is an error.
+/// Java: `Configuration.MAX_SUBST`. The last round counts: 19 steps pass, 20 do not.
+pub const MAX_SUBSTITUTIONS: usize = 20;
+
+/// Of the providers' keystores: the variable, a file with it, and what it is without both.
+pub(super) const STORE_PASSWORD_VARIABLE: &str = "HADOOP_CREDSTORE_PASSWORD";
+pub(super) const STORE_PASSWORD_FILE: &str =
+    "hadoop.security.credstore.java-keystore-provider.password-file";
+pub(super) const STORE_PASSWORD: &str = "none";
+
+/// The reason why a credential provider cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub enum ProviderProblem {
+    /// In HDFS, which may need this daemon first, or of a kind that is not known.
+    #[error("only jceks://file/… and localjceks://file/… are read, files of this host")]
+    Elsewhere,
+    /// The file with the password of the keystore.
+    #[error("{STORE_PASSWORD_FILE} names {}: {source}", path.display())]
+    StorePassword {
+        /// The file.
+        path: PathBuf,
+        /// The system's words.
+        source: io::Error,
+    },
+    /// The keystore itself.
+    #[error(
+        "{0} (its password comes from the variable {STORE_PASSWORD_VARIABLE}, or from the file that \
+         {STORE_PASSWORD_FILE} names, and is {STORE_PASSWORD:?} without both)"
+    )]
+    KeyStore(#[from] KeyStoreError),
+}
 
 /// An invalid configuration. Each message names the place and the remedy.
 #[derive(Debug, thiserror::Error)]

@@ -26,10 +26,10 @@ pub mod nameservices;
 pub use address::{HostPort, HostPortError, QuorumJournalUri, QuorumJournalUriError};
 pub use advice::Misspelling;
 pub use configuration::{Configuration, Property};
-pub use encoding::MAX_FILE_BYTES;
 pub use environment::Environment;
-pub use error::{ConfError, Warning};
+pub use error::{
+    ConfError, MAX_FILE_BYTES, MAX_INCLUDE_DEPTH, MAX_INCLUDES, MAX_SUBSTITUTIONS, ProviderProblem,
+    Warning,
+};
 pub use generic_options::GenericOptions;
-pub use password::ProviderProblem;
 pub use values::{TimeUnit, java_trim, trimmed_strings};
-pub use xml::{MAX_INCLUDE_DEPTH, MAX_INCLUDES, MAX_SUBSTITUTIONS};

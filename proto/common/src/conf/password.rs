@@ -1,42 +1,16 @@
 use std::{
-    fs, io,
+    fs,
     path::{Path, PathBuf},
 };
 
-use thiserror::Error;
 use url::Url;
 
-use super::{ConfError, Configuration};
+use super::error::{STORE_PASSWORD, STORE_PASSWORD_FILE, STORE_PASSWORD_VARIABLE};
+use super::{ConfError, Configuration, ProviderProblem};
 use crate::keystore::{KeyStore, KeyStoreError, Passwords};
 
 const PROVIDERS: &str = "hadoop.security.credential.provider.path";
 const CLEAR_TEXT: &str = "hadoop.security.credential.clear-text-fallback";
-/// Of the providers' keystores: the variable, a file with it, and what it is without both.
-const STORE_PASSWORD_VARIABLE: &str = "HADOOP_CREDSTORE_PASSWORD";
-const STORE_PASSWORD_FILE: &str = "hadoop.security.credstore.java-keystore-provider.password-file";
-const STORE_PASSWORD: &str = "none";
-
-/// The reason why a credential provider cannot be read.
-#[derive(Debug, Error)]
-pub enum ProviderProblem {
-    /// In HDFS, which may need this daemon first, or of a kind that is not known.
-    #[error("only jceks://file/… and localjceks://file/… are read, files of this host")]
-    Elsewhere,
-    /// The file with the password of the keystore.
-    #[error("{STORE_PASSWORD_FILE} names {}: {source}", path.display())]
-    StorePassword {
-        /// The file.
-        path: PathBuf,
-        /// The system's words.
-        source: io::Error,
-    },
-    /// The keystore itself.
-    #[error(
-        "{0} (its password comes from the variable {STORE_PASSWORD_VARIABLE}, or from the file that \
-         {STORE_PASSWORD_FILE} names, and is {STORE_PASSWORD:?} without both)"
-    )]
-    KeyStore(#[from] KeyStoreError),
-}
 
 impl Configuration {
     /// A password: what a credential provider has under this key, else the value of the key

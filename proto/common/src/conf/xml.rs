@@ -6,8 +6,8 @@ use std::{
 
 use roxmltree::{Document, Node, ParsingOptions};
 
-use super::encoding::{Entities, MAX_FILE_BYTES, decode};
-use super::error::ConfError;
+use super::encoding::{Entities, decode};
+use super::error::{ConfError, MAX_FILE_BYTES, MAX_INCLUDE_DEPTH, MAX_INCLUDES};
 use super::values::java_trim;
 use crate::host::files;
 
@@ -296,16 +296,6 @@ fn read_text(path: &Path) -> Result<Option<String>, ConfError> {
     }
     decode(bytes, path).map(Some)
 }
-
-/// The maximum depth of nested `xi:include` elements.
-pub const MAX_INCLUDE_DEPTH: usize = 16;
-
-/// The maximum number of `xi:include` elements that one site file may lead to.
-pub const MAX_INCLUDES: usize = 256;
-
-/// Rounds of substitution; a value that still holds a variable after them is an error.
-/// Java: `Configuration.MAX_SUBST`. The last round counts: 19 steps pass, 20 do not.
-pub const MAX_SUBSTITUTIONS: usize = 20;
 
 #[cfg(test)]
 #[path = "xml_tests.rs"]
