@@ -8,7 +8,6 @@ use hadoop_common::host::ports::{self, JOURNALNODE};
 use hadoop_common::keystore::KeyStoreError;
 use hadoop_common::security::SecurityError;
 use hadoop_ipc::kerberos::KerberosError;
-use hadoop_ipc::net::adopt_listener;
 use hadoop_ipc::server::{Protocol, Server, ServerOptions};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use thiserror::Error;
@@ -17,7 +16,7 @@ use tracing::{error, info, warn};
 use super::HandOverError;
 use super::handover::{Endpoint, Sockets};
 use crate::http::{HttpListener, HttpOptions, HttpServer, KnownCallers};
-use crate::inspect::{InspectError, InspectOptions, InspectServer, InspectState};
+use crate::inspect::{InspectOptions, InspectServer, InspectState};
 use crate::node::{DirectoryError, JournalNode};
 use crate::rpc::{HttpAddress, InterQJournalProtocol, QJournalProtocol};
 use crate::settings::{
@@ -28,7 +27,7 @@ use crate::settings::{
 use crate::tls::{ServerTls, TlsError};
 
 /// Binds one or two ports, depending on `dfs.http.policy`.
-pub(super) fn bind_web(
+pub(super) async fn bind_web(
     settings: &Settings,
     conf: &Configuration,
     sockets: &mut Sockets,
@@ -37,27 +36,24 @@ pub(super) fn bind_web(
     let mut listeners = Vec::new();
     if let Some(address) = settings.web.http {
         let keys = [HTTP_ADDRESS, HTTP_BIND_HOST];
-        listeners.push(bind_port((Endpoint::Http, address), None, keys, sockets)?);
+        listeners.push(bind_port((Endpoint::Http, address), None, keys, sockets).await?);
     }
     if let Some(HttpsOptions { address, tls }) = &settings.web.https {
         let (tls, keys) = (ServerTls::open(tls.clone())?, [HTTPS_ADDRESS, HTTPS_BIND_HOST]);
-        listeners.push(bind_port((Endpoint::Https, *address), Some(tls), keys, sockets)?);
+        listeners.push(bind_port((Endpoint::Https, *address), Some(tls), keys, sockets).await?);
     }
     let mut listeners = listeners.into_iter();
     let first = listeners.next().ok_or(StartError::NoEntrance)?;
     Ok(HttpServer::on(first, listeners.next(), options))
 }
 
-fn bind_port(
+async fn bind_port(
     (endpoint, address): (Endpoint, SocketAddr),
     tls: Option<ServerTls>,
     [key, bind_host_key]: [&'static str; 2],
     sockets: &mut Sockets,
 ) -> Result<HttpListener, StartError> {
-    let bound = match sockets.take(endpoint, address) {
-        Some(listener) => adopt_listener(listener).and_then(|open| HttpListener::on(open, tls)),
-        None => HttpListener::bind(address, tls),
-    };
+    let bound = sockets.open::<HttpListener>(endpoint, address, tls).await;
     bound.map_err(|source| StartError::Bind {
         address,
         key,
@@ -77,12 +73,7 @@ pub(super) async fn bind_rpc(
         Arc::new(QJournalProtocol::new(Arc::clone(node), http.clone()).with_known_callers(callers)),
         Arc::new(InterQJournalProtocol::new(Arc::clone(node), http)),
     ];
-    let bound = match sockets.take(Endpoint::Rpc, address) {
-        Some(listener) => {
-            adopt_listener(listener).and_then(|listener| Server::on(listener, options, protocols))
-        }
-        None => Server::bind(address, options, protocols).await,
-    };
+    let bound = sockets.open::<Server>(Endpoint::Rpc, address, (options, protocols)).await;
     bound.map_err(|source| StartError::Bind {
         address,
         key: RPC_ADDRESS,
@@ -116,11 +107,7 @@ pub(super) async fn bind_inspect(
             wanted.address
         );
     }
-    let bound: Result<_, InspectError> = match sockets.take(Endpoint::Inspect, wanted.address) {
-        Some(listener) => InspectServer::resume(listener, wanted),
-        None => InspectServer::bind(wanted).await,
-    };
-    match bound {
+    match sockets.open::<InspectServer>(Endpoint::Inspect, wanted.address, wanted.clone()).await {
         Ok(server) => (Some(server), InspectState::Yes),
         Err(failure) => {
             error!("the inspection service is unavailable: {failure}; everything else is running");

@@ -1,4 +1,3 @@
-use std::io;
 use std::net::SocketAddr;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
@@ -20,10 +19,10 @@ use tracing::{error, info, warn};
 
 use super::bind::{bind_inspect, bind_rpc, bind_web};
 use super::end::{HandOverTrigger, ShutdownCause, SoleOwner, until};
-use super::handover::{Addresses, HandOverState, Predecessor, Program, Sockets};
+use super::handover::{HandOverState, Predecessor, Program, Sockets};
 use super::{Exit, HandOverRequests, StartError, handover};
 use crate::fetch::{Credentials, SegmentFetcher};
-use crate::http::{Filter, HttpListener, HttpServer, Site};
+use crate::http::{Filter, HttpServer, Site};
 use crate::index::{Follower, Index};
 use crate::inspect::{InspectContext, InspectServer};
 use crate::logging::LogLevels;
@@ -55,7 +54,7 @@ pub struct Daemon {
     follower: Arc<Follower>,
     inspect: Option<InspectServer>,
     syncers: Arc<Syncers>,
-    addresses: Addresses,
+    offer: Option<HandOverState>,
     replaceable: Option<(Program, HandOverRequests)>,
     /// Closed when the previous process has exited, if this one took over from it.
     predecessor: Option<UnixStream>,
@@ -95,7 +94,6 @@ impl Daemon {
         logging: Arc<LogLevels>,
         mut sockets: Sockets,
     ) -> Result<Self, StartError> {
-        let sockets = &mut sockets;
         let settings = Settings::from_conf(&conf)?;
         let directories = edits_directories(&settings)?;
         let secure = match settings.kerberos.clone() {
@@ -107,7 +105,7 @@ impl Daemon {
         let credentials = introduced(&conf, &settings.credentials, login.as_ref())?;
         let (node, syncers, overview) =
             assemble_node(&conf, &settings, directories, &credentials, login.as_ref())?;
-        let http = bind_web(&settings, &conf, sockets)?;
+        let http = bind_web(&settings, &conf, &mut sockets).await?;
         let http = http.showing(Arc::new(overview)).logged_in(login);
         if settings.web.http.is_none()
             && let Err(error) = credentials.tls.check().await
@@ -125,14 +123,9 @@ impl Daemon {
         let asked = settings.rpc_address;
         let callers = access.filter.as_ref().and_then(Filter::known_callers).map(Arc::clone);
         let web = (HttpAddress::of(http.main_listener()), callers);
-        let rpc = bind_rpc(asked, options, &node, web, sockets).await?;
-        let (inspect, inspect_reachable) = bind_inspect(&settings.inspect, sockets).await;
-        let addresses = Addresses {
-            rpc: settings.rpc_address,
-            http: settings.web.http,
-            inspect: inspect.as_ref().and(settings.inspect.address()),
-            https: settings.web.https_address(),
-        };
+        let rpc = bind_rpc(asked, options, &node, web, &mut sockets).await?;
+        let (inspect, inspect_reachable) = bind_inspect(&settings.inspect, &mut sockets).await;
+        let offer = HandOverState::pack(&node, &rpc, sockets);
         log_configuration(&conf, &node);
         set_bound_addresses(&mut conf, &http);
         let site = Arc::new(Site {
@@ -158,7 +151,7 @@ impl Daemon {
             follower,
             inspect,
             syncers,
-            addresses,
+            offer,
             replaceable: None,
             predecessor: None,
         })
@@ -187,19 +180,15 @@ impl Daemon {
 
     /// Serves until `stop` resolves or a new process takes over. Then finishes the requests in
     /// flight and releases the directories, or leaves them to the new process.
-    #[expect(
-        clippy::too_many_lines,
-        reason = "tasks start and stop in an order that is read in one place"
-    )]
     pub async fn serve(mut self, stop: impl Future<Output = Exit>) -> Exit {
         let mut stop = pin!(stop);
         let (stopping, stopped) = watch::channel(false);
         self.log_addresses();
         let inspected = Arc::new(self.inspected());
         let alone = self.start_background_tasks();
-        let replaceable = self.replaceable.take().and_then(|(program, requests)| {
-            let alone = alone.clone();
-            self.offer().map(|offer| HandOverTrigger { program, requests, offer, alone })
+        // Dropped before the servers stop: its descriptors would keep their ports open.
+        let replaceable = self.replaceable.zip(self.offer).map(|((program, requests), offer)| {
+            HandOverTrigger { program, requests, offer, alone: alone.clone() }
         });
         let rpc = tokio::spawn(watched(self.rpc).serve(until(stopped.clone())));
         let http = tokio::spawn(self.http.serve(self.site, until(stopped.clone())));
@@ -250,25 +239,6 @@ impl Daemon {
             info!("inspection service on {address}");
         }
         info!("serving RPC on {}{}", self.rpc_address(), web_addresses(&self.http));
-    }
-
-    /// Returns the state to hand over, if a hand-over is possible.
-    fn offer(&self) -> Option<HandOverState> {
-        let inspect = self.inspect.as_ref().map(InspectServer::listener);
-        // In the order of the addresses: HTTPS is the last one.
-        let (http, https): (Vec<_>, Vec<_>) =
-            self.http.listeners().partition(|listener| listener.scheme() == Scheme::HTTP);
-        let sockets = [self.rpc.listener()].into_iter();
-        let sockets = sockets.chain(http.into_iter().map(HttpListener::listener)).chain(inspect);
-        let sockets = sockets.chain(https.into_iter().map(HttpListener::listener));
-        let sockets = sockets.collect::<io::Result<Vec<_>>>();
-        let sockets = sockets.inspect_err(|error| warn!("no hand-over is possible: {error}"));
-        Some(HandOverState {
-            node: Arc::clone(&self.node),
-            control: self.rpc.hand_over_control(),
-            addresses: self.addresses,
-            sockets: sockets.ok()?,
-        })
     }
 
     /// Starts the tasks that two processes must not run at the same time, once the previous process

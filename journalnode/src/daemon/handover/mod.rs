@@ -21,8 +21,10 @@ use std::time::Duration;
 use std::{env, io};
 
 use channel::Channel;
-use hadoop_ipc::server::HandOverControl;
+use hadoop_ipc::server::{HandOverControl, Server};
+use sockets::Addresses;
 use thiserror::Error;
+use tracing::warn;
 
 use crate::journal::ExportError;
 use crate::node::JournalNode;
@@ -30,7 +32,7 @@ use crate::types::JournalId;
 
 pub use predecessor::Predecessor;
 pub(super) use predecessor::gone;
-pub(super) use sockets::{Addresses, Endpoint, Sockets};
+pub(super) use sockets::{Endpoint, Sockets};
 pub(super) use successor::Successor;
 
 /// The environment variable that marks a process started to take over from another.
@@ -90,11 +92,20 @@ pub enum HandOverError {
 
 /// The state that a process hands over.
 pub(crate) struct HandOverState {
-    pub(crate) node: Arc<JournalNode>,
-    pub(crate) control: HandOverControl,
-    pub(crate) addresses: Addresses,
+    node: Arc<JournalNode>,
+    control: HandOverControl,
+    addresses: Addresses,
     /// Second descriptors of the listening sockets, in the order of the addresses.
-    pub(crate) sockets: Vec<OwnedFd>,
+    sockets: Vec<OwnedFd>,
+}
+
+impl HandOverState {
+    /// Returns `None` if no hand-over is possible.
+    pub(crate) fn pack(node: &Arc<JournalNode>, rpc: &Server, sockets: Sockets) -> Option<Self> {
+        let packed = sockets.pack().inspect_err(|error| warn!("no hand-over is possible: {error}"));
+        let (addresses, sockets) = packed.ok()?;
+        Some(Self { node: Arc::clone(node), control: rpc.hand_over_control(), addresses, sockets })
+    }
 }
 
 /// The command line of this process, used to start a new one from the same path, which may contain

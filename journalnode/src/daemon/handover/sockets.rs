@@ -1,9 +1,33 @@
 //! The listening sockets, which go from one process to the next.
 
+use std::collections::BTreeMap;
+use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::os::fd::OwnedFd;
+use std::sync::Arc;
 
+use hadoop_ipc::net::adopt_listener;
+use hadoop_ipc::server::{Protocol, Server, ServerOptions};
 use tracing::info;
+
+use crate::http::HttpListener;
+use crate::inspect::{InspectAddress, InspectError, InspectServer};
+use crate::tls::ServerTls;
+
+/// A server whose listening socket can go to another process.
+pub(crate) trait Listener: Sized {
+    type Options;
+    type Error;
+
+    /// Opens a new socket.
+    async fn listen(address: SocketAddr, options: Self::Options) -> Result<Self, Self::Error>;
+
+    /// Returns a second descriptor of its socket.
+    fn pack(&self) -> io::Result<OwnedFd>;
+
+    /// Uses the socket that another process has packed.
+    fn unpack(socket: TcpListener, options: Self::Options) -> Result<Self, Self::Error>;
+}
 
 /// The configured addresses of this node.
 #[derive(Clone, Copy, Debug)]
@@ -16,7 +40,7 @@ pub(crate) struct Addresses {
 }
 
 /// The purpose of a listening socket.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Endpoint {
     Rpc,
     Http,
@@ -24,9 +48,14 @@ pub(crate) enum Endpoint {
     Https,
 }
 
-/// The listening sockets that a process takes over; none if it is the first one.
+/// The listening sockets of a process that starts.
 #[derive(Debug, Default)]
-pub(crate) struct Sockets(Vec<(Endpoint, SocketAddr, OwnedFd)>);
+pub(crate) struct Sockets {
+    /// Those of the previous process, if there is one.
+    inherited: Vec<(Endpoint, SocketAddr, OwnedFd)>,
+    /// Those in use, for the next process.
+    packed: BTreeMap<Endpoint, (SocketAddr, io::Result<OwnedFd>)>,
+}
 
 impl Addresses {
     /// Returns the addresses in the order in which their sockets are sent. Versions that do not
@@ -45,27 +74,123 @@ impl Addresses {
 impl Sockets {
     pub(super) fn new(addresses: &Addresses, sockets: Vec<OwnedFd>) -> Self {
         let named = addresses.endpoints().zip(sockets);
-        Self(named.map(|((endpoint, address), socket)| (endpoint, address, socket)).collect())
+        let inherited = named.map(|((endpoint, address), socket)| (endpoint, address, socket));
+        Self { inherited: inherited.collect(), ..Self::default() }
+    }
+
+    /// Returns a server on the previous process's socket for this address, or else on a new one.
+    pub(crate) async fn open<L: Listener>(
+        &mut self,
+        endpoint: Endpoint,
+        address: SocketAddr,
+        options: L::Options,
+    ) -> Result<L, L::Error> {
+        let listener = match self.take(endpoint, address) {
+            Some(socket) => L::unpack(socket, options)?,
+            None => L::listen(address, options).await?,
+        };
+        self.packed.insert(endpoint, (address, listener.pack()));
+        Ok(listener)
+    }
+
+    /// Returns what the next process gets, and closes inherited sockets that no server uses.
+    pub(crate) fn pack(mut self) -> io::Result<(Addresses, Vec<OwnedFd>)> {
+        let address = |endpoint| self.packed.get(&endpoint).map(|(address, _)| *address);
+        let addresses = Addresses {
+            rpc: address(Endpoint::Rpc).ok_or_else(|| io::Error::other("RPC is not served"))?,
+            http: address(Endpoint::Http),
+            inspect: address(Endpoint::Inspect),
+            https: address(Endpoint::Https),
+        };
+        let packed =
+            addresses.endpoints().filter_map(|(endpoint, _)| self.packed.remove(&endpoint));
+        let sockets = packed.map(|(_, socket)| socket).collect::<io::Result<_>>()?;
+        Ok((addresses, sockets))
     }
 
     /// Takes the socket for a configured address. Returns `None` if the configuration has changed:
     /// then a new socket is opened.
-    pub(crate) fn take(&mut self, endpoint: Endpoint, address: SocketAddr) -> Option<TcpListener> {
-        let place = self.0.iter().position(|(of, asked, _)| (*of, *asked) == (endpoint, address));
+    fn take(&mut self, endpoint: Endpoint, address: SocketAddr) -> Option<TcpListener> {
+        let place =
+            self.inherited.iter().position(|(of, asked, _)| (*of, *asked) == (endpoint, address));
         let Some(place) = place else {
-            if !self.0.is_empty() {
+            if !self.inherited.is_empty() {
                 info!("{address} is new: the previous process did not listen there");
             }
             return None;
         };
-        let (_, _, socket) = self.0.swap_remove(place);
+        let (_, _, socket) = self.inherited.swap_remove(place);
         Some(TcpListener::from(socket))
+    }
+}
+
+impl Listener for Server {
+    type Options = (ServerOptions, Vec<Arc<dyn Protocol>>);
+    type Error = io::Error;
+
+    async fn listen(address: SocketAddr, (options, protocols): Self::Options) -> io::Result<Self> {
+        Self::bind(address, options, protocols).await
+    }
+
+    fn pack(&self) -> io::Result<OwnedFd> {
+        self.listener()
+    }
+
+    fn unpack(socket: TcpListener, (options, protocols): Self::Options) -> io::Result<Self> {
+        Self::on(adopt_listener(socket)?, options, protocols)
+    }
+}
+
+impl Listener for HttpListener {
+    type Options = Option<ServerTls>;
+    type Error = io::Error;
+
+    async fn listen(address: SocketAddr, tls: Self::Options) -> io::Result<Self> {
+        Self::bind(address, tls)
+    }
+
+    fn pack(&self) -> io::Result<OwnedFd> {
+        self.listener()
+    }
+
+    fn unpack(socket: TcpListener, tls: Self::Options) -> io::Result<Self> {
+        Self::on(adopt_listener(socket)?, tls)
+    }
+}
+
+impl Listener for InspectServer {
+    type Options = InspectAddress;
+    type Error = InspectError;
+
+    async fn listen(address: SocketAddr, wanted: Self::Options) -> Result<Self, InspectError> {
+        Self::bind(&InspectAddress { address, ..wanted }).await
+    }
+
+    fn pack(&self) -> io::Result<OwnedFd> {
+        self.listener()
+    }
+
+    fn unpack(socket: TcpListener, wanted: Self::Options) -> Result<Self, InspectError> {
+        Self::resume(socket, &wanted)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn sockets_are_packed_in_the_order_of_the_releases_however_they_were_opened() {
+        let (mut sockets, asked) = (Sockets::default(), "127.0.0.1:0".parse().unwrap());
+        let mut bound = Vec::new();
+        for endpoint in [Endpoint::Https, Endpoint::Inspect, Endpoint::Http, Endpoint::Rpc] {
+            let listener: HttpListener = sockets.open(endpoint, asked, None).await.unwrap();
+            bound.insert(0, listener.address());
+        }
+        let (_, packed) = sockets.pack().unwrap();
+        let packed = packed.into_iter().map(|one| TcpListener::from(one).local_addr().unwrap());
+        assert_eq!(packed.collect::<Vec<_>>(), bound);
+    }
 
     #[test]
     fn a_socket_is_for_the_address_that_was_asked_for_and_for_one_thing() {
