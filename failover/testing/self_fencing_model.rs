@@ -3,7 +3,7 @@
 
 use stateright::{Checker, Model, Property};
 
-use super::guard::{Guard, Verdict};
+use super::guard::{Guard, GuardDecision};
 use super::stopped_after;
 use crate::engine::Time;
 
@@ -201,7 +201,7 @@ impl World {
                 let (asked, answers) = self.question.take().unwrap();
                 let answers = answers.unwrap().to_vec();
                 let verdict = self.guard.hear(at(asked), at(self.now), &answers);
-                assert!(verdict != Verdict::Superseded || self.epochs != [1; 3]);
+                assert!(verdict != GuardDecision::Superseded || self.epochs != [1; 3]);
             }
             Action::OtherTakesLock => self.other = Other::Promised([false; 3]),
             Action::OtherAsks(node) => {

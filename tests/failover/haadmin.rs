@@ -23,12 +23,12 @@ fn fc_106_haadmin_says_what_the_controller_says() {
 type Done<'a> = Pin<Box<dyn Future<Output = Result<(), CallFailure>> + Send + 'a>>;
 
 /// A controller that returns a preset outcome.
-struct Told {
+struct ScriptedController {
     outcome: Mutex<Result<(), CallFailure>>,
     failovers: Mutex<u32>,
 }
 
-impl ControllerCalls for Told {
+impl ControllerCalls for ScriptedController {
     fn cede_active(&self, _: i32, _: Requester) -> Done<'_> {
         Box::pin(async { Err(CallFailure::ServiceFailed("haadmin does not ask this".to_owned())) })
     }
@@ -42,41 +42,42 @@ impl ControllerCalls for Told {
 fn scenario(root: &Path) -> Result<()> {
     let runtime = tokio::runtime::Runtime::new()?;
     let user = std::env::var("USER").unwrap_or_else(|_| "root".to_owned());
-    let told = Arc::new(Told { outcome: Mutex::new(Ok(())), failovers: Mutex::new(0) });
-    let mine = runtime.block_on(serve(told.clone(), &user))?;
-    let others = runtime.block_on(serve(told.clone(), "somebody-else"))?;
+    let scripted =
+        Arc::new(ScriptedController { outcome: Mutex::new(Ok(())), failovers: Mutex::new(0) });
+    let mine = runtime.block_on(serve(scripted.clone(), &user))?;
+    let others = runtime.block_on(serve(scripted.clone(), "somebody-else"))?;
     let client = HdfsClient::open(root, &site(mine, others))?;
 
-    let said = client.haadmin(&["-failover", "nn1", "nn2"])?;
-    ensure!(said.trim_end().ends_with("successful"), "success: {said}");
-    ensure!(*told.failovers.lock().unwrap() == 1, "asked once");
+    let output = client.haadmin(&["-failover", "nn1", "nn2"])?;
+    ensure!(output.trim_end().ends_with("successful"), "success: {output}");
+    ensure!(*scripted.failovers.lock().unwrap() == 1, "asked once");
 
     let failure = CallFailure::ServiceFailed("nn2 is not currently healthy".to_owned());
-    *told.outcome.lock().unwrap() = Err(failure);
-    let said = refusal(&client, &["-failover", "nn1", "nn2"])?;
-    ensure!(said.contains("Operation failed: nn2 is not currently healthy"), "failure: {said}");
-    ensure!(said.contains("255") || said.contains("-1"), "exit code: {said}");
+    *scripted.outcome.lock().unwrap() = Err(failure);
+    let output = refusal(&client, &["-failover", "nn1", "nn2"])?;
+    ensure!(output.contains("Operation failed: nn2 is not currently healthy"), "failure: {output}");
+    ensure!(output.contains("255") || output.contains("-1"), "exit code: {output}");
 
-    let before = *told.failovers.lock().unwrap();
-    let said = refusal(&client, &["-failover", "nn2", "nn1"])?;
-    ensure!(said.contains("Disallowed RPC access from"), "not an administrator: {said}");
-    ensure!(said.contains("Not listed in dfs.cluster.administrators"), "{said}");
-    ensure!(*told.failovers.lock().unwrap() == before, "the controller heard of it");
+    let before = *scripted.failovers.lock().unwrap();
+    let output = refusal(&client, &["-failover", "nn2", "nn1"])?;
+    ensure!(output.contains("Disallowed RPC access from"), "not an administrator: {output}");
+    ensure!(output.contains("Not listed in dfs.cluster.administrators"), "{output}");
+    ensure!(*scripted.failovers.lock().unwrap() == before, "the controller heard of it");
     Ok(())
 }
 
 fn refusal(client: &HdfsClient, args: &[&str]) -> Result<String> {
     match client.haadmin(args) {
-        Ok(said) => Ok(said),
+        Ok(output) => Ok(output),
         Err(error) => Ok(format!("{error:#}")),
     }
 }
 
 /// Starts a controller's RPC server for the user it runs as.
-async fn serve(told: Arc<Told>, own: &str) -> Result<SocketAddr> {
+async fn serve(scripted: Arc<ScriptedController>, own: &str) -> Result<SocketAddr> {
     let conf = Configuration::empty(Environment::empty());
     let admins = Admins::from_conf(&conf, own, Arc::new(NoGroups))?;
-    let protocol = ZkfcProtocol::new(told, Arc::new(admins));
+    let protocol = ZkfcProtocol::new(scripted, Arc::new(admins));
     let loopback = SocketAddr::from(([127, 0, 0, 1], 0));
     let options = server_options(&conf, None)?;
     let server = Server::bind(loopback, options, vec![Arc::new(protocol)]).await?;

@@ -32,9 +32,10 @@ fn scenario(root: &Path) -> Result<()> {
             let mut shell = Command::new(root.join("bin").join(host));
             let output = shell.args(["bash", "-euo", "pipefail", "-c", &commands]).output()?;
             if !output.status.success() {
-                let said = [output.stdout, output.stderr].concat();
-                let (page, said) = (page.display(), String::from_utf8_lossy(&said).into_owned());
-                failed.push(format!("{page}, on {host}: {}\n{commands}{said}", output.status));
+                let printed = [output.stdout, output.stderr].concat();
+                let (page, printed) =
+                    (page.display(), String::from_utf8_lossy(&printed).into_owned());
+                failed.push(format!("{page}, on {host}: {}\n{commands}{printed}", output.status));
             }
         }
     }

@@ -71,14 +71,14 @@ async fn fc_103_what_is_wrong_with_a_key_is_said() {
     let junk = KeyPair::at(case.path().join("junk"));
     std::fs::write(junk.private(), "no key").unwrap();
     std::fs::set_permissions(junk.private(), PermissionsExt::from_mode(0o600)).unwrap();
-    for (key, said) in [
+    for (key, output) in [
         (locked, "needs a passphrase"),
         (open, "chmod 600"),
         (absent, "No such file"),
         (junk, "ssh cannot read it"),
     ] {
         let report = fence(&sshd, options(&[&key]), victim.port()).await;
-        assert!(reason(&report).contains(said), "{said}: {report}");
+        assert!(reason(&report).contains(output), "{output}: {report}");
     }
     let report = fence(&sshd, options(&[]), victim.port()).await;
     assert!(reason(&report).contains("private-key-files is empty"), "{report}");

@@ -21,8 +21,8 @@ async fn fc_100_an_owner_that_ignores_sigterm_is_killed() {
     let case = Case::new();
     let (sshd, mut victim) = (case.sshd(), Victim::start().unwrap());
     let report = fence(&sshd, case.options(), victim.port()).await;
-    let said = proof(&report);
-    assert!(said.contains(&victim.pid().to_string()) && said.contains("says ss"), "{report}");
+    let output = proof(&report);
+    assert!(output.contains(&victim.pid().to_string()) && output.contains("says ss"), "{report}");
     assert_eq!(victim.killed_by().unwrap(), Some(9));
 }
 
@@ -161,7 +161,7 @@ async fn fc_103_without_fuser_ss_and_lsof_a_port_in_use_is_not_fenced() {
 #[tokio::test]
 async fn fc_103_other_ends_of_fuser_do_not_fence() {
     let case = Case::new();
-    for (end, said) in
+    for (end, output) in
         [("exit 126", "126"), ("exit 255", "255"), ("kill -KILL $$", "signal"), ("exit 3", "3")]
     {
         let dir = tempfile::tempdir().unwrap();
@@ -171,7 +171,7 @@ async fn fc_103_other_ends_of_fuser_do_not_fence() {
         );
         let sshd = Sshd::forcing(dir.path(), &[&case.key], &script).unwrap();
         let report = fence(&sshd, case.options(), free_port()).await;
-        assert!(reason(&report).contains(said), "{end}: {report}");
+        assert!(reason(&report).contains(output), "{end}: {report}");
     }
 }
 

@@ -167,8 +167,8 @@ fn inner(name: &str, prepare: impl FnOnce(&mut Kdc)) -> Option<PathBuf> {
     command.args(["--exact", name, "--nocapture", "--test-threads=1"]);
     command.env(FOLDER, folder.path().join("kdc")).env("KRB5_CONFIG", kdc.krb5_conf());
     let output = command.output().unwrap();
-    let said = [output.stdout, output.stderr].concat();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&said));
+    let printed = [output.stdout, output.stderr].concat();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&printed));
     None
 }
 

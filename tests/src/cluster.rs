@@ -181,8 +181,8 @@ impl Load {
 
     /// Stops writing and fails if any operation did.
     pub fn stop_without_failures(&self) -> Result<()> {
-        let said = self.stop()?;
-        ensure!(said.contains(" failed=0 "), "load {}: {said}", self.name);
+        let printed = self.stop()?;
+        ensure!(printed.contains(" failed=0 "), "load {}: {printed}", self.name);
         Ok(())
     }
 
@@ -287,9 +287,9 @@ impl Cluster {
     pub fn activate(&self, index: usize) -> Result<()> {
         let namenode = &self.namenodes[index];
         let args = ["-transitionToActive", "--forceactive", namenode.id()];
-        let said = self.client()?.haadmin(&args);
+        let printed = self.client()?.haadmin(&args);
         // The reason for a failure is in the NameNode's log, not in the client's.
-        said.with_context(|| format!("activate {}", namenode.id()))?;
+        printed.with_context(|| format!("activate {}", namenode.id()))?;
         let state = namenode.state()?;
         ensure!(state == "active", "{} is {state} after being made active", namenode.id());
         Ok(())

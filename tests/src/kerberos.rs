@@ -144,10 +144,10 @@ fn run(mut command: Command, input: &str) -> Result<String> {
         .with_context(|| format!("start {command:?}: scripts/prepare installs what it needs"))?;
     child.stdin.take().context("stdin was piped")?.write_all(input.as_bytes())?;
     let output = child.wait_with_output()?;
-    let said = [output.stdout, output.stderr].concat();
-    let said = String::from_utf8_lossy(&said).into_owned();
-    ensure!(output.status.success(), "{command:?}: {}: {said}", output.status);
-    Ok(said)
+    let printed = [output.stdout, output.stderr].concat();
+    let printed = String::from_utf8_lossy(&printed).into_owned();
+    ensure!(output.status.success(), "{command:?}: {}: {printed}", output.status);
+    Ok(printed)
 }
 
 #[cfg(test)]

@@ -411,8 +411,8 @@ mod tests {
         ];
         let members = Members { seen, voters_and_observers: None };
         assert_eq!((members.voters(), members.majority(), members.voters_up()), (3, 2, 1));
-        let told = Members { voters_and_observers: Some((5, 1)), ..members };
-        assert_eq!((told.voters(), told.majority()), (5, 3));
+        let reported = Members { voters_and_observers: Some((5, 1)), ..members };
+        assert_eq!((reported.voters(), reported.majority()), (5, 3));
     }
 
     #[test]

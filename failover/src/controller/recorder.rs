@@ -296,7 +296,7 @@ mod tests {
         ActiveNode { id, hostname: "h".to_owned(), port: 8020, zkfc_port: 8019 }
     }
 
-    fn told(steps: &[(u64, Reason)]) -> Vec<Timeline> {
+    fn timelines_of(steps: &[(u64, Reason)]) -> Vec<Timeline> {
         let mut recorder = Recorder::new(NameNodeId::new("ns1", "nn1"), "host1".to_owned());
         for (ms, reason) in steps {
             recorder.note(at(*ms), *ms, reason);
@@ -308,7 +308,7 @@ mod tests {
     fn the_phases_add_up_to_the_whole() {
         let by = "sshfence".to_owned();
         let took = Duration::ZERO;
-        let timelines = told(&[
+        let timelines = timelines_of(&[
             (100, Reason::LockFree),
             (110, Reason::LockTaken),
             (120, Reason::ForeignBreadcrumb(nn2())),
@@ -337,7 +337,7 @@ mod tests {
     #[test]
     fn a_confirmation_that_came_before_names_the_old_active_too() {
         let (node, caller) = (nn2().id, "ann".to_owned());
-        let timelines = told(&[
+        let timelines = timelines_of(&[
             (0, Reason::LockTaken),
             (10, Reason::Confirmed { node: node.clone(), caller }),
             (10, Reason::Fenced { node: nn2(), by: "confirmation".to_owned() }),
@@ -351,7 +351,7 @@ mod tests {
     #[test]
     fn a_failed_fencing_ends_it_in_that_phase() {
         let why = "no route".to_owned();
-        let timelines = told(&[
+        let timelines = timelines_of(&[
             (0, Reason::LockTaken),
             (10, Reason::ForeignBreadcrumb(nn2())),
             (500, Reason::NotFenced { node: nn2(), why, attempts: 1 }),
@@ -384,7 +384,7 @@ mod tests {
     #[test]
     fn a_refused_request_is_not_the_reason_of_a_later_failover() {
         let caller = "ann".to_owned();
-        let timelines = told(&[
+        let timelines = timelines_of(&[
             (0, Reason::FailoverAsked { caller }),
             (5, Reason::FailoverEnded(Err("not healthy".to_owned()))),
             (9_000, Reason::LockFree),
@@ -397,7 +397,7 @@ mod tests {
 
     #[test]
     fn a_lost_race_is_not_a_failover() {
-        let timelines = told(&[(0, Reason::LockFree), (5, Reason::LockElsewhere)]);
+        let timelines = timelines_of(&[(0, Reason::LockFree), (5, Reason::LockElsewhere)]);
         assert!(timelines.is_empty());
     }
 
@@ -406,6 +406,6 @@ mod tests {
         let took = Duration::ZERO;
         let one = [(0, Reason::LockTaken), (1, Reason::Activated { took })];
         let steps: Vec<_> = one.iter().cycle().take(2 * (MAX_TIMELINES + 5)).cloned().collect();
-        assert_eq!(told(&steps).len(), MAX_TIMELINES);
+        assert_eq!(timelines_of(&steps).len(), MAX_TIMELINES);
     }
 }

@@ -30,7 +30,7 @@ pub(super) struct Guard {
 
 /// What the answers of the JournalNodes prove.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum GuardDecision {
     /// No majority has promised another epoch.
     Unchanged,
     /// A majority has: another NameNode writes, or will.
@@ -58,9 +58,9 @@ impl Guard {
     }
 
     /// Notes the answers to a question.
-    pub(super) fn hear(&mut self, asked: Time, now: Time, answers: &Epochs) -> Verdict {
+    pub(super) fn hear(&mut self, asked: Time, now: Time, answers: &Epochs) -> GuardDecision {
         let verdict = self.judge(answers);
-        if verdict == Verdict::Unchanged {
+        if verdict == GuardDecision::Unchanged {
             let at = if mutant::is("count-self-fencing-from-the-answer") { now } else { asked };
             self.proof = self.proof.max(at);
         }
@@ -68,16 +68,16 @@ impl Guard {
     }
 
     /// Returns what these answers prove, also before all have arrived.
-    pub(super) fn judge(&self, answers: &Epochs) -> Verdict {
+    pub(super) fn judge(&self, answers: &Epochs) -> GuardDecision {
         let majority = self.known.len() / 2 + 1;
         let both = || self.known.iter().zip(answers).filter_map(|(old, new)| old.zip(*new));
         let is_same = |(old, new): &(u64, u64)| old == new || mutant::is("ignore-new-epochs");
         if both().filter(is_same).count() >= majority {
-            Verdict::Unchanged
+            GuardDecision::Unchanged
         } else if both().filter(|(old, new)| old != new).count() >= majority {
-            Verdict::Superseded
+            GuardDecision::Superseded
         } else {
-            Verdict::Unknown
+            GuardDecision::Unknown
         }
     }
 
@@ -100,11 +100,11 @@ mod tests {
     fn a_minority_proves_nothing() {
         let guard = Guard::new(Time::default(), vec![Some(4), Some(4), None]);
         for (answers, verdict) in [
-            ([Some(4), Some(4), None], Verdict::Unchanged),
-            ([Some(4), Some(5), Some(5)], Verdict::Unknown),
-            ([Some(5), Some(5), None], Verdict::Superseded),
-            ([Some(4), None, Some(4)], Verdict::Unknown),
-            ([None; 3], Verdict::Unknown),
+            ([Some(4), Some(4), None], GuardDecision::Unchanged),
+            ([Some(4), Some(5), Some(5)], GuardDecision::Unknown),
+            ([Some(5), Some(5), None], GuardDecision::Superseded),
+            ([Some(4), None, Some(4)], GuardDecision::Unknown),
+            ([None; 3], GuardDecision::Unknown),
         ] {
             assert_eq!(guard.judge(&answers.to_vec()), verdict, "{answers:?}");
         }

@@ -4,7 +4,7 @@ use std::time::Instant;
 use rustix::process::Signal;
 use tracing::{error, info, warn};
 
-use super::guard::{Epochs, Guard, Verdict};
+use super::guard::{Epochs, Guard, GuardDecision};
 use crate::engine::Time;
 use crate::namenode::NameNodeProcess;
 
@@ -96,9 +96,9 @@ impl GuardedNameNode {
         });
     }
 
-    pub(super) fn judge(&self, epochs: &Epochs) -> Verdict {
+    pub(super) fn judge(&self, epochs: &Epochs) -> GuardDecision {
         self.change(|guarded| {
-            guarded.as_ref().map_or(Verdict::Unknown, |one| one.guard.judge(epochs))
+            guarded.as_ref().map_or(GuardDecision::Unknown, |one| one.guard.judge(epochs))
         })
     }
 
@@ -108,8 +108,8 @@ impl GuardedNameNode {
             guarded.as_mut().map(|one| (one.guard.hear(asked, now, epochs), one.stopped_at))
         });
         match verdict {
-            Some((Verdict::Unchanged, _)) => drop(self.check(false)),
-            Some((Verdict::Superseded, Some(_))) => {
+            Some((GuardDecision::Unchanged, _)) => drop(self.check(false)),
+            Some((GuardDecision::Superseded, Some(_))) => {
                 self.kill("the JournalNodes have promised to take edits from another NameNode");
             }
             _ => {}

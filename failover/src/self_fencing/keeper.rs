@@ -12,7 +12,7 @@ use tokio::time::{sleep, timeout};
 use tracing::{debug, error, warn};
 
 use super::GuardedNameNode;
-use super::guard::{Epochs, Verdict, is_majority};
+use super::guard::{Epochs, GuardDecision, is_majority};
 use crate::coordination::LockSession;
 use crate::evidence::JournalQuorum;
 use crate::namenode::{CallOptions, NameNode, NameNodeProcess};
@@ -225,7 +225,7 @@ impl Keeper {
     async fn ask(&self) {
         let asked = self.guarded.now();
         let journal = async {
-            let enough = |epochs: &Epochs| self.guarded.judge(epochs) == Verdict::Unchanged;
+            let enough = |epochs: &Epochs| self.guarded.judge(epochs) == GuardDecision::Unchanged;
             let answers = self.journal.promised_epochs(PATIENCE, enough).await;
             self.guarded.hear(asked, &answers);
         };

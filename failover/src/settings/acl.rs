@@ -248,10 +248,13 @@ mod tests {
 
     #[test]
     fn a_password_in_the_place_of_its_hash_gets_the_right_entry_and_is_not_shown() {
-        let told = objection("digest:hdfs:secret:rwcda").unwrap();
-        assert!(told.ends_with("write digest:hdfs:Rqc/eU/YLg4bkzNvY5214ox3UMs=:rwcda"), "{told}");
+        let message = objection("digest:hdfs:secret:rwcda").unwrap();
+        assert!(
+            message.ends_with("write digest:hdfs:Rqc/eU/YLg4bkzNvY5214ox3UMs=:rwcda"),
+            "{message}"
+        );
         let cut = AclEntry::parse_list("digest:hdfs:secret").unwrap_err().to_string();
-        assert!(!told.contains("secret") && !cut.contains("secret"), "{told}; {cut}");
+        assert!(!message.contains("secret") && !cut.contains("secret"), "{message}; {cut}");
     }
 
     #[test]

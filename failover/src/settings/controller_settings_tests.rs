@@ -240,9 +240,9 @@ fn fc_013_credentials_may_be_in_a_provider() {
 #[test]
 fn credentials_that_may_be_in_a_provider_are_reported() {
     let provider = ("hadoop.security.credential.provider.path", "jceks://file/etc/zk.jceks");
-    let told = settings(&[provider]).warning().unwrap();
+    let reported = settings(&[provider]).warning().unwrap();
     for words in ["jceks://file/etc/zk.jceks", "ha.zookeeper.auth", "@FILE"] {
-        assert!(told.contains(words), "{told}");
+        assert!(reported.contains(words), "{reported}");
     }
     assert_eq!(settings(&[]).warning(), None);
     let given = settings(&[provider, ("ha.zookeeper.auth", "digest:hdfs:hush")]);
@@ -302,8 +302,8 @@ fn numbers_are_javas_ints() {
 fn a_wrong_server_of_zookeeper_is_named_at_the_start() {
     const KEY: &str = "ha.zookeeper.quorum";
     for bad in ["node2:218l", "node2:99999", "node2:0", "node2：2181", "node 2:2181", "'node2'"] {
-        let told = value_failure(&[(KEY, &format!("node1:2181,{bad},node3:2181/path"))]);
-        assert!(told.contains(&format!("{bad:?} is not a server of ZooKeeper")), "{told}");
+        let reported = value_failure(&[(KEY, &format!("node1:2181,{bad},node3:2181/path"))]);
+        assert!(reported.contains(&format!("{bad:?} is not a server of ZooKeeper")), "{reported}");
     }
     let read = settings(&[(KEY, " node1:2181, ,node2,")]).zookeeper.quorum;
     assert_eq!(read, "node1:2181,node2");
@@ -311,9 +311,9 @@ fn a_wrong_server_of_zookeeper_is_named_at_the_start() {
 
 #[test]
 fn fc_012_an_acl_with_a_password_is_refused_and_not_shown() {
-    let told = value_failure(&[("ha.zookeeper.acl", "digest:hdfs:secret:rwcda")]);
-    assert!(told.starts_with("ha.zookeeper.acl") && !told.contains("secret"), "{told}");
-    assert!(told.contains("digest:hdfs:Rqc/eU/YLg4bkzNvY5214ox3UMs=:rwcda"), "{told}");
+    let reported = value_failure(&[("ha.zookeeper.acl", "digest:hdfs:secret:rwcda")]);
+    assert!(reported.starts_with("ha.zookeeper.acl") && !reported.contains("secret"), "{reported}");
+    assert!(reported.contains("digest:hdfs:Rqc/eU/YLg4bkzNvY5214ox3UMs=:rwcda"), "{reported}");
 }
 
 #[test]

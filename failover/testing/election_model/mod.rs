@@ -209,7 +209,7 @@ struct Node {
     /// The session, with the number that the ensemble assigned.
     session: Option<(SessionSeq, i64)>,
     /// The time of the session's last contact with its server, by the clock of this node.
-    heard: Time,
+    last_contact: Time,
     watches: bool,
     from_lock: VecDeque<(Time, Event)>,
     from_namenode: VecDeque<Event>,
@@ -244,7 +244,7 @@ impl Node {
             controller: Controller::new(settings),
             clock,
             session: None,
-            heard: clock,
+            last_contact: clock,
             watches: false,
             from_lock: VecDeque::new(),
             from_namenode: VecDeque::from([Event::Reported(report), Event::Health(health)]),
@@ -255,7 +255,7 @@ impl Node {
     }
 
     fn may_expire(&self) -> bool {
-        self.session.is_some() && self.clock.since(self.heard) >= EARLIEST_END
+        self.session.is_some() && self.clock.since(self.last_contact) >= EARLIEST_END
     }
 
     /// Returns the state that a health check reports, if the controller may act on it.
@@ -266,9 +266,9 @@ impl Node {
             NameNode::Dead => return None,
         };
         let status = self.controller.status();
-        let told = status.service_state;
-        let differs = told != is && told != ServiceState::Initializing;
-        let awaited = told == ServiceState::Initializing && !status.in_election;
+        let result = status.service_state;
+        let differs = result != is && result != ServiceState::Initializing;
+        let awaited = result == ServiceState::Initializing && !status.in_election;
         let idle = self.from_namenode.is_empty() && self.timers.is_empty();
         (idle && (differs || awaited)).then_some(is)
     }

@@ -293,7 +293,7 @@ impl World {
         self.last_session += 1;
         let (id, clock) = (self.last_session, self.nodes[n].clock);
         self.nodes[n].session = Some((no, id));
-        self.nodes[n].heard = clock;
+        self.nodes[n].last_contact = clock;
         let opened = Event::SessionOpened {
             session: no,
             owner: SessionId(id),
@@ -376,19 +376,19 @@ impl World {
         };
         let clock = self.nodes[n].clock;
         if alive.is_some() {
-            self.nodes[n].heard = clock;
+            self.nodes[n].last_contact = clock;
         }
         self.nodes[n].from_lock.push_back((clock, Event::Answered(call, answer)));
     }
 
     fn tell(&mut self, n: usize, call: CallId, to: NameNode) {
-        let told = if self.nodes[n].namenode == NameNode::Dead {
+        let result = if self.nodes[n].namenode == NameNode::Dead {
             Err("dead".to_owned())
         } else {
             self.nodes[n].namenode = to;
             Ok(())
         };
-        if to == NameNode::Active && told.is_ok() {
+        if to == NameNode::Active && result.is_ok() {
             let names_it = |(data, _): &(Bytes, i32)| own(n).encode() == *data;
             // The data may have been lost after it was written, before any node could know.
             let is_named = self.parent_missing || self.breadcrumb.as_ref().is_some_and(names_it);
@@ -397,7 +397,7 @@ impl World {
                 self.takeovers = self.takeovers.saturating_add(1);
             }
         }
-        self.nodes[n].from_namenode.push_back(Event::Answered(call, Answer::Transition(told)));
+        self.nodes[n].from_namenode.push_back(Event::Answered(call, Answer::Transition(result)));
     }
 
     fn end_session(&mut self, id: i64) {
@@ -421,9 +421,9 @@ impl World {
     fn expire(&mut self, n: usize) {
         if let Some((no, id)) = self.nodes[n].session.take() {
             self.end_session(id);
-            let heard = self.nodes[n].heard;
+            let last_contact = self.nodes[n].last_contact;
             let event = Event::Session(no, SessionEvent::Expired);
-            self.nodes[n].from_lock.push_back((heard, event));
+            self.nodes[n].from_lock.push_back((last_contact, event));
             self.nodes[n].watches = false;
         }
     }
@@ -455,7 +455,7 @@ impl World {
         while node.clock < due {
             node.clock = node.clock.after(TIMEOUT / 5).min(due);
             if node.session.is_some() {
-                node.heard = node.clock;
+                node.last_contact = node.clock;
             }
             node.controller.step(node.clock, Event::Tick);
         }
@@ -471,9 +471,9 @@ impl World {
             self.nodes[n].clock = self.nodes[n].clock.after(EARLIEST_END / 5);
             self.step(n, Event::Tick);
         }
-        let heard = self.nodes[n].heard;
+        let last_contact = self.nodes[n].last_contact;
         let back = Event::Session(no, SessionEvent::Connected);
-        self.nodes[n].from_lock.push_back((heard, back));
+        self.nodes[n].from_lock.push_back((last_contact, back));
     }
 
     fn lose_answer(&mut self, n: usize) {

@@ -30,7 +30,7 @@ async fn fc_024_the_second_stands_by_and_takes_over_when_the_lock_is_free() {
     let written = |node: &Node| node.status().breadcrumb_age_seconds;
     assert!(written(&first).is_some_and(|age| age < LONG.as_secs_f64()));
     assert_eq!(written(&second), None, "another wrote it");
-    until("it is standby", || world.nn2.told() == ["transitionToStandby"]).await;
+    until("it is standby", || world.nn2.transitions() == ["transitionToStandby"]).await;
     until("the holder is known", || {
         second.status().lock_owner.is_some_and(|owner| owner.id == first.own.id)
     })
@@ -56,7 +56,8 @@ async fn fc_040_a_failed_activation_gives_the_lock_to_another() {
     assert!(matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("no quorum")));
     let _other = world.run_until("nn2", "ACTIVE").await;
     assert!(world.nn2.is_active());
-    until("nn1 is standby", || world.nn1.told().contains(&"transitionToStandby".to_owned())).await;
+    until("nn1 is standby", || world.nn1.transitions().contains(&"transitionToStandby".to_owned()))
+        .await;
 }
 
 #[tokio::test]
@@ -66,7 +67,7 @@ async fn fc_060_a_node_made_an_observer_since_its_last_check_fences_no_namenode(
     let breadcrumb = world.ensemble.breadcrumb().unwrap();
     let world = world.set("ha.health-monitor.check-interval.ms", 600_000);
     let second = world.run_until("nn2", "STANDBY").await;
-    until("it is standby", || world.nn2.told() == ["transitionToStandby"]).await;
+    until("it is standby", || world.nn2.transitions() == ["transitionToStandby"]).await;
     world.nn2.observe();
     world.nn1.kill();
     drop(first);
@@ -74,7 +75,7 @@ async fn fc_060_a_node_made_an_observer_since_its_last_check_fences_no_namenode(
     second.is("INIT").await;
     assert_eq!(world.ensemble.lock(), None);
     assert_eq!(world.ensemble.breadcrumb().unwrap().version, breadcrumb.version);
-    assert_eq!(world.nn2.told(), ["transitionToStandby"]);
+    assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
 }
 
 /// Returns a controller whose fencing process never ends, with the id of that process.

@@ -13,10 +13,10 @@ async fn fc_028_without_contact_the_namenode_is_left_as_it_is() {
     let world = World::new(LONG).await;
     let node = world.run_until("nn1", "ACTIVE").await;
     let (session, _) = world.ensemble.lock().unwrap();
-    let told = world.nn1.told();
+    let transitions = world.nn1.transitions();
     world.ensemble.disconnect(session);
     node.is("NEUTRAL").await;
-    assert_eq!(world.nn1.told(), told);
+    assert_eq!(world.nn1.transitions(), transitions);
     world.ensemble.reconnect(session);
     node.is("ACTIVE").await;
     assert_eq!(world.ensemble.lock().unwrap().0, session);
@@ -34,7 +34,7 @@ async fn fc_030_after_an_expiry_it_races_again_in_a_new_session() {
     .await;
     node.is("ACTIVE").await;
     assert_eq!(node.status().counters.expired_sessions, 1);
-    assert!(world.nn1.told().iter().all(|told| told == "transitionToActive"));
+    assert!(world.nn1.transitions().iter().all(|transitions| transitions == "transitionToActive"));
 }
 
 #[tokio::test]
@@ -77,11 +77,11 @@ async fn after_a_stall_it_looks_before_it_believes() {
     let timeout = Duration::from_millis(900);
     let world = World::new(timeout).await;
     let node = world.run_until("nn1", "ACTIVE").await;
-    let before = world.nn1.told().len();
+    let before = world.nn1.transitions().len();
     thread::sleep(timeout / 2);
-    until("it checked and continued", || world.nn1.told().len() > before).await;
+    until("it checked and continued", || world.nn1.transitions().len() > before).await;
     node.is("ACTIVE").await;
-    assert_eq!(world.nn1.told()[before], "transitionToActive");
+    assert_eq!(world.nn1.transitions()[before], "transitionToActive");
 }
 
 #[tokio::test]
@@ -107,8 +107,8 @@ async fn the_active_survives_the_loss_of_the_data_and_can_be_replaced_again() {
     assert_eq!(world.ensemble.breadcrumb().unwrap().data, one.own.encode());
     two.is("STANDBY").await;
     one.is("ACTIVE").await;
-    assert!(!world.nn1.told().contains(&"transitionToStandby".to_owned()));
-    assert!(!world.nn2.told().contains(&"transitionToActive".to_owned()));
+    assert!(!world.nn1.transitions().contains(&"transitionToStandby".to_owned()));
+    assert!(!world.nn2.transitions().contains(&"transitionToActive".to_owned()));
     world.nn1.kill();
     two.is("ACTIVE").await;
 }
@@ -135,7 +135,7 @@ async fn an_active_that_no_breadcrumb_names_is_left_alone() {
     let node = world.run("nn1").await;
     let Outcome::Failed(why) = node.failover().await.outcome else { panic!("a second active") };
     assert!(why.contains("ns1/nn2 says that it is active"), "{why}");
-    assert!(!world.nn1.is_active() && world.nn2.told().is_empty());
+    assert!(!world.nn1.is_active() && world.nn2.transitions().is_empty());
     world.nn2.fence();
     node.is("ACTIVE").await;
 }

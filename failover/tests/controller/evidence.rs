@@ -74,7 +74,13 @@ impl Lost {
         let reason = || node.status().stuck_fencing.map(|stuck| stuck.reason).unwrap_or_default();
         until(word, || reason().contains(word)).await;
         assert!(!self.world.nn1.is_active());
-        assert!(self.world.nn1.told().iter().all(|told| told != "transitionToActive"));
+        assert!(
+            self.world
+                .nn1
+                .transitions()
+                .iter()
+                .all(|transitions| transitions != "transitionToActive")
+        );
         reason()
     }
 }

@@ -17,7 +17,7 @@ async fn fc_091_a_node_that_steps_down_is_not_fenced_by_force() {
     let world = World::with_active_nn2().await.set("dfs.ha.fencing.methods", touch(&mark));
     world.leave_breadcrumb_of_nn2();
     let _node = world.run_until("nn1", "ACTIVE").await;
-    assert_eq!(world.nn2.told(), ["transitionToStandby"]);
+    assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
     assert!(!mark.exists());
     assert!(world.nn1.is_active() && !world.nn2.is_active());
 }
@@ -27,7 +27,7 @@ async fn a_node_that_reports_standby_is_left_alone() {
     let world = World::new(LONG).await;
     world.leave_breadcrumb_of_nn2();
     let node = world.run_until("nn1", "ACTIVE").await;
-    assert!(world.nn2.told().is_empty());
+    assert!(world.nn2.transitions().is_empty());
     assert_eq!(node.fenced_by().as_deref(), Some("being standby"));
 }
 
@@ -71,7 +71,7 @@ async fn a_slow_namenode_is_asked_to_stand_by_and_not_forced() {
     world.leave_breadcrumb_of_nn2();
     world.nn2.set_mood(Mood::Slow);
     let _node = world.run_until("nn1", "ACTIVE").await;
-    assert_eq!(world.nn2.told(), ["transitionToStandby"]);
+    assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
     assert!(!mark.exists());
 }
 
@@ -95,7 +95,7 @@ async fn fc_042_what_cannot_be_fenced_keeps_its_breadcrumb() {
     let timeline = node.failover().await;
     assert!(matches!(timeline.outcome, Outcome::Failed(_)));
     assert_eq!(world.ensemble.breadcrumb().unwrap().data, nn2.encode());
-    assert!(world.nn1.told().iter().all(|told| told != "transitionToActive"));
+    assert!(world.nn1.transitions().iter().all(|transitions| transitions != "transitionToActive"));
     let stuck = node.status().stuck_fencing.unwrap();
     assert_eq!(stuck.target, nn2);
     assert!(stuck.reason.contains("shell(false)"), "{}", stuck.reason);
@@ -136,7 +136,7 @@ async fn a_node_that_became_active_at_an_older_port_is_fenced_there() {
     let world = World::with_active_nn2().await.set(key, "127.0.0.1:1");
     world.leave_breadcrumb_of_nn2();
     let _node = world.run_until("nn1", "ACTIVE").await;
-    assert_eq!(world.nn2.told(), ["transitionToStandby"]);
+    assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
 }
 
 /// As after all hosts were renamed: no name in the breadcrumb is known any more.
@@ -229,13 +229,13 @@ async fn a_namenode_that_is_not_configured_steps_down_unless_it_is_of_another_cl
     let running = world.run("nn1").await;
     let timeline = running.failover().await;
     assert!(matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("of CID-2")));
-    assert!(other.told().is_empty() && !world.nn1.is_active());
+    assert!(other.transitions().is_empty() && !world.nn1.is_active());
     drop(running);
 
     let world = World::new(LONG).await;
     world.ensemble.set_breadcrumb(node("nn9", ours.address, 1).encode());
     let _running = world.run_until("nn1", "ACTIVE").await;
-    assert_eq!(ours.told(), ["transitionToStandby"]);
+    assert_eq!(ours.transitions(), ["transitionToStandby"]);
 }
 
 #[tokio::test]

@@ -54,7 +54,7 @@ pub enum Mood {
 struct Inner {
     state: HaServiceStateProto,
     mood: Mood,
-    told: Vec<String>,
+    transitions: Vec<String>,
 }
 
 /// The state of a NameNode and the transitions requested so far.
@@ -81,7 +81,7 @@ impl FakeNameNode {
     }
 
     async fn start(state: HaServiceStateProto, cluster_id: &'static str) -> Self {
-        let inner = Inner { state, mood: Mood::Well, told: Vec::new() };
+        let inner = Inner { state, mood: Mood::Well, transitions: Vec::new() };
         let shared = Arc::new(Shared(Mutex::new(inner)));
         let protocols: Vec<Arc<dyn Protocol>> =
             vec![shared.clone(), Arc::new(Namespace(cluster_id))];
@@ -111,8 +111,8 @@ impl FakeNameNode {
     }
 
     /// Returns the transitions so far.
-    pub fn told(&self) -> Vec<String> {
-        self.shared.0.lock().unwrap().told.clone()
+    pub fn transitions(&self) -> Vec<String> {
+        self.shared.0.lock().unwrap().transitions.clone()
     }
 
     /// Ends its process, which closes its sockets.
@@ -132,7 +132,7 @@ impl Shared {
         let mut inner = self.0.lock().unwrap();
         let thrown = |class, text: &str| Err(RpcException::new(class, text).into());
         if method.starts_with("transition") {
-            inner.told.push(method.to_owned());
+            inner.transitions.push(method.to_owned());
         }
         match (inner.mood, method) {
             (Mood::Starting, _) => thrown(class_name::RETRIABLE, "still not started"),

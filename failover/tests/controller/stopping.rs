@@ -31,10 +31,10 @@ async fn a_stop_of_a_standby_touches_nothing() {
     let world = World::new(LONG).await;
     let _first = world.run_until("nn1", "ACTIVE").await;
     let second = world.run("nn2").await;
-    until("nn2 is standby", || world.nn2.told() == ["transitionToStandby"]).await;
-    let told = world.nn2.told();
+    until("nn2 is standby", || world.nn2.transitions() == ["transitionToStandby"]).await;
+    let transitions = world.nn2.transitions();
     assert_eq!(second.stop().await.code, 0);
-    assert_eq!(world.nn2.told(), told);
+    assert_eq!(world.nn2.transitions(), transitions);
     assert!(world.nn1.is_active());
     assert_eq!(world.ensemble.sessions().len(), 1);
 }
@@ -59,7 +59,7 @@ async fn left_behind(world: &World) -> (u16, crate::Node) {
     let mut first = world.run_until("nn1", "ACTIVE").await;
     until("the lock is marked", || world.ensemble.is_marked()).await;
     let second = world.run("nn2").await;
-    until("nn2 is standby", || world.nn2.told() == ["transitionToStandby"]).await;
+    until("nn2 is standby", || world.nn2.transitions() == ["transitionToStandby"]).await;
     first.handle.stop(Stop::Detach);
     assert_eq!(first.ended().await.code, 0);
     first.hang_up().await;
@@ -75,8 +75,8 @@ async fn the_next_process_takes_the_lock_over_and_the_namenode_stays_active() {
     next.is("ACTIVE").await;
     let (after, same) = world.ensemble.lock().unwrap();
     assert!(after != before && same == data);
-    assert!(world.nn1.told().iter().all(|told| told == "transitionToActive"));
-    assert_eq!(world.nn2.told(), ["transitionToStandby"]);
+    assert!(world.nn1.transitions().iter().all(|transitions| transitions == "transitionToActive"));
+    assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
     second.is("STANDBY").await;
 }
 

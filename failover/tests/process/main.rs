@@ -166,7 +166,7 @@ fn the_doctor_says_it_before_anything_is_started() {
         ("ha.health-monitor.rpc-timeout.ms", "bad", "core-site.xml"),
     ] {
         let row = rows.iter().find(|row| row["what"] == what).expect(what);
-        let says = row["remedy"].as_str().unwrap_or_default();
-        assert!(row["state"] == state && says.contains(remedy), "{row:#}");
+        let remedy_text = row["remedy"].as_str().unwrap_or_default();
+        assert!(row["state"] == state && remedy_text.contains(remedy), "{row:#}");
     }
 }

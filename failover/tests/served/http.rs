@@ -115,8 +115,8 @@ fn dump(address: SocketAddr, timeout: Duration) -> ThreadDump {
 async fn fc_059_the_dump_is_what_the_namenode_says() {
     let answer = b"HTTP/1.1 200 OK\r\nContent-Length: 8\r\n\r\nThread 1".to_vec();
     let address = web_server(answer).await;
-    let said = soon(dump(address, Duration::from_secs(5)).fetch()).await.unwrap();
-    assert_eq!(said, "Thread 1");
+    let output = soon(dump(address, Duration::from_secs(5)).fetch()).await.unwrap();
+    assert_eq!(output, "Thread 1");
 }
 
 #[tokio::test]
@@ -133,9 +133,9 @@ async fn fc_059_a_hung_web_server_is_given_up_in_time() {
 async fn a_dump_without_end_is_cut_off() {
     let head = b"HTTP/1.1 200 OK\r\n\r\n".to_vec();
     let address = web_server([head, vec![b'x'; 5 << 20]].concat()).await;
-    let said = soon(dump(address, Duration::from_secs(5)).fetch()).await.unwrap();
-    assert!(said.ends_with("x\n(the rest is cut off)"));
-    assert!(said.len() < (4 << 20) + 100);
+    let output = soon(dump(address, Duration::from_secs(5)).fetch()).await.unwrap();
+    assert!(output.ends_with("x\n(the rest is cut off)"));
+    assert!(output.len() < (4 << 20) + 100);
 }
 
 #[tokio::test]

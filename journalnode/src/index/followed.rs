@@ -8,7 +8,7 @@ use super::entries::{Entries, KnownJournal};
 use super::events::MAX_EVENTS;
 use super::shared::Shared;
 use super::store::StoreError;
-use super::walk::{Fault, SegmentWalk};
+use super::walk::{IndexFault, SegmentWalk};
 use super::{HistoryEvent, HistoryKind};
 use crate::editlog::Checkpoint;
 use crate::journal::{Journal, JournalSummary};
@@ -100,7 +100,7 @@ impl IndexedJournal {
         &mut self,
         context: IndexContext<'_>,
         journal: &Journal,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), IndexFault> {
         let summary = journal.summary();
         if self.summary == Some(summary) {
             return Ok(());
@@ -114,7 +114,7 @@ impl IndexedJournal {
         for first in unfinished {
             match self.read_unfinished(context, journal, first, summary.highest_written) {
                 // It was finished in between, or the scrub will report it.
-                Err(Fault::File(why)) => debug!(journal = %journal.id(), "not indexed: {why}"),
+                Err(IndexFault::File(why)) => debug!(journal = %journal.id(), "not indexed: {why}"),
                 read => read?,
             }
         }
@@ -160,7 +160,7 @@ impl IndexedJournal {
         journal: &Journal,
         first: TxId,
         through: TxId,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), IndexFault> {
         let (id, entries) = (journal.id(), context.entries);
         let opened = journal.files().open_segment(SegmentFile::in_progress(first))?;
         let file = PacedFile::growing(opened.file.as_ref(), context.pace);
@@ -188,10 +188,10 @@ impl IndexedJournal {
         &mut self,
         context: IndexContext<'_>,
         journal: &Journal,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), IndexFault> {
         let Some(file) = self.missing.last().copied() else { return Ok(()) };
         let done = match self.read_finished(context, journal, file) {
-            Err(Fault::File(why)) => {
+            Err(IndexFault::File(why)) => {
                 debug!(journal = %journal.id(), "{file} is not indexed: {why}");
                 false
             }
@@ -212,7 +212,7 @@ impl IndexedJournal {
         context: IndexContext<'_>,
         journal: &Journal,
         segment: SegmentFile,
-    ) -> Result<bool, Fault> {
+    ) -> Result<bool, IndexFault> {
         let (id, entries) = (journal.id(), context.entries);
         let last = segment.last.unwrap_or(segment.first);
         let opened = journal.files().open_segment(segment)?;

@@ -18,7 +18,7 @@ use super::rebuild::Rebuild;
 use super::shared::Shared;
 use super::store::StoreError;
 use super::store_manager::StoreManager;
-use super::walk::Fault;
+use super::walk::IndexFault;
 use super::{HistoryEvent, HistoryKind, Index, IndexState};
 use crate::journal::{Journal, JournalSummary};
 use crate::storage::paced_file::ReadPace;
@@ -155,11 +155,11 @@ impl IndexLoop {
         drop(entries);
         match updated {
             Ok(more) => more,
-            Err(Fault::Store(error)) => {
+            Err(IndexFault::Store(error)) => {
                 self.store.failed(&error);
                 false
             }
-            Err(Fault::File(_) | Fault::Stopped) => false,
+            Err(IndexFault::File(_) | IndexFault::Stopped) => false,
         }
     }
 
@@ -173,7 +173,7 @@ impl IndexLoop {
         self.store.close();
     }
 
-    fn follow(&mut self, entries: &Entries) -> Result<bool, Fault> {
+    fn follow(&mut self, entries: &Entries) -> Result<bool, IndexFault> {
         let generation = self.shared.generation.load(Relaxed);
         if std::mem::replace(&mut self.generation, generation) != generation {
             self.followed.clear();
@@ -188,7 +188,11 @@ impl IndexLoop {
 
     /// Takes up the journals that are new here before their events are written: a history
     /// begins with what was before them.
-    fn update_all(&mut self, entries: &Entries, journals: &[Arc<Journal>]) -> Result<(), Fault> {
+    fn update_all(
+        &mut self,
+        entries: &Entries,
+        journals: &[Arc<Journal>],
+    ) -> Result<(), IndexFault> {
         let waiting = self.shared.take_queued();
         let started = journals
             .iter()
@@ -243,7 +247,7 @@ impl IndexLoop {
         &mut self,
         entries: &Entries,
         journals: &[Arc<Journal>],
-    ) -> Result<(), Fault> {
+    ) -> Result<(), IndexFault> {
         let deadline = Instant::now() + TURN;
         let is_new = self.followed.values().any(IndexedJournal::is_new);
         let mut missing = self.missing();

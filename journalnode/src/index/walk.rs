@@ -59,7 +59,7 @@ impl<'a> SegmentWalk<'a> {
         &mut self,
         through: TxId,
         mut keep: impl FnMut(&[Position], Checkpoint) -> Result<(), StoreError>,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), IndexFault> {
         let before = self.at;
         while self.expected() <= through {
             match self.records.next_record()? {
@@ -115,7 +115,7 @@ impl<'a> SegmentWalk<'a> {
 
 /// The reason why the update of a journal ended early.
 #[derive(Debug)]
-pub(crate) enum Fault {
+pub(crate) enum IndexFault {
     /// The index failed.
     Store(StoreError),
     /// An edits file could not be read, which says nothing about the others.
@@ -124,13 +124,13 @@ pub(crate) enum Fault {
     Stopped,
 }
 
-impl From<StoreError> for Fault {
+impl From<StoreError> for IndexFault {
     fn from(error: StoreError) -> Self {
         Self::Store(error)
     }
 }
 
-impl From<PacedReadError> for Fault {
+impl From<PacedReadError> for IndexFault {
     fn from(stop: PacedReadError) -> Self {
         match stop {
             PacedReadError::Disk(error) => Self::File(error.to_string()),
@@ -139,7 +139,7 @@ impl From<PacedReadError> for Fault {
     }
 }
 
-impl From<StorageError> for Fault {
+impl From<StorageError> for IndexFault {
     fn from(error: StorageError) -> Self {
         Self::File(error.to_string())
     }

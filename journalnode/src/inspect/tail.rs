@@ -206,13 +206,13 @@ mod tests {
     #[test]
     fn an_operation_is_what_the_file_says_and_belongs_to_the_last_start() {
         let mut describer = TransactionDescriber::within(Some(TxId(3)));
-        let told = describer.describe(&op(3, 7), false);
+        let reported = describer.describe(&op(3, 7), false);
         let bytes = op(3, 7).bytes;
-        assert_eq!((told.txid, told.opcode, told.segment), (7, 3, Some(3)));
-        assert_eq!(told.length_bytes as usize, bytes.len());
+        assert_eq!((reported.txid, reported.opcode, reported.segment), (7, 3, Some(3)));
+        assert_eq!(reported.length_bytes as usize, bytes.len());
         let content = bytes.len() - CHECKSUM_BYTES;
-        assert_eq!(told.checksum, crc32fast::hash(&bytes[..content]));
-        assert!(told.operation.is_empty());
+        assert_eq!(reported.checksum, crc32fast::hash(&bytes[..content]));
+        assert!(reported.operation.is_empty());
         assert_eq!(describer.describe(&op(24, 8), true).segment, Some(8));
         assert_eq!(describer.describe(&op(3, 9), true).operation, op(3, 9).bytes);
         assert_eq!(TransactionDescriber::default().describe(&op(3, 9), false).segment, None);

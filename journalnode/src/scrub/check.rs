@@ -16,11 +16,11 @@ use crate::types::{SegmentFile, TxId};
 #[derive(Clone, Debug)]
 pub(super) struct Checked {
     pub(super) bytes: u64,
-    pub(super) verdict: Verdict,
+    pub(super) verdict: ScrubVerdict,
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Verdict {
+pub(super) enum ScrubVerdict {
     /// The segment is intact, and this describes it.
     Sound(SegmentRecord),
     /// The segment is damaged. With its content, if it can be read to its end.
@@ -42,7 +42,7 @@ pub(super) fn check(
     match files.open_segment(segment) {
         Ok(opened) => check_opened(&opened, segment, record, pace),
         Err(StorageError::Disk(error)) => Checked { bytes: 0, verdict: unreadable(&error) },
-        Err(error) => Checked { bytes: 0, verdict: Verdict::Unknown(error.to_string()) },
+        Err(error) => Checked { bytes: 0, verdict: ScrubVerdict::Unknown(error.to_string()) },
     }
 }
 
@@ -56,11 +56,11 @@ fn check_opened(
     let last = segment.last.unwrap_or(segment.first);
     let verdict = match editlog::verify(&file, segment.first, last) {
         Ok(extent) => compare(opened, (segment.first, last), extent, &file, record),
-        Err(SegmentError::Read(PacedReadError::Stopped)) => Verdict::Stopped,
+        Err(SegmentError::Read(PacedReadError::Stopped)) => ScrubVerdict::Stopped,
         Err(SegmentError::Read(PacedReadError::Disk(error))) => unreadable(&error),
         // Before Hadoop 2.3: there is no way to verify it.
         Err(SegmentError::Header(fault @ HeaderFault::NotFramed(_))) => {
-            Verdict::Unknown(fault.to_string())
+            ScrubVerdict::Unknown(fault.to_string())
         }
         Err(flaw) => damaged(describe(flaw), true, None),
     };
@@ -75,15 +75,15 @@ fn compare(
     extent: Extent,
     file: &PacedFile<'_>,
     record: Option<&SegmentRecord>,
-) -> Verdict {
+) -> ScrubVerdict {
     let Some(digest) = file.digest() else {
-        return Verdict::Unknown("it was not read in one go".to_owned());
+        return ScrubVerdict::Unknown("it was not read in one go".to_owned());
     };
     let len_bytes = file.bytes_read();
     let found = SegmentRecord { first, last, len_bytes, digest, checked_at: SystemTime::now() };
-    let Some(record) = record else { return Verdict::Sound(found) };
+    let Some(record) = record else { return ScrubVerdict::Sound(found) };
     if (record.len_bytes, record.digest) == (len_bytes, digest) {
-        return Verdict::Sound(found);
+        return ScrubVerdict::Sound(found);
     }
     let content = match Content::read(opened.file.as_ref(), extent.content_bytes) {
         Ok(content) => content,
@@ -92,7 +92,7 @@ fn compare(
     opened.file.forget_cached();
     // A different amount of padding is not damage: a recovery leaves it, a writer cuts it.
     if extent.stray.is_none() && content.is_recorded_as(record) {
-        return Verdict::Sound(found);
+        return ScrubVerdict::Sound(found);
     }
     let what = format!(
         "every checksum is good, but it has {len_bytes} bytes with MD5 {digest}, and had {} with \
@@ -102,8 +102,8 @@ fn compare(
     damaged(what, false, Some(content))
 }
 
-fn damaged(what: String, withheld: bool, content: Option<Content>) -> Verdict {
-    Verdict::Damaged(SegmentDamage { what, withheld }, content)
+fn damaged(what: String, withheld: bool, content: Option<Content>) -> ScrubVerdict {
+    ScrubVerdict::Damaged(SegmentDamage { what, withheld }, content)
 }
 
 fn describe(flaw: SegmentError<PacedReadError>) -> String {
@@ -124,7 +124,7 @@ fn describe(flaw: SegmentError<PacedReadError>) -> String {
 
 /// Judges a failed read. A file that is gone or that the disk does not give back is damaged; a
 /// process that is short of something, or may not look, knows nothing.
-fn unreadable(error: &DiskError) -> Verdict {
+fn unreadable(error: &DiskError) -> ScrubVerdict {
     const PASSING: [Errno; 8] = [
         Errno::NOMEM,
         Errno::MFILE,
@@ -138,7 +138,7 @@ fn unreadable(error: &DiskError) -> Verdict {
     let passes =
         PASSING.iter().any(|errno| error.source.raw_os_error() == Some(errno.raw_os_error()));
     let text = error.to_string();
-    if passes { Verdict::Unknown(text) } else { damaged(text, true, None) }
+    if passes { ScrubVerdict::Unknown(text) } else { damaged(text, true, None) }
 }
 
 /// The result of checking a finalized segment.
@@ -185,7 +185,7 @@ mod tests {
 
     const LAST: TxId = TxId(3);
 
-    fn found(content: &[u8], record: Option<&SegmentRecord>, readable: bool) -> Verdict {
+    fn found(content: &[u8], record: Option<&SegmentRecord>, readable: bool) -> ScrubVerdict {
         let disk = FaultyDisk::new(1);
         let file = Path::new("/j/current/edits_0000000000000000001-0000000000000000003");
         disk.create_dir_all(Path::new("/j/current")).unwrap();
@@ -206,7 +206,7 @@ mod tests {
 
     fn recorded(content: &[u8]) -> SegmentRecord {
         match found(content, None, true) {
-            Verdict::Sound(record) => record,
+            ScrubVerdict::Sound(record) => record,
             other => panic!("{other:?}"),
         }
     }
@@ -218,7 +218,7 @@ mod tests {
         assert_eq!(record.len_bytes, good.len() as u64);
         let padded = [good.clone(), vec![0xff; 5000]].concat();
         for (content, record) in [(&good, recorded(&padded)), (&padded, record)] {
-            assert!(matches!(found(content, Some(&record), true), Verdict::Sound(_)));
+            assert!(matches!(found(content, Some(&record), true), ScrubVerdict::Sound(_)));
         }
     }
 
@@ -231,8 +231,11 @@ mod tests {
             bad[bit / 8] ^= 1 << (bit % 8);
             let verdict = found(&bad, Some(&record), true);
             // A header that turns the version into one of long ago cannot be judged.
-            let in_version = bit / 8 < 4 && matches!(verdict, Verdict::Unknown(_));
-            assert!(in_version || matches!(verdict, Verdict::Damaged(..)), "{bit}: {verdict:?}");
+            let in_version = bit / 8 < 4 && matches!(verdict, ScrubVerdict::Unknown(_));
+            assert!(
+                in_version || matches!(verdict, ScrubVerdict::Damaged(..)),
+                "{bit}: {verdict:?}"
+            );
         }
     }
 
@@ -240,10 +243,10 @@ mod tests {
     fn an_unreadable_segment_is_damaged_and_an_unknown_one_is_not() {
         let unreadable = found(&segment(-67), None, false);
         assert!(
-            matches!(&unreadable, Verdict::Damaged(damage, None) if damage.withheld),
+            matches!(&unreadable, ScrubVerdict::Damaged(damage, None) if damage.withheld),
             "{unreadable:?}"
         );
         let ancient = found(&segment(-40), None, true);
-        assert!(matches!(ancient, Verdict::Unknown(_)), "{ancient:?}");
+        assert!(matches!(ancient, ScrubVerdict::Unknown(_)), "{ancient:?}");
     }
 }

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-use super::check::{Checked, Verdict, check};
+use super::check::{Checked, ScrubVerdict, check};
 use super::repair::{Repair, RepairOutcome};
 use super::{Finding, SegmentRecord};
 use crate::engine;
@@ -135,11 +135,11 @@ impl Scrubber {
             None => self.index(journal, move |index, id| index.segment_record(id, segment)).await,
         };
         let checked = self.check_twice(journal, segment, record.as_ref(), pace).await;
-        if !matches!(checked.verdict, Verdict::Stopped) {
+        if !matches!(checked.verdict, ScrubVerdict::Stopped) {
             journal.scrub_metrics().checked(checked.bytes);
         }
         match checked.verdict {
-            Verdict::Sound(found) => {
+            ScrubVerdict::Sound(found) => {
                 self.note_sound(journal, segment).await;
                 let record = found.clone();
                 self.index(journal, move |index, id| index.put_segment_record(id, &record)).await;
@@ -147,7 +147,7 @@ impl Scrubber {
                 known.later.remove(&segment);
                 Finding::Sound
             }
-            Verdict::Damaged(damage, content) => {
+            ScrubVerdict::Damaged(damage, content) => {
                 known.rest = None;
                 let ours = content.as_ref().map(Content::identity);
                 let repair = Repair {
@@ -166,13 +166,13 @@ impl Scrubber {
                 }
                 finding
             }
-            Verdict::Unknown(why) => {
+            ScrubVerdict::Unknown(why) => {
                 warn!(journal = %journal.id(), "{segment} could not be checked: {why}");
                 known.rest = None;
                 known.later.insert(segment, Instant::now() + pause(peers.as_deref()));
                 Finding::Unknown(why)
             }
-            Verdict::Stopped => Finding::Stopped,
+            ScrubVerdict::Stopped => Finding::Stopped,
         }
     }
 
@@ -206,9 +206,9 @@ impl Scrubber {
     ) -> Checked {
         let first = self.check(journal, segment, record, pace).await;
         match &first.verdict {
-            Verdict::Damaged(damage, _) => {
+            ScrubVerdict::Damaged(damage, _) => {
                 let second = self.check(journal, segment, record, pace).await;
-                if matches!(second.verdict, Verdict::Sound(_)) {
+                if matches!(second.verdict, ScrubVerdict::Sound(_)) {
                     warn!(journal = %journal.id(), "{segment} was read wrong once ({}): suspect \
                         this machine's memory, cables or controller", damage.what);
                 }
@@ -230,7 +230,7 @@ impl Scrubber {
         let checked = spawn_blocking(move || check(&files, segment, record.as_ref(), &pace)).await;
         checked.unwrap_or_else(|panic| Checked {
             bytes: 0,
-            verdict: Verdict::Unknown(format!("the check ended badly: {panic}")),
+            verdict: ScrubVerdict::Unknown(format!("the check ended badly: {panic}")),
         })
     }
 

@@ -263,11 +263,13 @@ mod tests {
 
     #[test]
     fn a_secure_cluster_has_it_with_mutual_tls_or_not_at_all() {
-        for (pairs, told) in [(&[][..], false), (&[(keys::INSPECT_ADDRESS, "127.0.0.1:1")], true)] {
+        for (pairs, expected) in
+            [(&[][..], false), (&[(keys::INSPECT_ADDRESS, "127.0.0.1:1")], true)]
+        {
             match options(pairs, true).unwrap() {
                 InspectOptions::Off { reason, asked_for } => {
                     assert!(reason.contains("mutual TLS"), "{reason}");
-                    assert_eq!(asked_for, told);
+                    assert_eq!(asked_for, expected);
                 }
                 on => panic!("{on:?}"),
             }

@@ -91,9 +91,9 @@ fn what_is_found_stays(before: &[Effect], last: &Effect) {
         disk.fail_at(disk.operations() + operation);
         let _ = storage.apply(last);
         disk.kill();
-        let told = found(&disk);
+        let reported = found(&disk);
         disk.crash();
-        assert_eq!(found(&disk), told, "{last:?}, seed {seed}, operation {operation}");
+        assert_eq!(found(&disk), reported, "{last:?}, seed {seed}, operation {operation}");
     }
 }
 
@@ -133,9 +133,9 @@ fn a_namespace_whose_sync_failed_is_written_again() {
         disk.fail_at(disk.operations() + at);
         let _ = storage.apply(&format());
         disk.kill();
-        let told = found(&disk);
+        let reported = found(&disk);
         disk.crash();
-        assert!(told.info.is_none() || found(&disk) == told, "operation {at}");
+        assert!(reported.info.is_none() || found(&disk) == reported, "operation {at}");
     }
 }
 
@@ -152,10 +152,10 @@ fn a_batch_that_a_failed_sync_forgot_is_written_again_before_it_is_vouched_for()
         disk.fail_at(disk.operations() + 1);
         file.sync_data().unwrap_err();
         disk.kill();
-        let told = found(&disk);
-        assert_eq!(told.ends, [Some(TxId(3))]);
+        let reported = found(&disk);
+        assert_eq!(reported.ends, [Some(TxId(3))]);
         disk.crash();
-        assert_eq!(found(&disk), told, "seed {seed}");
+        assert_eq!(found(&disk), reported, "seed {seed}");
     }
 }
 

@@ -54,8 +54,8 @@ impl Load {
     /// Requests a hand-over and returns the new process.
     fn ask(&mut self) -> Pid {
         self.node.signal(Signal::USR2);
-        let said = self.node.line_with("starting process ");
-        let (_, pid) = said.split_once("process ").unwrap();
+        let output = self.node.line_with("starting process ");
+        let (_, pid) = output.split_once("process ").unwrap();
         let (pid, _) = pid.split_once(' ').unwrap();
         let pid = Pid::from_raw(pid.parse().unwrap()).unwrap();
         self.processes.push(pid);

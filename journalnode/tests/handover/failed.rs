@@ -44,8 +44,8 @@ impl Upgraded {
     /// Requests a hand-over, which must fail for this reason.
     fn fails_with(mut self, why: &str) {
         self.node.signal(Signal::USR2);
-        let said = self.node.line_with("hand-over failed, this process continues to serve");
-        assert!(said.contains(why), "{said}");
+        let output = self.node.line_with("hand-over failed, this process continues to serve");
+        assert!(output.contains(why), "{output}");
         assert!(self.node.is_running());
         self.writing.write();
         self.writing.assert_all_there(&self.config);

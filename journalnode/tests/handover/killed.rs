@@ -125,9 +125,9 @@ impl Played {
 
     /// Waits for the end of the new process, which must not have taken anything.
     fn assert_refused(mut self, why: &str) {
-        let said = self.hear();
-        let said = said["Refused"].as_str().unwrap_or_else(|| panic!("{said}"));
-        assert!(said.contains(why), "{said}");
+        let output = self.hear();
+        let output = output["Refused"].as_str().unwrap_or_else(|| panic!("{output}"));
+        assert!(output.contains(why), "{output}");
         assert_eq!(self.successor.wait().unwrap().code(), Some(255));
         self.writing.assert_all_there(&self.config);
         assert!(
@@ -239,7 +239,7 @@ fn a_lock_that_is_not_held_is_not_taken() {
     let path = played.config.edits().join(J).join("in_use.lock");
     played.lock = OpenOptions::new().read(true).write(true).open(path).unwrap();
     played.tell(&played.journal());
-    let said = played.hear();
-    assert!(said["Refused"].as_str().unwrap().contains("already locked"), "{said}");
+    let output = played.hear();
+    assert!(output["Refused"].as_str().unwrap().contains("already locked"), "{output}");
     drop(held);
 }

@@ -58,13 +58,13 @@ fn the_pause_is_short_and_nothing_is_lost_under_load() {
             }
             took
         });
-        let said: Vec<_> = (0..5).map(|_| node.hand_over()).collect();
+        let output: Vec<_> = (0..5).map(|_| node.hand_over()).collect();
         done.store(true, Relaxed);
         let mut took = load.join().unwrap();
         took.sort();
         let (calls, median) = (took.len(), took[took.len() / 2]);
         println!("{calls} calls, median {median:?}, the longest {:?}", &took[calls - 5..]);
-        said.iter().for_each(|line| println!("{line}"));
+        output.iter().for_each(|line| println!("{line}"));
         took[calls - 1]
     });
     assert!(longest < LONGEST_PAUSE, "{longest:?}");
@@ -161,10 +161,10 @@ fn systemd_is_notified_of_the_new_main_process() {
     let mut message = [0; 512];
     loop {
         let length = socket.recv(&mut message).unwrap();
-        let told = String::from_utf8_lossy(&message[..length]);
+        let reported = String::from_utf8_lossy(&message[..length]);
         // systemd would assume that the service is stopping.
-        assert!(!told.contains("STOPPING=1"), "{told}");
-        if told.lines().any(|line| line == main_pid) {
+        assert!(!reported.contains("STOPPING=1"), "{reported}");
+        if reported.lines().any(|line| line == main_pid) {
             break;
         }
     }

@@ -82,10 +82,10 @@ async fn no_node_misses_a_batch_when_all_are_replaced_within_a_segment() {
     writer.start_segment(TxId(1)).await.unwrap();
     let (done, mut replaced) = oneshot::channel();
     let replacing = tokio::task::spawn_blocking(move || {
-        let said: Vec<_> =
+        let output: Vec<_> =
             [0, 1, 2, 0, 1, 2].into_iter().map(|index| nodes[index].hand_over()).collect();
         let _ = done.send(());
-        (nodes, said)
+        (nodes, output)
     });
     let (mut last, mut longest) = (0, Duration::ZERO);
     while replaced.try_recv() == Err(TryRecvError::Empty) {
@@ -95,9 +95,9 @@ async fn no_node_misses_a_batch_when_all_are_replaced_within_a_segment() {
         writer.write(TxId(last), 1, records).await.unwrap();
         longest = longest.max(asked.elapsed());
     }
-    let (_nodes, said) = replacing.await.unwrap();
+    let (_nodes, output) = replacing.await.unwrap();
     println!("{last} batches, the longest took {longest:?}");
-    said.iter().for_each(|line| println!("{line}"));
+    output.iter().for_each(|line| println!("{line}"));
     assert!(writer.settle(PATIENCE).await, "{:?}", writer.status());
     writer.finalize(TxId(1), TxId(last)).await.unwrap();
     assert!(writer.settle(PATIENCE).await, "{:?}", writer.status());

@@ -50,16 +50,17 @@ fn assert_first_line(config: &ConfigDir, command: Command, expected: &str) {
     let ended = run_to_the_end(command);
     assert_eq!(ended.status, Some(255), "{}", ended.log);
     let line = ended.log.lines().next().unwrap();
-    let (_, mut said) = line.split_once("failed to start: ").expect(line);
+    let (_, mut output) = line.split_once("failed to start: ").expect(line);
     let expected = expected.replace("DIR", config.path().to_str().unwrap());
     let mut parts = expected.split('…');
     let first = parts.next().unwrap();
-    said = said.strip_prefix(first).unwrap_or_else(|| panic!("no {first:?} at first in:\n{line}"));
+    output =
+        output.strip_prefix(first).unwrap_or_else(|| panic!("no {first:?} at first in:\n{line}"));
     for part in parts {
-        let found = said.split_once(part);
-        (_, said) = found.unwrap_or_else(|| panic!("no {part:?} behind that in:\n{line}"));
+        let found = output.split_once(part);
+        (_, output) = found.unwrap_or_else(|| panic!("no {part:?} behind that in:\n{line}"));
     }
-    assert!(said.is_empty() || expected.ends_with('…'), "{said:?} is too much in:\n{line}");
+    assert!(output.is_empty() || expected.ends_with('…'), "{output:?} is too much in:\n{line}");
 }
 
 #[test]
@@ -239,7 +240,10 @@ fn a_misspelled_key_is_a_warning_and_others_are_none() {
         ("dfs.journalnode.handler.cout", "dfs.journalnode.handler.count"),
         ("dfs.namenode.shared.edit.dir.ns1", "dfs.namenode.shared.edits.dir.ns1"),
     ] {
-        let told = format!("{file} has {found}, which is not a known key; if {meant} is meant");
-        assert!(warnings.iter().any(|line| line.contains("WARN") && line.contains(&told)), "{log}");
+        let message = format!("{file} has {found}, which is not a known key; if {meant} is meant");
+        assert!(
+            warnings.iter().any(|line| line.contains("WARN") && line.contains(&message)),
+            "{log}"
+        );
     }
 }

@@ -79,21 +79,21 @@ impl Node {
     pub fn hand_over(&mut self) -> String {
         let (old, is_first) = (self.pid(), self.successor.is_none());
         self.signal(Signal::USR2);
-        let said = self.handed_over();
+        let output = self.handed_over();
         if is_first {
             assert_eq!(self.exited().unwrap().code(), Some(0));
         }
         self.await_end(old);
-        said
+        output
     }
 
     /// Waits until a new process serves; the old one may still exist. Returns the log line.
     pub fn handed_over(&mut self) -> String {
-        let said = self.line_with("handed over to process ");
-        let (_, pid) = said.split_once("to process ").unwrap();
+        let output = self.line_with("handed over to process ");
+        let (_, pid) = output.split_once("to process ").unwrap();
         let (pid, _) = pid.split_once(':').unwrap();
         self.successor = Pid::from_raw(pid.parse().unwrap());
-        said
+        output
     }
 
     /// Sends a signal to the successor and waits for its end.

@@ -84,8 +84,8 @@ fn every_mistake_is_found_at_once() {
         ("names", "no-such-host.invalid", "doubtful", "/etc/hosts"),
     ] {
         let row = row(&report, part, what);
-        let says = row["remedy"].as_str().unwrap();
-        assert!(row["state"] == state && says.contains(remedy), "{row:#}");
+        let remedy_text = row["remedy"].as_str().unwrap();
+        assert!(row["state"] == state && remedy_text.contains(remedy), "{row:#}");
     }
     let text = check(&config, &[]);
     assert_eq!(text.status, 1);

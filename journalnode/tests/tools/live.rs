@@ -38,7 +38,7 @@ impl LiveTool {
     }
 
     /// The next line on standard error; waits for it.
-    pub fn says(&mut self) -> String {
+    pub fn next_output(&mut self) -> String {
         let mut stderr = self.child.stderr.take().unwrap();
         let mut line = Vec::new();
         let mut byte = [0];
@@ -52,10 +52,10 @@ impl LiveTool {
 
     /// Waits for the end. Returns the exit status and the standard error.
     pub fn end(mut self) -> (Option<i32>, String) {
-        let mut said = String::new();
+        let mut printed = String::new();
         let mut stderr = self.child.stderr.take().unwrap();
-        std::io::Read::read_to_string(&mut stderr, &mut said).unwrap();
-        (self.child.wait().unwrap().code(), said)
+        std::io::Read::read_to_string(&mut stderr, &mut printed).unwrap();
+        (self.child.wait().unwrap().code(), printed)
     }
 
     pub fn signal(&self, signal: Signal) {

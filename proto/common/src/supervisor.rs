@@ -141,7 +141,7 @@ mod tests {
 
     use super::*;
 
-    fn heard(socket: &UnixDatagram) -> String {
+    fn receive(socket: &UnixDatagram) -> String {
         let mut message = [0; 64];
         let length = socket.recv(&mut message).unwrap();
         String::from_utf8(message[..length].to_vec()).unwrap()
@@ -162,7 +162,7 @@ mod tests {
             assert!(supervisor.ping());
             supervisor.main_process(7);
             supervisor.stopping();
-            let all: Vec<_> = (0..4).map(|_| heard(&listener)).collect();
+            let all: Vec<_> = (0..4).map(|_| receive(&listener)).collect();
             assert_eq!(all, ["READY=1", "WATCHDOG=1", "MAINPID=7", "STOPPING=1"]);
         }
     }
@@ -183,7 +183,7 @@ mod tests {
         let listener = UnixDatagram::bind(&path).unwrap();
         let supervisor = Supervisor::at(&path);
         while supervisor.ping() {}
-        assert_eq!(heard(&listener), "WATCHDOG=1");
+        assert_eq!(receive(&listener), "WATCHDOG=1");
         assert!(supervisor.ping(), "there is room again");
     }
 

@@ -58,7 +58,7 @@ fn every_method_is_refused(cluster: &Cluster) -> Result<()> {
         let (address, version) = (node.rpc_address().to_string(), dir.current().join("VERSION"));
         let open = dir.in_progress()?.into_iter().max().unwrap_or(1).to_string();
         let version = version.display().to_string();
-        let said = cluster.client()?.call(&[
+        let output = cluster.client()?.call(&[
             "old-writer",
             &address,
             NAMESERVICE,
@@ -66,7 +66,7 @@ fn every_method_is_refused(cluster: &Cluster) -> Result<()> {
             &open,
             &next,
         ])?;
-        ensure!(said.lines().count() == WRITE_METHODS, "{}: {said}", node.name());
+        ensure!(output.lines().count() == WRITE_METHODS, "{}: {output}", node.name());
         ensure!(dir.contents()? == before, "{}: an old writer changed the directory", node.name());
     }
     Ok(())

@@ -44,8 +44,8 @@ fn convert_to_ha(cluster: &mut Cluster) -> Result<()> {
     // A formatted journal is not formatted over unless it is forced.
     let before = cluster.journal_dirs()[0].contents()?;
     ensure!(cluster.namenodes[0].run(&initialize).is_err(), "{NAMESERVICE} was formatted twice");
-    let said = fs::read_to_string(cluster.namenodes[0].log())?;
-    ensure!(said.contains("data appears to exist in QJM"), "it was refused for another reason");
+    let output = fs::read_to_string(cluster.namenodes[0].log())?;
+    ensure!(output.contains("data appears to exist in QJM"), "it was refused for another reason");
     ensure!(
         cluster.journal_dirs()[0].contents()?["VERSION"] == before["VERSION"],
         "VERSION changed"

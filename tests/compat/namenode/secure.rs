@@ -50,8 +50,8 @@ fn every_connection_is_authenticated() {
         come_back_wiped(&mut cluster).context("a wiped node")?;
         cluster.ensure_segments_whole()?;
         let status = tool(&cluster, &["status"], None)?;
-        let said = String::from_utf8_lossy(&status.stdout).into_owned();
-        ensure!(status.status.success(), "{said}{}", String::from_utf8_lossy(&status.stderr));
+        let text = String::from_utf8_lossy(&status.stdout).into_owned();
+        ensure!(status.status.success(), "{text}{}", String::from_utf8_lossy(&status.stderr));
         let tail = tool(&cluster, &["tail", "--from-start", "--count", "3"], None)?;
         let lines = String::from_utf8_lossy(&tail.stdout).lines().count();
         ensure!(lines == 3, "{lines} lines; {}", String::from_utf8_lossy(&tail.stderr));
@@ -133,8 +133,8 @@ fn lose_kdc_and_active(root: &Path, kdc: &mut Kdc, cluster: &mut Cluster) -> Res
     ensure!(cluster.exists("/before")?, "nn2 did not read what nn1 wrote");
     let logs = ["jn1", "jn2"].map(|node| root.join(node).join(format!("{node}-rust.log")));
     let is_said = logs.iter().any(|log| {
-        let said = fs::read_to_string(log).unwrap_or_default();
-        said.contains("the KDC does not answer: nn/")
+        let text = fs::read_to_string(log).unwrap_or_default();
+        text.contains("the KDC does not answer: nn/")
     });
     ensure!(is_said || cluster.journalnodes[0].kind() != Rust, "it had a ticket");
     cluster.mkdirs("/after")?;
@@ -210,18 +210,18 @@ fn refuse_strangers(root: &Path, kdc: &Kdc, cluster: &Cluster) -> Result<()> {
     ensure!(refusal.contains("SIMPLE authentication is not enabled.  Available:[KERBEROS]"));
 
     let nobody = tool(cluster, &["status"], Some(&root.join("no-tickets")))?;
-    let said = String::from_utf8_lossy(&nobody.stderr).into_owned();
-    ensure!(said.contains("Run kinit first"), "{said}");
+    let text = String::from_utf8_lossy(&nobody.stderr).into_owned();
+    ensure!(text.contains("Run kinit first"), "{text}");
 
     let keytab = kdc.keytab("other", &["other/localhost"])?;
     let tickets = kdc.ticket_cache(&keytab, "other/localhost")?;
     let other = tool(cluster, &["tail"], Some(&tickets))?;
-    let said = String::from_utf8_lossy(&other.stderr).into_owned();
-    ensure!(said.contains("dfs.namenode.kerberos.principal"), "{said}");
+    let text = String::from_utf8_lossy(&other.stderr).into_owned();
+    ensure!(text.contains("dfs.namenode.kerberos.principal"), "{text}");
     let other = tool(cluster, &["status"], Some(&tickets))?;
-    let said = String::from_utf8_lossy(&other.stdout).into_owned();
+    let text = String::from_utf8_lossy(&other.stdout).into_owned();
     let refused = "User other/localhost@HADOOP.TEST (auth:KERBEROS) is not authorized";
-    ensure!(said.contains(refused), "{said}");
+    ensure!(text.contains(refused), "{text}");
 
     // A NameNode with another principal than the JournalNodes expect.
     let mut site = cluster.site().clone();

@@ -120,13 +120,13 @@ fn catch_up(root: &Path, cluster: &Cluster, name: &str, backlog: u64) -> Result<
     await_standby(cluster)?;
     let from_disk_before = from_disk(cluster)?;
     cluster.namenodes[1].signal(Signal::STOP)?;
-    let fell_back = said(&log, FELL_BACK)?;
+    let fell_back = count_in_log(&log, FELL_BACK)?;
     let loads = write_backlog(cluster, name, backlog)?;
     cluster.namenodes[1].signal(Signal::CONT)?;
     await_standby(cluster)?;
     loads.iter().try_for_each(|load| load.ensure_all_there(&cluster.namenodes[1].uri()))?;
     Ok(CaughtUp {
-        fell_back: said(&log, FELL_BACK)? - fell_back,
+        fell_back: count_in_log(&log, FELL_BACK)? - fell_back,
         from_disk: from_disk(cluster)? - from_disk_before,
     })
 }
@@ -152,7 +152,7 @@ fn await_standby(cluster: &Cluster) -> Result<()> {
     })
 }
 
-fn said(log: &Path, text: &str) -> Result<usize> {
+fn count_in_log(log: &Path, text: &str) -> Result<usize> {
     Ok(fs::read_to_string(log)?.lines().filter(|line| line.contains(text)).count())
 }
 

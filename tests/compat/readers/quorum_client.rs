@@ -84,8 +84,8 @@ impl Pair {
 
     fn javas_reads(&self, last: i64) -> Result<()> {
         let id = NAMESPACE_ID.to_string();
-        let said = self.java.call(&["qjm-recover", &self.uri(), &id, CLUSTER_ID])?;
-        ensure!(said == format!("{last} {last}"), "Java reads {said} instead of {last}");
+        let output = self.java.call(&["qjm-recover", &self.uri(), &id, CLUSTER_ID])?;
+        ensure!(output == format!("{last} {last}"), "Java reads {output} instead of {last}");
         Ok(())
     }
 

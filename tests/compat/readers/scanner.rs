@@ -27,10 +27,10 @@ fn scenario(root: &Path) -> Result<()> {
     let folder = root.join("files");
     write_files(&folder)?;
     let java = HdfsClient::open(root, &Site::new())?;
-    let said = java.scan_folder(&folder)?;
+    let output = java.scan_folder(&folder)?;
     let mut different = Vec::new();
     let (mut compared, mut known) = (0, 0);
-    for line in said.lines() {
+    for line in output.lines() {
         let (name, theirs) = line.split_once(' ').with_context(|| line.to_owned())?;
         let file = fs::read(folder.join(name))?;
         let ours = verdict(&file);

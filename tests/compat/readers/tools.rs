@@ -40,9 +40,9 @@ fn they_tell_what_the_nodes_do() {
 pub(super) fn tool(arguments: &[&str]) -> Result<(i32, Vec<Value>)> {
     let mut command: Command = Launcher::here().command(built_binary("journalnode")?);
     let output = command.args(arguments).output()?;
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
     let values = serde_json::Deserializer::from_slice(&output.stdout).into_iter();
-    let values = values.collect::<Result<_, _>>().with_context(|| said)?;
+    let values = values.collect::<Result<_, _>>().with_context(|| printed)?;
     Ok((output.status.code().context("killed")?, values))
 }
 
@@ -63,11 +63,11 @@ fn name_a_slow_disk(cluster: &mut Cluster, slow: &Path) -> Result<()> {
     load.await_more(100)?;
     fs::write(slow, "")?;
     let log = cluster.journalnodes[0].daemon()?.log().to_owned();
-    let said = |text: &str| -> Result<Option<String>> {
+    let printed = |text: &str| -> Result<Option<String>> {
         let log = fs::read_to_string(&log)?;
         Ok(log.lines().find(|line| line.contains(text)).map(str::to_owned))
     };
-    let warned = wait_until("the disk is named", LIMIT, || said("and is not done"))?;
+    let warned = wait_until("the disk is named", LIMIT, || printed("and is not done"))?;
     let directory = cluster.journal_dirs()[0].root().display().to_string();
     ensure!(warned.contains(&directory) && warned.contains(" mounted at "), "{warned}");
     wait_until("the metric shows it", LIMIT, || {
@@ -77,7 +77,7 @@ fn name_a_slow_disk(cluster: &mut Cluster, slow: &Path) -> Result<()> {
     })?;
     load.await_more(100)?;
     fs::remove_file(slow)?;
-    wait_until("it is back", LIMIT, || said("is done, after"))?;
+    wait_until("it is back", LIMIT, || printed("is done, after"))?;
 
     load.await_more(50)?;
     load.stop_without_failures()?;

@@ -130,10 +130,10 @@ async fn fc_017_the_login_configuration_of_javas_controller_is_used(secure: &Sec
     let known = controller(&secure.logins.of_user("zkfc", "secret")?)?;
     let stranger = controller(&secure.logins.of_user("other", "wrong")?)?;
     known.stderr(0, &["-formatZK"], "").await?;
-    let said = stranger.stderr(1, &[], "").await?;
-    ensure!(said.contains("does not take our credentials"), "{said}");
-    let said = stranger.stderr(1, &["-formatZK"], "").await?;
-    ensure!(said.contains("jaas-file"), "{said}");
+    let output = stranger.stderr(1, &[], "").await?;
+    ensure!(output.contains("does not take our credentials"), "{output}");
+    let output = stranger.stderr(1, &["-formatZK"], "").await?;
+    ensure!(output.contains("jaas-file"), "{output}");
     // Formatted, and without a way to fence.
     known.stderr(4, &[], "").await.map(drop)
 }

@@ -71,8 +71,8 @@ fn fc_010_the_acl_of_shared_ancestors_changes_only_on_demand() {
         let theirs = AclEntry::parse_list("world:anyone:rc,ip:127.0.0.1:r")?;
         zookeeper.create("/hadoop-ha", b"", &theirs, CreateMode::Persistent).await?;
         let controller = Zkfc::of_nn1(server.address(), &[])?;
-        let said = controller.stderr(0, &["-formatZK"], "").await?;
-        ensure!(said.contains("/hadoop-ha was there before"), "{said}");
+        let text = controller.stderr(0, &["-formatZK"], "").await?;
+        ensure!(text.contains("/hadoop-ha was there before"), "{text}");
         ensure!(zookeeper.get_acl("/hadoop-ha").await?.0 == theirs);
         ensure!(zookeeper.get_acl(PARENT).await?.0 == world());
         Ok(())
@@ -105,8 +105,8 @@ fn a_held_lock_is_cleared_only_when_forced_twice() {
         let holder = crate::fixture::lock(&settings(server.address()))?.open().await?;
         holder.create_lock(JAVA_NN1).await?;
         for arguments in [&["-formatZK"][..], &["-formatZK", "-force"]] {
-            let said = controller.stderr(2, arguments, "y\n").await?;
-            ensure!(said.contains("-force twice"), "{said}");
+            let text = controller.stderr(2, arguments, "y\n").await?;
+            ensure!(text.contains("-force twice"), "{text}");
         }
         ensure!(holder.stat_lock().await?.is_some());
         controller.stderr(0, &["-formatZK", "-force", "-force"], "").await?;
@@ -138,11 +138,11 @@ fn fc_044_an_unknown_argument_ends_with_1_after_zookeeper_was_reached() {
     with_server("failover-format-usage", async |server| {
         let controller = Zkfc::of_nn1(server.address(), &[])?;
         for arguments in [&["-format"][..], &["-formatZK", "-now"]] {
-            let said = controller.stderr(1, arguments, "").await?;
-            ensure!(said.contains("Usage: zkfc-rs"), "{said}");
+            let text = controller.stderr(1, arguments, "").await?;
+            ensure!(text.contains("Usage: zkfc-rs"), "{text}");
         }
-        let said = controller.stderr(1, &["stauts"], "").await?;
-        ensure!(said.contains("did you mean status?"), "{said}");
+        let text = controller.stderr(1, &["stauts"], "").await?;
+        ensure!(text.contains("did you mean status?"), "{text}");
         Ok(())
     });
 }

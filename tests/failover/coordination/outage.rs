@@ -52,8 +52,8 @@ async fn a_server_that_was_stopped_decides_when_it_continues(
     ensure!(holder.events.try_recv().is_err(), "no server can have reported its end");
     server.resume()?;
     // The server decides whether it first expires the session or hears the client.
-    let told = holder.next().await?;
-    match told {
+    let reported = holder.next().await?;
+    match reported {
         SessionEvent::Connected => ensure!(holder.owns_lock().await?),
         _ => ensure!(holder.session.stat_lock().await == Err(LockError::SessionExpired)),
     }

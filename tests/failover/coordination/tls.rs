@@ -87,18 +87,18 @@ async fn the_role_of_a_server_is_asked_over_tls(secure: &Secure, other: &Authori
     let address = secure.server.secure_address()?.to_string();
     let missing = truststore.with_file_name("missing.pem");
     let tool = secure.controller(keystore.clone(), truststore)?;
-    let said = tool.stdout(1, &["status"]).await?;
-    ensure!(said.contains(&format!("{address} standalone")), "{said}");
-    let said = tool.stdout(1, &["doctor"]).await?;
-    ensure!(said.contains(&format!("dataDir of {address}")), "{said}");
+    let output = tool.stdout(1, &["status"]).await?;
+    ensure!(output.contains(&format!("{address} standalone")), "{output}");
+    let output = tool.stdout(1, &["doctor"]).await?;
+    ensure!(output.contains(&format!("dataDir of {address}")), "{output}");
 
     let distrusting = secure.controller(keystore.clone(), other.certificate())?;
-    let said = distrusting.stdout(2, &["status"]).await?;
-    ensure!(said.contains("no TLS") && said.contains("UnknownIssuer"), "{said}");
+    let output = distrusting.stdout(2, &["status"]).await?;
+    ensure!(output.contains("no TLS") && output.contains("UnknownIssuer"), "{output}");
 
-    let said = secure.controller(keystore, missing)?.stdout(2, &["status"]).await?;
-    ensure!(said.contains(&format!("{address} unknown")), "{said}");
-    ensure!(said.contains("missing.pem"), "{said}");
+    let output = secure.controller(keystore, missing)?.stdout(2, &["status"]).await?;
+    ensure!(output.contains(&format!("{address} unknown")), "{output}");
+    ensure!(output.contains("missing.pem"), "{output}");
     Ok(())
 }
 
@@ -110,11 +110,11 @@ async fn fc_016_an_untrusted_caller_is_named_and_changes_nothing(
     let known = secure.controller(keystore.clone(), truststore.clone())?;
     known.stderr(3, &[], "").await?;
     let distrusting = secure.controller(keystore, other.certificate())?;
-    let said = distrusting.stderr(6, &["-formatZK"], "").await?;
-    ensure!(said.contains("UnknownIssuer") && said.contains("truststore"), "{said}");
+    let output = distrusting.stderr(6, &["-formatZK"], "").await?;
+    ensure!(output.contains("UnknownIssuer") && output.contains("truststore"), "{output}");
     let stranger = secure.controller(other.issue("stranger")?, truststore)?;
-    let said = stranger.stderr(6, &["-formatZK"], "").await?;
-    ensure!(said.contains("trusts the certificate of"), "{said}");
+    let output = stranger.stderr(6, &["-formatZK"], "").await?;
+    ensure!(output.contains("trusts the certificate of"), "{output}");
     known.stderr(3, &[], "").await?;
     Ok(())
 }

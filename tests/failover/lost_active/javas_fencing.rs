@@ -35,10 +35,15 @@ fn javas_sshfence(root: &Path, sshd: &Sshd, port: u16, keys: &[&KeyPair]) -> Res
     // It begins to listen to a command that it has started already, and waits forever if it has
     // missed the end of a short one.
     run().or_else(|_| run())?;
-    let said = fs::read_to_string(&log)?;
+    let output = fs::read_to_string(&log)?;
     let outcome = |key: &&KeyPair| {
         let start = format!("{}: ", key.private().display());
-        said.lines().rev().find_map(|line| line.strip_prefix(&start)).unwrap_or_default().to_owned()
+        output
+            .lines()
+            .rev()
+            .find_map(|line| line.strip_prefix(&start))
+            .unwrap_or_default()
+            .to_owned()
     };
     Ok(keys.iter().map(outcome).collect())
 }
@@ -76,10 +81,10 @@ fn java_fences_with_one_of_five_kinds_of_keys() {
         // Last: it ends the victim.
         let keys: Vec<_> = refused.iter().chain([&taken]).collect();
         let (sshd, mut victim) = (Sshd::start(root, &keys)?, Victim::start()?);
-        let said = javas_sshfence(root, &sshd, victim.port(), &keys)?;
-        ensure!(said[..4].iter().all(|said| said.starts_with("NOT fenced")), "{said:?}");
-        ensure!(said[4].starts_with("fenced after"), "{said:?}");
-        ensure!(victim.killed_by()? == Some(9), "{said:?}");
+        let output = javas_sshfence(root, &sshd, victim.port(), &keys)?;
+        ensure!(output[..4].iter().all(|output| output.starts_with("NOT fenced")), "{output:?}");
+        ensure!(output[4].starts_with("fenced after"), "{output:?}");
+        ensure!(victim.killed_by()? == Some(9), "{output:?}");
         Ok(())
     });
 }
@@ -90,8 +95,8 @@ fn java_believes_that_it_fenced_a_process_that_lives() {
         let key = KeyPair::generate(root, "key", KeyKind::EcdsaPem)?;
         let sshd = Sshd::forcing(root, &[&key], NOBODY_WITHOUT_NC)?;
         let mut victim = Victim::start()?;
-        let said = javas_sshfence(root, &sshd, victim.port(), &[&key])?;
-        ensure!(said[0].starts_with("fenced after"), "{said:?}");
+        let output = javas_sshfence(root, &sshd, victim.port(), &[&key])?;
+        ensure!(output[0].starts_with("fenced after"), "{output:?}");
         ensure!(!our_sshfence(&sshd, victim.port(), &key)?, "ours believes it, too");
         ensure!(victim.is_alive()? && victim.answers(), "it was killed after all");
         Ok(())
@@ -104,8 +109,8 @@ fn java_does_not_fence_where_fuser_is_missing() {
         let key = KeyPair::generate(root, "key", KeyKind::EcdsaPem)?;
         let sshd = Sshd::with_only(root, &[&key], &["ss", "nc"])?;
         let mut victim = Victim::start()?;
-        let said = javas_sshfence(root, &sshd, victim.port(), &[&key])?;
-        ensure!(said[0].starts_with("NOT fenced") && victim.is_alive()?, "{said:?}");
+        let output = javas_sshfence(root, &sshd, victim.port(), &[&key])?;
+        ensure!(output[0].starts_with("NOT fenced") && victim.is_alive()?, "{output:?}");
         ensure!(our_sshfence(&sshd, victim.port(), &key)?, "ours does not either");
         ensure!(victim.killed_by()? == Some(9));
         Ok(())

@@ -140,8 +140,8 @@ fn a_person_may_vouch_for_a_lost_host(hosts: &mut UserHosts, load: &Load) -> Res
     hosts.lab.heal("nn01")?;
     // The old active finds that it is one no longer, or dies of the edits it may not write.
     wait_until("nn1 not to be active", LIMIT, || {
-        let said = hosts.client().haadmin(&["-getServiceState", "nn1"]);
-        Ok((!said.is_ok_and(|state| state.contains("active"))).then_some(()))
+        let output = hosts.client().haadmin(&["-getServiceState", "nn1"]);
+        Ok((!output.is_ok_and(|state| state.contains("active"))).then_some(()))
     })
 }
 

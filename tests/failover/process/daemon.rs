@@ -89,8 +89,8 @@ fn fc_052_without_a_way_to_fence_it_ends_with_4() {
         for methods in ["", "# later", "sshfence()", "org.example.Fencer"] {
             let lonely = Lonely::new(&server, methods)?;
             lonely.controller.stderr(0, &["-formatZK", "-force"], "").await?;
-            let said = lonely.controller.stderr(4, &[], "").await?;
-            ensure!(said.contains("dfs.ha.fencing.methods"), "{said}");
+            let text = lonely.controller.stderr(4, &[], "").await?;
+            ensure!(text.contains("dfs.ha.fencing.methods"), "{text}");
         }
         Ok(())
     });
@@ -106,8 +106,8 @@ fn fc_088_a_controller_that_cannot_prove_its_identity_does_not_start() {
         for (value, says) in [("kerberos", "/no/such.keytab"), ("kerbros", "simple or kerberos")] {
             lonely.controller.set("hadoop.security.authentication", value)?;
             for arguments in [&[][..], &["-formatZK", "-force"]] {
-                let said = lonely.controller.stderr(1, arguments, "").await?;
-                ensure!(said.contains(says), "{said}");
+                let text = lonely.controller.stderr(1, arguments, "").await?;
+                ensure!(text.contains(says), "{text}");
             }
         }
         Ok(())
@@ -119,10 +119,10 @@ fn fc_053_a_second_controller_of_the_namenode_never_joins() {
     with_server("failover-daemon-port", async |server| {
         let lonely = Lonely::formatted(&server, "shell(true)").await?;
         let _first = tokio::task::block_in_place(|| lonely.start())?;
-        let said = lonely.controller.stderr(1, &[], "").await?;
-        let line = said.lines().next().context("it says nothing")?;
+        let text = lonely.controller.stderr(1, &[], "").await?;
+        let line = text.lines().next().context("it says nothing")?;
         for words in ["cannot listen on", "zkfc-rs (process ", "dfs.ha.zkfc.port is set by /"] {
-            ensure!(line.contains(words), "no {words:?} in the first line: {said}");
+            ensure!(line.contains(words), "no {words:?} in the first line: {text}");
         }
         let session = lock(&settings(server.address()))?.open().await?;
         ensure!(session.stat_lock().await?.is_none(), "a node joined the election");
@@ -151,9 +151,9 @@ fn a_missing_run_directory_is_reported_at_start() {
         lonely.controller.set("dfs.ha.zkfc.rs.run-dir", "/no/such/directory")?;
         let log = tempfile::NamedTempFile::new()?;
         let _running = tokio::task::block_in_place(|| lonely.start_into(log.reopen()?.into()))?;
-        let said = std::fs::read_to_string(log.path())?;
+        let text = std::fs::read_to_string(log.path())?;
         for words in ["sshfence will always fail", "dfs.ha.zkfc.rs.run-dir", "/no/such/directory"] {
-            ensure!(said.contains(words), "{said}");
+            ensure!(text.contains(words), "{text}");
         }
         Ok(())
     });
@@ -175,20 +175,20 @@ fn fc_110_allowed_and_refused_callers_are_logged() {
             let answer = peer.cede_active(0, STOP_LIMIT).await;
             ensure!(answer.is_ok() == (user == "ann"), "{user}: {answer:?}");
         }
-        let said = std::fs::read_to_string(log.path())?;
+        let text = std::fs::read_to_string(log.path())?;
         let lines = |words: &[&str]| {
-            said.lines().filter(|line| words.iter().all(|word| line.contains(word))).count()
+            text.lines().filter(|line| words.iter().all(|word| line.contains(word))).count()
         };
         let peer = ["peer=127.0.0.1", "protocol=\"org.apache.hadoop.ha.ZKFCProtocol\""];
         for (verdict, user) in [("successful", "ann"), ("successful", "bob"), ("failed", "eve")] {
             let decision = format!("authorization {verdict}");
             let who = format!("user=\"{user}\"");
             let found = lines(&[&decision, &who, peer[0], peer[1]]);
-            ensure!(found == 1, "{found} lines on {user}: {said}");
+            ensure!(found == 1, "{found} lines on {user}: {text}");
         }
-        ensure!(lines(&[" Allowed RPC access from ann (auth:SIMPLE) at 127.0.0.1"]) == 1, "{said}");
+        ensure!(lines(&[" Allowed RPC access from ann (auth:SIMPLE) at 127.0.0.1"]) == 1, "{text}");
         let refused = " Disallowed RPC access from bob (auth:SIMPLE) at 127.0.0.1. Not listed in";
-        ensure!(lines(&[refused]) == 1 && lines(&["RPC access from eve"]) == 0, "{said}");
+        ensure!(lines(&[refused]) == 1 && lines(&["RPC access from eve"]) == 0, "{text}");
         Ok(())
     });
 }
@@ -228,12 +228,12 @@ fn a_daemon_logs_json_where_that_is_asked_for() {
         command.env("ZKFC_RS_LOG_FORMAT", "json").stdin(Stdio::null());
         let output = tokio::task::block_in_place(|| command.output())?;
         ensure!(output.status.code() == Some(3), "{}", output.status);
-        let said = String::from_utf8(output.stderr)?;
-        for line in said.lines() {
+        let text = String::from_utf8(output.stderr)?;
+        for line in text.lines() {
             let event: serde_json::Value = serde_json::from_str(line).context(line.to_owned())?;
             ensure!(event["message"].is_string() && event["level"].is_string(), "{line}");
         }
-        ensure!(said.contains("-formatZK"), "{said}");
+        ensure!(text.contains("-formatZK"), "{text}");
         Ok(())
     });
 }

@@ -24,8 +24,8 @@ fn finding<'a>(report: &'a Value, part: &str, what: &str) -> Result<&'a Value> {
 
 fn expect(report: &Value, part: &str, what: &str, state: &str, remedy: &str) -> Result<()> {
     let row = finding(report, part, what)?;
-    let says = row["remedy"].as_str().unwrap_or_default();
-    ensure!(row["state"] == state && says.contains(remedy), "{row:#}");
+    let remedy_text = row["remedy"].as_str().unwrap_or_default();
+    ensure!(row["state"] == state && remedy_text.contains(remedy), "{row:#}");
     Ok(())
 }
 

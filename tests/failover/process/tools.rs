@@ -53,8 +53,8 @@ pub(crate) async fn see_and_steer(ensemble: &mut ZooKeeperEnsemble) -> Result<()
     ensure!(why.contains("ha.zookeeper.auth"), "{refused:#}");
 
     paused_and_resumed(&tool, &*lock.open().await?).await?;
-    let said = tool.stderr(1, &["confirm-fenced", "nn1", "--yes"], "").await?;
-    ensure!(said.contains("says that it is active"), "{said}");
+    let output = tool.stderr(1, &["confirm-fenced", "nn1", "--yes"], "").await?;
+    ensure!(output.contains("says that it is active"), "{output}");
 
     one_member_down(ensemble, &tool).await?;
     active.kill().await;
@@ -119,8 +119,8 @@ async fn dead_host(
     let still_active = FakeNameNode::start(Active, 0).await?;
     let renamed = node("nsd1907", "old1", still_active.address, 8019);
     winner.write_breadcrumb(renamed, Some(0)).await?;
-    let said = tool.stderr(1, &["confirm-fenced", "old1", "--yes"], "").await?;
-    ensure!(said.contains("says that it is active"), "where the breadcrumb has it: {said}");
+    let output = tool.stderr(1, &["confirm-fenced", "old1", "--yes"], "").await?;
+    ensure!(output.contains("says that it is active"), "where the breadcrumb has it: {output}");
     Ok(())
 }
 

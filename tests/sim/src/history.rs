@@ -14,10 +14,10 @@ use crate::{Violation, checks};
 
 /// The events of all hosts of a run, checked at once where possible.
 #[derive(Clone, Debug)]
-pub(crate) struct History(Rc<RefCell<Told>>);
+pub(crate) struct History(Rc<RefCell<Records>>);
 
 #[derive(Debug)]
-pub(crate) struct Told {
+pub(crate) struct Records {
     pub(crate) now: Duration,
     pub(crate) trace: Trace,
     pub(crate) ledger: Ledger,
@@ -27,8 +27,8 @@ pub(crate) struct Told {
 impl History {
     pub(crate) fn new() -> Self {
         let (trace, ledger) = (Trace::new(), Ledger::default());
-        let told = Told { now: Duration::ZERO, trace, ledger, violations: Vec::new() };
-        Self(Rc::new(RefCell::new(told)))
+        let recorded = Records { now: Duration::ZERO, trace, ledger, violations: Vec::new() };
+        Self(Rc::new(RefCell::new(recorded)))
     }
 
     pub(crate) fn set_now(&self, now: Duration) {
@@ -41,19 +41,19 @@ impl History {
     }
 
     /// Accesses the recorded events.
-    pub(crate) fn with<T>(&self, look: impl FnOnce(&mut Told) -> T) -> T {
-        look(&mut self.0.borrow_mut())
+    pub(crate) fn with<T>(&self, inspect: impl FnOnce(&mut Records) -> T) -> T {
+        inspect(&mut self.0.borrow_mut())
     }
 
     /// A writer won its epoch, and continues with `next`.
     pub(crate) fn opened(&self, who: &str, epoch: Epoch, next: TxId) {
-        let mut told = self.0.borrow_mut();
-        told.note(&format!("{who} opened epoch {epoch}, next {next}"));
-        let once = checks::epoch_is_won_once(&told.ledger, epoch);
-        let whole = checks::recovery_has_what_was_acknowledged(&told.ledger, epoch, next);
-        told.report(once.into_iter().chain(whole));
-        let at = told.ledger.tick();
-        told.ledger.opened.insert(epoch, Opened { at, next });
+        let mut recorded = self.0.borrow_mut();
+        recorded.note(&format!("{who} opened epoch {epoch}, next {next}"));
+        let once = checks::epoch_is_won_once(&recorded.ledger, epoch);
+        let whole = checks::recovery_has_what_was_acknowledged(&recorded.ledger, epoch, next);
+        recorded.report(once.into_iter().chain(whole));
+        let at = recorded.ledger.tick();
+        recorded.ledger.opened.insert(epoch, Opened { at, next });
     }
 
     /// A writer asks for something; gives the number of the event.
@@ -63,43 +63,43 @@ impl History {
 
     /// A writer is about to write these.
     pub(crate) fn attempts(&self, epoch: Epoch, transactions: &[(TxId, Bytes)]) {
-        let mut told = self.0.borrow_mut();
+        let mut recorded = self.0.borrow_mut();
         for (txid, bytes) in transactions {
             let attempt = Attempt { epoch, bytes: bytes.clone() };
-            told.ledger.attempts.entry(*txid).or_default().push(attempt);
+            recorded.ledger.attempts.entry(*txid).or_default().push(attempt);
         }
     }
 
     /// Records that the request of event `asked_at` succeeded.
     pub(crate) fn succeeded(&self, who: &str, epoch: Epoch, what: &dyn Display, asked_at: u64) {
-        let mut told = self.0.borrow_mut();
-        told.note(&format!("{who} {what} done, epoch {epoch}"));
-        let fenced = checks::no_success_after_fencing(&told.ledger, epoch, asked_at);
-        told.report(fenced);
+        let mut recorded = self.0.borrow_mut();
+        recorded.note(&format!("{who} {what} done, epoch {epoch}"));
+        let fenced = checks::no_success_after_fencing(&recorded.ledger, epoch, asked_at);
+        recorded.report(fenced);
     }
 
     /// These were acknowledged.
     pub(crate) fn acknowledged(&self, epoch: Epoch, transactions: &[(TxId, Bytes)]) {
-        let mut told = self.0.borrow_mut();
+        let mut recorded = self.0.borrow_mut();
         for (txid, bytes) in transactions {
-            let found = checks::recovery_had_what_was_acknowledged(&told.ledger, epoch, *txid);
-            let one = checks::one_content(&told.ledger, *txid, bytes);
-            told.report(found.into_iter().chain(one));
+            let found = checks::recovery_had_what_was_acknowledged(&recorded.ledger, epoch, *txid);
+            let one = checks::one_content(&recorded.ledger, *txid, bytes);
+            recorded.report(found.into_iter().chain(one));
             let attempt = Attempt { epoch, bytes: bytes.clone() };
-            told.ledger.acknowledged.insert(*txid, attempt);
+            recorded.ledger.acknowledged.insert(*txid, attempt);
         }
     }
 
     /// A reader received this as committed.
     pub(crate) fn read(&self, txid: TxId, bytes: &Bytes) {
-        let mut told = self.0.borrow_mut();
-        let one = checks::one_content(&told.ledger, txid, bytes);
-        told.report(one);
-        told.ledger.read.insert(txid, bytes.clone());
+        let mut recorded = self.0.borrow_mut();
+        let one = checks::one_content(&recorded.ledger, txid, bytes);
+        recorded.report(one);
+        recorded.ledger.read.insert(txid, bytes.clone());
     }
 }
 
-impl Told {
+impl Records {
     pub(crate) fn note(&mut self, what: &str) {
         self.trace.note(self.now, what);
     }

@@ -17,7 +17,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(1);
 const LIMIT: Duration = Duration::from_secs(180);
 
 /// The line that a NameNode logs when it becomes active.
-const TOLD: &[u8] = b"Starting services required for active state";
+const TRANSITION_BEGINS: &[u8] = b"Starting services required for active state";
 
 /// Watches a failover from three sides: the lock in ZooKeeper, the log of the NameNode that takes
 /// over, and the list of what a client got acknowledged.
@@ -45,9 +45,12 @@ impl Stopwatch {
     /// Waits for the end of the failover that `fault` brought about.
     pub fn read(mut self, fault: Instant) -> Result<Marks> {
         let mut seen = Vec::new();
-        let told = until("the NameNode's transition", || {
+        let promoted = until("the NameNode's transition", || {
             self.log.read_to_end(&mut seen)?;
-            Ok(seen.windows(TOLD.len()).any(|part| part == TOLD).then_some(()))
+            Ok(seen
+                .windows(TRANSITION_BEGINS.len())
+                .any(|part| part == TRANSITION_BEGINS)
+                .then_some(()))
         })?;
         let before = fs::metadata(&self.acked)?.len();
         let acknowledged = until("an acknowledged operation", || {
@@ -55,7 +58,11 @@ impl Stopwatch {
         })?;
         let lock = self.lock.join().map_err(|_| anyhow!("the lock's watcher died"))??;
         let since = |mark: Instant| mark.duration_since(fault);
-        Ok(Marks { lock: since(lock), transition: since(told), acknowledged: since(acknowledged) })
+        Ok(Marks {
+            lock: since(lock),
+            transition: since(promoted),
+            acknowledged: since(acknowledged),
+        })
     }
 }
 

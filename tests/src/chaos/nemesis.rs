@@ -31,7 +31,7 @@ const JOURNALNODE: UserProcess = UserProcess::JournalNode;
 #[derive(Debug, Default)]
 pub struct Nemesis {
     /// Nodes whose journal's file system is full or broken.
-    sick: Vec<&'static str>,
+    unhealthy: Vec<&'static str>,
     /// Hosts whose clock is wrong.
     wrong_clocks: Vec<&'static str>,
     network: Network,
@@ -83,7 +83,7 @@ impl Nemesis {
     }
 
     fn harm_disk(&mut self, hosts: &mut UserHosts, node: &'static str, how: Fault) -> Result<()> {
-        self.sick.push(node);
+        self.unhealthy.push(node);
         let Some(process) = hosts.pid(node, JOURNALNODE)? else { return Ok(()) };
         match how {
             Fault::FillDisk(_) => JournalDisk::fill(process),
@@ -109,7 +109,7 @@ impl Nemesis {
         for (name, process) in everything() {
             hosts.signal(name, process, Signal::CONT)?;
         }
-        for node in std::mem::take(&mut self.sick) {
+        for node in std::mem::take(&mut self.unhealthy) {
             // As an operator does with a failed disk, once it is sound again.
             hosts.kill(node, JOURNALNODE)?;
         }

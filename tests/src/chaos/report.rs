@@ -128,10 +128,10 @@ pub fn judge(root: &Path, journals: &[JournalDir], report: &mut Report) -> Resul
 fn verify(node: &str, dir: &JournalDir) -> Result<()> {
     let output =
         Command::new(built_binary("journalnode")?).arg("verify").arg(dir.root()).output()?;
-    let said = String::from_utf8(output.stdout)?;
-    let verdict = said.lines().last().unwrap_or_default();
-    let clean = verdict.contains("clean") && !said.contains("damage:");
-    ensure!(clean, "journalnode verify on {node}: {said}");
+    let printed = String::from_utf8(output.stdout)?;
+    let verdict = printed.lines().last().unwrap_or_default();
+    let clean = verdict.contains("clean") && !printed.contains("damage:");
+    ensure!(clean, "journalnode verify on {node}: {printed}");
     Ok(())
 }
 

@@ -266,11 +266,11 @@ impl UserHosts {
     pub fn tool_output(&self, name: &str, binary: &str, args: &[&str]) -> Result<String> {
         let mut command = self.lab.host(name)?.launcher().command(built_binary(binary)?);
         let output = command.args(args).arg("--config").arg(&self.conf).output()?;
-        let said = String::from_utf8(output.stdout)?;
+        let printed = String::from_utf8(output.stdout)?;
         // A tool writes its answer to this stream, and complaints to the other one.
         let complaint = String::from_utf8_lossy(&output.stderr);
-        ensure!(!said.is_empty(), "{name} {binary} {}: {complaint}", args.join(" "));
-        Ok(said)
+        ensure!(!printed.is_empty(), "{name} {binary} {}: {complaint}", args.join(" "));
+        Ok(printed)
     }
 
     /// Returns the role of each ZooKeeper server by its host: `leader`, `follower` or `observer`.
@@ -303,8 +303,8 @@ impl UserHosts {
     /// Waits until `haadmin -getServiceState` names that state.
     pub fn await_state(&self, id: &str, state: &str) -> Result<()> {
         let waited = wait_until(&format!("{id} to be {state}"), LIMIT, || {
-            let said = self.client.haadmin(&["-getServiceState", id])?;
-            ensure!(said.contains(state), "it is {said}");
+            let printed = self.client.haadmin(&["-getServiceState", id])?;
+            ensure!(printed.contains(state), "it is {printed}");
             Ok(Some(()))
         });
         waited.map_err(|error| self.explain(error))

@@ -115,14 +115,14 @@ impl HdfsClient {
     /// Runs `hdfs haadmin -failover <from> <to>`, again as long as the controller of `to` has not
     /// asked a NameNode for its health since that one started.
     pub fn fail_over(&self, from: &str, to: &str) -> Result<()> {
-        let said =
+        let output =
             wait_until("a controller that knows its NameNode", HEALTHY_LIMIT, || {
                 match self.haadmin(&["-failover", from, to]) {
                     Err(refused) if is_not_healthy_yet(&refused) => Err(refused),
-                    said => Ok(Some(said)),
+                    output => Ok(Some(output)),
                 }
             })??;
-        ensure!(said.contains("successful"), "-failover {from} {to}: {said}");
+        ensure!(output.contains("successful"), "-failover {from} {to}: {output}");
         Ok(())
     }
 
@@ -130,7 +130,7 @@ impl HdfsClient {
     pub fn mkdirs(&self, uri: &str, path: &str) -> Result<()> {
         match self.call(&["mkdirs", uri, path])?.as_str() {
             "true" => Ok(()),
-            said => bail!("mkdirs {path}: {said}"),
+            output => bail!("mkdirs {path}: {output}"),
         }
     }
 
@@ -141,9 +141,9 @@ impl HdfsClient {
 
     /// Returns `first last count` of the transactions Hadoop reads in an edit log file.
     pub fn read_segment(&self, file: &Path) -> Result<(u64, u64, u64)> {
-        let said = self.call(&["segment", &file.display().to_string()])?;
-        let numbers: Vec<u64> = said.split(' ').map(str::parse).collect::<Result<_, _>>()?;
-        let [first, last, count] = numbers[..] else { bail!("{said}") };
+        let output = self.call(&["segment", &file.display().to_string()])?;
+        let numbers: Vec<u64> = output.split(' ').map(str::parse).collect::<Result<_, _>>()?;
+        let [first, last, count] = numbers[..] else { bail!("{output}") };
         Ok((first, last, count))
     }
 
@@ -167,7 +167,7 @@ impl HdfsClient {
         })?;
         let text = unescape(&line);
         match text.split_once(' ') {
-            Some(("OK", said)) => Ok(said.to_owned()),
+            Some(("OK", output)) => Ok(output.to_owned()),
             _ => bail!("`{question}`: {text}"),
         }
     }
@@ -209,8 +209,8 @@ impl Sessions {
         let mut command = java(&Launcher::here(), &conf_dir, DRIVER)?;
         command.arg("sessions");
         let (daemon, _, stdout) = Daemon::spawn_piped("client", command, &folder.join("log"))?;
-        let said = lines_of(stdout).recv_timeout(ANSWER_LIMIT);
-        let port = said.ok().and_then(|line| line.strip_prefix("OK ")?.parse().ok());
+        let output = lines_of(stdout).recv_timeout(ANSWER_LIMIT);
+        let port = output.ok().and_then(|line| line.strip_prefix("OK ")?.parse().ok());
         let port = port.ok_or_else(|| daemon.explain(anyhow!("the client names no port")))?;
         Ok(Self { daemon, address: SocketAddrV4::new(Ipv4Addr::LOCALHOST, port) })
     }

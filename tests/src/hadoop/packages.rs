@@ -100,8 +100,8 @@ pub(super) fn run(mut command: Command, program: &str, package: &str) -> Result<
         Err(error) => return Err(error).with_context(|| format!("run {program}")),
     };
     if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stdout);
-        bail!("{program}: {}\n{said}{}", output.status, String::from_utf8_lossy(&output.stderr));
+        let printed = String::from_utf8_lossy(&output.stdout);
+        bail!("{program}: {}\n{printed}{}", output.status, String::from_utf8_lossy(&output.stderr));
     }
     Ok(())
 }

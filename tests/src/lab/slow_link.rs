@@ -81,11 +81,11 @@ impl SlowLink {
         let thread = spawn(move || {
             let queue = open(&namespace);
             let waiting = queue.map(|queue| Waiting::new(queue, delay_ms, seed));
-            let (queue, said) = match waiting {
+            let (queue, output) = match waiting {
                 Ok(waiting) => (Some(waiting), Ok(())),
                 Err(error) => (None, Err(error)),
             };
-            let _ = opened.send(said);
+            let _ = opened.send(output);
             if let Some(mut waiting) = queue
                 && let Err(error) = waiting.carry(&until)
             {

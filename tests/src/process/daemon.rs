@@ -70,16 +70,16 @@ impl Daemon {
         let before = std::fs::read_to_string(&self.log)?.len();
         self.signal(Signal::USR2)?;
         let what = format!("{} to be replaced", self.name);
-        let said = wait_until(&what, limit, || {
+        let output = wait_until(&what, limit, || {
             let log = std::fs::read_to_string(&self.log)?;
             let mut lines = log[before..].split_inclusive('\n').filter(|line| line.ends_with('\n'));
             Ok(lines.find(|line| line.contains(REPLACED)).map(str::to_owned))
         });
-        let said = said.map_err(|error| self.explain(error))?;
-        let pid = said.split_once(REPLACED).and_then(|(_, rest)| rest.split_once(':'));
+        let output = output.map_err(|error| self.explain(error))?;
+        let pid = output.split_once(REPLACED).and_then(|(_, rest)| rest.split_once(':'));
         let pid = pid.context("no pid")?.0.parse()?;
         self.successor = Some(Pid::from_raw(pid).context("no pid")?);
-        Ok(said.trim_end().to_owned())
+        Ok(output.trim_end().to_owned())
     }
 
     /// Sends `signal` to the process.

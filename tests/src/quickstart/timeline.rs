@@ -18,11 +18,11 @@ impl Timeline {
         ensure!(record.outcome.is_activated(), "the failover failed: {:?}", record.outcome);
         let phases = &record.phases;
         let active = record.at_ms;
-        let told = back(active, phases.transition_ms, "transition")?;
-        let fenced = back(told, phases.breadcrumb_ms, "breadcrumb")?;
+        let promoted = back(active, phases.transition_ms, "transition")?;
+        let fenced = back(promoted, phases.breadcrumb_ms, "breadcrumb")?;
         let locked = back(fenced, phases.fence_ms, "fencing")?;
         // No NameNode could acknowledge anything between its end and this.
-        let acked = acked.iter().copied().find(|at| *at >= told);
+        let acked = acked.iter().copied().find(|at| *at >= promoted);
         let detected = detected_in(log, killed)?;
         let since = |at: u64| at.saturating_sub(killed);
         let steps = vec![
@@ -30,7 +30,7 @@ impl Timeline {
             ("its controller has noticed, and gives up the lock", detected),
             ("the standby's controller holds the lock", since(locked)),
             ("sshfence has made sure that the old active is gone", since(fenced)),
-            ("the breadcrumb is written, the standby told to become active", since(told)),
+            ("the breadcrumb is written, the standby told to become active", since(promoted)),
             ("it is active", since(active)),
             (
                 "a client's first write is acknowledged",
@@ -76,10 +76,13 @@ impl fmt::Display for Timeline {
             writeln!(f, "  {:>10}  {took:>9}  {step}", format!("{at} ms"))?;
             last = *at;
         }
-        if let [.., (_, told), (_, active), (_, acked)] = self.steps.as_slice() {
-            let (namenode, client) = (active - told.min(active), acked - active.min(acked));
+        if let [.., (_, promoted), (_, active), (_, acked)] = self.steps.as_slice() {
+            let (namenode, client) = (active - promoted.min(active), acked - active.min(acked));
             let parts = "ms by the controllers,";
-            write!(f, "  {told} {parts} {namenode} ms by the NameNode, {client} ms by the client")?;
+            write!(
+                f,
+                "  {promoted} {parts} {namenode} ms by the NameNode, {client} ms by the client"
+            )?;
             writeln!(f, " until it tried again")?;
         }
         Ok(())

@@ -100,8 +100,8 @@ impl Tour {
         say("waiting until nn1 is out of safe mode");
         wait_until("nn1 to leave safe mode", SAFE_MODE_LIMIT, || {
             let client = self.hosts.client();
-            let said = client.dfsadmin(&["-fs", "hdfs://nn01:8020", "-safemode", "get"])?;
-            Ok(said.contains("OFF").then_some(()))
+            let output = client.dfsadmin(&["-fs", "hdfs://nn01:8020", "-safemode", "get"])?;
+            Ok(output.contains("OFF").then_some(()))
         })?;
         let commands = Commands::write(&self.folder, &self.hosts)?;
         println!("\nEverything is left running; `scripts/quickstart --stop` ends it.\n");
@@ -174,16 +174,16 @@ impl Tour {
         let file = self.folder.join("file");
         let bytes: Vec<u8> = (0..FILE_BYTES).map(|at| (at % 251) as u8).collect();
         fs::write(&file, bytes)?;
-        let said = self.hosts.client().dfs(&["-put", &file.display().to_string(), FILE])?;
-        ensure!(said.is_empty(), "hdfs dfs -put: {said}");
+        let output = self.hosts.client().dfs(&["-put", &file.display().to_string(), FILE])?;
+        ensure!(output.is_empty(), "hdfs dfs -put: {output}");
         say(&format!("hdfs dfs -put: {FILE}, {} MiB, is on the DataNode", FILE_BYTES >> 20));
         Ok(file)
     }
 
     fn timeline(&self, load: &Load, killed: u64) -> Result<Timeline> {
         let record = wait_until("the failover in the history", RECORD_LIMIT, || {
-            let said = self.hosts.tool_output("client", "zkfc-rs", &["history", "--json"])?;
-            let mut history: serde_json::Value = serde_json::from_str(&said)?;
+            let output = self.hosts.tool_output("client", "zkfc-rs", &["history", "--json"])?;
+            let mut history: serde_json::Value = serde_json::from_str(&output)?;
             let latest = history.pointer_mut("/nameservices/0/failovers/0");
             let latest = latest.context("no failover is recorded")?.take();
             let record: FailoverRecord = serde_json::from_value(latest)?;
@@ -198,8 +198,8 @@ impl Tour {
         load.ensure_all_there(URI)?;
         say(&format!("all {} acknowledged operations are there", load.acked()?));
         let read = self.folder.join("read");
-        let said = self.hosts.client().dfs(&["-get", FILE, &read.display().to_string()])?;
-        ensure!(said.is_empty(), "hdfs dfs -get: {said}");
+        let output = self.hosts.client().dfs(&["-get", FILE, &read.display().to_string()])?;
+        ensure!(output.is_empty(), "hdfs dfs -get: {output}");
         ensure!(fs::read(&read)? == fs::read(file)?, "{FILE} is not what was written");
         say(&format!("{FILE} reads as it was written"));
         self.hosts.client().dfsadmin(&["-fs", "hdfs://nn02:8020", "-rollEdits"])?;

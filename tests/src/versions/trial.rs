@@ -283,8 +283,8 @@ impl Upgrade {
         let client = self.trial.cluster.client()?;
         client.dfsadmin(&["-rollingUpgrade", "prepare"])?;
         wait_until("the image for a rollback", PREPARED_LIMIT, || {
-            let said = client.dfsadmin(&["-rollingUpgrade", "query"])?;
-            Ok(said.contains("Proceed with rolling upgrade").then_some(()))
+            let output = client.dfsadmin(&["-rollingUpgrade", "query"])?;
+            Ok(output.contains("Proceed with rolling upgrade").then_some(()))
         })
     }
 
@@ -304,8 +304,8 @@ impl Upgrade {
     }
 
     fn finalize(&mut self) -> Result<()> {
-        let said = self.trial.cluster.client()?.dfsadmin(&["-rollingUpgrade", "finalize"])?;
-        ensure!(said.contains("finalized"), "dfsadmin said {said}");
+        let output = self.trial.cluster.client()?.dfsadmin(&["-rollingUpgrade", "finalize"])?;
+        ensure!(output.contains("finalized"), "dfsadmin said {output}");
         self.trial.fail_over()
     }
 }

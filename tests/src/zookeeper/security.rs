@@ -60,8 +60,8 @@ impl Authority {
 
 fn run(command: &mut Command) -> Result<()> {
     let output = command.output().context("openssl is missing: run scripts/prepare")?;
-    let said = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "{command:?}: {}\n{said}", output.status);
+    let text = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "{command:?}: {}\n{text}", output.status);
     Ok(())
 }
 

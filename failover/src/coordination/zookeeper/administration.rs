@@ -189,7 +189,7 @@ mod tests {
 
     #[test]
     fn a_missing_root_is_named_and_not_what_is_below_it() {
-        let told = without_root("/hadoop-ha", "/prod").to_string();
-        assert!(told.starts_with("cannot create /prod/hadoop-ha: /prod, the path"), "{told}");
+        let message = without_root("/hadoop-ha", "/prod").to_string();
+        assert!(message.starts_with("cannot create /prod/hadoop-ha: /prod, the path"), "{message}");
     }
 }

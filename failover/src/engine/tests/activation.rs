@@ -28,7 +28,7 @@ fn fc_038_this_nodes_breadcrumb_needs_no_fencing_whatever_its_bytes() {
     for (own, text) in [(node("nn1"), "names this node:"), (other_port, "in another spelling")] {
         let mut sim = Sim::joining();
         sim.created(Ok(()));
-        sim.crumb(Ok(Some(crumb(&own, 3)))).does(["write crumb 3"]).says(text);
+        sim.crumb(Ok(Some(crumb(&own, 3)))).does(["write crumb 3"]).logs(text);
     }
 }
 
@@ -38,27 +38,27 @@ fn a_node_of_the_same_name_on_another_host_is_looked_into() {
     let looking = || {
         let mut sim = Sim::joining();
         sim.created(Ok(()));
-        sim.crumb(Ok(Some(crumb(&moved, 3)))).does(["fence ns1/nn1"]).says("is this host");
+        sim.crumb(Ok(Some(crumb(&moved, 3)))).does(["fence ns1/nn1"]).logs("is this host");
         sim
     };
-    looking().fenced(FenceOutcome::Ourselves).does(["write crumb 3"]).says("in another spelling");
+    looking().fenced(FenceOutcome::Ourselves).does(["write crumb 3"]).logs("in another spelling");
     let mut elsewhere = looking();
     elsewhere.fenced(FenceOutcome::Mismatched("another host".to_owned()));
-    elsewhere.does(["close 0", "Rejoin in 1000 ms"]).says("confirm-fenced");
+    elsewhere.does(["close 0", "Rejoin in 1000 ms"]).logs("confirm-fenced");
     elsewhere.on(Event::ConfirmFenced {
         request: RequestId(1),
         node: moved.id.clone(),
         caller: "ann".to_owned(),
     });
-    elsewhere.says("counts as fenced");
+    elsewhere.logs("counts as fenced");
 }
 
 #[test]
 fn fc_039_a_foreign_breadcrumb_is_fenced_and_replaced_by_its_version() {
     let mut sim = Sim::fencing();
-    sim.says("the breadcrumb names ns1/nn2 at nn2.example.com:8020: fencing it before");
+    sim.logs("the breadcrumb names ns1/nn2 at nn2.example.com:8020: fencing it before");
     sim.fenced(FenceOutcome::Fenced { by: "sshfence".to_owned() }).does(["write crumb 4"]);
-    sim.says("fenced ns1/nn2 at nn2.example.com:8020 by sshfence");
+    sim.logs("fenced ns1/nn2 at nn2.example.com:8020 by sshfence");
     sim.wrote(Ok(())).does(["to active"]);
 }
 
@@ -66,7 +66,7 @@ fn fc_039_a_foreign_breadcrumb_is_fenced_and_replaced_by_its_version() {
 fn an_old_active_that_is_standby_or_observer_needs_no_force() {
     for state in [ServiceState::Standby, ServiceState::Observer] {
         let mut sim = Sim::fencing();
-        sim.fenced(FenceOutcome::Harmless(state)).does(["write crumb 4"]).says("no need to fence");
+        sim.fenced(FenceOutcome::Harmless(state)).does(["write crumb 4"]).logs("no need to fence");
     }
 }
 
@@ -74,7 +74,7 @@ fn an_old_active_that_is_standby_or_observer_needs_no_force() {
 fn fc_042_failed_fencing_frees_the_lock_and_is_tried_again() {
     let mut sim = Sim::fencing();
     sim.fenced(fails("no route")).does(["close 0", "Rejoin in 1000 ms"]);
-    sim.says("could not fence ns1/nn2 at nn2.example.com:8020 (attempt 1): no route");
+    sim.logs("could not fence ns1/nn2 at nn2.example.com:8020 (attempt 1): no route");
     fences_again(&mut sim, SECOND);
     sim.does(["fence ns1/nn2"]);
 }
@@ -84,8 +84,8 @@ fn a_dead_host_is_said_to_be_stuck_once() {
     let mut sim = Sim::fencing();
     for attempt in 1..=5 {
         sim.fenced(fails("no route"));
-        let stuck = sim.said.iter().filter(|line| line.contains("FAILOVER STUCK for 2000 ms"));
-        assert_eq!(stuck.count(), usize::from(attempt == 3), "{:?}", sim.said);
+        let stuck = sim.logged.iter().filter(|line| line.contains("FAILOVER STUCK for 2000 ms"));
+        assert_eq!(stuck.count(), usize::from(attempt == 3), "{:?}", sim.logged);
         fences_again(&mut sim, SECOND);
     }
     let stuck = sim.controller.status().stuck.unwrap();
@@ -98,10 +98,10 @@ fn a_dead_host_is_said_to_be_stuck_once() {
 fn a_starting_old_active_is_not_forced_before_it_had_its_time() {
     let mut sim = Sim::fencing();
     sim.fenced(FenceOutcome::StillStarting).does(["close 0", "Rejoin in 1000 ms"]);
-    sim.says("no force for another 60000 ms");
+    sim.logs("no force for another 60000 ms");
     fences_again(&mut sim, SECOND);
     sim.does(["fence ns1/nn2"]);
-    sim.fenced(FenceOutcome::StillStarting).says("no force for another 59000 ms");
+    sim.fenced(FenceOutcome::StillStarting).logs("no force for another 59000 ms");
     fences_again(&mut sim, Duration::from_secs(60));
     sim.does(["fence ns1/nn2 by force"]);
 }
@@ -111,7 +111,7 @@ fn a_node_that_is_not_configured_any_more_is_fenced_too() {
     let mut sim = Sim::joining();
     sim.created(Ok(()));
     sim.crumb(Ok(Some(crumb(&node("nn9"), 1)))).does(["fence ns1/nn9"]);
-    sim.fenced(fails("no route")).says("could not fence ns1/nn9 at nn9.example.com:8020");
+    sim.fenced(fails("no route")).logs("could not fence ns1/nn9 at nn9.example.com:8020");
 }
 
 #[test]
@@ -120,14 +120,14 @@ fn a_breadcrumb_that_fits_nothing_says_what_and_backs_off() {
     let mut sim = Sim::joining();
     for seconds in [1, 2, 4, 8, 16, 30, 30] {
         sim.created(Ok(()));
-        sim.crumb(Ok(Some(junk.clone()))).says("these bytes name no NameNode");
+        sim.crumb(Ok(Some(junk.clone()))).logs("these bytes name no NameNode");
         assert_eq!(sim.did[1], format!("Rejoin in {seconds}000 ms"));
         sim.rings(Timer::Rejoin, Duration::from_secs(seconds));
         sim.opened(false);
     }
     let mut sim = Sim::fencing();
     sim.fenced(FenceOutcome::Mismatched("10.0.0.2 is configured, 10.0.0.3 is there".to_owned()));
-    sim.says("10.0.0.2 is configured, 10.0.0.3 is there").does(["close 0", "Rejoin in 1000 ms"]);
+    sim.logs("10.0.0.2 is configured, 10.0.0.3 is there").does(["close 0", "Rejoin in 1000 ms"]);
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn breadcrumb_calls_are_repeated_after_lost_connections_only() {
         sim.created(Ok(()));
         sim.crumb(Ok(None));
         sim.wrote(Err(fault)).does(["close 0", "Rejoin in 1000 ms"]);
-        sim.says("cannot read or write the breadcrumb");
+        sim.logs("cannot read or write the breadcrumb");
     }
 }
 
@@ -163,9 +163,9 @@ fn fc_021_an_outage_during_an_activation_costs_no_session() {
 #[test]
 fn fc_040_fc_041_a_failed_activation_frees_the_lock_and_makes_the_node_standby() {
     let mut sim = Sim::promoting();
-    sim.told(Err("safe mode")).does(["close 0", "Rejoin in 1000 ms", "to standby"]);
-    sim.says("did not become active: safe mode").is(ElectorState::Init);
-    sim.told(Ok(())).does([]);
+    sim.transitioned(Err("safe mode")).does(["close 0", "Rejoin in 1000 ms", "to standby"]);
+    sim.logs("did not become active: safe mode").is(ElectorState::Init);
+    sim.transitioned(Ok(())).does([]);
     sim.rings(Timer::Rejoin, SECOND).does(["open 1"]);
 }
 
@@ -177,8 +177,10 @@ fn what_comes_during_an_activation_waits_in_order() {
     sim.on(Event::CedeActive { request: RequestId(1), period_ms: 500, caller: "nn2".to_owned() });
     sim.does([]);
     sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks"]);
-    sim.told(Ok(())).does(["stat", "to standby"]).says("asks this node to leave the election");
-    sim.told(Ok(())).does(["read crumb"]);
+    sim.transitioned(Ok(()))
+        .does(["stat", "to standby"])
+        .logs("asks this node to leave the election");
+    sim.transitioned(Ok(())).does(["read crumb"]);
     sim.crumb(Ok(Some(crumb(&node("nn1"), 0)))).does(["delete crumb 0"]);
     sim.deleted(Ok(()));
     sim.does(["close 0", "Recheck in 500 ms", "reply", "Recheck in 500 ms"]);

@@ -17,17 +17,17 @@ fn after_loss(mut sim: Sim) -> Sim {
 #[test]
 fn the_controller_of_the_active_namenode_brings_the_lock_back() {
     let mut sim = after_loss(Sim::active());
-    sim.does(["restore"]).says("this NameNode is active");
+    sim.does(["restore"]).logs("this NameNode is active");
     sim.restored(Ok(())).does(["read crumb"]);
     sim.crumb(Ok(Some(crumb(&node("nn1"), 0)))).does(["write crumb 0"]);
     sim.wrote(Ok(())).does(["to active"]);
-    sim.told(Ok(())).is(ElectorState::Active);
+    sim.transitioned(Ok(())).is(ElectorState::Active);
 }
 
 #[test]
 fn one_that_cannot_be_sure_waits() {
     let mut refused = after_loss(Sim::active());
-    refused.restored(Err(LockError::NoNode)).does(["RetryLock in 1000 ms"]).says("-formatZK");
+    refused.restored(Err(LockError::NoNode)).does(["RetryLock in 1000 ms"]).logs("-formatZK");
     let mut ill = Sim::active();
     ill.on(Event::Health(Health::Unhealthy));
     ill.on(Event::Health(Health::Healthy)).does(["open 1"]);
@@ -39,7 +39,7 @@ fn one_that_cannot_be_sure_waits() {
 fn a_standby_waits_for_a_holder_or_an_operator() {
     let mut sim = after_loss(Sim::standby());
     for (seconds, next) in [(1, 2), (2, 4), (4, 8)] {
-        sim.says("waiting for the controller of the active NameNode");
+        sim.logs("waiting for the controller of the active NameNode");
         sim.rings(Timer::RetryLock, SECOND * seconds).does(["stat"]);
         sim.owner(Ok(None)).does(["create"]);
         sim.created(Err(LockError::NoNode)).does([&format!("RetryLock in {next}000 ms")]);
@@ -54,11 +54,11 @@ fn without_a_breadcrumb_the_lock_is_left_to_an_active_namenode() {
     let mut sim = Sim::joining();
     sim.created(Ok(()));
     sim.answer("read crumb", Answer::Breadcrumb(Ok(None))).does(["find active"]);
-    sim.found(Some("nn2")).does(["close 0", "Rejoin in 1000 ms"]).says("Start that");
+    sim.found(Some("nn2")).does(["close 0", "Rejoin in 1000 ms"]).logs("Start that");
     sim.rings(Timer::Rejoin, SECOND);
     sim.opened(false);
     sim.created(Ok(()));
-    sim.crumb(Ok(None)).does(["write crumb"]).says("no previous active to fence");
+    sim.crumb(Ok(None)).does(["write crumb"]).logs("no previous active to fence");
 }
 
 #[test]

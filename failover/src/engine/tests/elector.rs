@@ -16,7 +16,7 @@ fn loses<T>() -> Result<T, LockError> {
 fn fc_056_healthy_joins() {
     Sim::init().on(Event::Reported(ServiceState::Standby)).does([]);
     let mut sim = Sim::joining();
-    sim.does(["create"]).says("joining the election").is(ElectorState::Init);
+    sim.does(["create"]).logs("joining the election").is(ElectorState::Init);
 }
 
 #[test]
@@ -29,17 +29,17 @@ fn fc_034_a_second_join_is_nothing() {
             period_ms: 0,
             caller: "x".to_owned(),
         });
-        sim.does(["reply"]).says("in the election already").is(before);
+        sim.does(["reply"]).logs("in the election already").is(before);
     }
 }
 
 #[test]
 fn fc_023_the_chain_of_an_activation() {
     let mut sim = Sim::joining();
-    sim.created(Ok(())).does(["read crumb"]).says("took the lock");
-    sim.crumb(Ok(None)).does(["write crumb"]).says("no previous active to fence");
+    sim.created(Ok(())).does(["read crumb"]).logs("took the lock");
+    sim.crumb(Ok(None)).does(["write crumb"]).logs("no previous active to fence");
     sim.wrote(Ok(())).does(["to active"]).is(ElectorState::Init);
-    sim.told(Ok(())).does(["stat"]).says("is active").is(ElectorState::Active);
+    sim.transitioned(Ok(())).does(["stat"]).logs("is active").is(ElectorState::Active);
     sim.owner(Ok(Some(US))).does([]).is(ElectorState::Active);
 }
 
@@ -47,8 +47,8 @@ fn fc_023_the_chain_of_an_activation() {
 fn fc_024_an_existing_lock_makes_standby() {
     let mut sim = Sim::joining();
     sim.created(Err(LockError::NodeExists)).does(["to standby", "stat"]);
-    sim.says("another node holds the lock").is(ElectorState::Standby);
-    sim.told(Ok(())).says("the NameNode is standby");
+    sim.logs("another node holds the lock").is(ElectorState::Standby);
+    sim.transitioned(Ok(())).logs("the NameNode is standby");
     sim.owner(Ok(Some(OTHER))).does([]).is(ElectorState::Standby);
 }
 
@@ -58,7 +58,7 @@ fn fc_020_create_is_repeated_and_then_looked_at_later() {
     for _ in 0..3 {
         sim.created(loses()).does(["create"]);
     }
-    sim.created(loses()).does(["RetryLock in 1000 ms"]).says("cannot see who holds the lock");
+    sim.created(loses()).does(["RetryLock in 1000 ms"]).logs("cannot see who holds the lock");
     sim.rings(Timer::RetryLock, Duration::from_secs(1)).does(["stat"]);
     for _ in 0..3 {
         sim.owner(loses()).does(["stat"]);
@@ -71,7 +71,7 @@ fn fc_025_the_lock_of_a_lost_answer_is_ours() {
     let mut sim = Sim::joining();
     sim.created(loses());
     sim.created(Err(LockError::NodeExists)).does(["stat"]).is(ElectorState::Init);
-    sim.owner(Ok(Some(US))).does(["read crumb"]).says("the lock is ours");
+    sim.owner(Ok(Some(US))).does(["read crumb"]).logs("the lock is ours");
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn fc_026_after_a_lost_answer_another_may_have_it() {
 fn fc_054_other_answers_end_the_process() {
     for fault in [LockError::NoAuth, LockError::Other("x".to_owned())] {
         let mut sim = Sim::joining();
-        sim.created(Err(fault.clone())).does(["close 0", "exit 1"]).says("cannot continue");
+        sim.created(Err(fault.clone())).does(["close 0", "exit 1"]).logs("cannot continue");
         let mut sim = Sim::neutral();
         sim.session(SessionEvent::Connected);
         sim.owner(Err(fault)).does(["close 0", "exit 1"]);
@@ -120,7 +120,7 @@ fn the_owner_decides_in_every_state() {
 fn fc_027_a_missing_lock_is_created() {
     let mut sim = Sim::neutral();
     sim.session(SessionEvent::Connected);
-    sim.owner(Ok(None)).does(["create"]).says("the lock is free").is(ElectorState::Neutral);
+    sim.owner(Ok(None)).does(["create"]).logs("the lock is free").is(ElectorState::Neutral);
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn fc_029_reconnected_as_owner_writes_and_promotes_again() {
     sim.owner(Ok(Some(US))).does(["read crumb"]);
     sim.crumb(Ok(Some(super::crumb(&super::node("nn1"), 7)))).does(["write crumb 7"]);
     sim.wrote(Ok(())).does(["to active"]);
-    sim.told(Ok(())).is(ElectorState::Active);
+    sim.transitioned(Ok(())).is(ElectorState::Active);
 }
 
 #[test]
@@ -168,7 +168,7 @@ fn fc_019_an_outage_is_waited_for_with_a_back_off() {
     sim.session(SessionEvent::Expired);
     for (seconds, session) in [(1, 2), (2, 3), (4, 4), (8, 5), (16, 6), (30, 7), (30, 8)] {
         sim.not_opened().does([&format!("Reopen in {seconds}000 ms")]);
-        sim.says("out of the election, next try");
+        sim.logs("out of the election, next try");
         sim.rings(Timer::Reopen, Duration::from_secs(seconds)).does([&format!("open {session}")]);
     }
     sim.opened(false).does(["create"]);
@@ -201,9 +201,9 @@ fn fc_033_changed_data_is_looked_at() {
 fn fc_022_what_belongs_to_an_old_session_is_dropped() {
     let mut sim = Sim::joining();
     sim.session(SessionEvent::Expired);
-    sim.created(Ok(())).does([]).says("ignored a late answer");
+    sim.created(Ok(())).does([]).logs("ignored a late answer");
     sim.on(Event::Session(SessionSeq::FIRST, SessionEvent::LockDeleted)).does([]);
-    sim.says("old session");
+    sim.logs("old session");
     let contact = sim.now;
     sim.on(Event::SessionOpened {
         session: SessionSeq::FIRST,
@@ -219,13 +219,13 @@ fn fc_022_what_belongs_to_an_old_session_is_dropped() {
 fn fc_037_quit_frees_the_lock_and_keeps_the_breadcrumb() {
     let mut sim = Sim::active();
     sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks", "close 0"]);
-    sim.says("the next active fences this node").is(ElectorState::Init);
+    sim.logs("the next active fences this node").is(ElectorState::Init);
 }
 
 #[test]
 fn a_resumed_session_that_holds_the_lock_costs_no_failover() {
     let mut sim = Sim::init();
-    sim.opened(true).says("resumed ZooKeeper session 0x1");
+    sim.opened(true).logs("resumed ZooKeeper session 0x1");
     sim.on(Event::Reported(ServiceState::Active));
     sim.on(Event::Health(Health::Healthy)).does(["stat"]);
     sim.owner(Ok(Some(US))).does(["read crumb"]);
@@ -265,7 +265,7 @@ fn looking() -> [Sim; 3] {
 #[test]
 fn fc_032_the_winner_of_the_race_activates_from_every_state() {
     for (mut sim, state) in racing() {
-        sim.is(state).created(Ok(())).does(["read crumb"]).says("took the lock").is(state);
+        sim.is(state).created(Ok(())).does(["read crumb"]).logs("took the lock").is(state);
     }
 }
 

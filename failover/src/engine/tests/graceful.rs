@@ -33,7 +33,7 @@ fn waiting() -> Sim {
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.does(["Graceful in 70000 ms", "cede ns1/nn3 10000", "CedePeers in 5000 ms"]);
     sim.ceded("nn3", Ok(())).does(["cede ns1/nn2 10000"]);
-    sim.ceded("nn2", Ok(())).does([]).says("ns1/nn2 has left the election");
+    sim.ceded("nn2", Ok(())).does([]).logs("ns1/nn2 has left the election");
     sim.session(SessionEvent::LockDeleted).does(["create"]);
     sim.created(Ok(()));
     sim.crumb(Ok(None));
@@ -44,18 +44,18 @@ fn waiting() -> Sim {
 #[test]
 fn fc_076_fc_077_fc_080_others_cede_first_the_active_last_and_all_come_back() {
     let mut sim = waiting();
-    sim.told(Ok(())).says("graceful failover done").is(ElectorState::Active);
+    sim.transitioned(Ok(())).logs("graceful failover done").is(ElectorState::Active);
     sim.does(["cede ns1/nn3 -1", "cede ns1/nn2 -1", "reply", "stat"]);
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
     sim.ceded("nn3", Ok(())).does([]);
-    assert!(sim.said.is_empty());
+    assert!(sim.logged.is_empty());
 }
 
 #[test]
 fn fc_073_an_active_node_answers_at_once() {
     let mut sim = Sim::active();
     sim.on(ask(1));
-    sim.lock_data(Ok(Some(data("nn1")))).does(["reply"]).says("active already");
+    sim.lock_data(Ok(Some(data("nn1")))).does(["reply"]).logs("active already");
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
 }
 
@@ -91,7 +91,7 @@ fn a_pause_allows_a_planned_failover_and_nothing_after_it() {
             assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
             sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks"]).is(ElectorState::Active);
         } else {
-            sim.does([]).says("paused");
+            sim.does([]).logs("paused");
         }
     }
 }
@@ -100,7 +100,7 @@ fn a_pause_allows_a_planned_failover_and_nothing_after_it() {
 fn a_paused_node_that_has_ceded_still_learns_of_the_end_of_the_pause() {
     let mut sim = paused(Sim::standby());
     sim.on(Event::CedeActive { request: RequestId(1), period_ms: 500, caller: "nn2".to_owned() });
-    sim.told(Ok(())).does(["close 0", "open 1", "reply"]);
+    sim.transitioned(Ok(())).does(["close 0", "open 1", "reply"]);
     sim.opened(false).does([]);
 }
 
@@ -146,18 +146,18 @@ fn other_controllers_may_be_down_or_silent() {
     let mut sim = Sim::standby();
     sim.on(ask(1));
     sim.lock_data(Ok(Some(data("nn2"))));
-    sim.ceded("nn3", Err(down())).does(["cede ns1/nn2 10000"]).says("continuing without ns1/nn3");
+    sim.ceded("nn3", Err(down())).does(["cede ns1/nn2 10000"]).logs("continuing without ns1/nn3");
     let mut sim = Sim::standby();
     sim.on(ask(1));
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.rings(Timer::CedePeers, Duration::from_secs(5)).does(["cede ns1/nn2 10000"]);
-    sim.says("no answer in time");
+    sim.logs("no answer in time");
 }
 
 #[test]
 fn fc_079_a_failed_activation_is_answered_with_its_cause() {
     let mut sim = waiting();
-    sim.told(Err("disk full"));
+    sim.transitioned(Err("disk full"));
     refused(&sim, "ServiceFailedException: ns1/nn1 could not become active: disk full");
 }
 
@@ -181,7 +181,7 @@ fn sickness_and_time_end_the_wait() {
 fn a_second_caller_gets_the_answer_of_the_first() {
     let mut sim = waiting();
     sim.on(ask(2)).does([]);
-    sim.told(Ok(()));
+    sim.transitioned(Ok(()));
     assert_eq!(sim.replies, [(RequestId(1), Ok(())), (RequestId(2), Ok(()))]);
 }
 
@@ -189,7 +189,7 @@ fn a_second_caller_gets_the_answer_of_the_first() {
 fn a_node_without_a_session_opens_one_and_its_own_ban_is_lifted() {
     let mut sim = Sim::standby();
     sim.on(Event::CedeActive { request: RequestId(9), period_ms: 60_000, caller: "x".to_owned() });
-    sim.told(Ok(()));
+    sim.transitioned(Ok(()));
     sim.on(ask(1)).does(["Graceful in 70000 ms", "open 1"]);
     sim.opened(false).does(["read lock"]);
     sim.lock_data(Ok(Some(data("nn2"))));

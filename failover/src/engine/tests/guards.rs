@@ -16,7 +16,7 @@ fn no_breadcrumb_without_a_lease() {
     let mut sim = Sim::fencing();
     sim.is_cut_off(seconds(9));
     sim.fenced(FenceOutcome::Fenced { by: "x".to_owned() }).does(["stat"]);
-    sim.says("ZooKeeper has not confirmed the session for too long").is(ElectorState::Neutral);
+    sim.logs("ZooKeeper has not confirmed the session for too long").is(ElectorState::Neutral);
     sim.contact();
     sim.owner(Ok(Some(US))).does(["read crumb"]);
 }
@@ -41,7 +41,7 @@ fn long_fencing_keeps_the_lease_while_the_ensemble_answers() {
 fn a_lease_that_ends_while_promoting_is_undone_at_once() {
     let mut sim = Sim::promoting();
     sim.is_cut_off(seconds(9));
-    sim.told(Ok(())).does(["to standby", "stat"]).says("the lock was lost while");
+    sim.transitioned(Ok(())).does(["to standby", "stat"]).logs("the lock was lost while");
     sim.is(ElectorState::Neutral);
 }
 
@@ -52,7 +52,7 @@ fn a_session_that_ends_while_promoting_is_undone_at_once() {
     sim.opened(false).does(["create"]);
     sim.created(Err(LockError::NodeExists)).does([]);
     sim.answer_active(Ok(())).does(["to standby", "stat"]);
-    sim.told(Ok(()));
+    sim.transitioned(Ok(()));
     sim.does(["to standby"]).is(ElectorState::Standby);
 }
 
@@ -60,8 +60,8 @@ fn a_session_that_ends_while_promoting_is_undone_at_once() {
 fn a_session_that_ends_while_fencing_ends_the_fencing() {
     let mut sim = Sim::fencing();
     sim.session(SessionEvent::Expired).does(["close 0", "abort fence", "open 1"]);
-    sim.says("gave up fencing ns1/nn2");
-    sim.fenced(FenceOutcome::Fenced { by: "x".to_owned() }).does([]).says("late answer");
+    sim.logs("gave up fencing ns1/nn2");
+    sim.fenced(FenceOutcome::Fenced { by: "x".to_owned() }).does([]).logs("late answer");
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn a_stalled_process_is_neutral_before_anything_else() {
         sim.on(Event::Tick).does([]);
         sim.now = sim.now.after(seconds(4));
         sim.on(Event::Reported(ServiceState::Active)).does(["stat"]);
-        sim.says("stood still for 4000 ms").is(ElectorState::Neutral);
+        sim.logs("stood still for 4000 ms").is(ElectorState::Neutral);
         sim.owner(Ok(Some(OTHER))).does(["to standby"]);
     }
     let mut sim = Sim::fencing();
@@ -83,7 +83,7 @@ fn a_stalled_process_is_neutral_before_anything_else() {
 #[test]
 fn a_lock_held_by_another_after_promotion_makes_the_node_standby() {
     let mut sim = Sim::promoting();
-    sim.told(Ok(())).does(["stat"]);
+    sim.transitioned(Ok(())).does(["stat"]);
     sim.owner(Ok(Some(OTHER))).does(["to standby"]).is(ElectorState::Standby);
 }
 
@@ -98,8 +98,8 @@ fn a_person_can_vouch_for_a_failed_and_for_a_running_fencing() {
     sim.on(confirm("nn3"));
     let text = "nothing waits for ns1/nn3 to be fenced; it is ns1/nn2 that is waited for";
     assert!(sim.replies[0].1.as_ref().unwrap_err().contains(text), "{:?}", sim.replies);
-    sim.on(confirm("nn2")).does(["abort fence", "write crumb 4", "reply"]).says("root vouches");
-    assert!(!sim.said.iter().any(|line| line.contains("gave up")), "{:?}", sim.said);
+    sim.on(confirm("nn2")).does(["abort fence", "write crumb 4", "reply"]).logs("root vouches");
+    assert!(!sim.logged.iter().any(|line| line.contains("gave up")), "{:?}", sim.logged);
 
     let mut sim = Sim::fencing();
     sim.fenced(FenceOutcome::Failed("x".to_owned()));
@@ -146,11 +146,11 @@ fn evidence_counts_only_with_the_policy_a_higher_epoch_and_long_silence() {
         sim
     };
     let given_up = ["close 0", "Rejoin in 1000 ms"];
-    on(None, 6, 99).does(given_up).says("the policy is off");
-    on(Some(30), 5, 99).does(given_up).says("it may write with 5");
-    on(Some(30), 6, 29).does(given_up).says("has been silent for 29 s of 30 s");
-    on(Some(30), 6, 30).does(["write crumb 4"]).says("may serve stale reads");
-    on(Some(30), 6, 30).says("by evidence: its host has been silent for 30 s");
+    on(None, 6, 99).does(given_up).logs("the policy is off");
+    on(Some(30), 5, 99).does(given_up).logs("it may write with 5");
+    on(Some(30), 6, 29).does(given_up).logs("has been silent for 29 s of 30 s");
+    on(Some(30), 6, 30).does(["write crumb 4"]).logs("may serve stale reads");
+    on(Some(30), 6, 30).logs("by evidence: its host has been silent for 30 s");
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn evidence_that_comes_without_a_lease_is_not_used() {
 fn evidence_that_comes_too_late_is_not_used() {
     let mut sim = fencing_with(Some(30));
     sim.session(SessionEvent::Expired).does(["close 0", "abort fence", "open 1"]);
-    sim.fenced(evidence(6, 30)).does([]).says("late answer");
+    sim.fenced(evidence(6, 30)).does([]).logs("late answer");
 }
 
 #[test]
@@ -177,7 +177,7 @@ fn a_flapping_node_lets_others_go_first_for_a_limited_time() {
         sim.on(Event::Health(Health::Healthy));
         sim.opened(false);
     }
-    sim.does(["FlapGuard in 5000 ms"]).says("became active 4 times of late");
+    sim.does(["FlapGuard in 5000 ms"]).logs("became active 4 times of late");
     sim.rings(Timer::FlapGuard, seconds(5)).does(["create"]);
     sim.activates();
     sim.session(SessionEvent::LockDeleted).does(["FlapGuard in 10000 ms"]);
@@ -196,7 +196,7 @@ fn nodes_that_take_turns_never_wait_however_often() {
         sim.on(Event::Health(Health::Unhealthy));
         sim.on(Event::Health(Health::Healthy));
         sim.opened(false).does(["create"]);
-        sim.created(Err(LockError::NodeExists)).told(Ok(()));
+        sim.created(Err(LockError::NodeExists)).transitioned(Ok(()));
         sim.owner(Ok(Some(OTHER)));
         sim.session(SessionEvent::LockDeleted).does(["create"]);
     }
@@ -206,13 +206,13 @@ fn nodes_that_take_turns_never_wait_however_often() {
 fn a_paused_node_neither_joins_nor_leaves() {
     let pause = || Event::Pause { caller: "root".to_owned() };
     let mut sim = Sim::active();
-    sim.on(pause()).does([]).says("paused by root");
+    sim.on(pause()).does([]).logs("paused by root");
     sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks"]).is(ElectorState::Active);
     sim.on(Event::Resume { caller: "root".to_owned() }).does(["close 0"]);
 
     let mut sim = Sim::standby();
     sim.on(pause());
-    sim.session(SessionEvent::LockDeleted).does([]).says("paused: does not act on it");
+    sim.session(SessionEvent::LockDeleted).does([]).logs("paused: does not act on it");
     sim.on(Event::Resume { caller: "root".to_owned() }).does(["stat"]);
     sim.owner(Ok(None)).does(["create"]);
 }
@@ -231,7 +231,7 @@ fn a_session_that_was_opened_before_a_stall_gives_no_lease() {
         resumed: false,
     });
     sim.unless_active().created(Ok(()));
-    sim.crumb(Ok(None)).does(["stat"]).says("has not confirmed the session");
+    sim.crumb(Ok(None)).does(["stat"]).logs("has not confirmed the session");
 }
 
 #[test]
@@ -250,7 +250,7 @@ fn after_an_outage_the_lock_is_left_to_the_controller_of_an_active_namenode() {
     sim.knows_active = true;
     sim.session(SessionEvent::Connected).does(["stat"]);
     sim.owner(Ok(None)).does(["find active"]);
-    sim.found(Some("nn2")).does(["FlapGuard in 1000 ms"]).says("leaving it to its controller");
+    sim.found(Some("nn2")).does(["FlapGuard in 1000 ms"]).logs("leaving it to its controller");
     sim.rings(Timer::FlapGuard, seconds(1)).does(["stat"]);
     sim.owner(Ok(Some(OTHER))).does(["to standby"]).is(ElectorState::Standby);
 

@@ -14,7 +14,7 @@ fn fc_057_bad_health_quits_with_fencing() {
         for given in [Sim::standby, Sim::active, Sim::joining, Sim::neutral] {
             let mut sim = given();
             sim.on(Event::Health(health)).does(["dump stacks", "close 0"]).is(ElectorState::Init);
-            sim.says(&format!("leaving the election: the NameNode is {health}; the next active"));
+            sim.logs(&format!("leaving the election: the NameNode is {health}; the next active"));
             let state = sim.controller.status().service_state;
             assert_eq!(state, ServiceState::Initializing);
         }
@@ -32,8 +32,8 @@ fn fc_084_recovery_joins_again() {
 #[test]
 fn bad_health_ends_the_wait_for_the_next_attempt() {
     let mut sim = Sim::promoting();
-    sim.told(Err("x"));
-    sim.told(Ok(()));
+    sim.transitioned(Err("x"));
+    sim.transitioned(Ok(()));
     sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks"]);
     sim.rings(Timer::Rejoin, Duration::from_secs(1)).does([]);
 }
@@ -41,7 +41,7 @@ fn bad_health_ends_the_wait_for_the_next_attempt() {
 #[test]
 fn a_node_joins_only_when_its_state_is_known() {
     let mut sim = Sim::init();
-    sim.on(Event::Health(Health::Healthy)).does([]).says("not joining until the NameNode reports");
+    sim.on(Event::Health(Health::Healthy)).does([]).logs("not joining until the NameNode reports");
     sim.on(report(ServiceState::Standby)).does(["create"]);
 }
 
@@ -49,16 +49,16 @@ fn a_node_joins_only_when_its_state_is_known() {
 fn an_observer_never_joins() {
     let mut sim = Sim::init();
     sim.on(report(ServiceState::Observer)).does(["close 0"]);
-    sim.on(Event::Health(Health::Healthy)).does([]).says("an observer does not join");
+    sim.on(Event::Health(Health::Healthy)).does([]).logs("an observer does not join");
     sim.on(report(ServiceState::Observer)).does([]);
-    assert!(sim.said.is_empty(), "{:?}", sim.said);
+    assert!(sim.logged.is_empty(), "{:?}", sim.logged);
 }
 
 #[test]
 fn fc_060_an_observer_leaves_and_stays_out() {
     for given in [Sim::standby, Sim::active] {
         let mut sim = given();
-        sim.on(report(ServiceState::Observer)).does(["close 0"]).says("is an observer");
+        sim.on(report(ServiceState::Observer)).does(["close 0"]).logs("is an observer");
         sim.on(report(ServiceState::Observer)).does([]);
         assert_eq!(sim.controller.status().service_state, ServiceState::Observer);
     }
@@ -68,7 +68,7 @@ fn fc_060_an_observer_leaves_and_stays_out() {
 fn fc_060_an_observer_that_won_the_lock_fences_no_namenode() {
     let mut sim = Sim::joining();
     sim.created(Ok(())).does(["read crumb"]);
-    sim.on(report(ServiceState::Observer)).does(["close 0"]).says("is an observer");
+    sim.on(report(ServiceState::Observer)).does(["close 0"]).logs("is an observer");
     let mut sim = Sim::fencing();
     sim.on(report(ServiceState::Observer)).does(["abort fence", "close 0"]);
     assert_eq!(sim.controller.status().service_state, ServiceState::Observer);
@@ -78,7 +78,7 @@ fn fc_060_an_observer_that_won_the_lock_fences_no_namenode() {
 fn fc_061_an_observer_that_becomes_standby_joins_again() {
     let mut sim = Sim::standby();
     sim.on(report(ServiceState::Observer));
-    sim.on(report(ServiceState::Standby)).does([]).says("checking again");
+    sim.on(report(ServiceState::Standby)).does([]).logs("checking again");
     sim.on(report(ServiceState::Standby)).does([]);
     sim.on(report(ServiceState::Standby)).does(["Recheck in 1000 ms"]);
     sim.rings(Timer::Recheck, Duration::from_secs(1)).does(["open 1"]);
@@ -87,10 +87,10 @@ fn fc_061_an_observer_that_becomes_standby_joins_again() {
 #[test]
 fn fc_062_two_mismatches_quit_and_join_again() {
     let mut sim = Sim::active();
-    sim.on(report(ServiceState::Standby)).does([]).says("is standby, expected active");
-    sim.on(report(ServiceState::Standby)).does(["close 0"]).says("another program ordered it");
+    sim.on(report(ServiceState::Standby)).does([]).logs("is standby, expected active");
+    sim.on(report(ServiceState::Standby)).does(["close 0"]).logs("another program ordered it");
     sim.on(report(ServiceState::Standby)).does(["Recheck in 1000 ms"]);
-    sim.says("not joining the election for another 1000 ms");
+    sim.logs("not joining the election for another 1000 ms");
     sim.rings(Timer::Recheck, Duration::from_secs(1)).does(["open 1"]);
 }
 
@@ -108,7 +108,7 @@ fn fc_063_one_mismatch_is_tolerated() {
 fn fc_065_a_refused_standby_is_only_said() {
     let mut sim = Sim::joining();
     sim.created(Err(LockError::NodeExists));
-    sim.told(Err("not now")).does([]).says("did not confirm that it is standby: not now");
+    sim.transitioned(Err("not now")).does([]).logs("did not confirm that it is standby: not now");
     assert_eq!(sim.controller.status().service_state, ServiceState::Standby);
 }
 
@@ -118,17 +118,17 @@ fn what_a_namenode_says_while_it_changes_does_not_count() {
     for _ in 0..3 {
         sim.on(report(ServiceState::Standby)).does([]);
     }
-    sim.told(Ok(())).is(ElectorState::Active);
+    sim.transitioned(Ok(())).is(ElectorState::Active);
     sim.owner(Ok(Some(US))).does([]);
 }
 
 #[test]
 fn a_report_during_a_demotion_is_enough_to_join_after_it() {
     let mut sim = Sim::promoting();
-    sim.told(Err("x")).does(["close 0", "Rejoin in 1000 ms", "to standby"]);
+    sim.transitioned(Err("x")).does(["close 0", "Rejoin in 1000 ms", "to standby"]);
     sim.on(Event::Health(Health::NotResponding));
     sim.on(report(ServiceState::Standby)).does([]);
     sim.on(Event::Health(Health::Healthy)).does([]);
-    sim.told(Ok(())).does([]).says("not joining until");
+    sim.transitioned(Ok(())).does([]).logs("not joining until");
     sim.on(report(ServiceState::Standby)).does(["open 1"]);
 }

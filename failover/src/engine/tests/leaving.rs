@@ -12,14 +12,14 @@ fn ceding() -> Sim {
     let mut sim = Sim::active();
     sim.on(cede(10_000))
         .does(["to standby"])
-        .says("nn2 asks this node to leave the election for 10000 ms");
+        .logs("nn2 asks this node to leave the election for 10000 ms");
     sim
 }
 
 #[test]
 fn fc_035_fc_069_a_cede_deletes_the_breadcrumb_and_frees_the_lock() {
     let mut sim = ceding();
-    sim.told(Ok(())).does(["read crumb"]).says("no need to fence this node");
+    sim.transitioned(Ok(())).does(["read crumb"]).logs("no need to fence this node");
     sim.crumb(Ok(Some(crumb(&node("nn1"), 3)))).does(["delete crumb 3"]);
     sim.deleted(Ok(())).does(["close 0", "Recheck in 10000 ms", "reply"]).is(ElectorState::Init);
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
@@ -31,8 +31,8 @@ fn fc_036_bytes_of_others_are_never_deleted() {
     let renamed = ActiveNode { hostname: "else".to_owned(), ..node("nn1") };
     for other in [node("nn2"), renamed] {
         let mut sim = ceding();
-        sim.told(Ok(()));
-        sim.crumb(Ok(Some(crumb(&other, 3)))).says("kept the breadcrumb");
+        sim.transitioned(Ok(()));
+        sim.crumb(Ok(Some(crumb(&other, 3)))).logs("kept the breadcrumb");
         sim.does(["close 0", "Recheck in 10000 ms", "reply"]);
     }
 }
@@ -41,24 +41,24 @@ fn fc_036_bytes_of_others_are_never_deleted() {
 fn failures_with_this_nodes_breadcrumb_only_keep_it() {
     for result in [Ok(None), Err(LockError::ConnectionLoss)] {
         let mut sim = ceding();
-        sim.told(Ok(()));
+        sim.transitioned(Ok(()));
         sim.crumb(result).does(["close 0", "Recheck in 10000 ms", "reply"]);
     }
     let mut sim = ceding();
-    sim.told(Ok(()));
+    sim.transitioned(Ok(()));
     sim.crumb(Ok(Some(crumb(&node("nn1"), 3))));
-    sim.deleted(Err(LockError::BadVersion)).says("kept the breadcrumb");
+    sim.deleted(Err(LockError::BadVersion)).logs("kept the breadcrumb");
     let mut sim = ceding();
-    sim.told(Ok(()));
-    sim.session(SessionEvent::Expired).says("kept the breadcrumb (the session is gone)");
+    sim.transitioned(Ok(()));
+    sim.session(SessionEvent::Expired).logs("kept the breadcrumb (the session is gone)");
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
 }
 
 #[test]
 fn fc_070_a_refused_standby_keeps_the_breadcrumb_and_cedes_all_the_same() {
     let mut sim = ceding();
-    sim.told(Err("no")).does(["close 0", "Recheck in 10000 ms", "reply"]);
-    sim.says("the next active fences this node");
+    sim.transitioned(Err("no")).does(["close 0", "Recheck in 10000 ms", "reply"]);
+    sim.logs("the next active fences this node");
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
 }
 
@@ -66,7 +66,7 @@ fn fc_070_a_refused_standby_keeps_the_breadcrumb_and_cedes_all_the_same() {
 fn a_standby_cedes_too() {
     let mut sim = Sim::standby();
     sim.on(cede(500)).does(["to standby"]);
-    sim.told(Ok(())).does(["close 0", "Recheck in 500 ms", "reply"]);
+    sim.transitioned(Ok(())).does(["close 0", "Recheck in 500 ms", "reply"]);
 }
 
 #[test]
@@ -74,18 +74,18 @@ fn fc_071_fc_072_the_last_cede_counts() {
     let mut sim = Sim::standby();
     for period in [10_000, 500] {
         sim.on(cede(period));
-        sim.told(Ok(()));
+        sim.transitioned(Ok(()));
     }
     sim.does(["Recheck in 500 ms", "reply"]);
-    sim.on(cede(-1)).does(["open 1", "reply"]).says("joining the election");
+    sim.on(cede(-1)).does(["open 1", "reply"]).logs("joining the election");
 }
 
 #[test]
 fn a_stop_of_the_active_hands_over_at_once() {
     let mut sim = Sim::active();
     sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms", "to standby"]);
-    sim.says("stopping: handing over");
-    sim.told(Ok(())).does(["read crumb"]);
+    sim.logs("stopping: handing over");
+    sim.transitioned(Ok(())).does(["read crumb"]);
     sim.crumb(Ok(Some(crumb(&node("nn1"), 0)))).does(["delete crumb 0"]);
     sim.deleted(Ok(())).does(["close 0", "exit 0"]);
 }
@@ -94,11 +94,11 @@ fn a_stop_of_the_active_hands_over_at_once() {
 fn fc_055_a_stop_without_confirmation_keeps_the_breadcrumb() {
     let mut sim = Sim::active();
     sim.on(Event::Stop(Stop::HandOver));
-    sim.told(Err("hangs")).does(["close 0", "exit 0"]);
+    sim.transitioned(Err("hangs")).does(["close 0", "exit 0"]);
     let mut sim = Sim::active();
     sim.on(Event::Stop(Stop::HandOver));
     sim.rings(Timer::Stop, Duration::from_secs(4)).does(["close 0", "exit 0"]);
-    sim.says("without having handed over");
+    sim.logs("without having handed over");
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn a_stop_ends_fencing_and_waits_for_a_promotion() {
     sim.does(["Stop in 4000 ms", "abort fence", "close 0", "exit 0"]);
     let mut sim = Sim::promoting();
     sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms"]);
-    sim.told(Ok(())).does(["stat", "to standby"]);
+    sim.transitioned(Ok(())).does(["stat", "to standby"]);
 }
 
 #[test]
@@ -121,5 +121,5 @@ fn a_standby_stops_at_once() {
 fn a_detached_session_is_left_alone() {
     let mut sim = Sim::active();
     sim.on(Event::Stop(Stop::Detach)).does(["Stop in 4000 ms", "detach 0", "exit 0"]);
-    sim.says("the ZooKeeper session stays").is(ElectorState::Active);
+    sim.logs("the ZooKeeper session stays").is(ElectorState::Active);
 }

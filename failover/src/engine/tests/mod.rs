@@ -41,7 +41,7 @@ struct Sim {
     now: Time,
     /// The commands after the last event, in short form.
     did: Vec<String>,
-    said: Vec<String>,
+    logged: Vec<String>,
     replies: Vec<(RequestId, Result<(), String>)>,
     calls: Vec<(CallId, Call)>,
     session: SessionSeq,
@@ -55,7 +55,7 @@ impl Sim {
             controller: Controller::new(settings),
             now: Time::from_start(Duration::from_secs(1000)),
             did: Vec::new(),
-            said: Vec::new(),
+            logged: Vec::new(),
             replies: Vec::new(),
             calls: Vec::new(),
             session: SessionSeq::FIRST,
@@ -90,7 +90,7 @@ impl Sim {
     fn standby() -> Self {
         let mut sim = Self::joining();
         sim.created(Err(LockError::NodeExists));
-        sim.told(Ok(()));
+        sim.transitioned(Ok(()));
         sim.owner(Ok(Some(OTHER)));
         assert_eq!(sim.state(), ElectorState::Standby);
         sim
@@ -107,7 +107,7 @@ impl Sim {
         self.created(Ok(()));
         self.crumb(Ok(None));
         self.wrote(Ok(()));
-        self.told(Ok(()));
+        self.transitioned(Ok(()));
         self.owner(Ok(Some(US)));
         assert_eq!(self.state(), ElectorState::Active);
     }
@@ -143,7 +143,7 @@ impl Sim {
 
     fn on(&mut self, event: Event) -> &mut Self {
         let step = self.controller.step(self.now, event);
-        self.said = step.reasons.iter().map(Reason::to_string).collect();
+        self.logged = step.reasons.iter().map(Reason::to_string).collect();
         self.did.clear();
         for command in step.commands {
             self.note(command);
@@ -203,9 +203,9 @@ impl Sim {
     /// Answers the question that precedes the lock after an outage.
     fn unless_active(&mut self) -> &mut Self {
         if self.did == ["find active"] && !self.knows_active {
-            let said = std::mem::take(&mut self.said);
+            let logged = std::mem::take(&mut self.logged);
             self.found(None);
-            self.said.splice(0..0, said);
+            self.logged.splice(0..0, logged);
         }
         self
     }
@@ -265,7 +265,7 @@ impl Sim {
         self.answer("fence", Answer::Fence(outcome))
     }
 
-    fn told(&mut self, result: Result<(), &str>) -> &mut Self {
+    fn transitioned(&mut self, result: Result<(), &str>) -> &mut Self {
         self.answer("to ", Answer::Transition(result.map_err(str::to_owned)))
     }
 
@@ -305,13 +305,13 @@ impl Sim {
 
     #[track_caller]
     fn does<const N: usize>(&mut self, did: [&str; N]) -> &mut Self {
-        assert_eq!(self.did, did, "said {:#?}", self.said);
+        assert_eq!(self.did, did, "said {:#?}", self.logged);
         self
     }
 
     #[track_caller]
-    fn says(&mut self, text: &str) -> &mut Self {
-        assert!(self.said.iter().any(|said| said.contains(text)), "{:#?}", self.said);
+    fn logs(&mut self, text: &str) -> &mut Self {
+        assert!(self.logged.iter().any(|said| said.contains(text)), "{:#?}", self.logged);
         self
     }
 

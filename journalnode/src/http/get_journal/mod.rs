@@ -42,7 +42,7 @@ pub(super) async fn get_journal(
         }
         Err(refusal) => {
             match &refusal {
-                Refusal::NoSegment(_) => debug!("{}", refusal.message()),
+                DownloadRefusal::NoSegment(_) => debug!("{}", refusal.message()),
                 // The message may contain line breaks sent by the client.
                 _ => warn!("request for {uri} refused: {:?}", refusal.message()),
             }
@@ -56,7 +56,7 @@ async fn open(
     shared: &Shared,
     request: &SegmentRequest<'_>,
     caller: &Caller,
-) -> Result<OpenedSegment, Refusal> {
+) -> Result<OpenedSegment, DownloadRefusal> {
     let journal = shared.site.node.find_journal(request.journal()?).await?;
     if let Some(requestors) = &shared.site.access.requestors {
         requestors.check(caller)?;
@@ -66,12 +66,12 @@ async fn open(
     let first = request.first_txid()?;
     if !status.is_formatted() {
         let current = status.directory.join("current");
-        return Err(Refusal::failed(
+        return Err(DownloadRefusal::failed(
             IO,
             format!("Invalid directory or I/O error occurred for dir: {}", current.display()),
         ));
     }
-    journal.open_segment(first, request.in_progress_ok())?.ok_or(Refusal::NoSegment(first))
+    journal.open_segment(first, request.in_progress_ok())?.ok_or(DownloadRefusal::NoSegment(first))
 }
 
 /// Returns `N` of `Range: bytes=N-`, by which a reader follows a growing segment. Other ranges are
@@ -115,7 +115,7 @@ const ILLEGAL_ARGUMENT: &str = "java.lang.IllegalArgumentException";
 
 /// The reason for not sending a segment.
 #[derive(Debug, PartialEq, Eq)]
-enum Refusal {
+enum DownloadRefusal {
     /// This caller is not allowed to fetch segments.
     Forbidden(String),
     /// No segment starts there, or only one in progress.
@@ -129,7 +129,7 @@ enum Refusal {
     },
 }
 
-impl Refusal {
+impl DownloadRefusal {
     fn failed(class: &'static str, message: impl Into<String>) -> Self {
         Self::Failed { class, message: message.into() }
     }
@@ -157,13 +157,13 @@ impl Refusal {
     }
 }
 
-impl From<Failure> for Refusal {
+impl From<Failure> for DownloadRefusal {
     fn from(failure: Failure) -> Self {
         Self::failed(failure.java_class(), failure.to_string())
     }
 }
 
-impl From<NodeError> for Refusal {
+impl From<NodeError> for DownloadRefusal {
     fn from(error: NodeError) -> Self {
         let class = match &error {
             NodeError::BadId(_) | NodeError::Directory(DirectoryError::NotAbsolute(_)) => {
@@ -182,8 +182,8 @@ struct SegmentRequest<'a>(&'a Query);
 
 impl SegmentRequest<'_> {
     /// `jid`, not validated.
-    fn journal(&self) -> Result<&str, Refusal> {
-        let missing = || Refusal::failed(ILLEGAL_ARGUMENT, "bad journal id: null");
+    fn journal(&self) -> Result<&str, DownloadRefusal> {
+        let missing = || DownloadRefusal::failed(ILLEGAL_ARGUMENT, "bad journal id: null");
         self.0.value("jid").ok_or_else(missing)
     }
 
@@ -194,7 +194,7 @@ impl SegmentRequest<'_> {
 
     /// Refuses callers of another namespace. Layout version and creation time may differ, as they
     /// do during an upgrade.
-    fn check_storage(&self, ours: Option<&StorageInfo>) -> Result<(), Refusal> {
+    fn check_storage(&self, ours: Option<&StorageInfo>) -> Result<(), DownloadRefusal> {
         let Some(theirs) = self.0.value("storageInfo") else { return Ok(()) };
         let fields: Vec<&str> = theirs.split(':').collect();
         let id = fields.get(1).ok_or_else(|| index_out_of_bounds(1, &fields))?;
@@ -206,28 +206,28 @@ impl SegmentRequest<'_> {
         if id == expected_id && cluster == *expected_cluster {
             return Ok(());
         }
-        Err(Refusal::Forbidden(format!(
+        Err(DownloadRefusal::Forbidden(format!(
             "This node has namespaceId '{id} and clusterId '{cluster}' but the requesting node \
              expected '{expected_id}' and '{expected_cluster}'"
         )))
     }
 
     /// `segmentTxId`.
-    fn first_txid(&self) -> Result<TxId, Refusal> {
+    fn first_txid(&self) -> Result<TxId, DownloadRefusal> {
         let missing = "Invalid request has no segmentTxId parameter";
-        let value = self.0.value("segmentTxId").ok_or(Refusal::failed(IO, missing))?;
+        let value = self.0.value("segmentTxId").ok_or(DownloadRefusal::failed(IO, missing))?;
         value.parse().map(TxId).map_err(|_| number_format(value))
     }
 }
 
-fn number_format(value: &str) -> Refusal {
+fn number_format(value: &str) -> DownloadRefusal {
     let message = format!("For input string: \"{value}\"");
-    Refusal::failed("java.lang.NumberFormatException", message)
+    DownloadRefusal::failed("java.lang.NumberFormatException", message)
 }
 
-fn index_out_of_bounds(index: usize, fields: &[&str]) -> Refusal {
+fn index_out_of_bounds(index: usize, fields: &[&str]) -> DownloadRefusal {
     let message = format!("Index {index} out of bounds for length {}", fields.len());
-    Refusal::failed("java.lang.ArrayIndexOutOfBoundsException", message)
+    DownloadRefusal::failed("java.lang.ArrayIndexOutOfBoundsException", message)
 }
 
 #[cfg(test)]
@@ -244,7 +244,7 @@ mod tests {
         }
     }
 
-    fn check(query: &str, info: Option<&StorageInfo>) -> Result<(), Refusal> {
+    fn check(query: &str, info: Option<&StorageInfo>) -> Result<(), DownloadRefusal> {
         SegmentRequest(&Query::parse(Some(query))).check_storage(info)
     }
 
@@ -263,24 +263,30 @@ mod tests {
         let wrong = check("storageInfo=-67:1:0:CID-wrong", Some(&ours()));
         assert_eq!(
             wrong,
-            Err(Refusal::Forbidden(
+            Err(DownloadRefusal::Forbidden(
                 "This node has namespaceId '7 and clusterId 'CID-a' but the requesting node \
              expected '1' and 'CID-wrong'"
                     .into()
             ))
         );
-        assert!(matches!(check("storageInfo=-67:7:0:CID-a", None), Err(Refusal::Forbidden(_))));
+        assert!(matches!(
+            check("storageInfo=-67:7:0:CID-a", None),
+            Err(DownloadRefusal::Forbidden(_))
+        ));
     }
 
     #[test]
     fn jn_125_malformed_parameters_are_failures() {
         for query in ["storageInfo=", "storageInfo=1:x:0:C", "storageInfo=1:7:0:"] {
-            assert!(matches!(check(query, Some(&ours())), Err(Refusal::Failed { .. })), "{query}");
+            assert!(
+                matches!(check(query, Some(&ours())), Err(DownloadRefusal::Failed { .. })),
+                "{query}"
+            );
         }
         for query in ["", "segmentTxId=", "segmentTxId=1x", "segmentTxId=9223372036854775808"] {
             let query = Query::parse(Some(query));
             let refusal = SegmentRequest(&query).first_txid().unwrap_err();
-            assert!(matches!(refusal, Refusal::Failed { .. }), "{query:?}");
+            assert!(matches!(refusal, DownloadRefusal::Failed { .. }), "{query:?}");
         }
         let query = Query::parse(Some("segmentTxId=-1"));
         assert_eq!(SegmentRequest(&query).first_txid(), Ok(TxId(-1)));

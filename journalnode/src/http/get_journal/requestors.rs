@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{IO, Refusal};
+use super::{DownloadRefusal, IO};
 use crate::http::authentication::Caller;
 
 const NOBODY: &str = "Security enabled but user not authenticated by filter";
@@ -20,11 +20,11 @@ pub struct Requestors {
 }
 
 impl Requestors {
-    pub(super) fn check(&self, caller: &Caller) -> Result<(), Refusal> {
+    pub(super) fn check(&self, caller: &Caller) -> Result<(), DownloadRefusal> {
         match caller {
-            Caller::Anonymous => Err(Refusal::failed(IO, NOBODY)),
+            Caller::Anonymous => Err(DownloadRefusal::failed(IO, NOBODY)),
             caller if self.admit(caller) => Ok(()),
-            _ => Err(Refusal::Forbidden(SOMEBODY_ELSE.to_owned())),
+            _ => Err(DownloadRefusal::Forbidden(SOMEBODY_ELSE.to_owned())),
         }
     }
 

@@ -172,9 +172,9 @@ fn a_contradiction_ends_the_recovery() {
     sim.answer_all(&state(1));
     sim.answer_all(&Answer::NewEpoch(Some(TxId(5))));
     let Answer::Prepared(held) = prepared(7) else { panic!() };
-    let told = PreparedRecovery { segment: None, committed_txid: Some(TxId(8)), ..held };
+    let reported = PreparedRecovery { segment: None, committed_txid: Some(TxId(8)), ..held };
     sim.answer(0, Ok(Answer::Prepared(held)));
-    sim.answer(1, Ok(Answer::Prepared(told)));
+    sim.answer(1, Ok(Answer::Prepared(reported)));
     let fault = sim.outcome().unwrap_err();
     assert!(
         matches!(fault, QuorumError::Recovery(RecoveryContradiction::CommittedBeyondEnd { .. })),

@@ -277,10 +277,10 @@ mod tests {
     fn a_letter_that_is_not_visible_is_shown() {
         let place = "-D".to_owned();
         let (found, meant) = ("dfs.x\u{a0}".to_owned(), "dfs.x".to_owned());
-        let told = Misspelling { found, meant, place }.to_string();
+        let reported = Misspelling { found, meant, place }.to_string();
         let expected =
             "-D has dfs.x\\u{a0}, which is not a known key; if dfs.x is meant, correct the name";
-        assert_eq!(told, expected);
+        assert_eq!(reported, expected);
     }
 
     fn read(directory: &TempDir, more: &[&str]) -> Configuration {

@@ -135,9 +135,9 @@ mod tests {
             (Denial::Make, format!("`install -d -o {user} /data/jn` as 4294967294, or")),
         ] {
             let found = Obstacle { path: "/data".into(), denial, owner: u32::MAX - 1, mode: 0o700 };
-            let told = found.reason(Path::new("/data/jn"));
+            let message = found.reason(Path::new("/data/jn"));
             let remedy = format!("{command} start it as 4294967294");
-            assert!(told.ends_with(&remedy), "{told}");
+            assert!(message.ends_with(&remedy), "{message}");
         }
     }
 

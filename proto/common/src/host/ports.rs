@@ -273,10 +273,10 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let error = try_bind(address).unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::AddrInUse);
-        let told = explain(JOURNALNODE, address, &error).to_string();
+        let message = explain(JOURNALNODE, address, &error).to_string();
         assert!(
-            told.contains(&format!("(process {}) listens there", std::process::id())),
-            "{told}"
+            message.contains(&format!("(process {}) listens there", std::process::id())),
+            "{message}"
         );
         drop(listener);
         try_bind(address).unwrap();
@@ -288,24 +288,24 @@ mod tests {
             let command = command.iter().map(|word| (*word).to_owned()).collect();
             PortOwner::Process(Process { pid: 7, command })
         };
-        let told = |daemon, owner: &PortOwner| {
+        let message = |daemon, owner: &PortOwner| {
             let Obstacle { reason, remedy, .. } = Obstacle::taken(daemon, Some(owner.clone()));
             format!("{reason}; {remedy}")
         };
         let java = process(&["/usr/bin/java", "-Xmx1g", JOURNALNODE.java_class]);
         assert_eq!(
-            told(JOURNALNODE, &java),
+            message(JOURNALNODE, &java),
             "Java's JournalNode (process 7) listens there; stop that first (`hdfs --daemon stop \
              journalnode`)"
         );
         let ours = process(&["/usr/bin/journalnode", "--config", "/c"]);
         assert_eq!(
-            told(JOURNALNODE, &ours),
+            message(JOURNALNODE, &ours),
             "journalnode (process 7) listens there; stop that first"
         );
-        assert!(told(ZKFC, &java).starts_with("java (process 7) listens there"));
+        assert!(message(ZKFC, &java).starts_with("java (process 7) listens there"));
         let hidden = PortOwner::User("hdfs".to_owned());
-        assert!(told(JOURNALNODE, &hidden).starts_with("a process of hdfs listens there"));
+        assert!(message(JOURNALNODE, &hidden).starts_with("a process of hdfs listens there"));
     }
 
     #[test]
@@ -313,7 +313,7 @@ mod tests {
         // From the addresses for documentation.
         let address = "[2001:db8::1]:8485".parse().unwrap();
         let error = io::ErrorKind::AddrNotAvailable.into();
-        let told = explain(JOURNALNODE, address, &error).to_string();
-        assert!(told.contains("this host has no address 2001:db8::1"), "{told}");
+        let message = explain(JOURNALNODE, address, &error).to_string();
+        assert!(message.contains("this host has no address 2001:db8::1"), "{message}");
     }
 }

@@ -29,8 +29,8 @@ const MAX_PORTS: usize = 16;
 /// The addresses of a name with port 0, or the reason why there are none.
 type Found = Result<Vec<SocketAddr>, Arc<str>>;
 
-/// Begins a lookup, which reports to the [`Answer`] from any thread.
-type Ask = Box<dyn Fn(Answer) + Send + Sync>;
+/// Begins a lookup, which reports to the [`Resolution`] from any thread.
+type Ask = Box<dyn Fn(Resolution) + Send + Sync>;
 
 /// Looks names up, and remembers the last good answer of each.
 ///
@@ -60,7 +60,7 @@ struct Lookup {
 }
 
 /// Where the result of a lookup goes.
-pub(super) struct Answer {
+pub(super) struct Resolution {
     resolver: Arc<Resolver>,
     name: String,
     found: watch::Sender<Option<Found>>,
@@ -71,7 +71,7 @@ pub(super) static SYSTEM: LazyLock<Arc<Resolver>> =
     LazyLock::new(|| Resolver::new(Box::new(ask_system)));
 
 /// Asks the system on a thread of its own: a process can end while it waits for a name server.
-fn ask_system(answer: Answer) {
+fn ask_system(answer: Resolution) {
     let ask = move || {
         let found = (answer.name.as_str(), 0).to_socket_addrs().map(Iterator::collect);
         answer.give(found);
@@ -154,7 +154,7 @@ impl Resolver {
         let lookup = Lookup { begun: now, found };
         entry.lookup = Some(lookup.clone());
         drop(names);
-        (self.ask)(Answer { resolver: Arc::clone(self), name: name.to_owned(), found: sender });
+        (self.ask)(Resolution { resolver: Arc::clone(self), name: name.to_owned(), found: sender });
         (lookup, known, is_slow)
     }
 
@@ -203,7 +203,7 @@ impl Name {
     }
 }
 
-impl Answer {
+impl Resolution {
     /// Ends the lookup.
     pub(super) fn give(self, found: io::Result<Vec<SocketAddr>>) {
         let found = match found {
@@ -245,7 +245,7 @@ mod tests {
     use super::*;
 
     /// A resolver whose lookups wait until the test answers them.
-    fn scripted() -> (Arc<Resolver>, std::sync::mpsc::Receiver<Answer>) {
+    fn scripted() -> (Arc<Resolver>, std::sync::mpsc::Receiver<Resolution>) {
         let (asked, lookups) = std::sync::mpsc::channel();
         (Resolver::new(Box::new(move |answer| asked.send(answer).unwrap())), lookups)
     }

@@ -23,10 +23,10 @@ async fn start() -> (SocketAddr, Arc<Stub>, Arc<AtomicU64>) {
     let server =
         Server::bind(loopback, ServerOptions::default(), vec![stub.clone()]).await.unwrap();
     let turns = Arc::new(AtomicU64::new(0));
-    let told = Arc::clone(&turns);
+    let shared_turns = Arc::clone(&turns);
     let address = server.local_addr();
     let server = server.with_heartbeat(EVERY, move || {
-        told.fetch_add(1, Relaxed);
+        shared_turns.fetch_add(1, Relaxed);
     });
     tokio::spawn(server.serve(std::future::pending()));
     (address, stub, turns)

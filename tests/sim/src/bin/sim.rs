@@ -9,7 +9,7 @@ use clap::Parser;
 use simulation::{Flaw, Options, Outcome, Summary, keep_failure, log_to_stderr, run, run_apart};
 
 /// Interval between progress lines.
-const TELL: Duration = Duration::from_secs(30);
+const REPORT_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Simulations of a quorum of JournalNodes with its writers, by seed.
 #[derive(Debug, Parser)]
@@ -85,12 +85,12 @@ fn many(arguments: &Arguments) -> ExitCode {
     let mut passed_on = vec!["--target".to_owned(), arguments.target.clone()];
     passed_on.extend(["--safety-secs".to_owned(), arguments.safety_secs.to_string()]);
     let started = Instant::now();
-    let (mut total, mut told) = (Total::default(), Instant::now());
+    let (mut total, mut last_report) = (Total::default(), Instant::now());
     let ended = std::env::current_exe().and_then(|program| {
         run_apart(&program, seeds, jobs, &passed_on, |summary| {
             total.add(&summary);
-            if told.elapsed() > TELL {
-                told = Instant::now();
+            if last_report.elapsed() > REPORT_INTERVAL {
+                last_report = Instant::now();
                 total.print(started.elapsed(), jobs);
             }
         })

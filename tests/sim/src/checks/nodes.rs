@@ -47,13 +47,13 @@ pub struct CommittedTxIds {
 
 impl CommittedTxIds {
     /// Compares with the current value; `known` is the last one that any client knows.
-    pub fn observe(&mut self, told: Option<TxId>, known: Option<TxId>) -> Option<Violation> {
-        let before = std::mem::replace(&mut self.last, told);
-        if told < before {
-            return Some(Violation::new(GROWS, format!("from {before:?} to {told:?}")));
+    pub fn observe(&mut self, reported: Option<TxId>, known: Option<TxId>) -> Option<Violation> {
+        let before = std::mem::replace(&mut self.last, reported);
+        if reported < before {
+            return Some(Violation::new(GROWS, format!("from {before:?} to {reported:?}")));
         }
-        let detail = || format!("{told:?} of a node, {known:?} of all clients");
-        (told > known).then(|| Violation::new(KNOWN, detail()))
+        let detail = || format!("{reported:?} of a node, {known:?} of all clients");
+        (reported > known).then(|| Violation::new(KNOWN, detail()))
     }
 }
 

@@ -57,7 +57,7 @@ impl fmt::Display for Host {
 }
 
 /// The interval at which a host checks whether its clock is to jump.
-const LOOK: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 thread_local! {
     /// The lead of the wall clocks of all hosts of this thread.
@@ -78,7 +78,7 @@ impl Clock {
     /// Applies the requested jumps to the clock of the host that runs this.
     pub(crate) async fn follow(&self) {
         loop {
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
             if let Some(by) = self.0.take() {
                 advance(by).await;
             }

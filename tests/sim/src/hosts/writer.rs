@@ -107,7 +107,7 @@ impl WriterHost {
 
     async fn stream(&self, writer: &mut QuorumWriter) -> Result<(), QuorumError> {
         let epoch = writer.epoch();
-        let next = self.history.with(|told| told.ledger.opened.get(&epoch).map(|o| o.next));
+        let next = self.history.with(|recorded| recorded.ledger.opened.get(&epoch).map(|o| o.next));
         let mut next = next.unwrap_or(TxId(1));
         for _ in 0..self.choose(|seed| seed.within(1, SEGMENTS + 1)) {
             next = self.segment(writer, epoch, next).await?;
@@ -127,7 +127,7 @@ impl WriterHost {
     ) -> Result<TxId, QuorumError> {
         let asked = self.history.asks();
         let started = writer.start_segment(first).await;
-        self.told(&Step::Start(first), epoch, asked, started)?;
+        self.record_outcome(&Step::Start(first), epoch, asked, started)?;
         let mut next = first;
         for _ in 0..self.choose(|seed| seed.within(1, SEGMENT_BATCHES + 1)) {
             self.pause(0, 100).await;
@@ -135,7 +135,7 @@ impl WriterHost {
         }
         let asked = self.history.asks();
         let finalized = writer.finalize(first, next.previous()).await;
-        self.told(&Step::Finalize(first, next.previous()), epoch, asked, finalized)?;
+        self.record_outcome(&Step::Finalize(first, next.previous()), epoch, asked, finalized)?;
         Ok(next)
     }
 
@@ -154,12 +154,12 @@ impl WriterHost {
         let asked = self.history.asks();
         let written = writer.write(first, count as u32, records.into()).await;
         let last = TxId(first.0 + count - 1);
-        self.told(&Step::Write(first, last), epoch, asked, written)?;
+        self.record_outcome(&Step::Write(first, last), epoch, asked, written)?;
         self.history.acknowledged(epoch, &batch);
         Ok(last.next())
     }
 
-    fn told(
+    fn record_outcome(
         &self,
         step: &Step,
         epoch: Epoch,
@@ -197,7 +197,8 @@ pub(crate) async fn write_on(writer: WriterHost, mut segments: usize) -> turmoil
             continue;
         };
         let epoch = quorum.epoch();
-        let next = writer.history.with(|told| told.ledger.opened.get(&epoch).map(|o| o.next));
+        let next =
+            writer.history.with(|recorded| recorded.ledger.opened.get(&epoch).map(|o| o.next));
         let mut next = next.unwrap_or(TxId(1));
         let mut done = 0;
         while done < segments {

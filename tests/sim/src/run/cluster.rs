@@ -212,25 +212,25 @@ impl<'a> Cluster<'a> {
         self.steps += 1;
         self.history.set_now(self.sim.elapsed());
         if self.steps.is_multiple_of(LOOK_STEPS) {
-            self.look();
+            self.inspect();
         }
         done
     }
 
-    fn look(&mut self) {
-        let known = self.history.with(|told| told.ledger.committed());
+    fn inspect(&mut self) {
+        let known = self.history.with(|recorded| recorded.ledger.committed());
         for (node, watch) in self.nodes.iter().zip(&mut self.watches) {
-            let violations = watch.look(node, known);
-            self.history.with(|told| told.report(violations));
+            let violations = watch.inspect(node, known);
+            self.history.with(|recorded| recorded.report(violations));
         }
     }
 
     fn holds(&self) -> bool {
         if let Some(panic) = process::take() {
             let violation = crate::Violation::new(super::NO_PANIC, panic);
-            self.history.with(|told| told.report([violation]));
+            self.history.with(|recorded| recorded.report([violation]));
         }
-        self.history.with(|told| told.violations.is_empty())
+        self.history.with(|recorded| recorded.violations.is_empty())
     }
 
     fn hosts(&self) -> Vec<Host> {

@@ -10,7 +10,7 @@ use journalnode::storage::disk::faulty::FaultyDisk;
 use journalnode::types::TxId;
 
 use crate::checks::{CommittedTxIds, NodeEpochs};
-use crate::history::{History, Told};
+use crate::history::{History, Records};
 use crate::hosts::{NODES, Node};
 use crate::seed::Seed;
 use crate::{Flaw, Violation, checks, process, replica};
@@ -26,28 +26,28 @@ pub fn run(seed: u64, options: Options) -> Outcome {
     let disks = disks(seed, options);
     let whole = AssertUnwindSafe(|| whole_run(seed, options, &history, &disks));
     let faults = catch_unwind(whole).unwrap_or_default();
-    history.with(|told| {
+    history.with(|recorded| {
         if let Some(panic) = process::take() {
-            told.report([Violation::new(NO_PANIC, panic)]);
+            recorded.report([Violation::new(NO_PANIC, panic)]);
         }
         for (name, bytes) in disks.iter().flat_map(replica::files) {
-            told.trace.take_in(name.as_bytes());
-            told.trace.take_in(&bytes);
+            recorded.trace.take_in(name.as_bytes());
+            recorded.trace.take_in(&bytes);
         }
     });
-    history.with(|told| outcome(seed, told, faults, disks))
+    history.with(|recorded| outcome(seed, recorded, faults, disks))
 }
 
-fn outcome(seed: u64, told: &Told, faults: usize, disks: Vec<FaultyDisk>) -> Outcome {
+fn outcome(seed: u64, recorded: &Records, faults: usize, disks: Vec<FaultyDisk>) -> Outcome {
     Outcome {
         seed,
-        trace: told.trace.lines().to_vec(),
-        digest: told.trace.digest(),
-        simulated: told.now,
-        acknowledged: told.ledger.acknowledged.len(),
-        epochs: told.ledger.opened.len(),
+        trace: recorded.trace.lines().to_vec(),
+        digest: recorded.trace.digest(),
+        simulated: recorded.now,
+        acknowledged: recorded.ledger.acknowledged.len(),
+        epochs: recorded.ledger.opened.len(),
         faults,
-        violations: told.violations.clone(),
+        violations: recorded.violations.clone(),
         disks,
     }
 }
@@ -72,7 +72,7 @@ fn whole_run(seed: u64, options: Options, history: &History, disks: &[FaultyDisk
         cluster.heal();
         match cluster.last_writer().and_then(|()| cluster.converge()) {
             Ok(()) => check_the_log(history, disks),
-            Err(what) => history.with(|told| told.report([Violation::new(GETS_ON, what)])),
+            Err(what) => history.with(|recorded| recorded.report([Violation::new(GETS_ON, what)])),
         }
     }
     cluster.faults()
@@ -80,14 +80,14 @@ fn whole_run(seed: u64, options: Options, history: &History, disks: &[FaultyDisk
 
 fn check_the_log(history: &History, disks: &[FaultyDisk]) {
     let replicas: Vec<_> = disks.iter().map(replica::finished).collect();
-    history.with(|told| match checks::replicas_agree(&replicas) {
+    history.with(|recorded| match checks::replicas_agree(&replicas) {
         Ok(log) => {
-            let kept = checks::acknowledged_is_kept(&told.ledger, &log);
-            let read = checks::reader_saw_the_log(&told.ledger, &log);
-            told.report(kept.into_iter().chain(read));
-            told.note(&format!("all replicas have 1-{}", log.len()));
+            let kept = checks::acknowledged_is_kept(&recorded.ledger, &log);
+            let read = checks::reader_saw_the_log(&recorded.ledger, &log);
+            recorded.report(kept.into_iter().chain(read));
+            recorded.note(&format!("all replicas have 1-{}", log.len()));
         }
-        Err(violation) => told.report([violation]),
+        Err(violation) => recorded.report([violation]),
     });
 }
 
@@ -101,7 +101,7 @@ struct Watch {
 
 impl Watch {
     /// Looks at a node; `known` is the last transaction that clients know to be committed.
-    fn look(&mut self, node: &Node, known: Option<TxId>) -> Vec<Violation> {
+    fn inspect(&mut self, node: &Node, known: Option<TxId>) -> Vec<Violation> {
         let Some(status) = node.status().filter(|status| status.is_formatted()) else {
             return Vec::new();
         };

@@ -39,10 +39,10 @@ pub(super) struct Timed {
 impl Timed {
     /// Of a command that answers with them.
     pub(super) fn of(client: &HdfsClient, command: &[&str]) -> Result<Self> {
-        let said = client.call(command)?;
-        let numbers: Vec<f64> = said.split(' ').map(str::parse).collect::<Result<_, _>>()?;
+        let output = client.call(command)?;
+        let numbers: Vec<f64> = output.split(' ').map(str::parse).collect::<Result<_, _>>()?;
         let [p50_us, p99_us, per_second] = numbers[..] else {
-            return Err(anyhow::anyhow!(said)).with_context(|| command.join(" "));
+            return Err(anyhow::anyhow!(output)).with_context(|| command.join(" "));
         };
         Ok(Self { p50_us, p99_us, per_second })
     }

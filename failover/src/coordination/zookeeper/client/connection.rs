@@ -33,7 +33,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
 
 /// The reason why the session cannot use a server.
 #[derive(Debug, thiserror::Error)]
-pub(in crate::coordination::zookeeper) enum Refusal {
+pub(in crate::coordination::zookeeper) enum ServerRefusal {
     /// It cannot be reached, or does not serve.
     #[error("{0}")]
     Connection(#[from] io::Error),
@@ -55,7 +55,7 @@ pub(in crate::coordination::zookeeper) struct Connection {
 }
 
 /// A message of a server: the answer to a request, or the event of a watch.
-pub(super) struct Answer {
+pub(super) struct ServerMessage {
     /// The number of the request.
     pub(super) xid: i32,
     /// The last transaction that the server had seen; 0 or less if it does not say.
@@ -107,9 +107,9 @@ impl Connection {
         Ok(Fields(frame?.freeze()))
     }
 
-    pub(super) async fn answer(&mut self) -> io::Result<Answer> {
+    pub(super) async fn answer(&mut self) -> io::Result<ServerMessage> {
         let mut fields = self.record().await?;
-        Ok(Answer { xid: fields.int()?, zxid: fields.long()?, error: fields.int()?, fields })
+        Ok(ServerMessage { xid: fields.int()?, zxid: fields.long()?, error: fields.int()?, fields })
     }
 
     /// Sends a request and waits for its answer, while no others are under way.
@@ -118,13 +118,13 @@ impl Connection {
         xid: i32,
         operation: i32,
         body: &Record,
-    ) -> Result<Fields, Refusal> {
+    ) -> Result<Fields, ServerRefusal> {
         self.request(xid, operation, body).await?;
         let answer = timeout(self.patience, self.answer()).await.map_err(|_| self.silence())??;
         match answer.error {
             0 => Ok(answer.fields),
             fault::AUTH_FAILED | fault::LOGIN_REQUIRED => {
-                Err(Refusal::Final(LockError::AuthFailed))
+                Err(ServerRefusal::Final(LockError::AuthFailed))
             }
             error => Err(io::Error::other(fault::of_code(error)).into()),
         }
@@ -134,18 +134,18 @@ impl Connection {
     pub(in crate::coordination::zookeeper) async fn log_in(
         &mut self,
         token: &[u8],
-    ) -> Result<Option<bytes::Bytes>, Refusal> {
+    ) -> Result<Option<bytes::Bytes>, ServerRefusal> {
         match self.ask(xid::FIRST, code::SASL, &Record::default().bytes(token)).await {
             Ok(mut answer) => Ok(answer.bytes()?),
             // ZooKeeper 3.4 refuses a login in this way; a server that is shutting down may do the
             // same.
-            Err(Refusal::Connection(error))
+            Err(ServerRefusal::Connection(error))
                 if matches!(
                     error.kind(),
                     ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset
                 ) =>
             {
-                Err(Refusal::Login(LockError::AuthFailed))
+                Err(ServerRefusal::Login(LockError::AuthFailed))
             }
             Err(refusal) => Err(refusal),
         }

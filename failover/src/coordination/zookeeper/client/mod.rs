@@ -33,7 +33,7 @@ use worker::{Link, Request, Shared, Worker};
 use super::Ensemble;
 use crate::coordination::{AclEntry, LockError, SessionEvent, SessionId};
 
-pub(super) use connection::{Connection, Refusal, Transport};
+pub(super) use connection::{Connection, ServerRefusal, Transport};
 pub use operation::{CreateMode, Operation, Stat};
 pub(super) use worker::{Change, Watch};
 

@@ -11,7 +11,7 @@ use super::connection::xid;
 use super::operation::code;
 use super::record::Record;
 use super::servers::{Server, Servers, Unreached, patience};
-use super::{Connection, Refusal};
+use super::{Connection, ServerRefusal};
 use crate::coordination::zookeeper::Ensemble;
 use crate::coordination::{LockError, SessionId};
 
@@ -79,7 +79,7 @@ impl Session {
                     }
                     return Ok(connection);
                 }
-                Err(Refusal::Final(answer)) => return Err(answer),
+                Err(ServerRefusal::Final(answer)) => return Err(answer),
                 Err(refusal) => self.refused(&server.to_string(), refusal),
             }
         }
@@ -90,13 +90,13 @@ impl Session {
     }
 
     /// Logs why a server cannot be used, once until there is a connection.
-    fn refused(&mut self, server: &str, refusal: Refusal) {
+    fn refused(&mut self, server: &str, refusal: ServerRefusal) {
         let refusal = match refusal {
-            Refusal::Connection(error) => Ensemble::explain(error).into(),
+            ServerRefusal::Connection(error) => Ensemble::explain(error).into(),
             refusal => refusal,
         };
         self.login_failure = match &refusal {
-            Refusal::Login(why) => Some(why.clone()),
+            ServerRefusal::Login(why) => Some(why.clone()),
             _ => None,
         };
         let fault = format!("no session with ZooKeeper on {server}: {refusal}");
@@ -118,7 +118,7 @@ impl Session {
         &mut self,
         stream: TcpStream,
         server: &Server,
-    ) -> Result<Connection, Refusal> {
+    ) -> Result<Connection, ServerRefusal> {
         let (patience, name) = (patience(self.timeout), &server.name);
         let transport = timeout(patience, self.ensemble.talk(&name.host, stream)).await;
         let transport = transport.map_err(|_| {
@@ -153,7 +153,7 @@ impl Session {
     async fn enter(
         &mut self,
         connection: &mut Connection,
-    ) -> Result<(SessionId, Bytes, Duration), Refusal> {
+    ) -> Result<(SessionId, Bytes, Duration), ServerRefusal> {
         let timeout_ms = self.ensemble.session_timeout.as_millis();
         let is_ahead = self.rebuffs / self.servers.count() >= REBUFFS_PER_SERVER;
         let request = Record::default()
@@ -172,7 +172,7 @@ impl Session {
         let timeout_ms = u64::try_from(answer.int()?).unwrap_or(0);
         let (id, password) = (SessionId(answer.long()?), answer.bytes()?.unwrap_or_default());
         if timeout_ms == 0 || id.0 == 0 {
-            return Err(Refusal::Final(LockError::SessionExpired));
+            return Err(ServerRefusal::Final(LockError::SessionExpired));
         }
         if answer.flag().unwrap_or(false) {
             return Err(io::Error::other("it is read-only: it has lost the majority").into());

@@ -8,11 +8,11 @@ use tokio::time::{sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
-use super::connection::{Answer, xid};
+use super::connection::{ServerMessage, xid};
 use super::operation::{code, fault, is_answered_by_leader};
 use super::record::{Fields, Record};
 use super::session::Session;
-use super::{Connection, Refusal};
+use super::{Connection, ServerRefusal};
 use crate::coordination::{LockError, SessionEvent};
 
 /// The time limit for the ensemble to confirm the end of a session: a process that is asked to stop
@@ -107,7 +107,7 @@ impl Worker {
                 self.shared.link.send_replace(Link::Down);
                 // Their callers learn that there will be no answer.
                 while self.requests.try_recv().is_ok() {}
-                if let Refusal::Final(answer) = refusal {
+                if let ServerRefusal::Final(answer) = refusal {
                     return answer;
                 }
                 info!("session {id} is disconnected from ZooKeeper: {refusal}");
@@ -124,7 +124,7 @@ impl Worker {
     }
 
     /// Serves one connection until it is lost.
-    async fn serve(&mut self, connection: &mut Connection) -> Refusal {
+    async fn serve(&mut self, connection: &mut Connection) -> ServerRefusal {
         if let Some(watches) = self.watches.request(self.session.zxid) {
             let asked = connection.request(xid::SET_WATCHES, code::SET_WATCHES, &watches).await;
             if let Err(error) = asked {
@@ -143,7 +143,7 @@ impl Worker {
         &mut self,
         connection: &mut Connection,
         sent: &mut VecDeque<Sent>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServerRefusal> {
         // A ping is due well before the server may miss one.
         let ping_at = connection.sent + self.session.timeout * 3 / 20;
         let silent_at = connection.silent_at();
@@ -167,7 +167,7 @@ impl Worker {
         connection: &mut Connection,
         sent: &mut VecDeque<Sent>,
         request: Request,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServerRefusal> {
         // The caller of a request from an earlier connection may have given up.
         if request.answer.is_closed() {
             return Ok(());
@@ -178,10 +178,14 @@ impl Worker {
         Ok(())
     }
 
-    fn take(&mut self, mut answer: Answer, sent: &mut VecDeque<Sent>) -> Result<(), Refusal> {
+    fn take(
+        &mut self,
+        mut answer: ServerMessage,
+        sent: &mut VecDeque<Sent>,
+    ) -> Result<(), ServerRefusal> {
         match answer.error {
             fault::AUTH_FAILED | fault::LOGIN_REQUIRED => {
-                return Err(Refusal::Final(LockError::AuthFailed));
+                return Err(ServerRefusal::Final(LockError::AuthFailed));
             }
             // The next server decides whether it is true.
             fault::SESSION_EXPIRED => return Err(io::Error::other("the session is over").into()),

@@ -6,7 +6,7 @@ use hadoop_common::security::{HostNames, SystemHostNames};
 use hadoop_ipc::kerberos::{KerberosError, Login, Mech, StartedContext};
 use tokio::task::spawn_blocking;
 
-use super::super::client::{Connection, Refusal};
+use super::super::client::{Connection, ServerRefusal};
 use super::failure;
 
 /// The placeholder for the host in the servers' principal.
@@ -41,7 +41,7 @@ impl KerberosClient {
         self: &Arc<Self>,
         host: &str,
         address: IpAddr,
-    ) -> Result<KerberosLogin, Refusal> {
+    ) -> Result<KerberosLogin, ServerRefusal> {
         let (client, host) = (Arc::clone(self), host.to_owned());
         let begun = spawn_blocking(move || {
             client.login.initiate(&client.server(&host, address), Mech::Krb5).map_err(failure)
@@ -59,7 +59,10 @@ impl KerberosClient {
 
 impl KerberosLogin {
     /// Logs in. `None`: the server continues without a login.
-    pub(super) async fn run(self, connection: &mut Connection) -> Result<Option<()>, Refusal> {
+    pub(super) async fn run(
+        self,
+        connection: &mut Connection,
+    ) -> Result<Option<()>, ServerRefusal> {
         let StartedContext { context, mut token, mut complete } = self.0;
         while !complete {
             let Some(answer) = connection.log_in(&token).await? else { return Ok(None) };

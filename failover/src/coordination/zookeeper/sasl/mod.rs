@@ -9,7 +9,7 @@ use std::net::IpAddr;
 use md5::{Digest, Md5};
 use tracing::warn;
 
-use super::client::{Connection, Refusal};
+use super::client::{Connection, ServerRefusal};
 use crate::coordination::LockError;
 use crate::settings::{SaslLogin, StartFailure};
 
@@ -53,7 +53,11 @@ impl Sasl {
         not(feature = "kerberos"),
         expect(unused_variables, reason = "only Kerberos knows servers by their hosts")
     )]
-    pub(super) async fn prepare(&self, host: &str, address: IpAddr) -> Result<Login, Refusal> {
+    pub(super) async fn prepare(
+        &self,
+        host: &str,
+        address: IpAddr,
+    ) -> Result<Login, ServerRefusal> {
         match self {
             Self::Password(credentials) => Ok(Login::Password(credentials.clone())),
             #[cfg(feature = "kerberos")]
@@ -64,7 +68,7 @@ impl Sasl {
 
 impl Login {
     /// Logs in. A server without SASL continues without a login, as with Java.
-    pub(super) async fn run(self, connection: &mut Connection) -> Result<(), Refusal> {
+    pub(super) async fn run(self, connection: &mut Connection) -> Result<(), ServerRefusal> {
         let is_known = match self {
             Self::Password(credentials) => by_password(&credentials, connection).await?,
             #[cfg(feature = "kerberos")]
@@ -81,7 +85,7 @@ impl Login {
 async fn by_password(
     credentials: &Credentials,
     connection: &mut Connection,
-) -> Result<Option<()>, Refusal> {
+) -> Result<Option<()>, ServerRefusal> {
     let Some(challenge) = connection.log_in(b"").await? else { return Ok(None) };
     let challenge = String::from_utf8_lossy(&challenge);
     let cnonce = format!("{:032x}", rand::random::<u128>());
@@ -94,8 +98,8 @@ async fn by_password(
     }
 }
 
-fn failure(why: impl ToString) -> Refusal {
-    Refusal::Login(LockError::Other(format!("login by SASL: {}", why.to_string())))
+fn failure(why: impl ToString) -> ServerRefusal {
+    ServerRefusal::Login(LockError::Other(format!("login by SASL: {}", why.to_string())))
 }
 
 /// The service that ZooKeeper's clients log in to, whatever the server's name.
