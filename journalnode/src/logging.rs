@@ -16,8 +16,10 @@ use tracing_subscriber::{Layer, Registry, reload};
 /// Loggers whose level can be set at the same time: names come from the network.
 const MAX_LOGGERS: usize = 256;
 
-/// It warns whenever Java closes a connection; failures reach the log through ours.
-const NOISY: &str = "rustls";
+/// Libraries that log each connection that Java closes, and each repetition of a request. Failures
+/// reach the log through our own lines.
+const NOISY: [(&str, LevelFilter); 2] =
+    [("rustls", LevelFilter::ERROR), ("object_store::client::retry", LevelFilter::WARN)];
 
 /// Levels by name, to be changed while the process runs.
 #[derive(Debug, Default)]
@@ -50,7 +52,7 @@ pub enum LoggingError {
 impl Default for Levels {
     fn default() -> Self {
         let info = Targets::new().with_default(LevelFilter::INFO);
-        let base = info.with_target(NOISY, LevelFilter::ERROR);
+        let base = info.with_targets(NOISY);
         Self { base, root: None, by_target: BTreeMap::new() }
     }
 }
@@ -216,6 +218,13 @@ mod tests {
         set(&levels, JOURNAL, "debug");
         assert_eq!(levels.effective("journalnode::journal").to_string(), "DEBUG");
         assert_eq!(levels.effective("journalnode::rpc").to_string(), "INFO");
+    }
+
+    #[test]
+    fn a_store_that_is_away_does_not_fill_the_log() {
+        let levels = LogLevels::default();
+        assert_eq!(levels.effective("object_store::client::retry").to_string(), "WARN");
+        assert_eq!(levels.effective("journalnode::tools::archive").to_string(), "INFO");
     }
 
     #[test]
