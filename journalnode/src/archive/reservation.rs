@@ -44,6 +44,18 @@ pub(super) fn segment(first: TxId, layout_version: LayoutVersion, now_ms: u64) -
 
 /// Whether an operation is the second one of such a segment.
 pub(super) fn is_reservation(op: &Op) -> bool {
-    let id = op.bytes.get(13..).and_then(<[u8]>::first_chunk).map(|id| i64::from_be_bytes(*id));
-    op.bytes.first() == Some(&ALLOCATE_BLOCK_ID) && id.is_some_and(|id| id % IDS_PER_SECOND == 0)
+    reserved_id(op).is_some()
+}
+
+/// Returns the time by which the restore was done, if these operations are such a segment.
+pub(super) fn restored_by_ms(ops: &[Op], layout_version: LayoutVersion) -> Option<u64> {
+    let second = u64::try_from(reserved_id(ops.get(1)?)? / IDS_PER_SECOND).ok()?;
+    let (expected, _) = segment(ops.first()?.txid, layout_version, second * 1000);
+    let found: Vec<u8> = ops.iter().flat_map(|op| op.bytes.iter().copied()).collect();
+    expected.ends_with(&found).then_some((second + 1) * 1000)
+}
+
+fn reserved_id(op: &Op) -> Option<i64> {
+    let id = i64::from_be_bytes(*op.bytes.get(13..)?.first_chunk()?);
+    (op.bytes.first() == Some(&ALLOCATE_BLOCK_ID) && id % IDS_PER_SECOND == 0).then_some(id)
 }

@@ -9,9 +9,10 @@ use md5::{Digest, Md5};
 use super::catalog::{Image, Piece};
 use super::edits::PieceWriter;
 use super::namespace::Namespace;
+use super::reservation;
 use super::restorer::{Restored, Restorer, Target};
 use super::store::Store;
-use crate::editlog::{encode_op, verify};
+use crate::editlog::{encode_header, encode_op, verify};
 use crate::types::{LayoutVersion, TxId};
 
 const SECOND: i64 = 1000;
@@ -200,6 +201,26 @@ async fn a_time_is_restored_exactly_or_refused() {
     for (at_ms, text) in [(5_000, "begins after"), (45_000, "--to-txid 36"), (u64::MAX, "future")] {
         let refused = restored(&restorer, Target::Time(at_ms)).await.unwrap_err();
         assert!(refused.contains(text), "{refused}");
+    }
+}
+
+#[tokio::test]
+async fn a_time_after_a_restore_is_of_the_new_timeline_even_before_that_is_archived() {
+    let mut archive = Archive::whole().await;
+    let store = Store::open(archive.directory.path().to_str().unwrap()).unwrap();
+    archive.timeline = store.folder("CID-a.7").folder("timeline-1001");
+    archive.add_image(10, b"ten").await;
+    archive.add_edits(11, 20, true).await;
+    let layout = LayoutVersion::CURRENT;
+    let (content, last) = reservation::segment(TxId(21), layout, 50_500);
+    let piece = Piece { first: TxId(21), last, is_finished: true, bytes: 0, written_ms: 0 };
+    let mut writer = PieceWriter::begin(&archive.timeline, &piece, layout).await.unwrap();
+    writer.add(&content[encode_header(layout).len()..]).await.unwrap();
+    writer.finish().await.unwrap();
+    let restorer = archive.restorer().await;
+    for (at_ms, expected) in [(15_000, (1000, 15)), (50_000, (1000, 36)), (51_000, (1001, 25))] {
+        let found = restored(&restorer, Target::Time(at_ms)).await.unwrap();
+        assert_eq!((found.timeline, found.last.0), expected, "{at_ms}");
     }
 }
 

@@ -9,6 +9,7 @@ use hadoop_common::tools::time::{now_ms, utc};
 use crate::archive::catalog::{Moment, Piece};
 use crate::archive::edits::OpStream;
 use crate::archive::operation::Meaning;
+use crate::archive::reservation;
 use crate::archive::store::Store;
 use crate::archive::timeline::Timeline;
 use crate::types::TxId;
@@ -66,6 +67,9 @@ async fn search(timeline: &Timeline, range: &Moment, at_ms: u64) -> Result<Optio
         if index >= begun && !is_archived {
             break;
         }
+        if let Some(time_ms) = restore_time(store, piece).await?.filter(|time| *time <= at_ms) {
+            note(piece.last, time_ms);
+        }
         let mut ops = OpStream::of_piece(store, piece).await?;
         while let Some(op) = ops.next_op().await? {
             match Meaning::of(&op).at_ms {
@@ -97,6 +101,9 @@ async fn count_begun(store: &Store, pieces: &[&Piece], at_ms: u64) -> Result<usi
 /// Returns the first piece with a time, and that time.
 async fn first_time(store: &Store, pieces: &[&Piece]) -> Result<Option<(usize, u64)>> {
     for (index, piece) in pieces.iter().enumerate() {
+        if let Some(at_ms) = restore_time(store, piece).await? {
+            return Ok(Some((index, at_ms)));
+        }
         let mut ops = OpStream::of_piece(store, piece).await?;
         while let Some(op) = ops.next_op().await? {
             if let Some(at_ms) = Meaning::of(&op).at_ms {
@@ -105,4 +112,17 @@ async fn first_time(store: &Store, pieces: &[&Piece]) -> Result<Option<(usize, u
         }
     }
     Ok(None)
+}
+
+/// Returns the time of the restore that wrote a piece, if one did. Its timeline is the cluster's from
+/// then on, however late it is archived and first written to.
+async fn restore_time(store: &Store, piece: &Piece) -> Result<Option<u64>> {
+    if !reservation::TXNS.contains(&(piece.last.0 - piece.first.0 + 1)) {
+        return Ok(None);
+    }
+    let (mut stream, mut ops) = (OpStream::of_piece(store, piece).await?, Vec::new());
+    while let Some(op) = stream.next_op().await? {
+        ops.push(op);
+    }
+    Ok(reservation::restored_by_ms(&ops, stream.layout_version()))
 }
