@@ -18,6 +18,8 @@ use system_tests::ssh::KeyKind;
 const URI: &str = "hdfs://nsd1907";
 const LIMIT: Duration = Duration::from_secs(60);
 const NAME_DIR: &str = "dfs/name";
+/// A threshold of blocks above 100 % would not hold a namespace without blocks.
+const IN_SAFE_MODE: [&str; 2] = ["-D", "dfs.namenode.safemode.min.datanodes=1000000"];
 /// Operations of a client.
 const SOME: u64 = 200;
 /// Longer than a packet, and different at each place.
@@ -82,8 +84,10 @@ fn after_a_format(hosts: &mut UserHosts, root: &Path) -> Result<String> {
     // A DataNode that meets the new namespace ends, and keeps its blocks.
     hosts.signal_datanodes(Signal::STOP)?;
     hosts.namenode_command("nn01", &["-format", "-force"])?;
-    hosts.start_namenode("nn01")?;
+    hosts.start_namenode_with("nn01", &IN_SAFE_MODE)?;
     let list = await_listed(hosts, |list| list.matches("timeline 1:").count() == 2)?;
+    hosts.await_state("nn1", "standby")?;
+    call_safe_mode(hosts, "get", "ON")?;
     stop_namenodes(hosts)?;
     hosts.signal_datanodes(Signal::CONT)?;
     let namespace = list.split([' ', ',']).nth(1).context("no namespace")?;
@@ -133,15 +137,20 @@ fn bring_back(hosts: &mut UserHosts, moment: &[&str]) -> Result<()> {
     }
     restore(hosts, &[moment, &["--into", &format!("/var/hadoop/{NAME_DIR}")]].concat())?;
     hosts.namenode_command("nn01", &["-initializeSharedEdits", "-nonInteractive"])?;
-    hosts.start_namenode_with("nn01", &["-D", "dfs.namenode.safemode.threshold-pct=1.5"])?;
+    hosts.start_namenode_with("nn01", &IN_SAFE_MODE)?;
     hosts.start_controller("nn01", Rust)?;
     hosts.await_state("nn1", "active")?;
     wait_until("the files to be read", LIMIT, || {
         Ok(is_there(hosts, "/precious/file", 1).then_some(()))
     })?;
     ensure!(is_there(hosts, "/other", 2), "another file is damaged");
-    let left = hosts.client().dfsadmin(&["-fs", "hdfs://nn01:8020", "-safemode", "leave"])?;
-    ensure!(left.contains("Safe mode is OFF"), "{left}");
+    call_safe_mode(hosts, "get", "ON")?;
+    call_safe_mode(hosts, "leave", "OFF")
+}
+
+fn call_safe_mode(hosts: &UserHosts, action: &str, expected: &str) -> Result<()> {
+    let output = hosts.client().dfsadmin(&["-fs", "hdfs://nn01:8020", "-safemode", action])?;
+    ensure!(output.contains(&format!("Safe mode is {expected}")), "{output}");
     Ok(())
 }
 
