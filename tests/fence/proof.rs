@@ -1,8 +1,10 @@
 //! The proof that the owner of the port is gone.
 
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
 use failover::fence::Fencer;
+use system_tests::process::PortLease;
 use system_tests::ssh::{Sshd, Victim};
 
 use crate::fixture::{Case, fence, proof, reason, sshfence, target};
@@ -11,9 +13,10 @@ use crate::fixture::{Case, fence, proof, reason, sshfence, target};
 const AS_NOBODY: &str = "exec setpriv --reuid=65534 --regid=65534 --clear-groups -- \
     env SSH_CONNECTION=\"$SSH_CONNECTION\" sh -c \"$SSH_ORIGINAL_COMMAND\"";
 
-/// Returns a port that was in use a moment ago.
+/// Returns a port that stays free: a victim of another test that got it would be killed.
 fn free_port() -> u16 {
-    Victim::start().unwrap().port()
+    static LEASE: LazyLock<PortLease> = LazyLock::new(|| PortLease::take().unwrap());
+    LEASE.port()
 }
 
 #[tokio::test]

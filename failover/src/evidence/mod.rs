@@ -324,10 +324,8 @@ mod tests {
         ((listener, queued), address.port())
     }
 
-    async fn refusing_port() -> u16 {
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        listener.local_addr().unwrap().port()
-    }
+    /// Not that of a closed listener: a child that another test starts has that open for a moment.
+    const REFUSING_PORT: u16 = 1;
 
     #[tokio::test]
     async fn a_connect_that_hangs_is_silence() {
@@ -338,10 +336,9 @@ mod tests {
     #[tokio::test]
     async fn a_refused_port_and_an_open_one_show_that_the_host_lives() {
         let (_kept, silent) = silent_port().await;
-        let refusing = refusing_port().await;
         let open = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let open = open.local_addr().unwrap().port();
-        for (port, expected) in [(refusing, "refused"), (open, "127.0.0.1:")] {
+        for (port, expected) in [(REFUSING_PORT, "refused"), (open, "takes connections")] {
             let endpoints = [endpoint("127.0.0.1", silent), endpoint("127.0.0.1", port)];
             let ProbeResult::Answered(text) = probe_all(&endpoints, PATIENCE).await else {
                 panic!("{port} did not answer")
@@ -356,7 +353,7 @@ mod tests {
         let nowhere = endpoint("no-such-host.invalid", 1);
         let result = probe_all(&[endpoint("127.0.0.1", silent), nowhere.clone()], PATIENCE).await;
         assert!(matches!(result, ProbeResult::Unclear(_)), "{result:?}");
-        let refusing = endpoint("127.0.0.1", refusing_port().await);
+        let refusing = endpoint("127.0.0.1", REFUSING_PORT);
         let result = probe_all(&[nowhere, refusing], PATIENCE).await;
         assert!(matches!(result, ProbeResult::Answered(_)), "{result:?}");
     }

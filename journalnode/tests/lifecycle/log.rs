@@ -40,7 +40,7 @@ fn a_request_that_is_too_long_is_an_error_with_the_remedy() {
 fn a_log_that_cannot_be_written_stops_nothing() {
     let (full, gone) = (Stdio::from(File::create("/dev/full").unwrap()), broken_pipe());
     for stderr in [full, gone] {
-        let address = free_address();
+        let (_reserved, address) = free_address();
         let config = ConfigDir::new(&[("dfs.journalnode.rpc-address", &address.to_string())]);
         let mut command = config.command();
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(stderr);
@@ -61,9 +61,11 @@ fn broken_pipe() -> Stdio {
     writer.into()
 }
 
-/// An address that was free a moment ago.
-fn free_address() -> SocketAddr {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap()
+/// An address whose port no other test is given while the listener, on another address, is kept.
+fn free_address() -> (TcpListener, SocketAddr) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    (listener, ([127, 0, 0, 2], port).into())
 }
 
 fn wait_until_listening(child: &mut Child, address: SocketAddr) {

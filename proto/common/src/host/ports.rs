@@ -278,8 +278,7 @@ mod tests {
             message.contains(&format!("(process {}) listens there", std::process::id())),
             "{message}"
         );
-        drop(listener);
-        try_bind(address).unwrap();
+        try_bind(([127, 0, 0, 2], address.port()).into()).unwrap();
     }
 
     #[test]

@@ -40,12 +40,11 @@ mod tests {
         let conf = Configuration::empty(Environment::empty());
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
-        let look = || check(JOURNALNODE, &conf, "dfs.journalnode.rpc-address", address);
-        let taken = look();
+        let check = |address| check(JOURNALNODE, &conf, "dfs.journalnode.rpc-address", address);
+        let taken = check(address);
         assert_eq!(taken.verdict, Verdict::Bad, "{taken:?}");
         let remedy = taken.remedy.unwrap();
         assert!(remedy.contains("or change dfs.journalnode.rpc-address; "), "{remedy}");
-        drop(listener);
-        assert_eq!(look().verdict, Verdict::Good);
+        assert_eq!(check(([127, 0, 0, 2], address.port()).into()).verdict, Verdict::Good);
     }
 }

@@ -69,9 +69,7 @@ async fn a_dead_address_does_not_hide_a_live_one() {
 
 #[tokio::test]
 async fn an_error_names_host_address_cause_and_remedy() {
-    let (listener, address) = free_listener([127, 0, 0, 1]);
-    drop(listener);
-    let error = connect("localhost", address.port()).await.unwrap_err();
+    let error = connect("localhost", 1).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ConnectionRefused);
     let text = error.to_string();
     assert!(text.starts_with("localhost at ") && text.contains("at 127.0.0.1: Conn"), "{text}");

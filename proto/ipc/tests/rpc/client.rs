@@ -95,9 +95,7 @@ async fn an_answer_without_required_fields_is_malformed() {
 
 #[tokio::test]
 async fn a_port_without_a_listener_is_a_connect_error() {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    drop(listener);
+    let address = "127.0.0.1:1".parse().unwrap();
     let answer: Echo = client(address, options()).call("echo", &request("")).await;
     assert!(matches!(answer, Err(ClientError::Connect { .. })), "{answer:?}");
 }
