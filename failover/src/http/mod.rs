@@ -54,6 +54,9 @@ const IDLE_LIMIT: Duration = Duration::from_secs(30);
 /// late answer for a dead NameNode.
 const REQUEST_TIME: Duration = Duration::from_millis(500);
 
+/// The longest wait of a probe or a scrape for the cluster. Kubernetes gives a probe a second.
+const OVERVIEW_TIME: Duration = Duration::from_millis(500);
+
 /// The maximum duration of a connection: a client that does not read its answer must not keep one.
 const CONNECTION_LIMIT: Duration = Duration::from_secs(600);
 
@@ -182,6 +185,18 @@ struct Source {
     login: Option<Login>,
 }
 
+impl Source {
+    /// Returns the overview of now; the last one if a server is slow to answer.
+    async fn refresh_overview(&self) -> Option<Arc<overview::Overview>> {
+        let reports = self.reports.as_ref()?;
+        let collector = Arc::clone(reports);
+        // In a task, so that a late one is there for the next caller.
+        let collected = tokio::spawn(async move { collector.overview().await });
+        let _ = timeout(OVERVIEW_TIME, collected).await;
+        reports.last_overview()
+    }
+}
+
 /// Returns the routes of all pages.
 fn router(source: Source) -> Router {
     let pages = Router::new()
@@ -233,9 +248,14 @@ async fn live() -> Response<Body> {
 
 /// Answers `/ready` with 200, or with 503 and the reasons.
 async fn ready(State(source): State<Source>) -> Response<Body> {
-    let overview = source.reports.as_ref().and_then(|reports| reports.last_overview());
-    let readiness = match &source.status {
-        Some(status) => Readiness::of(&status.status(), overview.as_deref()),
+    let status = source.status.as_ref().map(|status| status.status());
+    // Otherwise the answer is this controller's own, and no server is asked for a probe.
+    let overview = match status.as_ref().is_none_or(|status| status.paused) {
+        true => source.refresh_overview().await,
+        false => None,
+    };
+    let readiness = match &status {
+        Some(status) => Readiness::of(status, overview.as_deref()),
         None => Readiness::of_observer(overview.as_deref()),
     };
     let code = if readiness.ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
@@ -253,6 +273,7 @@ async fn has_role(State(source): State<Source>, roles: &[Role]) -> Response<Body
 
 async fn metrics_page(State(source): State<Source>) -> Response<Body> {
     let ticket_end = ticket_end_seconds(source.login.as_ref()).await;
+    source.refresh_overview().await;
     let status = source.status.as_ref().map(|status| status.status());
     let text = metrics::render(status.as_ref(), source.reports.as_deref(), ticket_end);
     page(StatusCode::OK, OPEN_METRICS, text)

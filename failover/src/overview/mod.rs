@@ -244,9 +244,6 @@ fn taking_over(view: &NameserviceView) -> Option<OngoingFailover> {
     })
 }
 
-/// The age of an overview above which a scraper starts another collection, for its next visit.
-const OLD: Duration = Duration::from_secs(10);
-
 /// The age above which an overview is not used for metrics.
 const TOO_OLD: Duration = Duration::from_secs(180);
 
@@ -318,10 +315,6 @@ impl Reports for Reporter {
 
     fn last_overview(&self) -> Option<Arc<Overview>> {
         let last = self.shared.1.last_read();
-        if last.as_ref().is_none_or(|(_, age)| *age > OLD) {
-            let reporter = self.clone();
-            tokio::spawn(async move { reporter.read().await });
-        }
         last.filter(|(_, age)| *age < TOO_OLD).map(|(overview, _)| overview)
     }
 }

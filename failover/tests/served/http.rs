@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use failover::http::{ControllerStatus, Counters, StatusServer, StatusSource};
 use failover::namenode::{ThreadDump, ThreadDumpError};
+use failover::rpc::Reports;
 use failover::types::{Health, NameNodeId, ServiceState};
+use futures_util::future::BoxFuture;
+use hadoop_common::overview::{ControllerReport, Overview, Response, SharedOverview};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::Instant;
@@ -43,6 +46,69 @@ async fn ask(address: SocketAddr, path: &str) -> (String, String) {
     stream.read_to_string(&mut answer).await.unwrap();
     let (head, body) = answer.split_once("\r\n\r\n").unwrap();
     (head.lines().next().unwrap().to_owned(), body.to_owned())
+}
+
+struct Paused;
+
+impl StatusSource for Paused {
+    fn status(&self) -> ControllerStatus {
+        ControllerStatus {
+            namenode: NameNodeId::new("nsd1907", "nn1"),
+            paused: true,
+            ..Alone.status()
+        }
+    }
+}
+
+/// A cluster without an active NameNode, of which nothing is known until it is asked.
+#[derive(Default)]
+struct Outage {
+    shared: SharedOverview,
+    is_silent: bool,
+}
+
+impl Reports for Outage {
+    fn report(&self) -> ControllerReport {
+        ControllerReport::default()
+    }
+
+    fn overview(&self) -> BoxFuture<'_, Response> {
+        Box::pin(self.shared.read(async {
+            if self.is_silent {
+                std::future::pending::<()>().await;
+            }
+            let state = "../proto/common/src/overview/testdata/killed-under-a-pause.json";
+            serde_json::from_slice(&std::fs::read(state).unwrap()).unwrap()
+        }))
+    }
+
+    fn last_overview(&self) -> Option<Arc<Overview>> {
+        self.shared.last_read().map(|(overview, _)| overview)
+    }
+}
+
+async fn ask_first(outage: Outage, path: &str) -> (String, String) {
+    let server = StatusServer::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+    let address = server.local_addr();
+    tokio::spawn(server.showing(Arc::new(outage)).serve(Arc::new(Paused), std::future::pending()));
+    soon(ask(address, path)).await
+}
+
+#[tokio::test]
+async fn the_first_probe_and_the_first_scrape_show_an_outage_during_a_pause() {
+    let (status, body) = ask_first(Outage::default(), "/ready").await;
+    assert!(status.contains("503") && body.contains("No NameNode is active."), "{status} {body}");
+    let (_, metrics) = ask_first(Outage::default(), "/metrics").await;
+    assert!(metrics.contains("zkfc_active_namenodes{nameservice=\"nsd1907\"} 0\n"), "{metrics}");
+}
+
+#[tokio::test]
+async fn a_silent_cluster_holds_up_no_scrape() {
+    let (_, metrics) = ask_first(Outage { is_silent: true, ..Outage::default() }, "/metrics").await;
+    assert!(
+        metrics.contains("zkfc_elector_state") && !metrics.contains("zkfc_verdict"),
+        "{metrics}"
+    );
 }
 
 #[tokio::test]
@@ -148,15 +214,15 @@ async fn other_answers_are_no_dump() {
 /// Hadoop 2 has its web server at another port.
 #[tokio::test]
 async fn fc_059_the_dump_comes_from_the_address_where_something_listens() {
-    let nobody = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+    let closed = "127.0.0.1:1".parse().unwrap();
     let (asked, was_asked) = tokio::sync::oneshot::channel();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let somebody = listener.local_addr().unwrap();
+    let open = listener.local_addr().unwrap();
     tokio::spawn(async move {
         listener.accept().await.unwrap();
         asked.send(()).unwrap();
     });
-    let servers = [nobody, somebody].map(|address| dump(address, Duration::from_secs(5)));
+    let servers = [closed, open].map(|address| dump(address, Duration::from_secs(5)));
     soon(ThreadDump::log_first(&servers)).await;
     soon(was_asked).await.unwrap();
 }
