@@ -112,6 +112,11 @@ impl Recorder {
                 self.begin(now, reason);
                 None
             }
+            // It found its own lock again, and no activation follows.
+            Reason::IdleWhilePaused => {
+                self.running.take_if(|running| running.locked == now);
+                None
+            }
             _ => self.continue_timeline(now, unix_time_ms, reason),
         }
     }
@@ -393,6 +398,16 @@ mod tests {
         ]);
         let record = &timelines[0].record;
         assert_eq!((record.why.as_str(), record.phases.total_ms), ("the lock is free", 100));
+    }
+
+    #[test]
+    fn finding_its_own_lock_during_a_pause_is_not_a_failover() {
+        let gap = Duration::from_secs(8);
+        let found = [(0, Reason::LockOurs), (0, Reason::IdleWhilePaused)];
+        assert_eq!(timelines_of(&[&found[..], &[(9_000, Reason::Stalled { gap })]].concat()), []);
+        let activated = Reason::Activated { took: Duration::ZERO };
+        let planned = [(0, Reason::LockTaken), (5, Reason::IdleWhilePaused), (9, activated)];
+        assert_eq!(timelines_of(&planned).len(), 1);
     }
 
     #[test]

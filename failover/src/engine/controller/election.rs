@@ -285,7 +285,7 @@ impl Controller {
         if self.lifecycle.paused && self.namenode.service_state == ServiceState::Active {
             // It was promoted before; a later change by an operator must be kept.
             self.elector.state = ElectorState::Active;
-            return;
+            return self.out.explain(Reason::IdleWhilePaused);
         }
         self.activate();
     }
