@@ -195,12 +195,17 @@ impl EventLoop {
         let Some(mut timeline) = self.reporter.recorder.note(now, unix_time_ms(), reason) else {
             return;
         };
-        // If its host is lost, nobody else can say since when it did not serve.
-        if let Some(from) = &timeline.record.from
-            && let Some(silence) = self.executor.namenodes.silence(from)
-        {
-            let why = format!("{} did not answer", from.namenode);
-            timeline.record.explain(silence.as_millis() as u64, why);
+        let record = &mut timeline.record;
+        if let Some(old) = record.from.as_ref().and_then(|id| self.executor.namenodes.find(id)) {
+            // During a pause the lock may be free long before.
+            if let Some(outage) = old.since_active() {
+                record.limit(outage.as_millis() as u64);
+            }
+            // If its host is lost, its own controller cannot report since when it did not serve.
+            if let Some(silence) = old.silence() {
+                let why = format!("{} did not answer", old.namenode().id.namenode);
+                record.explain(silence.as_millis() as u64, why);
+            }
         }
         info!(namenode = %self.own.id, "{timeline}");
         self.reporter.ledger.add(&timeline);

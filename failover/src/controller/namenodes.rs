@@ -66,9 +66,9 @@ impl NameNodes {
         AbortOnDropHandle::new(tokio::spawn(self.peers().watch()))
     }
 
-    /// Returns the time since another NameNode has answered nothing.
-    pub(super) fn silence(&self, id: &NameNodeId) -> Option<Duration> {
-        self.peers.0.iter().find(|peer| peer.namenode().id == *id)?.silence()
+    /// Returns another NameNode of the configuration.
+    pub(super) fn find(&self, id: &NameNodeId) -> Option<&Arc<Peer>> {
+        self.peers.0.iter().find(|peer| peer.namenode().id == *id)
     }
 
     /// Returns the owner of all that concerns another NameNode. One that is not configured stays known

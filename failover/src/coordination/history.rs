@@ -102,6 +102,14 @@ impl FailoverRecord {
         self.why = why;
     }
 
+    /// Takes away the part of the wait for the lock in which the old active still served.
+    pub(crate) fn limit(&mut self, outage_ms: u64) {
+        let Phases { lock_ms: Some(lock_ms), total_ms, .. } = &mut self.phases else { return };
+        let served_ms = total_ms.saturating_sub(outage_ms).min(*lock_ms);
+        *lock_ms -= served_ms;
+        *total_ms -= served_ms;
+    }
+
     /// Returns the record with its texts cut to this length, in bytes.
     pub(crate) fn shortened(mut self, limit_bytes: usize) -> Self {
         let texts = [Some(&mut self.why), Some(&mut self.by), self.fencing.as_mut()];
@@ -246,6 +254,19 @@ mod tests {
         assert!(history.add(record(1)) && history.add(failed.clone()));
         let read = History::read(history.text().as_bytes());
         assert_eq!(read.latest_first(), [failed, record(1)]);
+    }
+
+    #[test]
+    fn the_wait_for_the_lock_is_an_outage_only_since_the_old_active_served() {
+        let limited = |outage_ms| {
+            let phases = Phases { lock_ms: Some(22_000), total_ms: 22_300, ..Phases::default() };
+            let mut record = FailoverRecord { phases, ..record(1) };
+            record.limit(outage_ms);
+            (record.phases.lock_ms, record.phases.total_ms)
+        };
+        assert_eq!(limited(11_300), (Some(11_000), 11_300));
+        assert_eq!(limited(100), (Some(0), 300));
+        assert_eq!(limited(60_000), (Some(22_000), 22_300));
     }
 
     #[test]

@@ -15,6 +15,7 @@ use crate::evidence::HostWatch;
 use crate::fence::{Fencer, keeps_logins};
 use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus};
 use crate::settings::{ControllerSettings, NameNodeSettings};
+use crate::types::ServiceState;
 
 pub(super) use login::fencer_of;
 
@@ -41,6 +42,8 @@ pub(crate) struct Peer {
     options: CallOptions,
     /// The time since it has answered nothing.
     silent_since: Mutex<Option<Instant>>,
+    /// The time of the last question that it answered as the active one.
+    active_at: Mutex<Option<Instant>>,
     login: PeerLogin,
     /// The watch of its host, while it does not answer or step down.
     host: Mutex<Option<Arc<HostWatch>>>,
@@ -60,6 +63,7 @@ impl Peer {
             namenode,
             options,
             silent_since: Mutex::default(),
+            active_at: Mutex::default(),
             login: PeerLogin::default(),
             host: Mutex::default(),
         })
@@ -77,6 +81,11 @@ impl Peer {
     /// Returns the time since it has answered nothing.
     pub(super) fn silence(&self) -> Option<Duration> {
         self.silent_since.lock().unwrap_or_else(PoisonError::into_inner).map(|at| at.elapsed())
+    }
+
+    /// Returns the time since it was last seen active.
+    pub(super) fn since_active(&self) -> Option<Duration> {
+        self.active_at.lock().unwrap_or_else(PoisonError::into_inner).map(|at| at.elapsed())
     }
 
     /// Returns its state at the configured address. A silence that is known is not waited for again.
@@ -154,6 +163,9 @@ impl Peer {
                     }
                 }
             };
+            if answer.as_ref().is_ok_and(|status| status.state == ServiceState::Active) {
+                *self.active_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(asked);
+            }
             let was_silent = !answers;
             answers = !answer.is_err_and(|fault| fault.is_silence());
             if answers {
