@@ -2,7 +2,7 @@
 
 use super::names::{brief, list};
 use super::{Opinion, Situation, steps, takeover};
-use crate::overview::model::NameNode;
+use crate::overview::model::{NameNode, NameNodeState};
 use crate::overview::verdict::{Level, Margin};
 
 pub(super) fn judge(situation: &Situation<'_>, active: &NameNode) -> Opinion {
@@ -17,6 +17,7 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNode) -> Opinion {
         Some(_) => {}
         None => findings.missing.extend(why),
     }
+    slow_fencing(situation, active, &mut findings);
     zookeeper(situation, &mut findings);
 
     let mut steps = steps::repairs(situation, Some(active));
@@ -87,10 +88,24 @@ fn lock(situation: &Situation<'_>, active: &NameNode, findings: &mut Findings) {
         Some(holder) => {
             findings.warn(format!("But {} holds the lock: a failover is due.", brief(holder)));
         }
+        // No controller takes it during a pause.
+        None if election.lock.is_none() && election.paused.is_some() => {}
         None if election.lock.is_none() => {
             findings.warn("But the lock is free: another may take over at any moment.");
         }
         None => findings.missing.push("the lock names no NameNode".to_owned()),
+    }
+}
+
+/// Methods that fail where the active's own controller stands in for them.
+fn slow_fencing(situation: &Situation<'_>, active: &NameNode, findings: &mut Findings) {
+    let waiting = situation.ns.namenodes.iter().filter(|other| {
+        other.state == Some(NameNodeState::Standby)
+            && takeover::waits_for_self_fencing(active, other)
+    });
+    let obstacles = waiting.filter_map(|other| takeover::fencing(situation, active, other));
+    for obstacle in obstacles.filter(|obstacle| obstacle.is_known) {
+        findings.warn(format!("{}, so a failover takes seconds longer.", obstacle.why));
     }
 }
 

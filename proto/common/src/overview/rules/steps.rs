@@ -219,6 +219,9 @@ pub(super) fn fencing_tests(situation: &Situation<'_>, active: &NameNode) -> Vec
     let standbys = situation.ns.namenodes.iter().filter(is_standby);
     let steps = standbys.filter_map(|standby| {
         let obstacle = takeover::fencing(situation, active, standby)?;
+        if !obstacle.is_known && takeover::waits_for_self_fencing(active, standby) {
+            return None;
+        }
         let mut tests = active.fencing.iter().filter(|test| test.by == standby.id);
         tests.find_map(|test| remedy(situation, test)).or_else(|| {
             let (id, active_id) = (brief(&standby.id), brief(&active.id));

@@ -83,7 +83,13 @@ fn whole_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
 
 /// The obstacle that keeps this one from taking over from the active one.
 fn obstacle(situation: &Situation<'_>, active: &NameNode, other: &NameNode) -> Option<Obstacle> {
-    readiness(other).or_else(|| fencing(situation, active, other))
+    let can_wait = waits_for_self_fencing(active, other);
+    readiness(other).or_else(|| fencing(situation, active, other).filter(|_| !can_wait))
+}
+
+/// Whether this one takes over also if no method works, seconds later. Java's controller does not.
+pub(super) fn waits_for_self_fencing(active: &NameNode, other: &NameNode) -> bool {
+    active.self_fencing == Some(true) && other.controller_java != Some(true)
 }
 
 /// The obstacle that keeps this one from becoming active, if there were no old active to fence.
@@ -119,16 +125,12 @@ pub(super) fn readiness(node: &NameNode) -> Option<Obstacle> {
     })
 }
 
-/// The obstacle that keeps the controller of this one from fencing the active one. There is none if
-/// that is stopped by its own, seconds later.
+/// The obstacle that keeps the controller of this one from fencing the active one.
 pub(super) fn fencing(
     situation: &Situation<'_>,
     active: &NameNode,
     other: &NameNode,
 ) -> Option<Obstacle> {
-    if active.self_fencing == Some(true) {
-        return None;
-    }
     let (id, active_id) = (brief(&other.id), brief(&active.id));
     let tests = active.fencing.iter().filter(|test| test.by == other.id);
     let Some(test) = tests.max_by_key(|test| test.tested_ms) else {

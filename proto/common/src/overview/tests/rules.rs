@@ -157,6 +157,30 @@ fn the_active_one_may_have_troubles_of_its_own() {
 }
 
 #[test]
+fn during_a_pause_a_free_lock_threatens_no_failover() {
+    let paused = include_str!("../testdata/paused.json");
+    let free = changed(paused, |state| election(state).lock = None);
+    assert_eq!(free.sentence, changed(paused, |_| ()).sentence);
+}
+
+#[test]
+fn self_fencing_stands_in_for_methods_that_fail_but_does_not_hide_them() {
+    let guarded = |works: Option<bool>, is_java: bool| {
+        changed(ALL_WELL, |state| {
+            namenode(state, 0).self_fencing = Some(true);
+            namenode(state, 0).fencing[0].ok = works;
+            namenode(state, 1).controller_java = Some(is_java);
+        })
+    };
+    assert_eq!(guarded(None, false).level, Some(Level::Ok));
+    let check = ["nn02: zkfc-rs check-fence"];
+    let text = "nn1 is active. nn2 cannot fence nn1, so a failover takes seconds longer.";
+    expect(&guarded(Some(false), false), WARNING, text, &check);
+    let text = "nn1 is active. If it fails, no other takes over: nn2 cannot fence nn1.";
+    expect(&guarded(Some(false), true), WARNING, text, &check);
+}
+
+#[test]
 fn too_few_journalnodes_end_the_service() {
     let out_of_service = |state: &mut Overview, nodes: &[usize]| {
         for at in nodes {
