@@ -284,8 +284,8 @@ impl Problem {
             }
             Self::Backwards | Self::UnknownName => "find out its origin, and move it elsewhere",
             Self::Gap { .. } => {
-                "nothing, if this node was down then: another one has them, and they are purged \
-                 after the next checkpoint; make sure that a majority has each segment"
+                "stop no other JournalNode until this one has fetched them, which it does while it \
+                 runs (dfs.journalnode.sync.interval); without syncing, a checkpoint purges the gap"
             }
             Self::Overlap { .. } => {
                 "see with `journalnode dump` which of the two agrees with the other JournalNodes, \
