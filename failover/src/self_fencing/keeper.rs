@@ -12,7 +12,7 @@ use tokio::time::{sleep, timeout};
 use tracing::{debug, error, warn};
 
 use super::GuardedNameNode;
-use super::guard::{Epochs, GuardDecision, is_majority};
+use super::guard::{Epochs, GuardDecision, SERVES_FOR, is_majority};
 use crate::coordination::LockSession;
 use crate::evidence::JournalQuorum;
 use crate::namenode::{CallOptions, NameNode, NameNodeProcess};
@@ -28,7 +28,7 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// The longest wait for an answer.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// The longest wait for the NameNode's state before it is stopped.
+/// The longest wait for answers before the NameNode is stopped.
 const LAST_CHECK: Duration = Duration::from_millis(500);
 
 /// The time between two renewals while the lock is held.
@@ -125,12 +125,18 @@ impl Keeper {
         let (guarded, controller) = (self.guarded.clone(), self.controller.clone());
         let namenode = Arc::clone(&self.namenode);
         let tick = async {
+            let mut checked = Instant::now();
             loop {
-                // While this process stood still, another controller may have made it standby.
-                if guarded.check(controller.held_lock().is_some())
-                    && !stands_by(&namenode, LAST_CHECK).await
-                {
-                    guarded.stop();
+                let stood_still = checked.elapsed() >= SERVES_FOR;
+                checked = Instant::now();
+                if guarded.check(controller.held_lock().is_some()) {
+                    // While this process stood still, no JournalNode was asked, and another
+                    // controller may have made the NameNode standby.
+                    let answers = sleep(if stood_still { LAST_CHECK } else { Duration::ZERO });
+                    let (is_standby, ()) = tokio::join!(stands_by(&namenode, LAST_CHECK), answers);
+                    if !is_standby {
+                        guarded.stop();
+                    }
                 }
                 sleep(TICK).await;
             }
