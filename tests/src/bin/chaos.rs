@@ -88,7 +88,8 @@ fn sum_up(report: &Report) {
     let totals = &report.totals;
     println!(
         "\n{} of {} rounds in {} s: {} operations acknowledged, {} unknown; {} transactions in {} \
-         segments the same on all JournalNodes; {} writers, one after the other; longest pause {} ms",
+         segments the same on all JournalNodes; {} writers, one after the other; longest pause {} ms; \
+         a NameNode was stopped by its controller {} times",
         report.rounds_done,
         report.rounds,
         report.took_ms / 1000,
@@ -98,6 +99,7 @@ fn sum_up(report: &Report) {
         totals.segments,
         totals.epochs,
         totals.longest_pause_ms,
+        totals.stops,
     );
     for violation in report.violations.iter().take(20) {
         println!("VIOLATION  {violation}");

@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::Result;
 use thiserror::Error;
 
-use super::{Answer, Applied, Operation, Replica};
+use super::{Answer, Applied, Fault, Operation, Replica, Service};
 use crate::ha::QUORUM;
 
 /// Compares the answers to clients and the contents of the JournalNodes with the guarantees. It
@@ -95,6 +95,14 @@ impl Checker {
         found
     }
 
+    /// Checks that controllers stopped their NameNode only in a round whose faults can hide both
+    /// ZooKeeper and a majority of JournalNodes from a host.
+    pub fn stops(faults: &[Fault], stops: usize) -> Vec<Violation> {
+        let is_due = Fault::can_hide(Service::ZooKeeper, faults)
+            && Fault::can_hide(Service::Journals, faults);
+        Vec::from_iter((stops > 0 && !is_due).then_some(Violation::StoppedUndue { stops }))
+    }
+
     /// Checks that the writer of every segment is known, unless nothing was logged of any.
     pub fn written(replicas: &[Replica], nodes: &[(String, Vec<Writing>)]) -> Vec<Violation> {
         let mut known = BTreeSet::new();
@@ -175,6 +183,12 @@ pub enum Violation {
     RefusedAsDone {
         /// Its name.
         name: String,
+    },
+    /// A controller stopped its NameNode while ZooKeeper or the JournalNodes could be reached.
+    #[error("a healthy NameNode was stopped by its controller, {stops} times")]
+    StoppedUndue {
+        /// How often.
+        stops: usize,
     },
     /// Two hosts wrote under the same epoch.
     #[error("two writers: epoch {epoch} is {one}'s on {one_node} and {other}'s on {other_node}")]
@@ -296,7 +310,7 @@ fn value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{OperationKind, Transaction};
+    use super::super::{Node, OperationKind, Role, Transaction};
     use super::*;
 
     const FOLDER: &str = "/chaos";
@@ -327,6 +341,22 @@ mod tests {
 
     fn logged(history: &[Operation], names: &[&str]) -> Vec<Violation> {
         Checker::log(history, &Applied::of(&replica("node1", names), FOLDER))
+    }
+
+    #[test]
+    fn a_namenode_is_stopped_only_if_both_services_may_be_hidden() {
+        let (one, two) = (Node(1), Node(2));
+        for (faults, is_due) in [
+            ([Fault::FreezeZooKeeper, Fault::KillJournalNode(one)], false),
+            ([Fault::KillAllButOne(one), Fault::KillController(Role::Active)], false),
+            ([Fault::FreezeController(Role::Active), Fault::RestartControllers], false),
+            ([Fault::FreezeZooKeeper, Fault::CutFromJournals(Role::Active)], true),
+            ([Fault::IsolateNode(one), Fault::FreezeJournalNode(two)], true),
+            ([Fault::FillDisk(one), Fault::Isolate(Role::Active)], true),
+        ] {
+            assert_eq!(Checker::stops(&faults, 1).is_empty(), is_due, "{faults:?}");
+            assert_eq!(Checker::stops(&faults, 0), []);
+        }
     }
 
     fn three(names: [&[&str]; 3]) -> Vec<Violation> {

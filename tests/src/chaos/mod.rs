@@ -14,7 +14,7 @@ use report::judge;
 
 pub use checker::{Checker, Violation, Writing};
 pub use clients::{Answer, Clients, Operation, OperationKind};
-pub use nemesis::{Fault, Jump, Nemesis, Node, Role};
+pub use nemesis::{Fault, Jump, Nemesis, Node, Role, Service};
 pub use replica::{Applied, Replica, Transaction};
 pub use report::{Event, Kept, Report, Totals};
 pub use run::{Plan, Run, Step, impatient};

@@ -272,7 +272,61 @@ pub enum Fault {
     RestartControllers,
 }
 
+/// The servers from which a controller learns that its NameNode may serve.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Service {
+    /// The lock.
+    ZooKeeper,
+    /// A majority of JournalNodes.
+    Journals,
+}
+
 impl Fault {
+    /// Whether these faults together can leave a NameNode's host without a service for seconds.
+    pub fn can_hide(service: Service, faults: &[Self]) -> bool {
+        const MAJORITY: usize = 2;
+        let servers = |fault: &Self| match (*fault, service) {
+            (
+                Self::FreezeZooKeeperAndJournals
+                | Self::Isolate(_)
+                | Self::CutFromNodes(_)
+                | Self::LoseRequests(_)
+                | Self::LoseAnswers(_)
+                | Self::LoseShare(_)
+                | Self::Delay(_),
+                _,
+            )
+            // One server is enough here: it may have the session, or be the leader.
+            | (
+                Self::FreezeZooKeeper
+                | Self::CutFromZookeeper(_)
+                | Self::IsolateNode(_)
+                | Self::LoseBursts(_)
+                | Self::LoseNodeShare(_)
+                | Self::DelayNode(_)
+                // Its controller gives the lock up, or loses it.
+                | Self::FreezeController(_)
+                | Self::FreezeNameNode(_),
+                Service::ZooKeeper,
+            )
+            | (Self::KillAllButOne(_) | Self::CutFromJournals(_), Service::Journals) => MAJORITY,
+            (
+                Self::KillJournalNode(_)
+                | Self::FreezeJournalNode(_)
+                | Self::IsolateNode(_)
+                | Self::LoseBursts(_)
+                | Self::LoseNodeShare(_)
+                | Self::DelayNode(_)
+                | Self::Stutter(_)
+                | Self::DiskError(_)
+                | Self::RestartJournalNodes,
+                Service::Journals,
+            ) => 1,
+            _ => 0,
+        };
+        faults.iter().map(servers).sum::<usize>() >= MAJORITY
+    }
+
     /// Returns every fault on every target.
     pub fn all() -> Vec<Self> {
         let roles: [fn(Role) -> Self; 16] = [

@@ -37,6 +37,8 @@ pub struct Totals {
     pub transactions: usize,
     /// Epochs with at least one write.
     pub epochs: usize,
+    /// Times that a controller stopped its NameNode.
+    pub stops: usize,
 }
 
 /// The result of a run.

@@ -6,7 +6,7 @@ use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use super::{Clients, Event, Fault, Nemesis, Report, judge};
+use super::{Checker, Clients, Event, Fault, Nemesis, Report, judge};
 use crate::ha::{NAMENODES, UserHosts};
 use crate::hadoop::Site;
 use crate::process::wait_until;
@@ -65,6 +65,7 @@ impl Run {
     }
 
     fn round(&mut self, round: usize, steps: &[Step]) -> Result<()> {
+        let stops = self.hosts.count_stops()?;
         for step in steps {
             let active = self.hosts.active();
             let (fault, hold_ms) = (step.fault, step.hold_ms);
@@ -77,6 +78,10 @@ impl Run {
         self.say(round, &format!("healed; started again: {started}"));
         let active = self.converge()?;
         self.say(round, &format!("{active} is active, the other is standby, clients write"));
+        let stops = self.hosts.count_stops()? - stops;
+        let faults: Vec<_> = steps.iter().map(|step| step.fault).collect();
+        self.report.add(&Checker::stops(&faults, stops));
+        self.report.totals.stops += stops;
         let shift = self.clients.shift();
         let found = self.clients.vanished(shift..=shift)?;
         self.clients.next_shift()?;

@@ -319,6 +319,15 @@ impl UserHosts {
         waited.map_err(|error| self.explain(error))
     }
 
+    /// Returns how often the controllers have stopped their NameNodes.
+    pub fn count_stops(&self) -> Result<usize> {
+        let count = |name| {
+            let log = fs::read_to_string(self.lab.host(name)?.log("zkfc"))?;
+            Ok(log.matches("the NameNode is stopped: neither ZooKeeper nor").count())
+        };
+        NAMENODES.into_iter().map(count).sum()
+    }
+
     /// Returns the journal's folder on each JournalNode.
     pub fn journal_dirs(&self) -> Result<Vec<JournalDir>> {
         QUORUM.into_iter().map(|name| self.journal_dir(name)).collect()
