@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use hadoop_common::conf::{Configuration, Environment, GenericOptions, TimeUnit};
 use hadoop_common::logging::LogFormat;
@@ -50,7 +50,7 @@ pub struct Options {
     /// Read the whole archive, and check that each moment can be restored.
     #[arg(long, conflicts_with = "once")]
     verify: bool,
-    /// Delete what is older, such as 30d. The newest moment always stays.
+    /// Delete what is older, such as 30d; at least 1h. The newest moment always stays.
     #[arg(long, value_name = "TIME")]
     keep: Option<String>,
     /// Write the time of the last complete copy to this file, for the textfile collector of
@@ -218,7 +218,14 @@ fn keep_time(conf: &Configuration, text: &str) -> Result<Duration> {
     const NAME: &str = "--keep";
     let mut conf = conf.clone();
     conf.set(NAME, text, "the command line");
-    Ok(conf.duration(NAME, TimeUnit::Days)?)
+    let keep = conf.duration(NAME, TimeUnit::Days)?;
+    // What is deleted for a mistaken unit does not come back.
+    ensure!(
+        keep >= Duration::from_secs(3600),
+        "{NAME} {text} is less than an hour (m is minutes): write days, such as 180d, or leave \
+         {NAME} out to keep everything"
+    );
+    Ok(keep)
 }
 
 /// Returns the journal to archive or to follow: the named one, or the only one.
@@ -253,6 +260,15 @@ mod tests {
         assert_eq!(keep("12h").unwrap(), Duration::from_secs(12 * 3600));
         let error = keep("soon").unwrap_err().to_string();
         assert!(error.contains("--keep") && error.contains("the command line"), "{error}");
+    }
+
+    #[test]
+    fn months_and_no_limit_are_not_taken_for_minutes_and_no_time() {
+        for text in ["6m", "12M", "0", "0d", "-1"] {
+            let error = keep_time(&conf_of(&[]), text).unwrap_err().to_string();
+            assert!(error.contains("--keep"), "{text}: {error}");
+        }
+        assert!(keep_time(&conf_of(&[]), "1h").is_ok());
     }
 
     fn quorum(journal: &str) -> Quorum {
