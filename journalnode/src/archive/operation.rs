@@ -10,6 +10,10 @@ pub(crate) enum Change {
     Deleted(String),
     /// A path was moved. Trash is such a move.
     Renamed(String, String),
+    /// A path was moved into the place of a file or an empty directory, if there was one.
+    Replaced(String, String),
+    /// A snapshot was deleted, and with it the files that it alone kept.
+    SnapshotDeleted(String),
     /// A file was created, perhaps in the place of another.
     Created(String),
     /// Files became part of another one.
@@ -21,16 +25,32 @@ pub(crate) enum Change {
 impl Change {
     /// Whether the path, or one above it, is no longer what it was.
     pub(crate) fn concerns(&self, path: &str) -> bool {
-        let is_above = |changed: &String| {
-            let rest = path.strip_prefix(changed.trim_end_matches('/'));
-            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-        };
         match self {
-            Self::Deleted(changed) | Self::Renamed(changed, _) => is_above(changed),
+            Self::Deleted(changed) | Self::SnapshotDeleted(changed) | Self::Renamed(changed, _) => {
+                is_within(path, changed)
+            }
+            Self::Replaced(from, to) => is_within(path, from) || is_within(path, to),
             Self::Created(changed) | Self::Truncated(changed) => changed == path,
             Self::Merged(changed, _) => changed.iter().any(|changed| changed == path),
         }
     }
+
+    /// Whether something was deleted in the directory, or moved out of it.
+    pub(crate) fn takes_from(&self, directory: &str) -> bool {
+        match self {
+            Self::Deleted(path) | Self::SnapshotDeleted(path) => is_within(path, directory),
+            Self::Renamed(from, to) | Self::Replaced(from, to) => {
+                is_within(from, directory) && !is_within(to, directory)
+            }
+            Self::Created(_) | Self::Merged(..) | Self::Truncated(_) => false,
+        }
+    }
+}
+
+/// Whether a path is the other one, or below it.
+pub(super) fn is_within(path: &str, other: &str) -> bool {
+    let rest = path.strip_prefix(other.trim_end_matches('/'));
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 impl fmt::Display for Change {
@@ -38,6 +58,8 @@ impl fmt::Display for Change {
         match self {
             Self::Deleted(path) => write!(f, "{path} was deleted"),
             Self::Renamed(from, to) => write!(f, "{from} was moved to {to}"),
+            Self::Replaced(from, to) => write!(f, "{from} was moved to {to}, overwriting it"),
+            Self::SnapshotDeleted(path) => write!(f, "the snapshot {path} was deleted"),
             Self::Created(path) => write!(f, "{path} was created, or overwritten"),
             Self::Merged(paths, target) => {
                 write!(f, "{} became part of {target}", paths.join(", "))
@@ -69,6 +91,10 @@ impl Meaning {
     }
 }
 
+/// `Options.Rename.OVERWRITE`.
+const OVERWRITE: u8 = 1;
+
+#[expect(clippy::too_many_lines, reason = "one arm for each opcode")]
 fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
     let mut made = None;
     let (at, change) = match opcode {
@@ -85,7 +111,16 @@ fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
         1 | 15 => {
             let (from, to) = (fields.text()?, fields.text()?);
             made = Some(to.clone());
-            (fields.long()?, Some(Change::Renamed(from, to)))
+            let at = fields.long()?;
+            let overwrites = opcode == 15 && fields.bytes()?.contains(&OVERWRITE);
+            (
+                at,
+                Some(if overwrites {
+                    Change::Replaced(from, to)
+                } else {
+                    Change::Renamed(from, to)
+                }),
+            )
         }
         // OP_DELETE
         2 => {
@@ -110,6 +145,12 @@ fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
             let (target, count) = (fields.text()?, fields.int()?);
             let merged = (0..count).map(|_| fields.text()).collect::<Option<_>>()?;
             (fields.long()?, Some(Change::Merged(merged, target)))
+        }
+        // OP_DELETE_SNAPSHOT. Only later layouts have its time.
+        27 => {
+            let (root, name) = (fields.text()?, fields.text()?);
+            let path = format!("{}/.snapshot/{name}", root.trim_end_matches('/'));
+            (0, Some(Change::SnapshotDeleted(path)))
         }
         // OP_TRUNCATE
         46 => {
@@ -147,11 +188,16 @@ impl Fields<'_> {
         self.take().map(u32::from_be_bytes)
     }
 
+    /// Hadoop's `BytesWritable`.
+    fn bytes(&mut self) -> Option<&[u8]> {
+        let length = self.int()?.try_into().ok()?;
+        self.0.split_off(..length)
+    }
+
     /// Hadoop's `UTF8`: a length of two bytes, and each UTF-16 unit encoded alone.
     fn text(&mut self) -> Option<String> {
         let length = u16::from_be_bytes(self.take()?).into();
-        let text = self.0.get(..length)?;
-        self.0 = self.0.get(length..)?;
+        let text = self.0.split_off(..length)?;
         Some(
             cesu8::from_java_cesu8(text)
                 .unwrap_or_else(|_| String::from_utf8_lossy(text))
@@ -194,6 +240,41 @@ mod tests {
             meaning(16, &[&text("/t"), &2_u32.to_be_bytes(), &text("/a"), &text("/b"), &at]);
         assert!(merged.change.as_ref().unwrap().concerns("/b"));
         assert_eq!(merged.at_ms, deleted.at_ms);
+    }
+
+    #[test]
+    fn a_rename_removes_its_target_only_if_it_overwrites() {
+        let rename = |options: &[u8]| {
+            let length = (options.len() as u32).to_be_bytes();
+            meaning(15, &[&text("/new"), &text("/a/b"), &[1; 8], &length, options]).change.unwrap()
+        };
+        for (options, overwrites) in
+            [(&[0][..], false), (&[2], false), (&[1], true), (&[2, 1], true)]
+        {
+            let change = rename(options);
+            assert!(change.concerns("/new") && !change.concerns("/a"), "{change}");
+            assert_eq!(change.concerns("/a/b"), overwrites, "{change}");
+            // So a deletion that emptied the target cannot be left out.
+            assert_eq!(change.concerns("/a/b/deleted"), overwrites, "{change}");
+        }
+    }
+
+    #[test]
+    fn a_file_vanishes_with_its_snapshot() {
+        for (root, file) in [("/a", "/a/.snapshot/monday/b"), ("/", "/.snapshot/monday/b")] {
+            let change = meaning(27, &[&text(root), &text("monday"), &[0; 21]]).change.unwrap();
+            assert!(change.concerns(file) && !change.concerns("/a/b"), "{change}");
+        }
+    }
+
+    #[test]
+    fn a_directory_loses_what_is_deleted_in_it_or_moved_out() {
+        let renamed = |from: &str, to: &str| Change::Renamed(from.to_owned(), to.to_owned());
+        assert!(Change::Deleted("/a/b/c".to_owned()).takes_from("/a"));
+        assert!(!Change::Deleted("/a2/b".to_owned()).takes_from("/a"));
+        assert!(renamed("/a/b", "/user/x/.Trash/Current/a/b").takes_from("/a"));
+        assert!(!renamed("/a/b._COPYING_", "/a/b").takes_from("/a"));
+        assert!(!Change::Created("/a/b".to_owned()).takes_from("/a"));
     }
 
     #[test]

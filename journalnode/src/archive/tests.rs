@@ -257,6 +257,15 @@ async fn what_removed_a_path_is_shown_once() {
 }
 
 #[tokio::test]
+async fn a_star_finds_what_was_deleted_in_a_directory() {
+    let archive = Archive::whole().await;
+    let restorer = archive.restorer().await;
+    assert!(restorer.changes("/d").await.unwrap().is_empty());
+    let found = restorer.changes("/d/*").await.unwrap();
+    assert!(found.iter().map(|one| one.txid.0).eq(11..=36), "{found:?}");
+}
+
+#[tokio::test]
 async fn one_deletion_is_left_out_if_nothing_later_depends_on_it() {
     let archive = Archive::whole().await;
     let directory = tempfile::tempdir().unwrap();
@@ -284,7 +293,7 @@ async fn one_deletion_is_left_out_if_nothing_later_depends_on_it() {
     }
     writer.finish().await.unwrap();
     let restorer = archive.restorer().await;
-    for (without, text) in [(37, "transaction 38 makes"), (38, "deletes nothing")] {
+    for (without, text) in [(37, "transaction 38 makes"), (38, "deletes no file")] {
         let directory = tempfile::tempdir().unwrap();
         let target = Target::Transaction(TxId(38));
         let refused = restorer.restore(target, Some(TxId(without)), directory.path()).await;

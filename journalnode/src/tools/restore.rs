@@ -33,7 +33,7 @@ pub struct Options {
     /// Show what can be restored.
     #[arg(long, group = "task")]
     list: bool,
-    /// Show what made this path disappear.
+    /// Show what made this path disappear; with 'DIRECTORY/*', anything in that directory.
     #[arg(long, value_name = "PATH", group = "task")]
     deleted: Option<String>,
     /// The directory of dfs.namenode.name.dir to fill.
@@ -121,15 +121,26 @@ async fn show_changes(restorer: &Restorer, path: &str) -> Result<ToolExit> {
     let plain =
         path.split_once("://").map_or(path, |(_, rest)| rest.trim_start_matches(|c| c != '/'));
     ensure!(plain.starts_with('/'), "--deleted {path}: give the whole path, such as /user/anna");
-    let changes = restorer.changes(plain.trim_end_matches('/')).await?;
+    let plain = plain.trim_end_matches('/');
+    let changes = restorer.changes(plain).await?;
     for Disappearance { timeline, txid, at_ms, change } in &changes {
         let at = at_ms.map_or_else(|| "at an unknown time".to_owned(), utc);
         print!("{}", line(format_args!("timeline {timeline}, transaction {txid}, {at}: {change}")));
     }
+    let is_content = plain.ends_with("/*");
     let Some(Disappearance { timeline, txid, .. }) = changes.last() else {
         println!("nothing in the archive made {path} disappear");
+        if !is_content {
+            println!("--deleted '{plain}/*' shows what was deleted in it");
+        }
         return Ok(ToolExit::Found);
     };
+    if is_content && changes.len() > 1 {
+        println!(
+            "--to-txid with one less than the first wrong one restores the moment before them"
+        );
+        return Ok(ToolExit::Clean);
+    }
     println!(
         "--to-txid {} --timeline {timeline} restores the moment before the last one",
         txid.previous()

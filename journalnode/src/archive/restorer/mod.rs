@@ -11,7 +11,7 @@ use self::name_directory::{NameDirectory, copy_image, ensure_free};
 use super::catalog::{Catalog, Moment, Piece};
 use super::edits::OpStream;
 use super::namespace::Namespace;
-use super::operation::{Change, Meaning};
+use super::operation::{Change, Meaning, is_within};
 use super::store::{Store, StoreError};
 use super::timeline::Timeline;
 use crate::types::TxId;
@@ -137,8 +137,12 @@ impl Restorer {
         Ok(found)
     }
 
-    /// Returns what made a path disappear, the oldest first.
+    /// Returns what made a path disappear, the oldest first; for `DIRECTORY/*`, anything in it.
     pub(crate) async fn changes(&self, path: &str) -> Result<Vec<Disappearance>> {
+        let directory = path.strip_suffix("/*");
+        let is_wanted = |change: &Change| {
+            change.concerns(path) || directory.is_some_and(|it| change.takes_from(it))
+        };
         let mut found = Vec::new();
         for Timeline { store, catalog, number, .. } in &self.timelines {
             let mut next = TxId(0);
@@ -148,7 +152,7 @@ impl Restorer {
                 while let Some(op) = ops.next_op().await? {
                     next = op.txid.next();
                     let Meaning { at_ms, change, .. } = Meaning::of(&op);
-                    if let Some(change) = change.filter(|change| change.concerns(path)) {
+                    if let Some(change) = change.filter(is_wanted) {
                         found.push(Disappearance {
                             timeline: *number,
                             txid: op.txid,
@@ -261,7 +265,7 @@ fn gap_text(store: &Store, (first, last): (TxId, TxId)) -> String {
 
 /// Checks that what was done after a deletion can also be done without it.
 async fn ensure_it_fits(store: &Store, pieces: &[&Piece], without: TxId, last: TxId) -> Result<()> {
-    let (mut deleted, mut next) = (None, without);
+    let (mut deleted, mut next) = (None::<String>, without);
     for piece in pieces.iter().filter(|piece| piece.last >= without) {
         let mut ops = OpStream::of_piece(store, piece).await?;
         ops.skip_to(next).await?;
@@ -271,13 +275,13 @@ async fn ensure_it_fits(store: &Store, pieces: &[&Piece], without: TxId, last: T
             let Some(path) = &deleted else {
                 let Some(Change::Deleted(path)) = change else {
                     bail!(
-                        "transaction {without} deletes nothing; --deleted PATH finds the one that does"
+                        "transaction {without} deletes no file or directory; --deleted PATH finds the one that does"
                     );
                 };
                 deleted = Some(path);
                 continue;
             };
-            let is_taken = made.is_some_and(|made| Change::Deleted(path.clone()).concerns(&made));
+            let is_taken = made.is_some_and(|made| is_within(&made, path));
             let is_gone = change.is_some_and(|change| change.concerns(path));
             ensure!(
                 !is_taken && !is_gone,
