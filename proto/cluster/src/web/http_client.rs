@@ -1,6 +1,4 @@
-use std::future::Future;
 use std::io;
-use std::io::IoSlice;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -13,7 +11,6 @@ use http_body_util::{BodyExt, Empty, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::header::{AUTHORIZATION, RANGE};
 use hyper::http::uri::Scheme;
-use hyper::rt::{Read, ReadBufCursor, Write};
 use hyper::{Request, Response, StatusCode, Uri};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::{Connected, Connection};
@@ -44,7 +41,7 @@ impl HttpClient {
         let Credentials { tls, introduction } = credentials.clone();
         let client = Client::builder(TokioExecutor::new())
             .pool_max_idle_per_host(0)
-            .build(Connector::new(patience, tls.clone()));
+            .build(Connector { patience, tls: tls.clone() });
         Self { client, tls, introduction, patience }
     }
 
@@ -119,14 +116,8 @@ fn with_user(url: &Uri, user: &str) -> String {
 /// Returns the text of an error with its causes: hyper's own text stops at "client error
 /// (Connect)".
 pub fn causes(error: &dyn std::error::Error) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        text.push_str(": ");
-        text.push_str(&error.to_string());
-        cause = error.source();
-    }
-    text
+    let chain = std::iter::successors(Some(error), |error| error.source());
+    chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
 /// Returns the innermost cause of an error: the messages of hyper and tonic end before it.
@@ -151,23 +142,20 @@ struct Connector {
 }
 
 /// A connection for HTTP, with TLS or without.
-struct HttpStream(TokioIo<Box<dyn Stream>>);
-
 trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
-impl Connector {
-    /// Gives up on a connection after `patience`.
-    fn new(patience: Duration, tls: ClientTls) -> Self {
-        Self { patience, tls }
+impl Connection for Box<dyn Stream> {
+    fn connected(&self) -> Connected {
+        Connected::new()
     }
 }
 
 impl Service<Uri> for Connector {
-    type Response = HttpStream;
+    type Response = TokioIo<Box<dyn Stream>>;
     type Error = io::Error;
-    type Future = Pin<Box<dyn Future<Output = io::Result<HttpStream>> + Send>>;
+    type Future = Pin<Box<dyn Future<Output = io::Result<Self::Response>> + Send>>;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))
@@ -175,7 +163,7 @@ impl Service<Uri> for Connector {
 
     fn call(&mut self, uri: Uri) -> Self::Future {
         let Self { patience, tls } = self.clone();
-        Box::pin(async move { Ok(HttpStream(TokioIo::new(open(&uri, &tls, patience).await?))) })
+        Box::pin(async move { open(&uri, &tls, patience).await.map(TokioIo::new) })
     }
 }
 
@@ -191,52 +179,6 @@ async fn open(uri: &Uri, tls: &ClientTls, patience: Duration) -> io::Result<Box<
     tls.check().await.map_err(io::Error::other)?;
     let stream = timeout(patience, tls.connect(host, stream)).await;
     Ok(Box::new(stream.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))?))
-}
-
-impl Connection for HttpStream {
-    fn connected(&self) -> Connected {
-        Connected::new()
-    }
-}
-
-impl Read for HttpStream {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        buffer: ReadBufCursor<'_>,
-    ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_read(cx, buffer)
-    }
-}
-
-impl Write for HttpStream {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(cx, bytes)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_flush(cx)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(cx)
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        self.0.is_write_vectored()
-    }
-
-    fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        slices: &[IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write_vectored(cx, slices)
-    }
 }
 
 #[cfg(test)]
