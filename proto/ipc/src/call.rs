@@ -153,6 +153,16 @@ pub struct Response {
     body: Bytes,
 }
 
+impl Failure {
+    pub(crate) fn new(
+        code: RpcErrorCodeProto,
+        class: &'static str,
+        message: impl Into<String>,
+    ) -> Self {
+        Self { code, exception: RpcException::new(class, message) }
+    }
+}
+
 impl ResponseTo {
     /// For connection-level replies.
     pub fn connection(call_id: CallId) -> Self {

@@ -20,13 +20,25 @@ use crate::{
 /// Finds the protocol a call is for, and words the replies to calls that lead nowhere.
 /// Source: `ProtobufRpcEngine2.Server.ProtoBufRpcInvoker`.
 pub struct Router {
-    registry: Registry,
+    /// By name and version, `ProtocolMetaInfoPB` among them.
+    protocols: BTreeMap<&'static str, BTreeMap<u64, Arc<dyn Protocol>>>,
 }
 
 impl Router {
     /// Routes to `protocols` and to `ProtocolMetaInfoPB`. Each protocol may be given once.
     pub fn new(protocols: Vec<Arc<dyn Protocol>>) -> io::Result<Self> {
-        Ok(Self { registry: Registry::new(protocols)? })
+        let descriptors = protocols.iter().map(|protocol| protocol.descriptor().clone());
+        let descriptors = descriptors.chain([MetaInfo::DESCRIPTOR]).collect();
+        let meta_info: Arc<dyn Protocol> = Arc::new(MetaInfo { descriptors });
+        let mut router = Self { protocols: BTreeMap::new() };
+        for protocol in protocols.into_iter().chain([meta_info]) {
+            let ProtocolDescriptor { name, version, .. } = *protocol.descriptor();
+            if router.protocols.entry(name).or_default().insert(version, protocol).is_some() {
+                let text = format!("protocol {name} version {version} is given twice");
+                return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
+            }
+        }
+        Ok(router)
     }
 
     /// Splits the body of a packet into its method and its request.
@@ -42,11 +54,11 @@ impl Router {
             hadoop_proto::decode(header).map_err(|error| invalid(error.to_string()))?;
         let name = header.declaring_class_protocol_name;
         let version = header.client_protocol_version;
-        let protocol =
-            self.registry.find(&name, version).map_err(|unregistered| match unregistered {
-                Unregistered::Protocol => unknown_protocol(&name),
-                Unregistered::Version(server) => version_mismatch(&name, version, server),
-            })?;
+        let versions = self.protocols.get(name.as_str()).ok_or_else(|| unknown_protocol(&name))?;
+        let protocol = versions.get(&version).cloned().ok_or_else(|| {
+            let highest = versions.keys().next_back().copied().unwrap_or_default();
+            version_mismatch(&name, version, highest)
+        })?;
         let request = split_delimited(&mut body)
             .ok_or_else(|| invalid("the request message is missing or cut off"))?;
         Ok((protocol, Call { method: header.method_name, request, caller }))
@@ -63,104 +75,39 @@ pub(super) fn call_failure(error: CallError, method: &str, caller: &Caller) -> F
             // Java prints the protocol of the connection, not of the call.
             let protocol = caller.protocol.as_deref().unwrap_or("null");
             let text = format!("Unknown method {method} called on {protocol} protocol.");
-            Failure {
-                code: RpcErrorCodeProto::ErrorNoSuchMethod,
-                exception: RpcException::new(class_name::RPC_NO_SUCH_METHOD, text),
-            }
+            Failure::new(RpcErrorCodeProto::ErrorNoSuchMethod, class_name::RPC_NO_SUCH_METHOD, text)
         }
     }
 }
 
 fn unknown_protocol(name: &str) -> Failure {
-    Failure {
-        code: RpcErrorCodeProto::ErrorNoSuchProtocol,
-        exception: RpcException::new(
-            class_name::RPC_NO_SUCH_PROTOCOL,
-            format!("Unknown protocol: {name}"),
-        ),
-    }
+    let text = format!("Unknown protocol: {name}");
+    Failure::new(RpcErrorCodeProto::ErrorNoSuchProtocol, class_name::RPC_NO_SUCH_PROTOCOL, text)
 }
 
 fn version_mismatch(name: &str, client: u64, server: u64) -> Failure {
     let text = format!("Protocol {name} version mismatch. (client = {client}, server = {server})");
-    Failure {
-        code: RpcErrorCodeProto::ErrorRpcVersionMismatch,
-        exception: RpcException::new(class_name::RPC_VERSION_MISMATCH, text),
-    }
+    Failure::new(RpcErrorCodeProto::ErrorRpcVersionMismatch, class_name::RPC_VERSION_MISMATCH, text)
 }
 
 fn invalid(message: impl Into<String>) -> Failure {
-    Failure {
-        code: RpcErrorCodeProto::ErrorApplication,
-        exception: RpcException::new(class_name::INVALID_PROTOCOL_BUFFER, message),
-    }
-}
-
-/// The protocols of a server, `ProtocolMetaInfoPB` among them, by name and version.
-pub(super) struct Registry {
-    protocols: BTreeMap<&'static str, BTreeMap<u64, Arc<dyn Protocol>>>,
-}
-
-/// The reason why a name and version are not served.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum Unregistered {
-    Protocol,
-    /// The protocol is there in another version; this is the highest.
-    Version(u64),
-}
-
-impl Registry {
-    /// Adds the one protocol every Hadoop server has to those given. Each may be there once.
-    pub(super) fn new(protocols: Vec<Arc<dyn Protocol>>) -> io::Result<Self> {
-        let mut descriptors: Vec<ProtocolDescriptor> =
-            protocols.iter().map(|protocol| protocol.descriptor().clone()).collect();
-        descriptors.push(MetaInfo::DESCRIPTOR);
-        let meta_info: Arc<dyn Protocol> = Arc::new(MetaInfo::new(descriptors));
-        let mut registry = Self { protocols: BTreeMap::new() };
-        for protocol in protocols.into_iter().chain([meta_info]) {
-            registry.add(protocol)?;
-        }
-        Ok(registry)
-    }
-
-    pub(super) fn find(&self, name: &str, version: u64) -> Result<Arc<dyn Protocol>, Unregistered> {
-        let versions = self.protocols.get(name).ok_or(Unregistered::Protocol)?;
-        versions.get(&version).cloned().ok_or_else(|| {
-            Unregistered::Version(versions.keys().next_back().copied().unwrap_or_default())
-        })
-    }
-
-    fn add(&mut self, protocol: Arc<dyn Protocol>) -> io::Result<()> {
-        let ProtocolDescriptor { name, version, .. } = *protocol.descriptor();
-        let replaced = self.protocols.entry(name).or_default().insert(version, protocol);
-        match replaced {
-            None => Ok(()),
-            Some(_) => Err(io::Error::new(
-                io::ErrorKind::InvalidInput,
-                format!("protocol {name} version {version} is given twice"),
-            )),
-        }
-    }
+    Failure::new(RpcErrorCodeProto::ErrorApplication, class_name::INVALID_PROTOCOL_BUFFER, message)
 }
 
 const PROTOBUF_KIND: &str = "RPC_PROTOCOL_BUFFER";
 
 /// `ProtocolMetaInfoPB`: which protocols, versions and methods this server has.
-pub(super) struct MetaInfo {
+struct MetaInfo {
     descriptors: Vec<ProtocolDescriptor>,
 }
 
 impl MetaInfo {
-    pub(super) const DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
+    const DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
         name: "org.apache.hadoop.ipc.ProtocolMetaInfoPB",
         version: 1,
         pb_class: "org.apache.hadoop.ipc.ProtocolMetaInfoPB",
         method_hashes: &[2899739261, 1444443140],
     };
-
-    pub(super) fn new(descriptors: Vec<ProtocolDescriptor>) -> Self {
-        Self { descriptors }
-    }
 
     fn answer(&self, call: Call) -> Result<Bytes, CallError> {
         match call.method.as_str() {
