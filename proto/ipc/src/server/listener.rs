@@ -38,7 +38,7 @@ pub struct Server {
     sessions: Sessions,
     tasks: TaskTracker,
     last_id: AtomicU64,
-    turns: AcceptHeartbeat,
+    heartbeat: Option<Heartbeat>,
     /// Logs that there are too many connections.
     crowded: Mutex<Episode>,
     /// Notified of each connection that has ended.
@@ -79,7 +79,7 @@ impl Server {
             sessions: Sessions::default(),
             tasks: TaskTracker::new(),
             last_id: AtomicU64::new(ACCEPTING),
-            turns: AcceptHeartbeat::default(),
+            heartbeat: None,
             crowded: Mutex::default(),
             ended: Arc::default(),
             kill: CancellationToken::new(),
@@ -141,7 +141,7 @@ impl Server {
         every: Duration,
         turned: impl FnMut() + Send + Sync + 'static,
     ) -> Self {
-        self.turns = AcceptHeartbeat::new(every, turned);
+        self.heartbeat = Some(Heartbeat { every, due: None, send: Box::new(turned) });
         self
     }
 
@@ -162,11 +162,11 @@ impl Server {
     /// future closes every connection.
     pub async fn serve(mut self, shutdown: impl Future<Output = ()>) {
         let _closes_all = self.kill.clone().drop_guard();
-        let turns = std::mem::take(&mut self.turns);
+        let heartbeat = self.heartbeat.take();
         tokio::select! {
             biased;
             () = shutdown => {}
-            () = self.accept(turns) => {}
+            () = self.accept(heartbeat) => {}
             () = self.close_idle() => {}
         }
         let Self { listener, shared, options, tasks, kill, .. } = self;
@@ -181,7 +181,7 @@ impl Server {
     }
 
     /// Ends when another process has taken over.
-    async fn accept(&self, mut turns: AcceptHeartbeat) {
+    async fn accept(&self, mut heartbeat: Option<Heartbeat>) {
         let gate = &self.shared.gate;
         let mut failures = AcceptFailures::new("RPC server");
         // Outside the loop, as a heartbeat starts that anew.
@@ -189,7 +189,7 @@ impl Server {
         loop {
             let accepted = tokio::select! {
                 biased;
-                () = turns.next() => continue,
+                () = beat(heartbeat.as_mut()) => continue,
                 mode = gate.leaves(Mode::Serving) => {
                     if mode == Mode::Left {
                         return;
@@ -354,30 +354,19 @@ impl Shared {
 }
 
 /// The heartbeat of the loop that accepts connections: a callback and its longest interval.
-#[derive(Default)]
-pub(super) struct AcceptHeartbeat {
-    listener: Option<HeartbeatListener>,
-}
-
-struct HeartbeatListener {
+struct Heartbeat {
     every: Duration,
     due: Option<Instant>,
-    turned: Box<dyn FnMut() + Send + Sync>,
+    send: Box<dyn FnMut() + Send + Sync>,
 }
 
-impl AcceptHeartbeat {
-    pub(super) fn new(every: Duration, turned: impl FnMut() + Send + Sync + 'static) -> Self {
-        Self { listener: Some(HeartbeatListener { every, due: None, turned: Box::new(turned) }) }
+/// Waits until a heartbeat is due and sends it; waits indefinitely without one. The first is due
+/// immediately.
+async fn beat(heartbeat: Option<&mut Heartbeat>) {
+    let Some(heartbeat) = heartbeat else { return pending().await };
+    if let Some(due) = heartbeat.due {
+        sleep_until(due).await;
     }
-
-    /// Waits until a heartbeat is due and sends it; waits indefinitely without a callback. The
-    /// first one is due immediately.
-    pub(super) async fn next(&mut self) {
-        let Some(listener) = &mut self.listener else { return pending().await };
-        if let Some(due) = listener.due {
-            sleep_until(due).await;
-        }
-        listener.due = Some(Instant::now() + listener.every);
-        (listener.turned)();
-    }
+    heartbeat.due = Some(Instant::now() + heartbeat.every);
+    (heartbeat.send)();
 }
