@@ -8,7 +8,7 @@ use tracing::warn;
 
 use super::CarriedProtection;
 use super::gate::{ExportedConnection, PassedWhole};
-use super::session::{Sessions, Shared, lock};
+use super::session::Shared;
 
 /// The reason why a server did not halt. It continues to serve.
 #[derive(Debug, Error)]
@@ -25,7 +25,6 @@ pub enum HaltError {
 #[derive(Clone)]
 pub struct HandOverControl {
     pub(super) shared: Arc<Shared>,
-    pub(super) sessions: Sessions,
 }
 
 impl HandOverControl {
@@ -47,7 +46,7 @@ impl HandOverControl {
     ) -> Result<Vec<(ExportedConnection, Option<CarriedProtection>)>, HaltError> {
         let gate = &self.shared.gate;
         gate.halt();
-        let sessions = || lock(&self.sessions).keys().copied().collect();
+        let sessions = || self.shared.sessions().keys().copied().collect();
         if timeout(patience, gate.all_parked(sessions)).await.is_err() {
             if !self.shared.limits.is_unused() {
                 self.resume();
@@ -72,7 +71,7 @@ impl HandOverControl {
     }
 
     fn close_unparked(&self) {
-        let sessions = lock(&self.sessions);
+        let sessions = self.shared.sessions();
         let unparked = sessions.iter().filter(|(id, _)| !self.shared.gate.is_parked(**id));
         for (_, state) in unparked {
             warn!("a client does not read its replies: its connection is closed");

@@ -19,10 +19,10 @@ use tracing::warn;
 use super::execute::{Executor, Gauge, Limits};
 use super::gate::{ACCEPTING, HandOverGate, Mode};
 use super::options::{Usage, connection_to_replace, connections_to_close};
-use super::session::{MAX_THREADS, Session, SessionState, Sessions, Shared, lock};
+use super::session::{MAX_THREADS, Session, SessionState, Shared};
 use super::{
     CarriedProtection, Connection, ConnectionSettings, ExportedConnection, HandOverControl,
-    IdleRules, Protocol, Router, RpcMetrics, ServerOptions,
+    Protocol, Router, RpcMetrics, ServerOptions,
 };
 use crate::net::{Passed, TcpListener, TcpStream, adopt, listen, prepare};
 
@@ -35,7 +35,6 @@ pub struct Server {
     local_addr: SocketAddr,
     shared: Arc<Shared>,
     options: ServerOptions,
-    sessions: Sessions,
     tasks: TaskTracker,
     last_id: AtomicU64,
     heartbeat: Option<Heartbeat>,
@@ -76,7 +75,6 @@ impl Server {
             local_addr,
             shared,
             options,
-            sessions: Sessions::default(),
             tasks: TaskTracker::new(),
             last_id: AtomicU64::new(ACCEPTING),
             heartbeat: None,
@@ -103,7 +101,7 @@ impl Server {
 
     /// A handle that halts this server so that another process can take over.
     pub fn hand_over_control(&self) -> HandOverControl {
-        HandOverControl { shared: self.shared.clone(), sessions: self.sessions.clone() }
+        HandOverControl { shared: self.shared.clone() }
     }
 
     /// The name of an earlier release.
@@ -226,16 +224,20 @@ impl Server {
             warn!(%peer, %error, "cannot set socket options");
             return;
         }
-        let state = self.session_state(has_spoken);
-        let sessions = self.sessions.clone();
-        lock(&sessions).insert(id, state.clone());
+        let state = Arc::new(SessionState {
+            last_contact_ms: self.shared.now_ms().into(),
+            has_spoken: has_spoken.into(),
+            free_calls: Arc::new(Semaphore::new(self.shared.max_calls_per_connection as usize)),
+            closed: self.kill.child_token(),
+        });
+        self.shared.sessions().insert(id, state.clone());
         let (shared, ended) = (self.shared.clone(), Arc::clone(&self.ended));
         let session = Session::new(id, shared.clone(), state, stream, connection);
         self.tasks.spawn(async move {
             let open = Gauge::enter(&metrics.open_connections);
             session.run().await;
             drop(open);
-            lock(&sessions).remove(&id);
+            shared.sessions().remove(&id);
             shared.gate.forget(id);
             ended.notify_waiters();
         });
@@ -248,7 +250,7 @@ impl Server {
             let mut ended = pin!(self.ended.notified());
             ended.as_mut().enable();
             let is_over = {
-                let sessions = lock(&self.sessions);
+                let sessions = self.shared.sessions();
                 sessions.len() <= self.max_connections()
                     || !sessions.values().any(|state| state.closed.is_cancelled())
             };
@@ -268,7 +270,7 @@ impl Server {
     /// Whether there is room for another connection, perhaps because an unused one is closed for it.
     fn make_room(&self) -> bool {
         let limit = self.max_connections();
-        let sessions = lock(&self.sessions);
+        let sessions = self.shared.sessions();
         let open = sessions.iter().filter(|(_, state)| !state.closed.is_cancelled());
         if sessions.len() < limit || open.clone().count() < limit {
             // Those that were closed for others may not have ended yet.
@@ -286,19 +288,11 @@ impl Server {
         replaced.inspect(|state| state.closed.cancel()).is_some()
     }
 
-    fn session_state(&self, has_spoken: bool) -> Arc<SessionState> {
-        let closed = self.kill.child_token();
-        let state = SessionState::new(self.shared.max_calls_per_connection, closed);
-        state.has_spoken.store(has_spoken, Relaxed);
-        state.last_contact_ms.store(self.now_ms(), Relaxed);
-        Arc::new(state)
-    }
-
     async fn close_idle(&self) {
-        let rules: &IdleRules = &self.options.idle;
+        let rules = &self.options.idle;
         loop {
             sleep(rules.scan_interval).await;
-            let sessions = lock(&self.sessions);
+            let sessions = self.shared.sessions();
             let usages = sessions.iter().map(|(id, state)| self.usage(*id, state));
             for id in connections_to_close(usages, rules) {
                 if let Some(state) = sessions.get(&id) {
@@ -309,7 +303,7 @@ impl Server {
     }
 
     fn usage(&self, id: u64, state: &SessionState) -> Usage {
-        let unused_ms = self.now_ms().saturating_sub(state.last_contact_ms.load(Relaxed));
+        let unused_ms = self.shared.now_ms().saturating_sub(state.last_contact_ms.load(Relaxed));
         let all = self.shared.max_calls_per_connection as usize;
         Usage {
             id,
@@ -317,10 +311,6 @@ impl Server {
             unused: Duration::from_millis(unused_ms),
             calls: all.saturating_sub(state.free_calls.available_permits()),
         }
-    }
-
-    fn now_ms(&self) -> u64 {
-        self.shared.started.elapsed().as_millis() as u64
     }
 }
 
@@ -344,6 +334,7 @@ impl Shared {
             limits: Limits::new(options),
             max_calls_per_connection: max_calls.max(1),
             purge_interval: options.purge_interval,
+            sessions: Mutex::default(),
             calls: TaskTracker::new(),
             stopping: CancellationToken::new(),
             gate: HandOverGate::default(),

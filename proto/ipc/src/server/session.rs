@@ -1,11 +1,10 @@
-use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{
+    collections::BTreeMap,
     io,
     net::SocketAddr,
     os::fd::OwnedFd,
     sync::{
-        Arc,
+        Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
     time::{Duration, Instant},
@@ -244,7 +243,9 @@ pub(super) struct Shared {
     pub(super) authorize: Option<Arc<dyn Authorize>>,
     pub(super) limits: Limits,
     pub(super) max_calls_per_connection: u32,
-    pub(super) purge_interval: std::time::Duration,
+    pub(super) purge_interval: Duration,
+    /// The open connections, by id.
+    pub(super) sessions: Mutex<BTreeMap<u64, Arc<SessionState>>>,
     pub(super) calls: TaskTracker,
     /// No more requests are read; calls in flight are finished.
     pub(super) stopping: CancellationToken,
@@ -288,7 +289,7 @@ impl Shared {
     /// Notes that a client has sent something. Returns how long it had not.
     pub(super) fn touch(&self, state: &SessionState, read: usize) -> Duration {
         self.executor.metrics.received_bytes.fetch_add(read as u64, Relaxed);
-        let now_ms = self.started.elapsed().as_millis() as u64;
+        let now_ms = self.now_ms();
         let before_ms = state.last_contact_ms.swap(now_ms, Relaxed);
         state.has_spoken.store(true, Relaxed);
         Duration::from_millis(now_ms.saturating_sub(before_ms))
@@ -298,21 +299,13 @@ impl Shared {
     pub(super) fn interrupts(&self, state: &SessionState) -> bool {
         state.closed.is_cancelled() || self.stopping.is_cancelled() || !self.gate.is_serving()
     }
-}
 
-impl SessionState {
-    pub(super) fn new(max_calls: u32, closed: CancellationToken) -> Self {
-        Self {
-            last_contact_ms: AtomicU64::new(0),
-            has_spoken: AtomicBool::new(false),
-            free_calls: Arc::new(Semaphore::new(max_calls as usize)),
-            closed,
-        }
+    /// Milliseconds since the server started.
+    pub(super) fn now_ms(&self) -> u64 {
+        self.started.elapsed().as_millis() as u64
     }
-}
 
-pub(super) type Sessions = Arc<Mutex<BTreeMap<u64, Arc<SessionState>>>>;
-
-pub(super) fn lock(sessions: &Sessions) -> MutexGuard<'_, BTreeMap<u64, Arc<SessionState>>> {
-    sessions.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn sessions(&self) -> MutexGuard<'_, BTreeMap<u64, Arc<SessionState>>> {
+        self.sessions.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
