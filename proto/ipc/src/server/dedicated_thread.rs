@@ -23,30 +23,30 @@ use crate::net::{Passed, adopt};
 
 /// The time that a thread waits for the next call of its connection, and a connection for the call
 /// that its thread runs. After that the workers continue with it.
-pub(super) const PATIENCE: Duration = Duration::from_millis(100);
+const PATIENCE: Duration = Duration::from_millis(100);
 
 /// The time that a thread waits for its socket before it checks for other events.
 const SOCKET_TIMEOUT: Duration = Duration::from_millis(10);
 
 /// A connection on a thread of its own, which reads a call, runs it and writes its reply. No other
 /// thread has to wake up for that.
-pub(super) struct DedicatedThread {
-    pub(super) shared: Arc<Shared>,
-    pub(super) state: Arc<SessionState>,
-    pub(super) slot: Arc<ConnectionSlot>,
-    pub(super) runtime: Handle,
+struct DedicatedThread {
+    shared: Arc<Shared>,
+    state: Arc<SessionState>,
+    slot: Arc<ConnectionSlot>,
+    runtime: Handle,
 }
 
 /// A connection whose socket blocks.
-pub(super) struct BlockingConnection {
+struct BlockingConnection {
     socket: TcpStream,
-    pub(super) connection: Connection,
+    connection: Connection,
 }
 
 /// The place of a connection while its thread runs a call. If that takes long, its session takes it
 /// from here, so that other calls do not wait for a hanging disk.
 #[derive(Default)]
-pub(super) struct ConnectionSlot(Mutex<SlotState>);
+struct ConnectionSlot(Mutex<SlotState>);
 
 /// The owner of the socket. It moves with the `BlockingConnection`, so there is always exactly one.
 #[derive(Default)]
@@ -61,26 +61,19 @@ enum SlotState {
 }
 
 impl BlockingConnection {
-    pub(super) fn new(socket: OwnedFd, connection: Connection) -> io::Result<Box<Self>> {
+    fn new(socket: OwnedFd, connection: Connection) -> io::Result<Box<Self>> {
         let socket = TcpStream::from(socket);
         socket.set_nonblocking(false)?;
         socket.set_read_timeout(Some(SOCKET_TIMEOUT))?;
         socket.set_write_timeout(Some(SOCKET_TIMEOUT))?;
         Ok(Box::new(Self { socket, connection }))
     }
-
-    pub(super) fn into_parts(self) -> (OwnedFd, Connection) {
-        (self.socket.into(), self.connection)
-    }
 }
 
 impl DedicatedThread {
     /// Serves the connection until its client pauses or sends anything but a call, or the session
     /// has taken it. Returns the connection if the session is to continue with it.
-    pub(super) fn run(
-        &self,
-        mut blocking: Box<BlockingConnection>,
-    ) -> Option<Box<BlockingConnection>> {
+    fn run(&self, mut blocking: Box<BlockingConnection>) -> Option<Box<BlockingConnection>> {
         while let Some(call) = self.next_call(&mut blocking) {
             let admitted = self.runtime.block_on(self.shared.admit(&self.state, call));
             let Some(queued) = admitted else { return Some(blocking) };
@@ -139,7 +132,7 @@ impl ConnectionSlot {
     }
 
     /// The session that `resume` makes of a connection that has been here for too long.
-    pub(super) fn take_overdue(
+    fn take_overdue(
         &self,
         resume: impl FnOnce(Box<BlockingConnection>) -> io::Result<Session>,
     ) -> Option<io::Result<Session>> {
@@ -153,7 +146,8 @@ impl ConnectionSlot {
         };
         let session = resume(blocking);
         // Before the thread can look again: it must find where its reply goes.
-        *state = SlotState::WithSession(session.as_ref().ok().map(Session::writer));
+        *state =
+            SlotState::WithSession(session.as_ref().ok().map(|session| session.writer.clone()));
         Some(session)
     }
 
@@ -208,8 +202,8 @@ impl Session {
             runtime,
         };
         let resume = |blocking: Box<BlockingConnection>| {
-            let (socket, connection) = blocking.into_parts();
-            let (stream, _) = adopt(socket)?;
+            let BlockingConnection { socket, connection } = *blocking;
+            let (stream, _) = adopt(socket.into())?;
             Ok(Self::new(id, shared.clone(), state.clone(), stream, connection))
         };
         let mut thread = spawn_blocking(move || {
@@ -231,9 +225,5 @@ impl Session {
         };
         session.user = user;
         Ok(session)
-    }
-
-    pub(super) fn writer(&self) -> Arc<Writer> {
-        self.writer.clone()
     }
 }

@@ -71,9 +71,7 @@ impl Connection {
             }
         }
     }
-}
 
-impl Connection {
     pub(super) fn accept_preamble(&mut self, bytes: [u8; PREAMBLE_BYTES]) {
         self.phase = Phase::Open;
         match (Preamble::parse(bytes), &self.settings.mechanism) {
@@ -120,10 +118,8 @@ impl Connection {
         }
         self.close(CloseReason::BadVersion(version));
     }
-}
 
-impl Connection {
-    pub(super) fn accept_context(&mut self, header: &RequestHeader, packet: Bytes) {
+    fn accept_context(&mut self, header: &RequestHeader, packet: Bytes) {
         if matches!(self.auth, AuthState::Negotiating(_)) {
             return self
                 .protocol_violation(header, "Connection header sent during SASL negotiation");
@@ -161,7 +157,7 @@ impl Connection {
 
 /// The reason why a connection context is refused.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-pub(super) enum ContextError {
+enum ContextError {
     /// A daemon without proxy users allows no user to act for another one.
     #[error("User: {real} is not allowed to impersonate {effective}")]
     Impersonation { real: String, effective: String },
@@ -173,7 +169,7 @@ pub(super) enum ContextError {
 /// The user of a connection: the one that SASL authenticated, or else the claimed one.
 ///
 /// Source: `ProtoUtil.getUgi`, `Connection.processConnectionContext`, `ProxyUsers.authorize`.
-pub(super) fn connection_user(
+fn connection_user(
     authenticated: Option<&str>,
     claim: Option<UserInformationProto>,
 ) -> Result<Option<String>, ContextError> {
@@ -213,7 +209,7 @@ impl Connection {
         }
     }
 
-    pub(super) fn fail_decoding(&mut self, to: &ResponseTo, message: &str, reason: &str) {
+    fn fail_decoding(&mut self, to: &ResponseTo, message: &str, reason: &str) {
         let text = format!("Error decoding {message}: {reason}");
         let exception = RpcException::new(class_name::RPC_SERVER_EXCEPTION, text);
         self.fail(to, RpcErrorCodeProto::FatalDeserializingRequest, exception);
