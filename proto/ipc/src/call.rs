@@ -25,8 +25,9 @@ pub use crate::{
     exception::{CallError, RpcException},
 };
 
-/// Java's default where a client sends no retry count, and the count of replies that answer no call.
-const NO_RETRY_COUNT: i32 = -1;
+/// Java's default where a client sends no retry count, and the count of packets that belong to no
+/// call.
+pub(crate) const NO_RETRY_COUNT: i32 = -1;
 
 /// The first message of every packet a client sends.
 #[derive(Debug, Clone, PartialEq, Eq)]

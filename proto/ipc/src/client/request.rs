@@ -10,15 +10,12 @@ use hadoop_proto::{
 
 use super::ClientOptions;
 use crate::{
-    call::CallId,
+    call::{CallId, NO_RETRY_COUNT},
     frame::{Preamble, delimited_len, put_delimited},
 };
 
 /// The id of a client, by which servers recognize a repeated call.
 pub(super) type ClientId = [u8; 16];
-
-/// Retry count of packets that are not calls.
-const NO_RETRY_COUNT: i32 = -1;
 
 /// The bytes that open a connection to a server that wants no proof: preamble and connection
 /// context.
@@ -53,12 +50,18 @@ pub(super) fn sasl(message: &RpcSaslProto) -> Bytes {
 }
 
 fn packet(header: &RpcRequestHeaderProto, message: &impl Message) -> Bytes {
-    let length = delimited_len(header) + delimited_len(message);
+    let mut out = begin_packet(header, delimited_len(message));
+    put_delimited(&mut out, message);
+    out.freeze()
+}
+
+/// The length field and the header of a packet, with room for a body of this length.
+fn begin_packet(header: &RpcRequestHeaderProto, body_bytes: usize) -> BytesMut {
+    let length = delimited_len(header) + body_bytes;
     let mut out = BytesMut::with_capacity(4 + length);
     out.put_u32(length as u32);
     put_delimited(&mut out, header);
-    put_delimited(&mut out, message);
-    out.freeze()
+    out
 }
 
 /// One call.
@@ -75,10 +78,7 @@ pub(super) fn call(
         declaring_class_protocol_name: options.protocol.clone(),
         client_protocol_version: options.version,
     };
-    let length = delimited_len(&header) + delimited_len(&method) + delimited_len(request);
-    let mut out = BytesMut::with_capacity(4 + length);
-    out.put_u32(length as u32);
-    put_delimited(&mut out, &header);
+    let mut out = begin_packet(&header, delimited_len(&method) + delimited_len(request));
     put_delimited(&mut out, &method);
     put_delimited(&mut out, request);
     out.freeze()
@@ -86,11 +86,7 @@ pub(super) fn call(
 
 /// A sign of life that wants no reply.
 pub(super) fn ping(client_id: ClientId) -> Bytes {
-    let header = header(CallId::PING, client_id, NO_RETRY_COUNT);
-    let mut out = BytesMut::new();
-    out.put_u32(delimited_len(&header) as u32);
-    put_delimited(&mut out, &header);
-    out.freeze()
+    begin_packet(&header(CallId::PING, client_id, NO_RETRY_COUNT), 0).freeze()
 }
 
 fn header(call_id: CallId, client_id: ClientId, retry_count: i32) -> RpcRequestHeaderProto {
