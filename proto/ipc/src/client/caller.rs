@@ -97,13 +97,13 @@ impl Client {
     /// if not connected, or if the connection ended without a reason.
     pub async fn disconnected(&self) -> Option<Disconnected> {
         let link = self.link.lock().await.clone()?;
-        let error = link.ended().await?;
-        Some(Disconnected { peer: link.peer(), error })
+        let error = link.pending.ended().await?;
+        Some(Disconnected { peer: link.peer, error })
     }
 
     /// The address of the latest connection; `None` before the first.
     pub async fn peer(&self) -> Option<SocketAddr> {
-        self.link.lock().await.as_ref().map(|link| link.peer())
+        self.link.lock().await.as_ref().map(|link| link.peer)
     }
 
     /// Closes the connection, if any. Calls that wait on it fail, and the next one resolves the
@@ -163,5 +163,5 @@ impl Client {
 }
 
 fn open_link(slot: &Option<Arc<Link>>) -> Option<Arc<Link>> {
-    slot.clone().filter(|link| !link.is_closed())
+    slot.clone().filter(|link| !link.pending.is_closed())
 }

@@ -34,9 +34,10 @@ const QUEUED_REQUESTS: usize = 4;
 
 /// One connection to the server. Dropping it closes the socket.
 pub(super) struct Link {
-    peer: SocketAddr,
+    /// The address that answered the connect.
+    pub(super) peer: SocketAddr,
     requests: mpsc::Sender<Bytes>,
-    pending: Arc<Pending>,
+    pub(super) pending: Arc<Pending>,
     received: Arc<AtomicU64>,
     task: AbortHandle,
 }
@@ -65,25 +66,16 @@ impl Link {
         let (opening, wrapper) =
             authenticate(target, client_id, options, peer, &mut halves).await?;
         let (requests, queue) = mpsc::channel(QUEUED_REQUESTS);
-        let io = LinkIo::new(client_id, options, wrapper);
-        let (pending, received) = (io.pending.clone(), io.received.clone());
-        let run = io.run(halves, opening, queue);
-        let task = tokio::spawn(run).abort_handle();
+        let (pending, received) = (Arc::new(Pending::new()), Arc::new(AtomicU64::new(0)));
+        let io = LinkIo {
+            client_id,
+            options: options.clone(),
+            pending: pending.clone(),
+            received: received.clone(),
+            wrapper,
+        };
+        let task = tokio::spawn(io.run(halves, opening, queue)).abort_handle();
         Ok(Self { peer, requests, pending, received, task })
-    }
-
-    pub(super) fn is_closed(&self) -> bool {
-        self.pending.is_closed()
-    }
-
-    /// The address that answered the connect.
-    pub(super) fn peer(&self) -> SocketAddr {
-        self.peer
-    }
-
-    /// Waits until the connection has ended and returns the reason, if any.
-    pub(super) async fn ended(&self) -> Option<ClientError> {
-        self.pending.ended().await
     }
 
     /// Ends the connection from this side.
@@ -201,37 +193,19 @@ impl Drop for PendingCall {
 const SHORTEST_TICK: Duration = Duration::from_millis(1);
 
 /// The state shared by the two directions of a connection.
-pub(super) struct LinkIo {
-    pub(super) client_id: ClientId,
-    pub(super) pending: Arc<Pending>,
+struct LinkIo {
+    client_id: ClientId,
+    options: ClientOptions,
+    pending: Arc<Pending>,
     /// Bytes that came from the server.
-    pub(super) received: Arc<AtomicU64>,
-    pub(super) max_response_length_bytes: usize,
-    pub(super) ping_interval: Duration,
-    pub(super) max_idle: Duration,
+    received: Arc<AtomicU64>,
     /// The protection of the packets, if there is any.
-    pub(super) wrapper: Option<Arc<dyn Wrapper>>,
+    wrapper: Option<Arc<dyn Wrapper>>,
 }
 
 impl LinkIo {
-    pub(super) fn new(
-        client_id: ClientId,
-        options: &ClientOptions,
-        wrapper: Option<Arc<dyn Wrapper>>,
-    ) -> Self {
-        Self {
-            client_id,
-            pending: Arc::new(Pending::new()),
-            received: Arc::default(),
-            max_response_length_bytes: options.max_response_length_bytes,
-            ping_interval: options.ping_interval,
-            max_idle: options.max_idle,
-            wrapper,
-        }
-    }
-
     /// Moves requests and replies until the connection ends, then fails what still waits.
-    pub(super) async fn run(
+    async fn run(
         self,
         (reader, writer): (OwnedReadHalf, OwnedWriteHalf),
         opening: Bytes,
@@ -249,7 +223,7 @@ impl LinkIo {
     }
 
     async fn receive(&self, mut reader: OwnedReadHalf) -> ClientError {
-        let limit = self.max_response_length_bytes;
+        let limit = self.options.max_response_length_bytes;
         let mut replies = Replies::new(self.client_id, limit, self.wrapper.clone());
         loop {
             match reader.read_buf(&mut replies.room()).await {
@@ -276,7 +250,8 @@ impl LinkIo {
         mut opening: Bytes,
         mut requests: mpsc::Receiver<Bytes>,
     ) -> Result<(), ClientError> {
-        let tick = self.ping_interval.min(self.max_idle).max(SHORTEST_TICK);
+        let ClientOptions { ping_interval, max_idle, .. } = self.options;
+        let tick = ping_interval.min(max_idle).max(SHORTEST_TICK);
         let mut last_sent = Instant::now();
         loop {
             let packet = tokio::select! {
@@ -286,9 +261,9 @@ impl LinkIo {
             };
             let packet = match packet {
                 Some(request) => request,
-                None if self.pending.close_if_unused(self.max_idle) => return Ok(()),
+                None if self.pending.close_if_unused(max_idle) => return Ok(()),
                 None if self.pending.is_empty() => continue,
-                None if last_sent.elapsed() >= self.ping_interval => ping(self.client_id),
+                None if last_sent.elapsed() >= ping_interval => ping(self.client_id),
                 None => continue,
             };
             // Preamble, context and first call leave in one write.
