@@ -53,42 +53,26 @@ impl Acceptor {
 
     /// A context for one client.
     pub fn accept(&self) -> Arc<dyn GssContext> {
-        Arc::new(Context::accepting(ServerContext::new(Arc::clone(&self.keys))))
+        Context::Accepting(ServerContext::new(Arc::clone(&self.keys))).shared()
     }
 
     /// A context that another process has exported.
     pub fn resume(&self, exported: &[u8]) -> Result<Arc<dyn GssContext>, SaslError> {
-        let context = ServerContext::resume(exported);
-        let context = context.map_err(|error| SaslError::sasl(reason(&error)))?;
-        Ok(Arc::new(Context::accepting(context)))
+        Ok(Context::Accepting(ServerContext::resume(exported).map_err(sasl)?).shared())
     }
 }
 
-/// A context of the library, one thread at a time.
-struct Context {
-    side: Mutex<Side>,
-}
-
-enum Side {
+/// A context of the library. It takes one thread at a time.
+enum Context {
     Accepting(ServerContext),
     Initiating(ClientCtx),
 }
 
 impl Context {
-    fn accepting(context: ServerContext) -> Self {
-        Self { side: Mutex::new(Side::Accepting(context)) }
+    fn shared(self) -> Arc<dyn GssContext> {
+        Arc::new(Mutex::new(self))
     }
 
-    fn initiating(context: ClientCtx) -> Self {
-        Self { side: Mutex::new(Side::Initiating(context)) }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Side> {
-        self.side.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Side {
     fn step(&mut self, token: &[u8]) -> Result<Bytes, Error> {
         match self {
             Self::Accepting(context) => context.step(token).map(Bytes::from),
@@ -116,42 +100,48 @@ impl Side {
     }
 }
 
-impl GssContext for Context {
+fn lock(context: &Mutex<Context>) -> MutexGuard<'_, Context> {
+    context.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl GssContext for Mutex<Context> {
     fn step(&self, token: &[u8]) -> Result<GssStep, SaslError> {
-        let mut side = self.lock();
-        let token = side.step(token).map_err(|error| {
+        let mut context = lock(self);
+        let token = context.step(token).map_err(|error| {
             // The peer gets no more details than from Java.
             debug!(reason = reason(&error), "a Kerberos token was refused");
             SaslError::gss_initiate_failed()
         })?;
         let token = Some(token).filter(|token| !token.is_empty());
-        Ok(GssStep { token, complete: side.is_complete() })
+        Ok(GssStep { token, complete: context.is_complete() })
     }
 
     fn peer(&self) -> Result<String, SaslError> {
-        self.lock().peer().map_err(sasl)
+        lock(self).peer().map_err(sasl)
     }
 
     fn wrap(&self, plain: &[u8], confidential: bool) -> Result<Bytes, SaslError> {
-        let wrapped = match &mut *self.lock() {
-            Side::Accepting(context) => context.wrap(plain, confidential).map(Bytes::from),
-            Side::Initiating(context) => context.wrap(confidential, plain).map(copied),
+        let wrapped = match &mut *lock(self) {
+            Context::Accepting(context) => context.wrap(plain, confidential).map(Bytes::from),
+            Context::Initiating(context) => context.wrap(confidential, plain).map(copied),
         };
         wrapped.map_err(sasl)
     }
 
     fn unwrap(&self, token: &[u8]) -> Result<Bytes, SaslError> {
-        let plain = match &mut *self.lock() {
-            Side::Accepting(context) => context.unwrap(token).map(Bytes::from),
-            Side::Initiating(context) => context.unwrap(token).map(copied),
+        let plain = match &mut *lock(self) {
+            Context::Accepting(context) => context.unwrap(token).map(Bytes::from),
+            Context::Initiating(context) => context.unwrap(token).map(copied),
         };
         plain.map_err(sasl)
     }
 
     fn export(&self) -> Result<Bytes, SaslError> {
-        match &mut *self.lock() {
-            Side::Accepting(context) => context.export().map(Bytes::from).map_err(sasl),
-            Side::Initiating(_) => Err(SaslError::sasl("a client's context stays in its process")),
+        match &mut *lock(self) {
+            Context::Accepting(context) => context.export().map(Bytes::from).map_err(sasl),
+            Context::Initiating(_) => {
+                Err(SaslError::sasl("a client's context stays in its process"))
+            }
         }
     }
 }
@@ -327,10 +317,9 @@ fn begin(credentials: Cred, target: &str, mech: Mech) -> Result<StartedContext, 
         | CtxFlags::GSS_C_CONF_FLAG;
     let mut context =
         ClientCtx::new(Some(credentials), server_name(target)?, flags, Some(oid(mech)));
-    let token = context.step(None, None)?;
-    let token = token.map(|token| Bytes::copy_from_slice(&token)).unwrap_or_default();
+    let token = context.step(None, None)?.map(copied).unwrap_or_default();
     let complete = context.is_complete();
-    Ok(StartedContext { context: Arc::new(Context::initiating(context)), token, complete })
+    Ok(StartedContext { context: Context::Initiating(context).shared(), token, complete })
 }
 
 fn server_name(target: &str) -> Result<Name, Error> {

@@ -77,7 +77,7 @@ impl GssMechanism {
         let user = self.context.peer()?;
         choice.check_authorization_id(&user)?;
         self.stage = ServerStage::Done;
-        let confidential = choice.qop == super::Qop::AuthConf;
+        let confidential = choice.qop == Qop::AuthConf;
         let wrapper = Arc::new(GssWrapper { context: self.context.clone(), confidential });
         Ok(Step::Complete(Established { user, token: None, qop: choice.qop, wrapper }))
     }
@@ -99,8 +99,8 @@ impl Mechanism for GssMechanism {
 
 /// Protects packets by an established context.
 pub struct GssWrapper {
-    pub(super) context: Arc<dyn GssContext>,
-    pub(super) confidential: bool,
+    context: Arc<dyn GssContext>,
+    confidential: bool,
 }
 
 impl GssWrapper {
