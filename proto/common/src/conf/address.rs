@@ -1,6 +1,6 @@
 use std::{
     fmt, io,
-    net::{Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs},
     str::FromStr,
 };
 
@@ -51,8 +51,7 @@ impl HostPort {
 
     /// Whether this is the address that stands for every interface (`0.0.0.0` or `::`).
     pub fn is_wildcard(&self) -> bool {
-        Ipv4Addr::from_str(&self.host).is_ok_and(|ip| ip.is_unspecified())
-            || Ipv6Addr::from_str(&self.host).is_ok_and(|ip| ip.is_unspecified())
+        IpAddr::from_str(&self.host).is_ok_and(|ip| ip.is_unspecified())
     }
 
     /// Looks the address up at which a server with this one listens. Blocks.

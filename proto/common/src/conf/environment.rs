@@ -170,19 +170,12 @@ fn outside_value(variable: &str, environment: &Environment) -> Option<String> {
 
 /// `X`, `X-default` (when unset), `X:-default` (when unset or empty), as in a shell.
 fn env_value(name: &str, environment: &Environment) -> Option<String> {
-    let colon = name.find(":-");
-    let dash = name.find('-');
-    match (colon, dash) {
-        // The dash of ":-" comes one later: the colon is first exactly when it is right before it.
-        (Some(at), Some(dash)) if at + 1 == dash => {
-            let set = environment.variable(&name[..at]).filter(|value| !value.is_empty());
-            Some(set.unwrap_or(&name[at + 2..]).to_owned())
-        }
-        (_, Some(at)) => {
-            Some(environment.variable(&name[..at]).unwrap_or(&name[at + 1..]).to_owned())
-        }
-        (_, None) => environment.variable(name).map(str::to_owned),
-    }
+    let Some((name, default)) = name.split_once('-') else { return environment.owned(name) };
+    let value = match name.strip_suffix(':') {
+        Some(name) => environment.variable(name).filter(|value| !value.is_empty()),
+        None => environment.variable(name),
+    };
+    Some(value.unwrap_or(default).to_owned())
 }
 
 #[cfg(test)]

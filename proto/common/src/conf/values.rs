@@ -1,10 +1,6 @@
 /// Java's `Configuration.getInt`: trimmed, `0x` hex after an optional `-`, no wrapping.
 pub(super) fn parse_int(text: &str) -> Option<i32> {
-    let text = java_trim(text);
-    match hex_digits(text) {
-        Some(hex) => i32::from_str_radix(&hex, 16).ok(),
-        None => text.parse().ok(),
-    }
+    parse_long(text)?.try_into().ok()
 }
 
 /// Java's `Configuration.getLong`.
@@ -47,21 +43,14 @@ pub(super) fn parse_duration(
     answer_unit: TimeUnit,
 ) -> Option<i64> {
     let text = java_trim(text).to_ascii_lowercase();
-    let (number, unit) = TimeUnit::split(&text);
-    let amount: i64 = number.parse().ok()?;
-    Some(answer_unit.convert(amount, unit.unwrap_or(default_unit)))
+    let with_unit = |(suffix, unit)| Some((text.strip_suffix(suffix)?, unit));
+    let (number, unit) = BY_SUFFIX.into_iter().find_map(with_unit).unwrap_or((&text, default_unit));
+    Some(answer_unit.convert(number.parse().ok()?, unit))
 }
 
 /// Java's `getBoolean`: `None` is "neither", which Java answers with the default.
 pub(super) fn parse_boolean(text: &str) -> Option<bool> {
-    let text = java_trim(text);
-    if text.eq_ignore_ascii_case("true") {
-        Some(true)
-    } else if text.eq_ignore_ascii_case("false") {
-        Some(false)
-    } else {
-        None
-    }
+    java_trim(text).to_ascii_lowercase().parse().ok()
 }
 
 /// Java's `Float.parseFloat`, which takes a trailing `f` or `d`: hdfs-default.xml has `0.5f`.
@@ -120,16 +109,6 @@ impl TimeUnit {
     pub fn convert(self, amount: i64, from: TimeUnit) -> i64 {
         let converted = i128::from(amount) * from.nanos() / self.nanos();
         i64::try_from(converted).unwrap_or(if converted < 0 { i64::MIN } else { i64::MAX })
-    }
-
-    /// The number and its unit: `"5s"` is `("5", Some(Seconds))`, `"5"` has no unit.
-    pub(super) fn split(text: &str) -> (&str, Option<TimeUnit>) {
-        for (suffix, unit) in BY_SUFFIX {
-            if let Some(number) = text.strip_suffix(suffix) {
-                return (number, Some(unit));
-            }
-        }
-        (text, None)
     }
 }
 
