@@ -9,7 +9,7 @@ use std::{
 pub(super) use look_alikes::look_alike;
 use strsim::osa_distance;
 
-use super::configuration::{Configuration, Noted, StoredValue, current_name};
+use super::configuration::{Configuration, Noted, StoredValue};
 use super::generic_options::{BY_DEFAULT, COMMAND_LINE};
 use super::values::{java_trim, trimmed_strings};
 
@@ -142,7 +142,7 @@ impl Configuration {
     /// The place where a key is set: a file with its folder, since there may be several copies, or
     /// `-D`.
     pub fn place(&self, key: &str) -> String {
-        let Some(value) = self.values.get(current_name(java_trim(key))) else {
+        let Some(value) = self.stored(key) else {
             return "nothing".to_owned();
         };
         match (&value.file, value.sources.first()) {

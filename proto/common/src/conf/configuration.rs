@@ -190,6 +190,11 @@ impl Configuration {
         self.values.get(key).map(|value| value.raw.as_str())
     }
 
+    /// The entry of a key, which does not count as read for that.
+    pub(super) fn stored(&self, key: &str) -> Option<&StoredValue> {
+        self.values.get(current_name(java_trim(key)))
+    }
+
     /// The value, untrimmed, with variables replaced; `None` if the key is not set.
     pub fn string(&self, key: &str) -> Result<Option<String>, ConfError> {
         self.raw(key).map(|raw| self.expand(key, raw)).transpose()
@@ -210,15 +215,14 @@ impl Configuration {
 
     /// The origin of a key's value, for messages: a file's name, `from command line`, ….
     pub fn origin(&self, key: &str) -> String {
-        let value = self.values.get(current_name(java_trim(key)));
-        value.and_then(|value| value.sources.first()).map_or("nothing", String::as_str).to_owned()
+        let source = self.stored(key).and_then(|value| value.sources.first());
+        source.map_or("nothing", String::as_str).to_owned()
     }
 
     /// Whether no file and no option sets the key: it has its built-in value, or none.
     pub fn is_default(&self, key: &str) -> bool {
-        let sources = self.values.get(current_name(java_trim(key))).map(|value| &value.sources);
         let built_in = |source: &String| [CORE.resource, HDFS.resource].contains(&source.as_str());
-        sources.is_none_or(|sources| sources.iter().all(built_in))
+        self.stored(key).is_none_or(|value| value.sources.iter().all(built_in))
     }
 
     /// Every key that is set with its value as written, in order of their names. None counts as
@@ -259,12 +263,12 @@ const DEPRECATED: [(&str, &str); 15] = [
 ];
 
 /// The name that replaced `key`, or nothing if `key` is current.
-pub(super) fn replacement(key: &str) -> Option<&'static str> {
+fn replacement(key: &str) -> Option<&'static str> {
     DEPRECATED.iter().find(|(old, _)| *old == key).map(|(_, new)| *new)
 }
 
 /// The name under which a key is stored and looked up.
-pub(super) fn current_name(key: &str) -> &str {
+fn current_name(key: &str) -> &str {
     replacement(key).unwrap_or(key)
 }
 

@@ -109,20 +109,15 @@ impl GenericOptions {
                 Some((directory, _)) => Warning::NoSiteFile { directory },
             });
         }
-        self.load_conf_files(&mut conf)?;
-        for (key, value) in &self.assignments {
-            conf.set(key, value, COMMAND_LINE);
-        }
-        Ok(conf)
-    }
-
-    fn load_conf_files(&self, conf: &mut Configuration) -> Result<(), ConfError> {
         for path in &self.conf_files {
             if !conf.add_file(path)? {
                 return Err(ConfError::NoSuchFile { path: path.clone() });
             }
         }
-        Ok(())
+        for (key, value) in &self.assignments {
+            conf.set(key, value, COMMAND_LINE);
+        }
+        Ok(conf)
     }
 }
 

@@ -159,13 +159,6 @@ pub fn shared_edits_dir(
     for namenode in namenode_ids(conf, nameservice)? {
         found.push(read(suffixed_key(SHARED_EDITS_DIR, Some(nameservice), Some(&namenode)))?);
     }
-    common_value(nameservice, found)
-}
-
-fn common_value(
-    nameservice: &str,
-    found: Vec<Option<String>>,
-) -> Result<Option<String>, SharedEditsError> {
     if found.windows(2).any(|pair| pair[0] != pair[1]) {
         return Err(SharedEditsError::Differing { nameservice: nameservice.to_owned(), found });
     }
