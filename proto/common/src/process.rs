@@ -5,6 +5,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+/// Longest wait for a directory service or a name server that a command asks.
+pub(crate) const LOOKUP_LIMIT: Duration = Duration::from_secs(10);
+
 /// The interval at which a running command is checked.
 const POLL: Duration = Duration::from_millis(2);
 

@@ -1,10 +1,7 @@
-use std::{collections::BTreeMap, ops::Range, time::Duration};
+use std::{collections::BTreeMap, ops::Range};
 
 use super::error::MAX_SUBSTITUTIONS;
-use crate::process::run_with_timeout;
-
-/// Longest wait for a directory service to name the user of this process.
-const USER_LOOKUP_LIMIT: Duration = Duration::from_secs(10);
+use crate::process::{LOOKUP_LIMIT, run_with_timeout};
 
 /// The values outside the configuration that `${…}` may refer to: environment variables
 /// (`${env.X}`) and Java's system properties (`user.name`, `user.home`, `java.io.tmpdir`,
@@ -110,7 +107,7 @@ fn passwd_entry(passwd: &str, uid: u32) -> Option<(String, String)> {
 
 /// A user that only a directory service knows is in no file; `id` asks the name service switch.
 fn name_of_directory_user() -> Option<String> {
-    let name = run_with_timeout("id", &["-un"], USER_LOOKUP_LIMIT)?;
+    let name = run_with_timeout("id", &["-un"], LOOKUP_LIMIT)?;
     Some(name.trim().to_owned()).filter(|name| !name.is_empty())
 }
 

@@ -6,12 +6,7 @@ pub mod descriptors;
 pub mod files;
 pub mod ports;
 
-use std::time::Duration;
-
-use crate::process::run_with_timeout;
-
-/// Longest wait for a directory service to name a user.
-const LOOKUP_LIMIT: Duration = Duration::from_secs(10);
+use crate::process::{LOOKUP_LIMIT, run_with_timeout};
 
 /// The name of a user, or the number if there is none.
 pub fn user_name(uid: u32) -> String {

@@ -8,11 +8,8 @@ use std::{
 use super::expiring_cache::ExpiringCache;
 use crate::{
     conf::{ConfError, Configuration, trimmed_strings},
-    process::run_with_timeout,
+    process::{LOOKUP_LIMIT, run_with_timeout},
 };
-
-/// Longest wait for the system to name a user's groups. Java's native mapping has no limit.
-const LOOKUP_LIMIT: Duration = Duration::from_secs(10);
 
 /// The groups of a local user. Java: `GroupMappingServiceProvider`.
 pub trait GroupMapping: Send + Sync + std::fmt::Debug {
@@ -41,6 +38,7 @@ impl GroupMapping for SystemGroups {
         if user.is_empty() || user.contains(|c: char| c.is_control() || c == ':') {
             return Vec::new();
         }
+        // Java's native mapping has no time limit.
         match run_with_timeout("id", &["-Gn", "--", user], LOOKUP_LIMIT) {
             Some(names) => names.split_whitespace().map(str::to_owned).collect(),
             None => {

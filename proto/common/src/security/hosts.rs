@@ -4,10 +4,10 @@ use std::{
 };
 
 use super::{error::SecurityError, expiring_cache::ExpiringCache};
-use crate::{conf::trimmed_strings, process::run_with_timeout};
-
-/// Longest wait for the first answer.
-const LOOKUP_LIMIT: Duration = Duration::from_secs(10);
+use crate::{
+    conf::trimmed_strings,
+    process::{LOOKUP_LIMIT, run_with_timeout},
+};
 
 /// Longest wait if an earlier answer is known: connections wait for it, and name servers may be down.
 const PATIENCE: Duration = Duration::from_millis(250);
