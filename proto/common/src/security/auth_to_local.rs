@@ -91,15 +91,10 @@ impl AuthToLocal {
 /// One `auth_to_local` rule: `DEFAULT` or `RULE:[n:format](match)s/from/to/g/L`, of which only
 /// the part in brackets is required. Java: `KerberosName.Rule`.
 #[derive(Debug, Clone)]
-pub(super) struct AuthRule {
+struct AuthRule {
     text: String,
-    kind: Kind,
-}
-
-#[derive(Debug, Clone)]
-enum Kind {
-    Default,
-    Rewrite(Box<Rewrite>),
+    /// `None` for `DEFAULT`.
+    rewrite: Option<Rewrite>,
 }
 
 #[derive(Debug, Clone)]
@@ -121,7 +116,7 @@ struct Substitution {
 
 impl AuthRule {
     /// Reads rules separated by white space, or by nothing.
-    pub(super) fn parse_all(text: &str) -> Result<Vec<AuthRule>, SecurityError> {
+    fn parse_all(text: &str) -> Result<Vec<AuthRule>, SecurityError> {
         let mut rules = Vec::new();
         let mut rest = text.trim();
         while !rest.is_empty() {
@@ -135,30 +130,25 @@ impl AuthRule {
     /// The name that the rule makes of a principal, or `None` if it does not apply. `parts` are the
     /// realm, the service and the host, if there is one. `simple_only`: refuse names with `/` or
     /// `@`.
-    pub(super) fn apply(
+    fn apply(
         &self,
         parts: &[&str],
         default_realm: &str,
         simple_only: bool,
     ) -> Result<Option<String>, NameError> {
-        let result = match &self.kind {
-            Kind::Default => (parts[0] == default_realm).then(|| parts[1].to_owned()),
-            Kind::Rewrite(rewrite) if rewrite.components == parts.len() - 1 => {
-                rewrite.apply(parts)?
-            }
-            Kind::Rewrite(_) => None,
+        let result = match &self.rewrite {
+            None => (parts[0] == default_realm).then(|| parts[1].to_owned()),
+            Some(rewrite) if rewrite.components == parts.len() - 1 => rewrite.apply(parts)?,
+            Some(_) => None,
         };
+        let lowers_case = self.rewrite.as_ref().is_some_and(|rewrite| rewrite.to_lower_case);
         match result {
             Some(name) if simple_only && name.contains(['/', '@']) => {
                 Err(NameError::NonSimple { name, rule: self.text.clone() })
             }
-            Some(name) if self.lowers_case() => Ok(Some(name.to_lowercase())),
+            Some(name) if lowers_case => Ok(Some(name.to_lowercase())),
             other => Ok(other),
         }
-    }
-
-    fn lowers_case(&self) -> bool {
-        matches!(&self.kind, Kind::Rewrite(rewrite) if rewrite.to_lower_case)
     }
 }
 
@@ -209,30 +199,24 @@ fn fill(format: &str, parts: &[&str]) -> Result<String, NameError> {
 
 /// The first rule of `text`, and what follows it.
 fn parse_rule(text: &str) -> Result<(AuthRule, &str), SecurityError> {
-    let bad = |reason: &str| bad_rule(text, reason);
-    let (kind, rest) = match text.strip_prefix("DEFAULT") {
-        Some(rest) => (Kind::Default, rest),
+    let bad =
+        |reason: &str| SecurityError::BadRule { rule: text.to_owned(), reason: reason.to_owned() };
+    let (mut rewrite, rest) = match text.strip_prefix("DEFAULT") {
+        Some(rest) => (None, rest),
         None => {
             let body =
                 text.strip_prefix("RULE:[").ok_or_else(|| bad("expected DEFAULT or RULE:["))?;
             let (rewrite, rest) = parse_rewrite(body).map_err(|reason| bad(&reason))?;
-            (Kind::Rewrite(Box::new(rewrite)), rest)
+            (Some(rewrite), rest)
         }
     };
     let rest = rest.strip_prefix('/').unwrap_or(rest);
-    let (kind, rest) = match (kind, rest.strip_prefix('L')) {
-        (Kind::Rewrite(mut rewrite), Some(after)) => {
-            rewrite.to_lower_case = true;
-            (Kind::Rewrite(rewrite), after)
-        }
-        (kind, after) => (kind, after.unwrap_or(rest)),
-    };
+    if let Some(rewrite) = &mut rewrite {
+        rewrite.to_lower_case = rest.starts_with('L');
+    }
+    let rest = rest.strip_prefix('L').unwrap_or(rest);
     let text = text[..text.len() - rest.len()].to_owned();
-    Ok((AuthRule { text, kind }, rest))
-}
-
-fn bad_rule(rule: &str, reason: &str) -> SecurityError {
-    SecurityError::BadRule { rule: rule.to_owned(), reason: reason.to_owned() }
+    Ok((AuthRule { text, rewrite }, rest))
 }
 
 /// `n:format](match)s/from/to/g`, after the opening bracket.
