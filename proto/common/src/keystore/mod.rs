@@ -179,9 +179,8 @@ fn parse_pem(content: &[u8]) -> Result<KeyStore, Problem> {
             identities: vec![Identity { chain, key }],
             ..Default::default()
         }),
-        Err(PemError::NoItemsFound) if is_encrypted(content) => Err(Problem::EncryptedPem),
-        Err(PemError::NoItemsFound) => Ok(KeyStore { imported: chain, ..Default::default() }),
         Err(_) if is_encrypted(content) => Err(Problem::EncryptedPem),
+        Err(PemError::NoItemsFound) => Ok(KeyStore { imported: chain, ..Default::default() }),
         Err(error) => Err(damaged(error)),
     }
 }
@@ -215,13 +214,12 @@ fn parse_pkcs12(content: &[u8], passwords: &Passwords) -> Result<KeyStore, Probl
 
 fn problem(error: &Pkcs12Error, has_password: bool) -> Problem {
     match error {
-        Pkcs12Error::MacError(_) | Pkcs12Error::UnpadError | Pkcs12Error::Pkcs5Error(_)
-            if has_password =>
-        {
-            Problem::WrongPassword
-        }
         Pkcs12Error::MacError(_) | Pkcs12Error::UnpadError | Pkcs12Error::Pkcs5Error(_) => {
-            Problem::NoPassword
+            if has_password {
+                Problem::WrongPassword
+            } else {
+                Problem::NoPassword
+            }
         }
         other => Problem::Damaged(other.to_string()),
     }

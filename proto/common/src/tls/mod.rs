@@ -40,7 +40,7 @@ pub fn client_config(
         .with_safe_default_protocol_versions()
         .map_err(|error: Error| TlsError::Unusable(format!("TLS: {error}")))?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(verifier::PeerVerifier::new(trust, host_check)));
+        .with_custom_certificate_verifier(Arc::new(verifier::PeerVerifier { trust, host_check }));
     Ok(match identity {
         None => builder.with_no_client_auth(),
         Some(identity) => {

@@ -7,13 +7,9 @@ use rustls::{CertificateError, Error, OtherError};
 use x509_parser::time::ASN1Time;
 
 /// A reason that `rustls` has no name for.
+#[derive(thiserror::Error)]
+#[error("{0}")]
 struct Reason(String);
-
-impl fmt::Display for Reason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
 
 /// `rustls` shows it in this way.
 impl fmt::Debug for Reason {
@@ -21,8 +17,6 @@ impl fmt::Debug for Reason {
         f.write_str(&self.0)
     }
 }
-
-impl std::error::Error for Reason {}
 
 pub(super) fn refused(reason: impl Into<String>) -> CertificateError {
     CertificateError::Other(OtherError(Arc::new(Reason(reason.into()))))

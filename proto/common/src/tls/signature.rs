@@ -11,6 +11,8 @@ use rsa::{
     },
     signature::hazmat::PrehashVerifier,
 };
+use rustls::client::danger::HandshakeSignatureValid;
+use rustls::pki_types::CertificateDer;
 use rustls::{CertificateError, DigitallySignedStruct, Error, PeerMisbehaved, SignatureScheme};
 use sha1::Sha1;
 use x509_parser::{
@@ -19,6 +21,7 @@ use x509_parser::{
     x509::{AlgorithmIdentifier, SubjectPublicKeyInfo},
 };
 
+use super::names::parse;
 use super::refusal::refused;
 
 /// `rsa_pss_pss_sha256`, `384` and `512`: of keys that may sign by RSASSA-PSS alone. `rustls` has
@@ -219,11 +222,12 @@ pub(super) fn offered() -> Vec<SignatureScheme> {
 
 /// Checks that the owner of a certificate has signed this handshake. TLS 1.3 has no PKCS #1.
 pub(super) fn check_handshake(
-    certificate: &X509Certificate<'_>,
+    certificate: &CertificateDer<'_>,
     message: &[u8],
     signed: &DigitallySignedStruct,
     with_pkcs1: bool,
-) -> Result<(), Error> {
+) -> Result<HandshakeSignatureValid, Error> {
+    let certificate = parse(certificate)?;
     let pss = |salt_bytes| Method::Pss { salt_bytes };
     let algorithm = match signed.scheme {
         SignatureScheme::RSA_PSS_SHA256 | SignatureScheme::Unknown(0x0809) => {
@@ -244,12 +248,9 @@ pub(super) fn check_handshake(
         SignatureScheme::ED25519 => (Method::Ed25519, Hash::Sha512),
         _ => return Err(PeerMisbehaved::SignedHandshakeWithUnadvertisedSigScheme.into()),
     };
-    match PublicKey::of(certificate.public_key())?.has_signed(
-        algorithm,
-        message,
-        signed.signature(),
-    ) {
-        true => Ok(()),
+    let key = PublicKey::of(certificate.public_key())?;
+    match key.has_signed(algorithm, message, signed.signature()) {
+        true => Ok(HandshakeSignatureValid::assertion()),
         false => Err(CertificateError::BadSignature.into()),
     }
 }

@@ -14,8 +14,8 @@ use super::{HostCheck, Names};
 /// A verifier of servers.
 #[derive(Debug)]
 pub(super) struct PeerVerifier {
-    trust: Trust,
-    host_check: HostCheck,
+    pub(super) trust: Trust,
+    pub(super) host_check: HostCheck,
 }
 
 /// A verifier of clients, which have no name to check.
@@ -23,12 +23,6 @@ pub(super) struct PeerVerifier {
 pub struct CallerVerifier {
     trust: Trust,
     subjects: Vec<DistinguishedName>,
-}
-
-impl PeerVerifier {
-    pub(super) fn new(trust: Trust, host_check: HostCheck) -> Self {
-        Self { trust, host_check }
-    }
 }
 
 impl CallerVerifier {
@@ -59,8 +53,7 @@ impl ServerCertVerifier for PeerVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        check_handshake(&parse(certificate)?, message, signed, true)?;
-        Ok(HandshakeSignatureValid::assertion())
+        check_handshake(certificate, message, signed, true)
     }
 
     fn verify_tls13_signature(
@@ -69,8 +62,7 @@ impl ServerCertVerifier for PeerVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        check_handshake(&parse(certificate)?, message, signed, false)?;
-        Ok(HandshakeSignatureValid::assertion())
+        check_handshake(certificate, message, signed, false)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -99,8 +91,7 @@ impl ClientCertVerifier for CallerVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        check_handshake(&parse(certificate)?, message, signed, true)?;
-        Ok(HandshakeSignatureValid::assertion())
+        check_handshake(certificate, message, signed, true)
     }
 
     fn verify_tls13_signature(
@@ -109,8 +100,7 @@ impl ClientCertVerifier for CallerVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        check_handshake(&parse(certificate)?, message, signed, false)?;
-        Ok(HandshakeSignatureValid::assertion())
+        check_handshake(certificate, message, signed, false)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
