@@ -8,7 +8,7 @@ use std::{
 use serde_json::{Value, json};
 
 use super::table::Cell;
-use super::terminal::{OutputStyle, Tone, line};
+use super::terminal::{OutputStyle, Tone, line, printable};
 use super::{ToolExit, table};
 
 /// One row of the table.
@@ -42,12 +42,12 @@ pub enum Verdict {
 impl Finding {
     /// Something that is as it should be.
     pub fn good(area: &'static str, subject: impl ToString, found: impl ToString) -> Self {
-        Self::of(area, &subject, Verdict::Good, &found, None)
+        Self::new(area, &subject, Verdict::Good, &found, None)
     }
 
     /// Something that could not be found out.
     pub fn unknown(area: &'static str, subject: impl ToString, found: impl ToString) -> Self {
-        Self::of(area, &subject, Verdict::Unknown, &found, None)
+        Self::new(area, &subject, Verdict::Unknown, &found, None)
     }
 
     /// Something that works, and could be better.
@@ -57,7 +57,7 @@ impl Finding {
         found: impl ToString,
         remedy: impl ToString,
     ) -> Self {
-        Self::of(area, &subject, Verdict::Doubtful, &found, Some(remedy.to_string()))
+        Self::new(area, &subject, Verdict::Doubtful, &found, Some(remedy.to_string()))
     }
 
     /// Something that does not work.
@@ -67,7 +67,7 @@ impl Finding {
         found: impl ToString,
         remedy: impl ToString,
     ) -> Self {
-        Self::of(area, &subject, Verdict::Bad, &found, Some(remedy.to_string()))
+        Self::new(area, &subject, Verdict::Bad, &found, Some(remedy.to_string()))
     }
 
     /// The same, and not worse than that.
@@ -76,31 +76,18 @@ impl Finding {
         Self { verdict: self.verdict.min(verdict), ..self }
     }
 
-    fn of(
+    fn new(
         area: &'static str,
         subject: &impl ToString,
         verdict: Verdict,
         found: &impl ToString,
         remedy: Option<String>,
     ) -> Self {
-        let remedy = remedy.as_deref().map(plain);
-        Self {
-            area,
-            subject: plain(&subject.to_string()),
-            verdict,
-            found: plain(&found.to_string()),
-            remedy,
-        }
+        // Values of files and answers of hosts go to a terminal.
+        let plain = |text: String| printable(&text).into_owned();
+        let (subject, found) = (plain(subject.to_string()), plain(found.to_string()));
+        Self { area, subject, verdict, found, remedy: remedy.map(plain) }
     }
-}
-
-/// The text without control characters: values of files and answers of hosts go to a terminal.
-fn plain(text: &str) -> String {
-    let escaped = |letter: char| match letter.is_control() {
-        true => letter.escape_default().to_string(),
-        false => letter.to_string(),
-    };
-    text.chars().map(escaped).collect()
 }
 
 impl fmt::Display for Verdict {
