@@ -1,7 +1,7 @@
 //! Compiles `hadoop/*.proto` and `inspect/` with protox (no protoc binary), and derives from
 //! Hadoop's descriptors the table of required fields that prost does not enforce.
 
-use std::{collections::BTreeMap, env, error::Error, fmt::Write as _, fs, path::Path};
+use std::{env, error::Error, fmt::Write as _, fs, path::Path};
 
 use heck::{ToSnakeCase, ToUpperCamelCase};
 use prost_build::Config;
@@ -47,19 +47,20 @@ fn required_fields(pool: &DescriptorPool) -> Result<String, std::fmt::Error> {
     for message in pool.all_messages() {
         let path = rust_path(&message);
         let mut required = String::new();
-        let mut nested = BTreeMap::new();
+        let mut nested = String::new();
         for field in message.fields() {
             if field.cardinality() == Cardinality::Required {
                 write!(required, "({}, {:?}), ", field.number(), field.name())?;
             }
             if let Kind::Message(inner) = field.kind() {
-                nested.insert(field.number(), rust_path(&inner));
+                write!(
+                    nested,
+                    "({}, <{} as Required>::SCHEMA), ",
+                    field.number(),
+                    rust_path(&inner)
+                )?;
             }
         }
-        let nested = nested.iter().fold(String::new(), |mut list, (number, inner)| {
-            let _ = write!(list, "({number}, <{inner} as Required>::SCHEMA), ");
-            list
-        });
         writeln!(
             out,
             "impl Required for {path} {{ const SCHEMA: &'static Schema = &Schema {{ \
