@@ -97,7 +97,7 @@ fn acquire_raw(
     };
     match major {
         GSS_S_COMPLETE => Ok(credential),
-        _ => Err(Error { major: MajorFlags::from_bits_retain(major), minor }),
+        _ => Err(error(major, minor)),
     }
 }
 
@@ -120,7 +120,7 @@ impl Principal {
         let major = unsafe { gss_import_name(&mut minor, &mut buffer, &mut kind, &mut name) };
         match major {
             GSS_S_COMPLETE => Ok(Self(name)),
-            _ => Err(Error { major: MajorFlags::from_bits_retain(major), minor }),
+            _ => Err(error(major, minor)),
         }
     }
 
@@ -136,7 +136,7 @@ impl Principal {
         let major = unsafe { gss_display_name(&mut minor, self.0, &mut text.0, ptr::null_mut()) };
         match major {
             GSS_S_COMPLETE => Ok(String::from_utf8_lossy(&text.to_vec()).into_owned()),
-            _ => Err(Error { major: MajorFlags::from_bits_retain(major), minor }),
+            _ => Err(error(major, minor)),
         }
     }
 
