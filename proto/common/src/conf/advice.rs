@@ -195,10 +195,11 @@ impl Configuration {
         if self.is_default(key) {
             return format!("{message}; {}", self.advice_on(key));
         }
-        let untold = self.raw(key).and_then(look_alike).filter(|found| !message.contains(found));
-        match untold.is_none() && message.contains(&self.place(key)) {
+        let unmentioned =
+            self.raw(key).and_then(look_alike).filter(|found| !message.contains(found));
+        match unmentioned.is_none() && message.contains(&self.place(key)) {
             true => message,
-            false => format!("{message}; {}", self.origin_with(key, untold)),
+            false => format!("{message}; {}", self.origin_with(key, unmentioned)),
         }
     }
 }

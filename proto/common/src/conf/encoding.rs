@@ -70,7 +70,7 @@ pub(super) struct Entities {
 
 impl Entities {
     /// Reads the declarations, and with `read` the files that they name.
-    pub(super) fn of(
+    pub(super) fn read(
         text: &str,
         mut read: impl FnMut(&str) -> Result<Option<String>, ConfError>,
     ) -> Result<Self, ConfError> {

@@ -43,7 +43,7 @@ pub(super) fn parse_properties(
     path: &Path,
     includes: &mut dyn Includes,
 ) -> Result<Vec<ParsedProperty>, ConfError> {
-    let entities = Entities::of(text, |href| includes.entity(href))?;
+    let entities = Entities::read(text, |href| includes.entity(href))?;
     if entities.expand_too_far(text) {
         return Err(ConfError::EntitiesRefused { path: path.to_owned() });
     }

@@ -78,8 +78,8 @@ mod tests {
 
     #[test]
     fn a_lasting_trouble_is_logged_once() {
-        let (mut trouble, start) = (Episode::default(), Instant::now());
-        let mut at = |seconds| trouble.begins_at(start + Duration::from_secs(seconds));
+        let (mut episode, start) = (Episode::default(), Instant::now());
+        let mut at = |seconds| episode.begins_at(start + Duration::from_secs(seconds));
         assert_eq!(
             [0, 1, 50, 100, 160, 161].map(&mut at),
             [true, false, false, false, true, false]

@@ -216,7 +216,7 @@ impl Obstacle {
     }
 
     fn taken(daemon: Daemon, owner: Option<PortOwner>) -> Self {
-        let who = match &owner {
+        let holder = match &owner {
             Some(owner) => owner.describe(daemon),
             None => "a process that cannot be seen from here".to_owned(),
         };
@@ -228,7 +228,7 @@ impl Obstacle {
             Some(Kind::Ours) => "stop that first".to_owned(),
             _ => "stop that (`ss -ltnp` as root shows it)".to_owned(),
         };
-        Self { owner, reason: format!("{who} listens there"), remedy }
+        Self { owner, reason: format!("{holder} listens there"), remedy }
     }
 }
 

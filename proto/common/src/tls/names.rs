@@ -55,10 +55,10 @@ impl HostCheck {
 impl Names {
     /// Returns the names in a certificate; `None` if it is damaged.
     pub fn read(certificate: &CertificateDer<'_>) -> Option<Self> {
-        parse(certificate).ok().map(|parsed| Self::of(&parsed))
+        parse(certificate).ok().map(|parsed| Self::in_certificate(&parsed))
     }
 
-    pub(super) fn of(certificate: &X509Certificate<'_>) -> Self {
+    pub(super) fn in_certificate(certificate: &X509Certificate<'_>) -> Self {
         let mut names = Self {
             common: common_name(certificate.subject()).map(str::to_owned),
             ..Self::default()

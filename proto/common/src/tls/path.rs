@@ -132,7 +132,7 @@ impl<'a> Search<'a> {
                 "its chain has a critical extension that is not known here: {}",
                 extension.oid.to_id_string()
             ))),
-            None => PublicKey::of(one.public_key()).map(drop),
+            None => PublicKey::decode(one.public_key()).map(drop),
         }
     }
 }
@@ -141,7 +141,7 @@ fn check_signature(
     signed: &X509Certificate<'_>,
     issuer: &X509Certificate<'_>,
 ) -> Result<(), CertificateError> {
-    check_certificate(signed, &PublicKey::of(issuer.public_key())?)
+    check_certificate(signed, &PublicKey::decode(issuer.public_key())?)
 }
 
 /// Checks that a trusted certificate may sign others: one of version 1 cannot say so.

@@ -64,7 +64,7 @@ enum Hash {
 }
 
 impl PublicKey {
-    pub(super) fn of(info: &SubjectPublicKeyInfo<'_>) -> Result<Self, CertificateError> {
+    pub(super) fn decode(info: &SubjectPublicKeyInfo<'_>) -> Result<Self, CertificateError> {
         let bytes = info.subject_public_key.data.as_ref();
         let key = match info.algorithm.algorithm.to_id_string().as_str() {
             RSA | RSA_PSS => rsa::PublicKey::from_pkcs1_der(bytes).ok().map(Self::Rsa),
@@ -248,7 +248,7 @@ pub(super) fn check_handshake(
         SignatureScheme::ED25519 => (Method::Ed25519, Hash::Sha512),
         _ => return Err(PeerMisbehaved::SignedHandshakeWithUnadvertisedSigScheme.into()),
     };
-    let key = PublicKey::of(certificate.public_key())?;
+    let key = PublicKey::decode(certificate.public_key())?;
     match key.has_signed(algorithm, message, signed.signature()) {
         true => Ok(HandshakeSignatureValid::assertion()),
         false => Err(CertificateError::BadSignature.into()),

@@ -46,7 +46,7 @@ impl IdentitySource {
         let public = owner.public_key();
         let for_pss = public.algorithm.algorithm.to_id_string() == RSA_PSS;
         // No peer takes a certificate with another key.
-        let key = signing_key(&key, for_pss).filter(|_| PublicKey::of(public).is_ok());
+        let key = signing_key(&key, for_pss).filter(|_| PublicKey::decode(public).is_ok());
         let key = key.ok_or_else(|| {
             unusable(
                 "its private key is of a kind that cannot be used; make one with RSA (2048 bits or \
@@ -108,7 +108,7 @@ impl TrustSource {
     /// Reads the file.
     pub fn read(&self) -> Result<Trust, TlsError> {
         let store = KeyStore::read(&self.path, &self.passwords)?;
-        let trust = Trust::of(store.trusted().cloned());
+        let trust = Trust::from_certificates(store.trusted().cloned());
         trust.ok_or_else(|| TlsError::NobodyTrusted(self.path.display().to_string()))
     }
 }
@@ -120,7 +120,9 @@ pub struct Trust(Vec<(PlainName, CertificateDer<'static>)>);
 
 impl Trust {
     /// `None` if no certificate can be trusted.
-    fn of(certificates: impl Iterator<Item = CertificateDer<'static>>) -> Option<Self> {
+    fn from_certificates(
+        certificates: impl Iterator<Item = CertificateDer<'static>>,
+    ) -> Option<Self> {
         let named = certificates.filter_map(|certificate| {
             let subject = plain(parse(&certificate).ok()?.subject());
             Some((subject, certificate))
@@ -133,10 +135,10 @@ impl Trust {
     pub fn of_system() -> Result<Self, TlsError> {
         let found = rustls_native_certs::load_native_certs();
         let reasons: Vec<String> = found.errors.iter().map(ToString::to_string).collect();
-        Self::of(found.certs.into_iter()).ok_or_else(|| {
-            let nobody = "no truststore is configured (ssl.client.truststore.location in \
+        Self::from_certificates(found.certs.into_iter()).ok_or_else(|| {
+            let problem = "no truststore is configured (ssl.client.truststore.location in \
                           ssl-client.xml), and this machine has no authorities of its own";
-            TlsError::Unusable(format!("{nobody} {}", reasons.join("; ")))
+            TlsError::Unusable(format!("{problem} {}", reasons.join("; ")))
         })
     }
 

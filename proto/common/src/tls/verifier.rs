@@ -43,7 +43,7 @@ impl ServerCertVerifier for PeerVerifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         check(&self.trust, certificate, others, Side::Server, now)?;
-        self.host_check.check(&Names::of(&parse(certificate)?), host)?;
+        self.host_check.check(&Names::in_certificate(&parse(certificate)?), host)?;
         Ok(ServerCertVerified::assertion())
     }
 

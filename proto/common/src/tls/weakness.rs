@@ -4,10 +4,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rsa::traits::PublicKeyParts;
 use rustls::pki_types::CertificateDer;
-use x509_parser::{
-    certificate::X509Certificate,
-    x509::{SubjectPublicKeyInfo, X509Version},
-};
+use x509_parser::x509::{SubjectPublicKeyInfo, X509Version};
 
 use super::names::{Names, parse};
 use super::signature::PublicKey;
@@ -43,7 +40,7 @@ impl IdentitySource {
         let chain = self.read()?.chain;
         let own = chain.first().into_iter().flat_map(|one| weaknesses(one, Use::Shown));
         let others = chain.iter().skip(1).flat_map(|one| weaknesses(one, Use::Trusted));
-        Ok(Weakness::of(own.chain(others)))
+        Ok(Weakness::summarize(own.chain(others)))
     }
 }
 
@@ -51,12 +48,12 @@ impl TrustSource {
     /// Returns what is weak, if anything is.
     pub fn weakness(&self) -> Result<Option<Weakness>, TlsError> {
         let store = KeyStore::read(&self.path, &self.passwords)?;
-        Ok(Weakness::of(store.trusted().flat_map(|one| weaknesses(one, Use::Trusted))))
+        Ok(Weakness::summarize(store.trusted().flat_map(|one| weaknesses(one, Use::Trusted))))
     }
 }
 
 impl Weakness {
-    fn of(all: impl Iterator<Item = (String, &'static str)>) -> Option<Self> {
+    fn summarize(all: impl Iterator<Item = (String, &'static str)>) -> Option<Self> {
         let (mut found, mut remedies): (Vec<_>, Vec<_>) = all.unzip();
         if found.len() > MAX_SHOWN {
             let more = format!("{} more", found.len() - MAX_SHOWN);
@@ -71,11 +68,8 @@ impl Weakness {
 }
 
 fn weaknesses(certificate: &CertificateDer<'_>, usage: Use) -> Vec<(String, &'static str)> {
+    let Ok(certificate) = &parse(certificate) else { return Vec::new() };
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    parse(certificate).map(|parsed| of(&parsed, usage, now)).unwrap_or_default()
-}
-
-fn of(certificate: &X509Certificate<'_>, usage: Use, now: Duration) -> Vec<(String, &'static str)> {
     let mut all = Vec::new();
     let subject = certificate.subject();
     let mut add = |found: &str, remedy| all.push((format!("{subject} {found}"), remedy));
@@ -103,7 +97,9 @@ fn of(certificate: &X509Certificate<'_>, usage: Use, now: Duration) -> Vec<(Stri
     if ["1.2.840.113549.1.1.5", "1.3.14.3.2.29", "1.2.840.10045.4.1"].contains(&signed.as_str()) {
         add("is signed with SHA-1", "let its authority sign it again with SHA-256");
     }
-    if certificate.version() == X509Version::V3 && Names::of(certificate).are_common_alone() {
+    if certificate.version() == X509Version::V3
+        && Names::in_certificate(certificate).are_common_alone()
+    {
         add(
             "names its host in the common name alone, which newer clients ignore",
             "make it again with the host in its subjectAltName",
@@ -114,7 +110,7 @@ fn of(certificate: &X509Certificate<'_>, usage: Use, now: Duration) -> Vec<(Stri
 
 /// Returns the length of an RSA key.
 fn key_bits(info: &SubjectPublicKeyInfo<'_>) -> Option<u32> {
-    match PublicKey::of(info).ok()? {
+    match PublicKey::decode(info).ok()? {
         PublicKey::Rsa(key) => Some(key.n().bit_width_vartime()),
         _ => None,
     }

@@ -47,9 +47,9 @@ function tabs(nameservices, chosen) {
 }
 
 function announce({ look, headline, sentence }, nameservice) {
-  const said = `${MARKS[look].word}: ${headline} ${sentence}`;
+  const text = `${MARKS[look].word}: ${headline} ${sentence}`;
   // A screen reader says it again if it is set again.
-  if (byId('said').textContent !== said) byId('said').textContent = said;
+  if (byId('said').textContent !== text) byId('said').textContent = text;
   document.title = `${{ ok: '✓', warning: '▲', trouble: '✕', busy: '…', unknown: '?' }[look]} ${nameservice}: ${headline}`;
   if (byId('icon').href !== icon(look)) byId('icon').href = icon(look);
 }

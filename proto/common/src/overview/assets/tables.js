@@ -93,7 +93,7 @@ function journalnodes(data, ns) {
   const nodes = named(ns.journal.nodes);
   const java = nodes.filter((node) => node.java).map((node) => brief(node.name));
   const inStep = (node) => node.state === 'ok' && node.standing !== 'out-of-step';
-  const standing = (node) => {
+  const inStepCell = (node) => {
     if (!known(node.state)) return orDash(null);
     if (node.state === 'unreachable') return [trouble('no answer', 'unknown'), small(node.reason)];
     if (!inStep(node)) return [trouble('no', 'warning'), small(node.reason ?? STATES[node.state])];
@@ -104,7 +104,7 @@ function journalnodes(data, ns) {
   return section('JournalNodes', known(ns.journal.committed_txid) && `committed: ${ns.journal.committed_txid}`, 'cards two',
     table('JournalNodes', heads, nodes.map((node) => ({
       isOld: known(node.as_of_ms),
-      cells: [[address(node), known(node.as_of_ms) && small(`figures are ${span(data.at_ms - node.as_of_ms)} old`)], standing(node),
+      cells: [[address(node), known(node.as_of_ms) && small(`figures are ${span(data.at_ms - node.as_of_ms)} old`)], inStepCell(node),
         orDash(node.last_txid, digits), lag(node), orDash(node.sync_p50_micros, micros), orDash(node.sync_p99_micros, micros), orDash(node.free_bytes, bytes)],
     }))),
     java.length > 0 && h('p', { class: 'dim' }, `${join(java)} ${java.length > 1 ? 'are' : 'is'} Java's, which reports less.`),
