@@ -17,9 +17,9 @@ mod reader;
 #[path = "../../testing/quorum/writer.rs"]
 mod writer;
 
-pub use crate::wire::NamespaceInfo;
 pub use admin::QuorumAdmin;
 pub use engine::{NodeFailure, NodeVote, Phase, QuorumError, QuorumLost, Vote, WriterStatus};
+pub use node_client::NamespaceInfo;
 pub use options::{QuorumOptions, Timeouts};
 pub use reader::{CommittedEdits, NodeManifest, QuorumReader, ReadError, SegmentReadError};
 pub use writer::QuorumWriter;

@@ -11,11 +11,11 @@ use hadoop_proto::qjournal::*;
 use hadoop_proto::{Message, Required};
 use tokio::time::{Instant, sleep, timeout_at};
 
+use super::QuorumOptions;
 use super::engine::{NodeFailure, NodeIndex, Operation, QuorumError, QuorumLost, Tally, Verdict};
-use super::{NamespaceInfo, QuorumOptions};
 use crate::engine::ManifestEntry;
 use crate::fetch::segment_url::http_base;
-use crate::types::{JournalId, TxId};
+use crate::types::{JournalId, StorageInfo, TxId};
 use crate::wire;
 
 /// One node of the quorum, and the journal on it.
@@ -32,6 +32,26 @@ pub(super) struct ManifestAnswer {
     pub(super) http: String,
     pub(super) segments: Vec<ManifestEntry>,
     pub(super) committed: Option<TxId>,
+}
+
+/// The namespace that a client reports to the nodes (`NamespaceInfo`). They keep and compare only
+/// `storage`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NamespaceInfo {
+    /// Must be the journal's. Its layout version is that of the segments to be written.
+    pub storage: StorageInfo,
+    /// Such as `BP-1907-127.0.0.1-1763900000000`; empty for tools.
+    pub block_pool_id: String,
+    /// Such as `3.4.3`.
+    pub software_version: String,
+}
+
+impl NamespaceInfo {
+    /// Creates the information for a tool that knows only the `VERSION` of a JournalNode.
+    pub fn of_storage(storage: StorageInfo) -> Self {
+        let software_version = env!("CARGO_PKG_VERSION").to_owned();
+        Self { storage, block_pool_id: String::new(), software_version }
+    }
 }
 
 impl NodeClient {

@@ -3,7 +3,6 @@ use std::time::Duration;
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
 use hadoop_ipc::client::{ClientOptions, Identity};
 
-use super::engine::Operation;
 use crate::fetch::Credentials;
 
 const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
@@ -128,21 +127,6 @@ impl Timeouts {
             http_open: read("http.open", defaults.http_open)?,
             http_read: read("http.read", defaults.http_read)?,
         })
-    }
-
-    /// Returns the time limit of an operation.
-    pub fn of(&self, operation: Operation) -> Duration {
-        match operation {
-            Operation::JournalState => self.journal_state,
-            Operation::NewEpoch(_) => self.new_epoch,
-            Operation::PrepareRecovery(_) => self.prepare_recovery,
-            Operation::AcceptRecovery { .. } => self.accept_recovery,
-            Operation::StartSegment(_) => self.start_segment,
-            Operation::Write { .. } | Operation::Purge(_) => self.write,
-            Operation::Finalize { .. } => self.finalize,
-            Operation::Manifest(_) | Operation::JournaledEdits(_) => self.read,
-            Operation::Format | Operation::IsFormatted => self.administration,
-        }
     }
 }
 

@@ -1,12 +1,14 @@
 //! The calls of a writer and of an administrator to one node.
 
+use hadoop_proto::hdfs::NamespaceInfoProto;
 use hadoop_proto::qjournal::*;
 
 use super::NodeClient;
-use crate::engine::RequestInfo;
+use crate::engine::{PreparedRecovery, RequestInfo};
 use crate::fetch::segment_url::segment_url;
+use crate::quorum::NamespaceInfo;
 use crate::quorum::engine::{Answer, Call, NodeFailure, Outgoing};
-use crate::types::{Epoch, TxId};
+use crate::types::{Epoch, JournalId, SegmentState, TxId};
 use crate::wire;
 
 impl NodeClient {
@@ -34,7 +36,7 @@ impl NodeClient {
                 let request =
                     PrepareRecoveryRequestProto { req_info, segment_tx_id: first.0 as u64 };
                 let answer = self.call("prepareRecovery", &request).await?;
-                return Ok(Answer::Prepared(wire::prepared_recovery(&answer)));
+                return Ok(Answer::Prepared(prepared_recovery(&answer)));
             }
             Call::AcceptRecovery { segment, source } => {
                 let storage = &self.namespace.storage;
@@ -106,7 +108,7 @@ impl NodeClient {
     async fn new_epoch(&self, epoch: Epoch) -> Result<Answer, NodeFailure> {
         let request = NewEpochRequestProto {
             jid: wire::journal_id_proto(&self.journal),
-            ns_info: wire::namespace_info_proto(&self.namespace),
+            ns_info: namespace_info_proto(&self.namespace),
             epoch: epoch.0 as u64,
             name_service_id: self.name_service_id(),
         };
@@ -117,7 +119,7 @@ impl NodeClient {
     pub(in crate::quorum) async fn format(&self, force: bool) -> Result<(), NodeFailure> {
         let request = FormatRequestProto {
             jid: wire::journal_id_proto(&self.journal),
-            ns_info: wire::namespace_info_proto(&self.namespace),
+            ns_info: namespace_info_proto(&self.namespace),
             name_service_id: self.name_service_id(),
             force: Some(force),
         };
@@ -134,6 +136,45 @@ impl NodeClient {
     }
 
     fn info(&self, info: RequestInfo) -> RequestInfoProto {
-        wire::request_info_proto(&self.journal, self.options.name_service_id.as_deref(), info)
+        request_info_proto(&self.journal, self.options.name_service_id.as_deref(), info)
+    }
+}
+
+fn request_info_proto(
+    journal: &JournalId,
+    name_service_id: Option<&str>,
+    info: RequestInfo,
+) -> RequestInfoProto {
+    RequestInfoProto {
+        journal_id: wire::journal_id_proto(journal),
+        epoch: info.epoch.0 as u64,
+        ipc_serial_number: info.ipc_serial as u64,
+        committed_tx_id: info.committed_txid.map(|txid| txid.0 as u64),
+        name_service_id: name_service_id.map(str::to_owned),
+    }
+}
+
+fn namespace_info_proto(namespace: &NamespaceInfo) -> NamespaceInfoProto {
+    NamespaceInfoProto {
+        build_version: namespace.software_version.clone(),
+        unused: 0,
+        block_pool_id: namespace.block_pool_id.clone(),
+        storage_info: wire::storage_info_proto(&namespace.storage),
+        software_version: namespace.software_version.clone(),
+        capabilities: None,
+        state: None,
+    }
+}
+
+fn prepared_recovery(answer: &PrepareRecoveryResponseProto) -> PreparedRecovery {
+    PreparedRecovery {
+        segment: answer.segment_state.as_ref().map(|segment| SegmentState {
+            start: TxId(segment.start_tx_id as i64),
+            end: TxId(segment.end_tx_id as i64),
+            in_progress: segment.is_in_progress,
+        }),
+        accepted_in: answer.accepted_in_epoch.map(|epoch| Epoch(epoch as i64)),
+        last_writer_epoch: Epoch(answer.last_writer_epoch as i64),
+        committed_txid: answer.last_committed_tx_id.and_then(TxId::from_wire),
     }
 }

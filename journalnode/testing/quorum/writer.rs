@@ -286,3 +286,20 @@ async fn run(
         }
     }
 }
+
+impl Timeouts {
+    /// Returns the time limit of an operation.
+    pub fn of(&self, operation: Operation) -> Duration {
+        match operation {
+            Operation::JournalState => self.journal_state,
+            Operation::NewEpoch(_) => self.new_epoch,
+            Operation::PrepareRecovery(_) => self.prepare_recovery,
+            Operation::AcceptRecovery { .. } => self.accept_recovery,
+            Operation::StartSegment(_) => self.start_segment,
+            Operation::Write { .. } | Operation::Purge(_) => self.write,
+            Operation::Finalize { .. } => self.finalize,
+            Operation::Manifest(_) | Operation::JournaledEdits(_) => self.read,
+            Operation::Format | Operation::IsFormatted => self.administration,
+        }
+    }
+}

@@ -13,6 +13,8 @@ mod channel;
 #[path = "../../../testing/quorum/engine/deadline.rs"]
 mod deadline;
 mod error;
+#[path = "../../../testing/quorum/engine/error_details.rs"]
+mod error_details;
 mod op_decoder;
 #[path = "../../../testing/quorum/engine/recover.rs"]
 mod recover;
@@ -26,7 +28,8 @@ mod writer_tests;
 pub use call::{Answer, Batch, Call, Command, Event, Order, Outgoing, RoundId};
 pub use channel::NodeStatus;
 pub use deadline::Deadline;
-pub use error::{NodeVote, Operation, Phase, QuorumError, QuorumLost, RecoveryContradiction};
+pub use error::{NodeVote, Operation, QuorumError, QuorumLost};
+pub use error_details::{Phase, RecoveryContradiction};
 pub use op_decoder::{BadOp, Op, OpDecoder, agreed_prefix};
 pub use recover::{Choice, choose, newest_segment, next_epoch};
 pub use tally::{NodeFailure, NodeIndex, Tally, Verdict, Vote};
@@ -34,4 +37,4 @@ pub use writer::{Writer, WriterStatus};
 
 // The names of the first release.
 pub use error::QuorumLost as Lost;
-pub use error::RecoveryContradiction as RecoveryFault;
+pub use error_details::RecoveryContradiction as RecoveryFault;

@@ -2,7 +2,7 @@ use std::cmp::Ordering;
 
 use hadoop_common::mutant;
 
-use super::error::RecoveryContradiction;
+use super::error_details::RecoveryContradiction;
 use super::{NodeIndex, QuorumError};
 use crate::engine::PreparedRecovery;
 use crate::types::{Epoch, SegmentState, TxId};

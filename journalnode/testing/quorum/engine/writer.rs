@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use super::channel::{Channel, Next};
-use super::error::Phase;
+use super::error_details::Phase;
 use super::{
     Answer, Batch, Call, Command, Event, NodeFailure, NodeIndex, NodeStatus, Operation, Order,
     Outgoing, QuorumError, QuorumLost, RoundId, Tally, Verdict, choose, newest_segment, next_epoch,

@@ -1,0 +1,29 @@
+//! The contents of single files, apart from any disk: for tests that make up the bytes.
+
+use std::path::Path;
+use std::time::SystemTime;
+
+use hadoop_proto::Bytes;
+
+use super::{StorageError, paxos_file, version_file};
+use crate::types::{PaxosRecord, StorageInfo};
+
+/// Decodes the content of a `VERSION` file.
+pub fn decode_version(content: &[u8]) -> Result<StorageInfo, StorageError> {
+    version_file::parse(content, Path::new("."), Path::new("VERSION"))
+}
+
+/// Encodes a `VERSION` file, written at `now`.
+pub fn encode_version(info: &StorageInfo, now: SystemTime) -> Vec<u8> {
+    version_file::encode(info, now).into_bytes()
+}
+
+/// Decodes the content of a file of `paxos/`. The error describes the damage.
+pub fn decode_paxos_record(content: &[u8]) -> Result<PaxosRecord, String> {
+    paxos_file::parse(Bytes::copy_from_slice(content))
+}
+
+/// Encodes a file of `paxos/`.
+pub fn encode_paxos_record(record: &PaxosRecord) -> Vec<u8> {
+    paxos_file::encode(record)
+}
