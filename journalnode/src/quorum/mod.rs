@@ -19,9 +19,9 @@ mod writer;
 
 pub use admin::QuorumAdmin;
 pub use engine::{NodeFailure, NodeVote, Phase, QuorumError, QuorumLost, Vote, WriterStatus};
-pub use node_client::NamespaceInfo;
+pub use node_client::{NamespaceInfo, NodeManifest};
 pub use options::{QuorumOptions, Timeouts};
-pub use reader::{CommittedEdits, NodeManifest, QuorumReader, ReadError, SegmentReadError};
+pub use reader::{CommittedEdits, QuorumReader, ReadError, SegmentReadError};
 pub use writer::QuorumWriter;
 
 // The names of the first release.

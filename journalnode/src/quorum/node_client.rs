@@ -27,11 +27,17 @@ pub(super) struct NodeClient {
     options: QuorumOptions,
 }
 
-/// The segments that a node reports.
-pub(super) struct ManifestAnswer {
-    pub(super) http: String,
-    pub(super) segments: Vec<ManifestEntry>,
-    pub(super) committed: Option<TxId>,
+/// The part of the log that one node of a majority has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeManifest {
+    /// `host:port`.
+    pub node: String,
+    /// The address at which it serves segments: `http://host:port`.
+    pub http: String,
+    /// Its segments, oldest first, one in progress last.
+    pub segments: Vec<ManifestEntry>,
+    /// The last transaction that it knows to be committed.
+    pub committed: Option<TxId>,
 }
 
 /// The namespace that a client reports to the nodes (`NamespaceInfo`). They keep and compare only
@@ -83,7 +89,7 @@ impl NodeClient {
         &self,
         since: TxId,
         in_progress_ok: bool,
-    ) -> Result<ManifestAnswer, NodeFailure> {
+    ) -> Result<NodeManifest, NodeFailure> {
         let request = GetEditLogManifestRequestProto {
             jid: wire::journal_id_proto(&self.journal),
             since_tx_id: since.0 as u64,
@@ -92,7 +98,8 @@ impl NodeClient {
         };
         let answer: GetEditLogManifestResponseProto =
             self.call("getEditLogManifest", &request).await?;
-        Ok(ManifestAnswer {
+        Ok(NodeManifest {
+            node: self.name.clone(),
             http: self.http_base(answer.from_url.as_deref(), answer.http_port),
             segments: answer.manifest.logs.iter().map(wire::manifest_entry).collect(),
             committed: answer.manifest.committed_txn_id.and_then(TxId::from_wire),

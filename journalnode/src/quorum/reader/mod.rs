@@ -18,7 +18,7 @@ use super::engine::{
     NodeFailure, NodeIndex, Op, OpDecoder, Operation, QuorumError, QuorumLost, Tally, Verdict,
     agreed_prefix,
 };
-use super::node_client::{NodeClient, ask, names};
+use super::node_client::{NodeClient, NodeManifest, ask, names};
 use super::{NamespaceInfo, QuorumOptions};
 use crate::engine::ManifestEntry;
 use crate::fetch::segment_url::segment_url;
@@ -73,15 +73,7 @@ impl QuorumReader {
         since: TxId,
         in_progress_ok: bool,
     ) -> Result<Vec<NodeManifest>, QuorumError> {
-        let call = async |node: Arc<NodeClient>| {
-            let answer = node.manifest(since, in_progress_ok).await?;
-            Ok(NodeManifest {
-                node: node.name().to_owned(),
-                http: answer.http,
-                segments: answer.segments,
-                committed: answer.committed,
-            })
-        };
+        let call = async |node: Arc<NodeClient>| node.manifest(since, in_progress_ok).await;
         let tally = Tally::majority_of(self.nodes.len());
         let limit = self.options.timeouts.read;
         let tally = ask(&self.nodes, Operation::Manifest(since), tally, limit, call).await?;
@@ -92,11 +84,11 @@ impl QuorumReader {
     /// empty if there is none yet. From the nodes' caches, else from their files.
     pub async fn committed_edits(&self, since: TxId) -> Result<CommittedEdits, ReadError> {
         match self.cached_edits(since).await {
-            Ok(Some(ops)) => return Ok(CommittedEdits::new(ops)),
+            Ok(Some(ops)) => return Ok(CommittedEdits { ops }),
             Ok(None) => {}
             Err(error) => debug!("no cached edits from {since} on, reading files: {error}"),
         }
-        self.edits_of_files(since).await.map(CommittedEdits::new)
+        self.edits_of_files(since).await.map(|ops| CommittedEdits { ops })
     }
 
     /// `None` if the nodes do not agree on anything: their files may have more.
@@ -107,10 +99,8 @@ impl QuorumReader {
             .enumerate()
             .map(|(index, node)| async move { (NodeIndex(index), cached_ops(node, since).await) })
             .collect();
-        let majority = Tally::<Vec<Op>>::majority_of(self.nodes.len());
-        let needed = majority.needed();
+        let mut tally = Tally::majority_of(self.nodes.len());
         let mut deadline = Instant::now() + self.options.timeouts.read;
-        let mut tally = majority;
         let mut copies: Vec<Vec<Op>> = Vec::new();
         while let Ok(Some((node, answer))) = timeout_at(deadline, calls.next()).await {
             if let Ok(ops) = &answer {
@@ -120,7 +110,7 @@ impl QuorumReader {
                 Verdict::Open => {}
                 Verdict::Lost => break,
                 Verdict::Won => {
-                    let agreed = agreed_prefix(&copies, needed);
+                    let agreed = agreed_prefix(&copies, tally.needed());
                     if !agreed.is_empty() || copies.iter().all(Vec::is_empty) {
                         return Ok(Some(agreed));
                     }
@@ -206,10 +196,6 @@ pub struct CommittedEdits {
 }
 
 impl CommittedEdits {
-    fn new(ops: Vec<Op>) -> Self {
-        Self { ops }
-    }
-
     /// Returns each operation with its transaction; empty if there is nothing new.
     pub fn ops(&self) -> impl ExactSizeIterator<Item = (TxId, &Bytes)> {
         self.ops.iter().map(|op| (op.txid, &op.bytes))
@@ -229,19 +215,6 @@ impl CommittedEdits {
     pub fn is_empty(&self) -> bool {
         self.ops.is_empty()
     }
-}
-
-/// The part of the log that one node of a majority has.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeManifest {
-    /// `host:port`.
-    pub node: String,
-    /// The address at which it serves segments: `http://host:port`.
-    pub http: String,
-    /// Its segments, oldest first, one in progress last.
-    pub segments: Vec<ManifestEntry>,
-    /// The last transaction that it knows to be committed.
-    pub committed: Option<TxId>,
 }
 
 /// The way to read the log from one transaction on.
@@ -294,12 +267,12 @@ fn sources(
     last: impl Fn(&ManifestEntry) -> Option<TxId>,
 ) -> Vec<Source> {
     let of_node = |manifest: &NodeManifest| {
-        let NodeManifest { node, http, segments, .. } = manifest.clone();
-        let source = |entry: ManifestEntry| {
-            let last = last(&entry).filter(|last| entry.start <= since && since <= *last)?;
+        let NodeManifest { node, http, segments, .. } = manifest;
+        let source = |entry: &ManifestEntry| {
+            let last = last(entry).filter(|last| entry.start <= since && since <= *last)?;
             Some(Source { node: node.clone(), http: http.clone(), first: entry.start, last })
         };
-        segments.into_iter().find_map(source)
+        segments.iter().find_map(source)
     };
     manifests.iter().filter_map(of_node).collect()
 }
