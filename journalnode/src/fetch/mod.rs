@@ -6,6 +6,7 @@ pub(crate) mod segment_url;
 
 pub use hadoop_cluster::web::{ClientLogin, Credentials, KerberosLogin};
 pub(crate) use hadoop_cluster::web::{HttpClient, root_cause};
+pub(crate) use segment_fetcher::content_length;
 pub use segment_fetcher::{FetchError, SegmentFetcher};
 
 // The names of the first release.

@@ -22,6 +22,9 @@ use crate::types::{SegmentFile, TxId};
 /// Longest page of a refusal that is read, in bytes.
 const MAX_PAGE_BYTES: usize = 64 * 1024;
 
+/// Java sends it along if it has a digest of the file (`TransferFsImage.MD5_HEADER`).
+const MD5_HEADER: &str = "x-md5-digest";
+
 /// A fetcher of segments over HTTP (`TransferFsImage.doGetUrl`), shared by all journals.
 #[derive(Debug)]
 pub struct SegmentFetcher {
@@ -87,28 +90,17 @@ impl SegmentFetcher {
         fetch: &Fetch,
         blocking: Blocking,
     ) -> Result<(), FetchError> {
-        let fetched = self.stopping.run_until_cancelled(self.fetch_all(files, fetch, blocking));
-        fetched.await.unwrap_or(Err(FetchError::Stopping))
-    }
-
-    async fn fetch_all(
-        &self,
-        files: &JournalFiles,
-        fetch: &Fetch,
-        blocking: Blocking,
-    ) -> Result<(), FetchError> {
         let (first, epoch, url) = (fetch.segment.start, fetch.epoch, &fetch.url);
         info!(segment = first.0, epoch = epoch.0, "fetching segment {} from {url}", fetch.segment);
-        let file =
-            self.transfer(files, url, blocking, || files.create_download(first, epoch)).await?;
-        blocking.run(|| {
+        let verify = || {
             let found = files.scan(ScanTarget::Download { first, epoch })?.whole;
-            if found != Some(fetch.segment.end) {
-                let expected = fetch.segment.end;
+            let expected = fetch.segment.end;
+            if found != Some(expected) {
                 return Err(FetchError::OtherSegment { url: url.clone(), found, expected });
             }
-            Ok(file.finish().map_err(StorageError::from)?)
-        })
+            Ok(())
+        };
+        self.download(files, url, blocking, || files.create_download(first, epoch), verify).await
     }
 
     /// Fetches a finalized segment into `edits.sync/`, checks that it holds what its name promises,
@@ -120,14 +112,8 @@ impl SegmentFetcher {
         url: &str,
         blocking: Blocking,
     ) -> Result<(), FetchError> {
-        let fetched = self.stopping.run_until_cancelled(async {
-            let file = self.transfer(files, url, blocking, || files.create_synced(segment)).await?;
-            blocking.run(|| {
-                files.verify_synced(segment)?;
-                Ok(file.finish().map_err(StorageError::from)?)
-            })
-        });
-        fetched.await.unwrap_or(Err(FetchError::Stopping))
+        let verify = || Ok(files.verify_synced(segment)?);
+        self.download(files, url, blocking, || files.create_synced(segment), verify).await
     }
 
     /// Fetches one peer's copy of a damaged segment, checks that it holds what its name promises,
@@ -140,15 +126,8 @@ impl SegmentFetcher {
         url: &str,
         blocking: Blocking,
     ) -> Result<(), FetchError> {
-        let fetched = self.stopping.run_until_cancelled(async {
-            let create = || files.create_copy(segment, peer);
-            let file = self.transfer(files, url, blocking, create).await?;
-            blocking.run(|| {
-                files.verify_copy(segment, peer)?;
-                Ok(file.finish().map_err(StorageError::from)?)
-            })
-        });
-        fetched.await.unwrap_or(Err(FetchError::Stopping))
+        let verify = || Ok(files.verify_copy(segment, peer)?);
+        self.download(files, url, blocking, || files.create_copy(segment, peer), verify).await
     }
 
     /// Returns the page that a peer answers with when it refuses, or any other small page.
@@ -165,28 +144,33 @@ impl SegmentFetcher {
             let page = body.map_err(|error| refused(error.as_ref()))?.to_bytes();
             Ok(String::from_utf8_lossy(&page).into_owned())
         };
-        let late = || FetchError::Timeout { url: url.to_owned(), after: self.patience };
-        timeout(self.patience, read).await.unwrap_or_else(|_| Err(late()))
+        timeout(self.patience, read).await.map_err(|_| self.timed_out(url))?
     }
 
-    async fn transfer(
+    /// Fetches into a new file, which is synced and kept only if it passes `verify`.
+    async fn download(
         &self,
         files: &JournalFiles,
         url: &str,
         blocking: Blocking,
         create: impl FnOnce() -> Result<DownloadFile, StorageError>,
-    ) -> Result<DownloadFile, FetchError> {
-        let response = self.request(url).await?;
-        let advertised = content_length(response.headers())
-            .ok_or_else(|| FetchError::NoContentLength { url: url.to_owned() })?;
-        let mut file = blocking.run(|| {
-            self.check_space(files, url, advertised)?;
-            Ok::<_, FetchError>(create()?)
-        })?;
-        let throttle = self.throttle.as_ref();
-        let transfer = Transfer { url, advertised, patience: self.patience, blocking, throttle };
-        transfer.run(response, &mut file).await?;
-        Ok(file)
+        verify: impl FnOnce() -> Result<(), FetchError>,
+    ) -> Result<(), FetchError> {
+        let fetched = self.stopping.run_until_cancelled(async {
+            let response = self.request(url).await?;
+            let advertised = content_length(response.headers())
+                .ok_or_else(|| FetchError::NoContentLength { url: url.to_owned() })?;
+            let mut file = blocking.run(|| {
+                self.check_space(files, url, advertised)?;
+                Ok::<_, FetchError>(create()?)
+            })?;
+            self.receive(url, response, advertised, &mut file, blocking).await?;
+            blocking.run(|| {
+                verify()?;
+                Ok(file.finish().map_err(StorageError::from)?)
+            })
+        });
+        fetched.await.unwrap_or(Err(FetchError::Stopping))
     }
 
     /// Checks the free space before anything is written: a disk that is full stops the journal
@@ -211,12 +195,9 @@ impl SegmentFetcher {
             return Err(unsupported());
         }
         let answer = timeout(self.patience, self.client.get(uri)).await;
-        let response = answer
-            .map_err(|_| FetchError::Timeout { url: url.to_owned(), after: self.patience })?
-            .map_err(|error| FetchError::Connect {
-                url: url.to_owned(),
-                reason: error.to_string(),
-            })?;
+        let response = answer.map_err(|_| self.timed_out(url))?.map_err(|error| {
+            FetchError::Connect { url: url.to_owned(), reason: error.to_string() }
+        })?;
         if response.status() != StatusCode::OK {
             let status = response.status();
             let reason = status.canonical_reason().unwrap_or_default().to_owned();
@@ -228,62 +209,45 @@ impl SegmentFetcher {
         }
         Ok(response)
     }
-}
 
-fn content_length(headers: &HeaderMap) -> Option<u64> {
-    headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
-}
-
-/// Java sends it along if it has a digest of the file (`TransferFsImage.MD5_HEADER`).
-const MD5_HEADER: &str = "x-md5-digest";
-
-/// The body of one answer on its way to a file.
-pub(super) struct Transfer<'a> {
-    pub(super) url: &'a str,
-    pub(super) advertised: u64,
-    pub(super) patience: Duration,
-    pub(super) blocking: Blocking,
-    pub(super) throttle: Option<&'a Mutex<Throttle>>,
-}
-
-impl Transfer<'_> {
     /// Writes the body and checks its length and, if there is one, its digest.
-    pub(super) async fn run(
+    async fn receive(
         &self,
+        url: &str,
         response: Response<Incoming>,
+        advertised: u64,
         file: &mut DownloadFile,
+        blocking: Blocking,
     ) -> Result<(), FetchError> {
-        let advertised_digest = response.headers().get(MD5_HEADER).cloned();
-        let mut digest = advertised_digest.is_some().then(Md5::new);
+        let mut digests = response.headers().get(MD5_HEADER).map(|sent| (sent.clone(), Md5::new()));
         let mut body = response.into_body();
-        let mut received = 0_u64;
         loop {
-            let piece = timeout(self.patience, body.frame()).await.map_err(|_| self.timed_out())?;
+            let piece = timeout(self.patience, body.frame()).await;
             // A broken connection ends the body; the length check detects it.
-            let Some(Ok(frame)) = piece else { break };
+            let Some(Ok(frame)) = piece.map_err(|_| self.timed_out(url))? else { break };
             let Ok(data) = frame.into_data() else { continue };
-            received += data.len() as u64;
-            if let Some(digest) = &mut digest {
+            if let Some((_, digest)) = &mut digests {
                 digest.update(&data);
             }
-            self.blocking.run(|| file.write(&data)).map_err(StorageError::from)?;
+            blocking.run(|| file.write(&data)).map_err(StorageError::from)?;
             self.wait(data.len()).await;
         }
-        if received != self.advertised {
-            return Err(self.wrong_length(received));
+        let (url, received) = (url.to_owned(), file.len_bytes());
+        if received != advertised {
+            return Err(FetchError::Length { url, received, advertised });
         }
-        match (digest, advertised_digest) {
-            (Some(digest), Some(advertised)) => self.same_digest(
-                &hex::encode(digest.finalize()),
-                advertised.to_str().unwrap_or_default(),
-            ),
-            _ => Ok(()),
+        let Some((advertised, digest)) = digests else { return Ok(()) };
+        let advertised = advertised.to_str().unwrap_or_default().to_owned();
+        let computed = hex::encode(digest.finalize());
+        if !computed.eq_ignore_ascii_case(&advertised) {
+            return Err(FetchError::Digest { url, computed, advertised });
         }
+        Ok(())
     }
 
     /// Waits as long as the bandwidth limit asks. Unread bytes make the peer wait too.
     async fn wait(&self, bytes: usize) {
-        let Some(throttle) = self.throttle else { return };
+        let Some(throttle) = &self.throttle else { return };
         let wait = {
             let mut throttle = throttle.lock().unwrap_or_else(PoisonError::into_inner);
             throttle.sent(bytes, Instant::now())
@@ -291,24 +255,13 @@ impl Transfer<'_> {
         sleep(wait).await;
     }
 
-    fn same_digest(&self, computed: &str, advertised: &str) -> Result<(), FetchError> {
-        if computed.eq_ignore_ascii_case(advertised) {
-            return Ok(());
-        }
-        Err(FetchError::Digest {
-            url: self.url.to_owned(),
-            computed: computed.to_owned(),
-            advertised: advertised.to_owned(),
-        })
+    fn timed_out(&self, url: &str) -> FetchError {
+        FetchError::Timeout { url: url.to_owned(), after: self.patience }
     }
+}
 
-    fn wrong_length(&self, received: u64) -> FetchError {
-        FetchError::Length { url: self.url.to_owned(), received, advertised: self.advertised }
-    }
-
-    fn timed_out(&self) -> FetchError {
-        FetchError::Timeout { url: self.url.to_owned(), after: self.patience }
-    }
+pub(crate) fn content_length(headers: &HeaderMap) -> Option<u64> {
+    headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 
 /// The reason why a segment could not be fetched. No part of it remains on disk.

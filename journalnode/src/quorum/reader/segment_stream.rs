@@ -2,12 +2,11 @@ use std::time::Duration;
 
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
-use hyper::header::CONTENT_LENGTH;
 use hyper::{Response, StatusCode, Uri};
 use thiserror::Error;
 use tokio::time::timeout;
 
-use crate::fetch::HttpClient;
+use crate::fetch::{HttpClient, content_length};
 use crate::quorum::QuorumOptions;
 use crate::quorum::engine::{BadOp, Op, OpDecoder, QuorumError};
 use crate::types::TxId;
@@ -85,8 +84,7 @@ impl SegmentStream {
         if response.status() != StatusCode::OK {
             return Err(SegmentReadError::Status(response.status().as_u16()));
         }
-        let length = response.headers().get(CONTENT_LENGTH).and_then(|l| l.to_str().ok());
-        match length.and_then(|length| length.parse::<u64>().ok()) {
+        match content_length(response.headers()) {
             None | Some(0) => Err(SegmentReadError::NoContentLength),
             Some(_) => Ok(response),
         }
