@@ -120,6 +120,11 @@ impl LayoutVersion {
     pub fn supports(self, since: Self) -> bool {
         self <= since
     }
+
+    /// Whether Java reads it: it is neither a future one nor too old.
+    pub(crate) fn is_readable(self) -> bool {
+        (Self::CURRENT..=Self::OLDEST_READABLE).contains(&self)
+    }
 }
 
 impl fmt::Display for LayoutVersion {
@@ -155,6 +160,11 @@ impl SegmentFile {
     /// Whether it is still being written, or was left behind by a writer that died.
     pub fn is_in_progress(&self) -> bool {
         self.last.is_none()
+    }
+
+    /// Returns its first and last transaction; the first twice while it is in progress.
+    pub(crate) fn bounds(self) -> (TxId, TxId) {
+        (self.first, self.last.unwrap_or(self.first))
     }
 }
 

@@ -58,8 +58,7 @@ impl Scan {
     /// Whether Java would refuse the version where it verifies it: a future one, or one too
     /// old to be read. Java then calls the header corrupt.
     pub fn is_version_readable(&self) -> bool {
-        self.header
-            .is_some_and(|v| (LayoutVersion::CURRENT..=LayoutVersion::OLDEST_READABLE).contains(&v))
+        self.header.is_some_and(LayoutVersion::is_readable)
     }
 
     fn note(&mut self, txid: i64, end: u64) {

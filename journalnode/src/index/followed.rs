@@ -214,7 +214,7 @@ impl IndexedJournal {
         segment: SegmentFile,
     ) -> Result<bool, IndexFault> {
         let (id, entries) = (journal.id(), context.entries);
-        let last = segment.last.unwrap_or(segment.first);
+        let (first, last) = segment.bounds();
         let opened = journal.files().open_segment(segment)?;
         // The newest one is what standbys are about to read.
         let file = if Some(segment) == self.newest {
@@ -222,13 +222,13 @@ impl IndexedJournal {
         } else {
             PacedFile::new(opened.file.as_ref(), context.pace)
         };
-        let Some(mut walk) = SegmentWalk::begin(&file, segment.first)? else { return Ok(false) };
+        let Some(mut walk) = SegmentWalk::begin(&file, first)? else { return Ok(false) };
         walk.read(last, |positions, _| entries.write_positions(id, positions, None))?;
         let Some((finished, digest)) = walk.finish(last)? else { return Ok(false) };
         let len_bytes = finished.len_bytes;
         // The scrub has not seen it yet: it may have come from the page cache.
         let checked_at = SystemTime::UNIX_EPOCH;
-        let record = SegmentRecord { first: segment.first, last, len_bytes, digest, checked_at };
+        let record = SegmentRecord { first, last, len_bytes, digest, checked_at };
         entries.write_finished(id, finished, &record)?;
         Ok(true)
     }

@@ -104,7 +104,8 @@ impl Keys {
     }
 
     fn file(&self, kind: Kind, file: SegmentFile) -> Vec<u8> {
-        self.numbers(kind, &[ordered(file.first), ordered(file.last.unwrap_or(file.first))])
+        let (first, last) = file.bounds();
+        self.numbers(kind, &[ordered(first), ordered(last)])
     }
 }
 

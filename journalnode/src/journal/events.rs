@@ -133,9 +133,9 @@ fn kind_of(effect: &Effect) -> Option<HistoryKind> {
         Effect::InstallSynced { first, last } => {
             Kind::SegmentFetched { first: *first, last: *last }
         }
-        Effect::NoteDamaged { file: SegmentFile { first, last }, damage } => {
-            let last = last.unwrap_or(*first);
-            Kind::SegmentDamaged { first: *first, last, what: damage.what.clone() }
+        Effect::NoteDamaged { file, damage } => {
+            let (first, last) = file.bounds();
+            Kind::SegmentDamaged { first, last, what: damage.what.clone() }
         }
         Effect::ReplaceDamaged { first, last, from } => {
             Kind::SegmentReplaced { first: *first, last: *last, from: from.clone() }

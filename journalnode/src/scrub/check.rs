@@ -53,9 +53,9 @@ fn check_opened(
     pace: &ReadPace,
 ) -> Checked {
     let file = PacedFile::new(opened.file.as_ref(), pace);
-    let last = segment.last.unwrap_or(segment.first);
-    let verdict = match editlog::verify(&file, segment.first, last) {
-        Ok(extent) => compare(opened, (segment.first, last), extent, &file, record),
+    let (first, last) = segment.bounds();
+    let verdict = match editlog::verify(&file, first, last) {
+        Ok(extent) => compare(opened, (first, last), extent, &file, record),
         Err(SegmentError::Read(PacedReadError::Stopped)) => ScrubVerdict::Stopped,
         Err(SegmentError::Read(PacedReadError::Disk(error))) => unreadable(&error),
         // Before Hadoop 2.3: there is no way to verify it.

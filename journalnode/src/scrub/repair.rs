@@ -99,7 +99,7 @@ impl Repair<'_> {
 
     fn read_copy(&self, peer: usize) -> Result<Content, String> {
         let opened = self.files().open_copy(self.segment, peer).map_err(|e| e.to_string())?;
-        let (first, last) = (self.segment.first, self.segment.last.unwrap_or(self.segment.first));
+        let (first, last) = self.segment.bounds();
         let extent =
             editlog::verify(opened.file.as_ref(), first, last).map_err(|flaw| flaw.to_string())?;
         Content::read(opened.file.as_ref(), extent.content_bytes).map_err(|e| e.to_string())

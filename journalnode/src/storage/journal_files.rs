@@ -187,7 +187,8 @@ impl JournalFiles {
 
     fn verify(&self, path: &Path, file: SegmentFile) -> Result<(), StorageError> {
         let opened = self.disk.open(path, OpenMode::Read)?;
-        editlog::verify(opened.as_ref(), file.first, file.last.unwrap_or(file.first))
+        let (first, last) = file.bounds();
+        editlog::verify(opened.as_ref(), first, last)
             .map(|_| ())
             .map_err(|flaw| StorageError::flaw(path, flaw))
     }

@@ -115,7 +115,7 @@ impl Syncer {
         info: &StorageInfo,
         segment: SegmentFile,
     ) -> bool {
-        let (first, last) = (segment.first, segment.last.unwrap_or(segment.first));
+        let (first, last) = segment.bounds();
         match journal.read(|state, _| engine::install_synced(state, first, last)).await {
             Ok(()) => {}
             Err(Failure::Refused(Refusal::SyncedIsHere { .. })) => return true,
@@ -141,7 +141,7 @@ impl Syncer {
             error!(journal = %id, "missing {segment} was not fetched: {error}");
             return false;
         }
-        let (first, last) = (segment.first, segment.last.unwrap_or(segment.first));
+        let (first, last) = segment.bounds();
         match journal.change(|state, _| engine::install_synced(state, first, last)).await {
             Ok(()) => {
                 journal.metrics().edit_log_synced();

@@ -79,14 +79,8 @@ fn entry(
         Err(Stop::Ask(query)) => return Err(Stop::Ask(query)),
         Err(Stop::Fail(_)) => return Ok(None),
     };
-    let readable = |version: LayoutVersion| {
-        (LayoutVersion::CURRENT..=LayoutVersion::OLDEST_READABLE).contains(&version)
-    };
-    Ok(tail.header.is_some_and(readable).then_some(ManifestEntry {
-        start,
-        end: tail.last,
-        in_progress,
-    }))
+    let is_readable = tail.header.is_some_and(LayoutVersion::is_readable);
+    Ok(is_readable.then_some(ManifestEntry { start, end: tail.last, in_progress }))
 }
 
 /// Refuses entries that overlap: the constructor of `RemoteEditLogManifest` insists on it.
