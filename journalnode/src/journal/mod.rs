@@ -30,7 +30,7 @@ use crate::engine::{
     Answer, Contents, Decision, Effect, Facts, Failure, Fault, Outcome, Query, ScanTarget,
     SegmentFault, State,
 };
-use crate::fetch::{FetchError, SegmentFetcher};
+use crate::fetch::SegmentFetcher;
 use crate::metrics::{JournalMetrics, ScrubMetrics};
 use crate::storage::disk::Disk;
 use crate::storage::{
@@ -162,16 +162,6 @@ impl Journal {
     /// Returns its files, to be read, with the place for the segments that the syncer fetches.
     pub(crate) fn files(&self) -> &JournalFiles {
         &self.files
-    }
-
-    /// Fetches a finished segment of a peer into `edits.sync/`, verified and synced.
-    pub(crate) async fn fetch_finalized(
-        &self,
-        fetcher: &SegmentFetcher,
-        segment: SegmentFile,
-        url: &str,
-    ) -> Result<(), FetchError> {
-        fetcher.fetch_finalized(&self.files, segment, url, self.options.blocking).await
     }
 
     /// Takes turns with the other journals on its disk from now on.

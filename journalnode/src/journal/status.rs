@@ -7,7 +7,6 @@ use tokio::sync::watch;
 
 use super::{Blocking, Journal, Running, Writer, WriterRelation};
 use crate::engine::{Failure, Refusal, SegmentDamage, State};
-use crate::fetch::{FetchError, SegmentFetcher};
 use crate::metrics::ScrubMetrics;
 use crate::types::{Epoch, JournalId, SegmentFile, StorageInfo, TxId};
 
@@ -219,18 +218,6 @@ impl Journal {
     /// Selects the thread that runs blocking disk calls.
     pub(crate) fn blocking(&self) -> Blocking {
         self.options.blocking
-    }
-
-    /// Fetches a peer's copy of a damaged segment beside those of other peers, verified and
-    /// synced.
-    pub(crate) async fn fetch_copy(
-        &self,
-        fetcher: &SegmentFetcher,
-        segment: SegmentFile,
-        peer: usize,
-        url: &str,
-    ) -> Result<(), FetchError> {
-        fetcher.fetch_copy(&self.files, segment, peer, url, self.options.blocking).await
     }
 
     /// Refuses a segment that cannot be read to its end. A reader gets it from another node, and a

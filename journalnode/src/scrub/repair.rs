@@ -5,7 +5,7 @@ use super::{Digest, SegmentRecord};
 use crate::journal::Journal;
 use crate::storage::JournalFiles;
 use crate::storage::paced_file::Content;
-use crate::sync::{Peers, peer_segment_url};
+use crate::sync::Peers;
 use crate::types::{SegmentFile, StorageInfo};
 use crate::{editlog, engine};
 
@@ -79,20 +79,14 @@ impl Repair<'_> {
         if !manifest.logs.iter().any(has) {
             return Err(with_peer("does not have it".to_owned()));
         }
-        let url = from_url.and_then(|from| {
-            peer_segment_url(
-                &from,
-                &target.host,
-                self.journal.id().as_str(),
-                self.segment.first,
-                info,
-            )
-        });
+        let url = from_url.and_then(|from| peer.segment_url(&from, self.segment.first, info));
         let url =
             url.ok_or_else(|| with_peer("does not say where it serves segments".to_owned()))?;
-        let fetched = self.journal.fetch_copy(&peers.fetcher, self.segment, index, &url).await;
+        let blocking = self.journal.blocking();
+        let fetched =
+            peers.fetcher.fetch_copy(self.files(), self.segment, index, &url, blocking).await;
         fetched.map_err(|error| with_peer(error.to_string()))?;
-        let read = self.journal.blocking().run(|| self.read_copy(index)).map_err(with_peer)?;
+        let read = blocking.run(|| self.read_copy(index)).map_err(with_peer)?;
         let recorded = self.record.is_some_and(|record| read.is_recorded_as(record));
         Ok(Candidate { peer: index, identity: read.identity(), recorded })
     }

@@ -11,7 +11,6 @@ mod peer;
 mod rejoin;
 mod syncer;
 
-pub(crate) use crate::fetch::segment_url::peer_segment_url;
 pub use crate::journal::RejoinProgress;
 pub use goal::{Agreement, Goal, PeerReport, RejoinBlocked, agreed};
 pub use peer::QuorumMembers;

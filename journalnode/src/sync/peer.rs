@@ -1,4 +1,3 @@
-use std::fmt::Display;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -13,6 +12,7 @@ use tracing::{info, warn};
 
 use crate::engine::{Manifest, ManifestEntry};
 use crate::fetch::SegmentFetcher;
+use crate::fetch::segment_url::peer_segment_url;
 use crate::types::{Epoch, JournalId, LayoutVersion, StorageInfo, TxId};
 
 /// Longest a peer may take to answer. Only the syncer waits for it.
@@ -42,8 +42,18 @@ impl Peer {
         self.client.target()
     }
 
+    /// Returns the address of a segment on this peer, which reported `from_url`.
+    pub(crate) fn segment_url(
+        &self,
+        from_url: &str,
+        first: TxId,
+        namespace: &StorageInfo,
+    ) -> Option<String> {
+        peer_segment_url(from_url, &self.target().host, self.journal.as_str(), first, namespace)
+    }
+
     /// Logs that the peer stopped or began to answer, once for each change.
-    pub(super) fn note(&self, fault: Option<&dyn Display>) {
+    pub(super) fn note(&self, fault: Option<&ClientError>) {
         let mut is_failing = self.is_failing.lock().unwrap_or_else(PoisonError::into_inner);
         let (journal, peer) = (&self.journal, self.target());
         match fault {
@@ -134,13 +144,6 @@ pub(crate) struct Peers {
     pub(crate) fetcher: Arc<SegmentFetcher>,
     /// The time between two queries of a peer.
     pub(crate) interval: Duration,
-}
-
-impl std::fmt::Debug for Peers {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let targets: Vec<String> = self.all.iter().map(|peer| peer.target().to_string()).collect();
-        f.debug_struct("Peers").field("all", &targets).field("nodes", &self.nodes).finish()
-    }
 }
 
 /// The other nodes of a journal, as configured. Names are resolved at each connect, not here.

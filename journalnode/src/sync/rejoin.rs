@@ -7,7 +7,7 @@ use hadoop_ipc::client::{ClientError, Identity, Target};
 use regex::Regex;
 use tracing::{info, warn};
 
-use super::{Agreement, Goal, Peer, PeerReport, Peers, RejoinBlocked, agreed, peer_segment_url};
+use super::{Agreement, Goal, Peer, PeerReport, Peers, RejoinBlocked, agreed};
 use crate::engine;
 use crate::engine::Rejoin;
 use crate::fetch::{Credentials, SegmentFetcher};
@@ -33,8 +33,11 @@ impl Rejoining {
     }
 
     pub(super) async fn attempt(&mut self, peers: &Peers, journal: &Arc<Journal>) {
-        let asked = peers.all.iter().enumerate();
-        let answers = asked.map(|(index, peer)| ask(index, peer, journal.id(), &peers.fetcher));
+        let answers = peers.all.iter().enumerate().map(|(index, peer)| async move {
+            let answer = ask_report(index, peer, &peers.fetcher).await;
+            peer.note(answer.as_ref().err());
+            answer.ok().flatten()
+        });
         let testimonies: Vec<_> = join_all(answers).await.into_iter().flatten().collect();
         let agreement = match agreed(peers.nodes, &testimonies) {
             Ok(agreement) => agreement,
@@ -123,49 +126,29 @@ async fn fetch_from_any(
     };
     for testimony in testimonies.iter().filter(has) {
         let Some(peer) = peers.all.get(testimony.peer) else { continue };
-        let (id, host) = (journal.id(), &peer.target().host);
-        let namespace = &agreement.namespace;
-        let Some(url) =
-            peer_segment_url(&testimony.url, host, id.as_str(), segment.first, namespace)
-        else {
-            continue;
-        };
-        match journal.fetch_finalized(&peers.fetcher, segment, &url).await {
+        let url = peer.segment_url(&testimony.url, segment.first, &agreement.namespace);
+        let Some(url) = url else { continue };
+        match peers
+            .fetcher
+            .fetch_finalized(journal.files(), segment, &url, journal.blocking())
+            .await
+        {
             Ok(()) => return true,
-            Err(error) => warn!(journal = %id, "{segment} was not fetched: {error}"),
+            Err(error) => warn!(journal = %journal.id(), "{segment} was not fetched: {error}"),
         }
     }
     false
 }
 
-/// Asks a peer for its report; `None` if it does not answer, or is not formatted.
-async fn ask(
+/// Asks a peer for its report; `None` if it is not formatted.
+async fn ask_report(
     index: usize,
     peer: &Peer,
-    id: &JournalId,
-    fetcher: &SegmentFetcher,
-) -> Option<PeerReport> {
-    match testify(index, peer, id, fetcher).await {
-        Ok(testimony) => {
-            peer.note(None);
-            testimony
-        }
-        Err(error) => {
-            peer.note(Some(&error));
-            None
-        }
-    }
-}
-
-async fn testify(
-    index: usize,
-    peer: &Peer,
-    id: &JournalId,
     fetcher: &SegmentFetcher,
 ) -> Result<Option<PeerReport>, ClientError> {
     let (manifest, url) = peer.manifest(true).await?;
     let Some(url) = url else { return Ok(None) };
-    let namespace = ask_namespace(peer, id, fetcher, &url).await?;
+    let namespace = ask_namespace(peer, fetcher, &url).await?;
     let promised = peer.promised().await?;
     Ok(namespace.map(|namespace| PeerReport {
         peer: index,
@@ -177,15 +160,14 @@ async fn testify(
     }))
 }
 
-pub(super) async fn ask_namespace(
+async fn ask_namespace(
     peer: &Peer,
-    id: &JournalId,
     fetcher: &SegmentFetcher,
     url: &str,
 ) -> Result<Option<StorageInfo>, ClientError> {
     match peer.namespace().await? {
         Some(namespace) => Ok(Some(namespace)),
-        None => probe(peer, id, fetcher, url).await,
+        None => probe(peer, fetcher, url).await,
     }
 }
 
@@ -193,15 +175,13 @@ pub(super) async fn ask_namespace(
 /// which one it is of.
 async fn probe(
     peer: &Peer,
-    id: &JournalId,
     fetcher: &SegmentFetcher,
     url: &str,
 ) -> Result<Option<StorageInfo>, ClientError> {
     let c_time = peer.c_time().await?;
     let layout_version = LayoutVersion::CURRENT;
     let nobody = StorageInfo { layout_version, namespace_id: 0, cluster_id: "?".into(), c_time };
-    let url = peer_segment_url(url, &peer.target().host, id.as_str(), TxId(1), &nobody);
-    let Some(url) = url else { return Ok(None) };
+    let Some(url) = peer.segment_url(url, TxId(1), &nobody) else { return Ok(None) };
     let page = fetcher.refusal_page(&url).await.unwrap_or_default();
     Ok(namespace_of_refusal(&page).map(|(namespace_id, cluster_id)| StorageInfo {
         namespace_id,
@@ -225,7 +205,7 @@ pub async fn namespace_of_node(
     let peer = Peer::new(node, journal.clone(), nameservice, identity);
     let (_, Some(url)) = peer.manifest(true).await? else { return Ok(None) };
     let fetcher = SegmentFetcher::new(PATIENCE).with_credentials(credentials);
-    ask_namespace(&peer, journal, &fetcher, &url).await
+    ask_namespace(&peer, &fetcher, &url).await
 }
 
 /// The refusal that a JournalNode sends to a caller from another namespace, as HTML or as text

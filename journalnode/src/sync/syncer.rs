@@ -16,7 +16,7 @@ use tracing::{error, info, warn};
 use super::goal::finalized;
 use super::membership::Membership;
 use super::rejoin::Rejoining;
-use super::{Peer, Peers, QuorumMembers, peer_segment_url};
+use super::{Peer, Peers, QuorumMembers};
 use crate::engine;
 use crate::engine::{Failure, ManifestEntry, Refusal};
 use crate::fetch::{Credentials, SegmentFetcher};
@@ -27,13 +27,12 @@ use crate::types::{JournalId, SegmentFile, StorageInfo, TxId};
 const REJOIN_POLL: Duration = Duration::from_secs(10);
 
 /// Keeps one journal in step with its peers.
-pub(super) struct Syncer {
-    pub(super) journal: Weak<Journal>,
-    pub(super) peers: Arc<Peers>,
-    pub(super) options: SyncOptions,
+struct Syncer<'a> {
+    peers: &'a Peers,
+    options: &'a SyncOptions,
 }
 
-impl Syncer {
+impl Syncer<'_> {
     /// Ends when the journal is forgotten or has other peers.
     async fn run(self, members: &Membership) {
         let mut next = 0;
@@ -41,10 +40,14 @@ impl Syncer {
         // A running node may lose its directory, too: what it answered until then still counts.
         let mut blank_since = None;
         loop {
-            let Some(journal) = self.journal.upgrade() else { return };
+            let Some(journal) = members.journal.upgrade() else { return };
             if !journal.status().is_formatted() && self.options.rejoin {
                 let since = *blank_since.get_or_insert_with(Instant::now);
-                self.try_rejoin(&journal, &mut rejoining, since).await;
+                if since.elapsed() >= self.options.settle {
+                    rejoining.attempt(self.peers, &journal).await;
+                } else {
+                    rejoining.settling(&journal, self.options.settle);
+                }
             }
             let formatted = journal.status().is_formatted();
             if formatted {
@@ -66,19 +69,6 @@ impl Syncer {
     fn pause(&self, formatted: bool) -> Duration {
         let interval = self.options.interval;
         if formatted || !self.options.rejoin { interval } else { interval.min(REJOIN_POLL) }
-    }
-
-    async fn try_rejoin(
-        &self,
-        journal: &Arc<Journal>,
-        rejoining: &mut Rejoining,
-        blank_since: Instant,
-    ) {
-        if blank_since.elapsed() >= self.options.settle {
-            rejoining.attempt(&self.peers, journal).await;
-        } else {
-            rejoining.settling(journal, self.options.settle);
-        }
     }
 
     /// Runs one round with one peer (`JournalNodeSyncer.syncWithJournalAtIndex`).
@@ -121,27 +111,18 @@ impl Syncer {
             Err(Failure::Refused(Refusal::SyncedIsHere { .. })) => return true,
             Err(_) => return false,
         }
-        let host = &peer.target().host;
-        let Some(url) = peer_segment_url(from_url, host, journal.id().as_str(), first, info) else {
-            warn!(journal = %journal.id(), peer = %peer.target(), "serves segments at {from_url:?}");
+        let id = journal.id();
+        let Some(url) = peer.segment_url(from_url, first, info) else {
+            warn!(journal = %id, peer = %peer.target(), "serves segments at {from_url:?}");
             return false;
         };
-        self.fetch_and_install(journal, &url, segment).await
-    }
-
-    async fn fetch_and_install(
-        &self,
-        journal: &Arc<Journal>,
-        url: &str,
-        segment: SegmentFile,
-    ) -> bool {
-        let id = journal.id();
         info!(journal = %id, "fetching missing {segment} from {url}");
-        if let Err(error) = journal.fetch_finalized(&self.peers.fetcher, segment, url).await {
+        let (files, blocking) = (journal.files(), journal.blocking());
+        if let Err(error) = self.peers.fetcher.fetch_finalized(files, segment, &url, blocking).await
+        {
             error!(journal = %id, "missing {segment} was not fetched: {error}");
             return false;
         }
-        let (first, last) = segment.bounds();
         match journal.change(|state, _| engine::install_synced(state, first, last)).await {
             Ok(()) => {
                 journal.metrics().edit_log_synced();
@@ -149,7 +130,7 @@ impl Syncer {
             }
             Err(failure) => {
                 warn!(journal = %id, "fetched {segment} was not installed: {failure}");
-                if let Err(error) = journal.files().remove_synced(segment) {
+                if let Err(error) = files.remove_synced(segment) {
                     warn!(journal = %id, "fetched {segment} was not removed: {error}");
                 }
                 false
@@ -159,7 +140,7 @@ impl Syncer {
 }
 
 /// All segments, from the first on.
-const FIRST: crate::types::TxId = crate::types::TxId(0);
+const FIRST: TxId = TxId(0);
 
 fn create_sync_dir(journal: &Journal) -> bool {
     let created = journal.files().create_sync_dir();
@@ -291,9 +272,7 @@ impl Syncers {
             info!(%journal, "syncing with {others} other JournalNodes");
             let peers = Arc::new(self.peers_of(&membership, members));
             *synced.peers.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&peers));
-            let journal = Weak::clone(&membership.journal);
-            let syncer = Syncer { journal, peers, options: self.options.clone() };
-            syncer.run(&membership).await;
+            Syncer { peers: &peers, options: &self.options }.run(&membership).await;
         }
     }
 
