@@ -1,4 +1,3 @@
-use std::io;
 use std::time::SystemTime;
 
 use rustix::io::Errno;
@@ -62,7 +61,7 @@ fn check_opened(
         Err(SegmentError::Header(fault @ HeaderFault::NotFramed(_))) => {
             ScrubVerdict::Unknown(fault.to_string())
         }
-        Err(flaw) => damaged(describe(flaw), true, None),
+        Err(flaw) => damaged(flaw.to_string(), true, None),
     };
     Checked { bytes: file.bytes_read(), verdict }
 }
@@ -104,22 +103,6 @@ fn compare(
 
 fn damaged(what: String, withheld: bool, content: Option<Content>) -> ScrubVerdict {
     ScrubVerdict::Damaged(SegmentDamage { what, withheld }, content)
-}
-
-fn describe(flaw: SegmentError<PacedReadError>) -> String {
-    match flaw {
-        SegmentError::Read(_) => "it cannot be read".to_owned(),
-        SegmentError::Header(fault) => fault.to_string(),
-        SegmentError::Damaged { offset, behind } => {
-            SegmentError::<io::Error>::Damaged { offset, behind }.to_string()
-        }
-        SegmentError::OutOfOrder { offset, found, expected } => {
-            SegmentError::<io::Error>::OutOfOrder { offset, found, expected }.to_string()
-        }
-        SegmentError::OtherEnd { found, expected } => {
-            SegmentError::<io::Error>::OtherEnd { found, expected }.to_string()
-        }
-    }
 }
 
 /// Judges a failed read. A file that is gone or that the disk does not give back is damaged; a

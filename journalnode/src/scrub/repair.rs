@@ -1,19 +1,27 @@
-use std::fmt;
 use std::sync::Arc;
 
+use tracing::warn;
+
 use super::{Digest, SegmentRecord};
+use crate::fetch::SegmentFetcher;
 use crate::journal::Journal;
 use crate::storage::JournalFiles;
 use crate::storage::paced_file::Content;
-use crate::sync::Peers;
+use crate::sync::{Peer, Peers};
 use crate::types::{SegmentFile, StorageInfo};
 use crate::{editlog, engine};
+
+const ALONE: &str =
+    "no other JournalNode to ask (dfs.namenode.shared.edits.dir, dfs.journalnode.enable.sync)";
+
+const DISAGREEMENT: &str = "the copies of the peers differ and no majority has the same: compare \
+    them with `journalnode verify` and `md5sum`";
 
 /// Replaces a damaged segment by the copy of a peer, if the peers leave no doubt which is right.
 pub(super) struct Repair<'a> {
     pub(super) journal: &'a Arc<Journal>,
     /// The other nodes of the journal, if there are any.
-    pub(super) peers: Option<Arc<Peers>>,
+    pub(super) peers: Option<&'a Peers>,
     pub(super) segment: SegmentFile,
     /// The record made while it was good.
     pub(super) record: Option<&'a SegmentRecord>,
@@ -22,71 +30,56 @@ pub(super) struct Repair<'a> {
 }
 
 impl Repair<'_> {
-    pub(super) async fn run(&self) -> RepairOutcome {
-        let Some(peers) = self.peers.clone() else {
-            return RepairOutcome::Kept(NotRepaired::Alone);
-        };
-        let Some(info) = self.journal.status().info else {
-            return RepairOutcome::Kept(NotRepaired::Failed(
-                "the journal is not formatted".to_owned(),
-            ));
-        };
-        if let Err(error) = self.files().create_sync_dir() {
-            return RepairOutcome::Kept(NotRepaired::Failed(error.to_string()));
+    /// The error is the reason why the segment stays as it is for now.
+    pub(super) async fn run(&self) -> Result<Repaired, String> {
+        let peers = self.peers.ok_or(ALONE)?;
+        let info = self.journal.namespace().ok_or("the journal is not formatted")?;
+        self.files().create_sync_dir().map_err(|error| error.to_string())?;
+        let repaired = self.with_copies(peers, &info).await;
+        if let Err(error) = self.files().remove_copies(self.segment, peers.all.len()) {
+            warn!(journal = %self.journal.id(), "copies of {} were not removed: {error}",
+                self.segment);
         }
-        let remedy = self.with_copies(&peers, &info).await;
-        match self.files().remove_copies(self.segment, peers.all.len()) {
-            Ok(()) => remedy,
-            Err(error) => {
-                tracing::warn!(journal = %self.journal.id(), "copies of {} were not removed: \
-                    {error}", self.segment);
-                remedy
-            }
-        }
+        repaired
     }
 
-    async fn with_copies(&self, peers: &Peers, info: &StorageInfo) -> RepairOutcome {
+    async fn with_copies(&self, peers: &Peers, info: &StorageInfo) -> Result<Repaired, String> {
         let (mut candidates, mut reasons) = (Vec::new(), Vec::new());
-        for index in 0..peers.all.len() {
-            match self.candidate(peers, index, info).await {
+        for (index, peer) in peers.all.iter().enumerate() {
+            match self.candidate(&peers.fetcher, peer, index, info).await {
                 Ok(candidate) => candidates.push(candidate),
-                Err(why) => reasons.push(why),
+                Err(why) => reasons.push(format!("{}: {why}", peer.target())),
             }
         }
         match choose(peers.nodes, self.record.is_some(), self.ours, &candidates) {
             Choice::Take(peer) => self.take(peers, peer).await,
-            Choice::Ours => RepairOutcome::NotNeeded,
-            Choice::Nobody => RepairOutcome::Kept(NotRepaired::NoCopy(reasons)),
-            Choice::Disagreement => RepairOutcome::Kept(NotRepaired::Disagreement),
+            Choice::Ours => Ok(Repaired::NotNeeded),
+            Choice::Nobody => Err(format!("no peer has a good copy ({})", reasons.join("; "))),
+            Choice::Disagreement => Err(DISAGREEMENT.to_owned()),
         }
     }
 
     /// Fetches and verifies one peer's copy. The error describes the failure.
     async fn candidate(
         &self,
-        peers: &Peers,
+        fetcher: &SegmentFetcher,
+        peer: &Peer,
         index: usize,
         info: &StorageInfo,
     ) -> Result<Candidate, String> {
-        let peer = peers.all.get(index).ok_or("it is gone")?;
-        let target = peer.target();
-        let with_peer = |why: String| format!("{target}: {why}");
-        let (manifest, from_url) =
-            peer.manifest(false).await.map_err(|error| with_peer(error.to_string()))?;
+        let (manifest, from_url) = peer.manifest(false).await.map_err(|error| error.to_string())?;
         let has = |log: &engine::ManifestEntry| {
             log.start == self.segment.first && log.end == self.segment.last && !log.in_progress
         };
         if !manifest.logs.iter().any(has) {
-            return Err(with_peer("does not have it".to_owned()));
+            return Err("does not have it".to_owned());
         }
         let url = from_url.and_then(|from| peer.segment_url(&from, self.segment.first, info));
-        let url =
-            url.ok_or_else(|| with_peer("does not say where it serves segments".to_owned()))?;
+        let url = url.ok_or("does not say where it serves segments")?;
         let blocking = self.journal.blocking();
-        let fetched =
-            peers.fetcher.fetch_copy(self.files(), self.segment, index, &url, blocking).await;
-        fetched.map_err(|error| with_peer(error.to_string()))?;
-        let read = blocking.run(|| self.read_copy(index)).map_err(with_peer)?;
+        let fetched = fetcher.fetch_copy(self.files(), self.segment, index, &url, blocking).await;
+        fetched.map_err(|error| error.to_string())?;
+        let read = blocking.run(|| self.read_copy(index))?;
         let recorded = self.record.is_some_and(|record| read.is_recorded_as(record));
         Ok(Candidate { peer: index, identity: read.identity(), recorded })
     }
@@ -99,19 +92,14 @@ impl Repair<'_> {
         Content::read(opened.file.as_ref(), extent.content_bytes).map_err(|e| e.to_string())
     }
 
-    async fn take(&self, peers: &Peers, peer: usize) -> RepairOutcome {
+    async fn take(&self, peers: &Peers, peer: usize) -> Result<Repaired, String> {
         let from = peers.all.get(peer).map(|peer| peer.target().to_string()).unwrap_or_default();
-        let chosen = self.files().choose_copy(self.segment, peer);
-        if let Err(error) = chosen {
-            return RepairOutcome::Kept(NotRepaired::Failed(error.to_string()));
-        }
+        self.files().choose_copy(self.segment, peer).map_err(|error| error.to_string())?;
         let replace = |state: &engine::State, _: &engine::Facts| {
             engine::replace_damaged(state, self.segment, &from)
         };
-        match self.journal.change(replace).await {
-            Ok(()) => RepairOutcome::Healed,
-            Err(failure) => RepairOutcome::Kept(NotRepaired::Failed(failure.to_string())),
-        }
+        self.journal.change(replace).await.map_err(|failure| failure.to_string())?;
+        Ok(Repaired::Healed)
     }
 
     fn files(&self) -> &JournalFiles {
@@ -177,45 +165,12 @@ pub(super) fn choose(
     }
 }
 
-/// The outcome of a repair.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum RepairOutcome {
+/// The outcome of a successful repair.
+pub(super) enum Repaired {
     /// Replaced by the copy of a peer; the bad file is kept beside it.
     Healed,
     /// None was needed in the end.
     NotNeeded,
-    /// It stays as it is for now, and is tried again.
-    Kept(NotRepaired),
-}
-
-/// The reason why a segment was not repaired.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum NotRepaired {
-    /// No other node is known.
-    Alone,
-    /// No peer has a copy. With the answer of each.
-    NoCopy(Vec<String>),
-    /// Copies differ, and no majority has the same.
-    Disagreement,
-    /// This node failed.
-    Failed(String),
-}
-
-impl fmt::Display for NotRepaired {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Alone => f.write_str(
-                "no other JournalNode to ask (dfs.namenode.shared.edits.dir, \
-                 dfs.journalnode.enable.sync)",
-            ),
-            Self::NoCopy(reasons) => write!(f, "no peer has a good copy ({})", reasons.join("; ")),
-            Self::Disagreement => f.write_str(
-                "the copies of the peers differ and no majority has the same: compare them with \
-                 `journalnode verify` and `md5sum`",
-            ),
-            Self::Failed(why) => f.write_str(why),
-        }
-    }
 }
 
 #[cfg(test)]

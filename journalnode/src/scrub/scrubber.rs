@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
 use super::check::{Checked, ScrubVerdict, check};
-use super::repair::{Repair, RepairOutcome};
+use super::repair::{Repair, Repaired};
 use super::{Finding, SegmentRecord};
 use crate::engine;
 use crate::engine::SegmentDamage;
@@ -98,7 +98,7 @@ impl Scrubber {
         let id = journal.id();
         let mut known = self.known.lock().await;
         if !known.contains_key(id) {
-            known.insert(id.clone(), self.remembered(id).await);
+            known.insert(id.clone(), self.remembered(journal).await);
         }
         MutexGuard::map(known, |known| known.entry(id.clone()).or_default())
     }
@@ -130,6 +130,7 @@ impl Scrubber {
         pace: &Arc<ReadPace>,
     ) -> Finding {
         let peers = self.node.peers(journal);
+        let peers = peers.as_deref();
         let record = match known.good.get(&segment) {
             Some(record) => Some(record.clone()),
             None => self.index(journal, move |index, id| index.segment_record(id, segment)).await,
@@ -150,16 +151,10 @@ impl Scrubber {
             ScrubVerdict::Damaged(damage, content) => {
                 known.rest = None;
                 let ours = content.as_ref().map(Content::identity);
-                let repair = Repair {
-                    journal,
-                    peers: peers.clone(),
-                    segment,
-                    record: record.as_ref(),
-                    ours,
-                };
-                let finding = self.heal(journal, repair, &damage).await;
+                let repair = Repair { journal, peers, segment, record: record.as_ref(), ours };
+                let finding = self.heal(repair, &damage).await;
                 if finding.is_open() {
-                    known.later.insert(segment, Instant::now() + pause(peers.as_deref()));
+                    known.later.insert(segment, Instant::now() + pause(peers));
                 } else {
                     self.index(journal, move |index, id| index.forget_segment(id, segment)).await;
                     known.good.remove(&segment);
@@ -169,7 +164,7 @@ impl Scrubber {
             ScrubVerdict::Unknown(why) => {
                 warn!(journal = %journal.id(), "{segment} could not be checked: {why}");
                 known.rest = None;
-                known.later.insert(segment, Instant::now() + pause(peers.as_deref()));
+                known.later.insert(segment, Instant::now() + pause(peers));
                 Finding::Unknown(why)
             }
             ScrubVerdict::Stopped => Finding::Stopped,
@@ -177,9 +172,8 @@ impl Scrubber {
     }
 
     /// Returns the results of earlier processes for a journal's segments.
-    async fn remembered(&self, journal: &JournalId) -> ScrubState {
-        let (index, id) = (self.node.index().clone(), journal.clone());
-        let records = spawn_blocking(move || index.segment_records(&id)).await.unwrap_or_default();
+    async fn remembered(&self, journal: &Journal) -> ScrubState {
+        let records = self.index(journal, Index::segment_records).await;
         let named =
             |record: SegmentRecord| (SegmentFile::finalized(record.first, record.last), record);
         ScrubState { good: records.into_iter().map(named).collect(), ..ScrubState::default() }
@@ -234,13 +228,8 @@ impl Scrubber {
         })
     }
 
-    async fn heal(
-        &self,
-        journal: &Arc<Journal>,
-        repair: Repair<'_>,
-        damage: &SegmentDamage,
-    ) -> Finding {
-        let segment = repair.segment;
+    async fn heal(&self, repair: Repair<'_>, damage: &SegmentDamage) -> Finding {
+        let Repair { journal, segment, .. } = repair;
         let damaged = |not_healed| Finding::Damaged { what: damage.what.clone(), not_healed };
         match journal.change(|state, _| engine::note_damaged(state, segment, damage)).await {
             Ok(true) => {}
@@ -251,19 +240,19 @@ impl Scrubber {
             }
         }
         match self.stopping.run_until_cancelled(repair.run()).await {
-            Some(RepairOutcome::Healed) => {
+            Some(Ok(Repaired::Healed)) => {
                 journal.scrub_metrics().healed();
                 damaged(None)
             }
-            Some(RepairOutcome::NotNeeded) => {
+            Some(Ok(Repaired::NotNeeded)) => {
                 info!(journal = %journal.id(), "{segment} matches the copy of a peer");
                 self.note_sound(journal, segment).await;
                 Finding::NotRecorded
             }
-            Some(RepairOutcome::Kept(why)) => {
+            Some(Err(why)) => {
                 error!(journal = %journal.id(), segment = segment.first.0,
                     "damaged {segment} stays: {why}; it is tried again");
-                damaged(Some(why.to_string()))
+                damaged(Some(why))
             }
             None => damaged(Some("the process is ending".to_owned())),
         }
@@ -379,6 +368,25 @@ pub struct ScrubTotals {
     pub unknown: u64,
 }
 
+impl ScrubTotals {
+    fn add(&mut self, finding: &Finding, bytes: u64) {
+        self.segments += 1;
+        self.bytes += bytes;
+        match finding {
+            Finding::Damaged { not_healed, .. } => {
+                self.damaged += 1;
+                self.healed += u64::from(not_healed.is_none());
+            }
+            Finding::Unknown(_) => self.unknown += 1,
+            Finding::Sound | Finding::NotRecorded | Finding::Gone | Finding::Stopped => {}
+        }
+    }
+
+    fn progress(&self, of: u64) -> ScrubEvent {
+        ScrubEvent::Progress { done: self.segments, of, bytes: self.bytes }
+    }
+}
+
 /// The reason why a check cannot start now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum NotChecked {
@@ -401,71 +409,35 @@ impl Scrubber {
             .iter()
             .flat_map(|journal| journal.finished_segments().into_iter().map(move |s| (journal, s)))
             .collect();
-        let mut request = Request { events, of: work.len() as u64, totals: ScrubTotals::default() };
+        let (of, mut totals) = (work.len() as u64, ScrubTotals::default());
+        let pace = if unpaced { &self.unpaced } else { &self.pace };
         let mut next_report = Instant::now();
         for (journal, segment) in work {
             if events.is_closed() || self.stopping.is_cancelled() {
                 return Ok(());
             }
             if next_report <= Instant::now() {
-                request.publish_progress().await;
+                let _ = events.send(totals.progress(of)).await;
                 next_report = Instant::now() + REPORT_INTERVAL;
             }
-            self.check_one(journal, segment, unpaced, &mut request).await;
+            let before = journal.scrub_metrics().bytes_checked();
+            let mut known = self.known_of(journal).await;
+            let finding = self.scrub_segment(journal, &mut known, segment, pace).await;
+            drop(known);
+            // No other check adds to this counter while the segment is held.
+            totals.add(&finding, journal.scrub_metrics().bytes_checked() - before);
+            if matches!(finding, Finding::Damaged { .. } | Finding::Unknown(_)) {
+                let found = ScrubEvent::Found(journal.id().clone(), segment, finding);
+                let _ = events.send(found).await;
+            }
         }
-        request.publish_progress().await;
-        let _ = events.send(ScrubEvent::Ended(request.totals)).await;
+        let _ = events.send(totals.progress(of)).await;
+        let _ = events.send(ScrubEvent::Ended(totals)).await;
         Ok(())
     }
 
     /// Whether a requested check is running.
     pub fn is_checking_now(&self) -> bool {
         self.requested.available_permits() == 0
-    }
-
-    async fn check_one(
-        &self,
-        journal: &Arc<Journal>,
-        segment: SegmentFile,
-        unpaced: bool,
-        request: &mut Request<'_>,
-    ) {
-        let before = journal.scrub_metrics().bytes_checked();
-        let finding = {
-            let mut known = self.known_of(journal).await;
-            let pace = if unpaced { &self.unpaced } else { &self.pace };
-            self.scrub_segment(journal, &mut known, segment, pace).await
-        };
-        // No other check adds to this counter while the segment is held.
-        request.totals.bytes += journal.scrub_metrics().bytes_checked() - before;
-        request.note(journal.id(), segment, finding).await;
-    }
-}
-
-/// A requested check.
-struct Request<'a> {
-    events: &'a Sender<ScrubEvent>,
-    of: u64,
-    totals: ScrubTotals,
-}
-
-impl Request<'_> {
-    async fn publish_progress(&self) {
-        let ScrubTotals { segments: done, bytes, .. } = self.totals;
-        let _ = self.events.send(ScrubEvent::Progress { done, of: self.of, bytes }).await;
-    }
-
-    async fn note(&mut self, journal: &JournalId, segment: SegmentFile, finding: Finding) {
-        let totals = &mut self.totals;
-        totals.segments += 1;
-        match &finding {
-            Finding::Damaged { not_healed, .. } => {
-                totals.damaged += 1;
-                totals.healed += u64::from(not_healed.is_none());
-            }
-            Finding::Unknown(_) => totals.unknown += 1,
-            Finding::Sound | Finding::NotRecorded | Finding::Gone | Finding::Stopped => return,
-        }
-        let _ = self.events.send(ScrubEvent::Found(journal.clone(), segment, finding)).await;
     }
 }

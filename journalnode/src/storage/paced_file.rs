@@ -4,6 +4,7 @@ use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use md5::{Digest as _, Md5};
+use thiserror::Error;
 
 use super::disk::{DiskError, DiskFile};
 use crate::editlog::{OP_INVALID, ReadAt};
@@ -26,9 +27,11 @@ struct Seen {
 }
 
 /// The reason why reading stopped.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Error)]
 pub(crate) enum PacedReadError {
+    #[error(transparent)]
     Disk(DiskError),
+    #[error("the process is ending")]
     Stopped,
 }
 
