@@ -1,11 +1,12 @@
 //! The typed entries of the index: each kind with its keys and its value.
 
 use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use prost::Message;
 
 use super::key;
-use super::key::{Keys, SCHEMA, SCHEMA_KEY};
+use super::key::{KeyRange, Keys, SCHEMA, SCHEMA_KEY};
 use super::store::{Batch, Store, StoreError};
 use crate::types::{JournalId, StorageInfo};
 
@@ -39,9 +40,7 @@ impl Entries {
     }
 
     pub(super) fn write_schema(&self) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        batch.put(SCHEMA_KEY.to_vec(), SCHEMA.to_be_bytes().to_vec());
-        self.0.write(batch)
+        self.put(SCHEMA_KEY.to_vec(), SCHEMA.to_be_bytes().to_vec())
     }
 
     /// Returns the journals that it has entries of.
@@ -67,9 +66,7 @@ impl Entries {
         journal: &JournalId,
         known: &KnownJournal,
     ) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        batch.put(Keys::of(journal).known(), known.encode_to_vec());
-        self.0.write(batch)
+        self.put(Keys::of(journal).known(), known.encode_to_vec())
     }
 
     /// Forgets the files of a journal, not its history.
@@ -87,14 +84,6 @@ impl Entries {
         known.map_or(Ok(()), |known| self.write_known(journal, &known))
     }
 
-    pub(super) fn size_bytes(&self) -> u64 {
-        self.0.size_bytes()
-    }
-
-    pub(super) fn keys(&self) -> u64 {
-        self.0.keys()
-    }
-
     /// Whether this is the only reference to the store.
     pub(super) fn is_last(&self) -> bool {
         Arc::strong_count(&self.0) == 1
@@ -106,9 +95,38 @@ impl Entries {
     ) -> Result<Option<M>, StoreError> {
         self.0.value(key)?.map(|value| decode(&value)).transpose()
     }
+
+    /// Returns the first messages of a range, each converted together with its key. Those that
+    /// `convert` does not understand are left out.
+    pub(super) fn messages<M: Message + Default, T, C: FromIterator<T>>(
+        &self,
+        (from, to): KeyRange,
+        limit: usize,
+        convert: impl Fn(&[u8], M) -> Option<T>,
+    ) -> Result<C, StoreError> {
+        let pairs = self.0.range(&from, &to, limit)?;
+        let read = pairs.iter().map(|(key, value)| Ok(convert(key, decode(value)?)));
+        read.filter_map(Result::transpose).collect()
+    }
+
+    pub(super) fn put(&self, key: Vec<u8>, value: Vec<u8>) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        batch.put(key, value);
+        self.0.write(batch)
+    }
 }
 
-pub(super) fn decode<M: Message + Default>(value: &[u8]) -> Result<M, StoreError> {
+/// Converts a time to its stored form: milliseconds of the Unix epoch.
+pub(super) fn to_millis(time: SystemTime) -> u64 {
+    let since_epoch = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
+}
+
+pub(super) fn from_millis(millis: u64) -> SystemTime {
+    UNIX_EPOCH.checked_add(Duration::from_millis(millis)).unwrap_or(UNIX_EPOCH)
+}
+
+fn decode<M: Message + Default>(value: &[u8]) -> Result<M, StoreError> {
     M::decode(value).map_err(|error| StoreError::Broken(format!("a value is not one: {error}")))
 }
 

@@ -1,8 +1,6 @@
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
-
 use prost::Message;
 
-use super::entries::{Entries, decode};
+use super::entries::{Entries, from_millis, to_millis};
 use super::key::{Keys, last_number};
 use super::store::{Batch, StoreError};
 use crate::journal::history_event::{HistoryEvent, HistoryKind, HistoryQuery};
@@ -49,12 +47,8 @@ impl Entries {
             Some(after) => after.saturating_add(1),
             None => self.next_seq(&keys)?.saturating_sub(query.limit as u64),
         };
-        let pairs = self.0.range(&keys.event(from), &keys.events().1, query.limit)?;
-        let read = |(key, value): (Vec<u8>, Vec<u8>)| {
-            let stored = decode::<StoredEvent>(&value)?;
-            Ok(last_number(&key).and_then(|seq| stored.event(seq, journal)))
-        };
-        pairs.into_iter().filter_map(|pair| read(pair).transpose()).collect()
+        let read = |key: &[u8], stored: StoredEvent| stored.event(last_number(key)?, journal);
+        self.messages((keys.event(from), keys.events().1), query.limit, read)
     }
 
     /// Numbers begin with 1.
@@ -88,40 +82,34 @@ pub(super) struct StoredEvent {
 
 impl StoredEvent {
     pub(super) fn of(event: &HistoryEvent) -> Self {
-        let at = event.at.duration_since(UNIX_EPOCH).unwrap_or_default();
-        let at_ms = u64::try_from(at.as_millis()).unwrap_or(u64::MAX);
-        let stored = Self { at_ms, peer: event.peer.clone(), ..Self::default() };
-        stored.with(event.what.clone())
-    }
-
-    fn with(self, what: HistoryKind) -> Self {
         use HistoryKind as K;
-        match what {
-            K::Formatted { cluster_id: text } => Self { kind: 1, text, ..self },
-            K::Promised { epoch } => Self { kind: 2, epoch: epoch.0, ..self },
-            K::WriterEpoch { epoch } => Self { kind: 3, epoch: epoch.0, ..self },
-            K::SegmentStarted { first } => Self { kind: 4, first: first.0, ..self },
-            K::SegmentLeft { first } => Self { kind: 5, first: first.0, ..self },
-            K::SegmentFinalized { first, last } => self.segment(6, first, last),
+        let base = Self { at_ms: to_millis(event.at), peer: event.peer.clone(), ..Self::default() };
+        match event.what.clone() {
+            K::Formatted { cluster_id: text } => Self { kind: 1, text, ..base },
+            K::Promised { epoch } => Self { kind: 2, epoch: epoch.0, ..base },
+            K::WriterEpoch { epoch } => Self { kind: 3, epoch: epoch.0, ..base },
+            K::SegmentStarted { first } => Self { kind: 4, first: first.0, ..base },
+            K::SegmentLeft { first } => Self { kind: 5, first: first.0, ..base },
+            K::SegmentFinalized { first, last } => base.segment(6, first, last),
             K::RecoveryAccepted { epoch, first, last } => {
-                Self { epoch: epoch.0, ..self.segment(7, first, last) }
+                Self { epoch: epoch.0, ..base.segment(7, first, last) }
             }
-            K::SegmentFetched { first, last } => self.segment(8, first, last),
+            K::SegmentFetched { first, last } => base.segment(8, first, last),
             K::SegmentDamaged { first, last, what: text } => {
-                Self { text, ..self.segment(9, first, last) }
+                Self { text, ..base.segment(9, first, last) }
             }
             K::SegmentReplaced { first, last, from: text } => {
-                Self { text, ..self.segment(10, first, last) }
+                Self { text, ..base.segment(10, first, last) }
             }
             K::Rejoined { epoch, segments: count } => {
-                Self { kind: 11, epoch: epoch.0, count, ..self }
+                Self { kind: 11, epoch: epoch.0, count, ..base }
             }
-            K::Purged { min_to_keep } => Self { kind: 12, first: min_to_keep.0, ..self },
-            K::Discarded { from } => Self { kind: 13, first: from.0, ..self },
-            K::Upgrade { step: text } => Self { kind: 14, text, ..self },
-            K::OutOfStep => Self { kind: 15, ..self },
-            K::InStep => Self { kind: 16, ..self },
-            K::IndexRebuilt { segments: count } => Self { kind: 17, count, ..self },
+            K::Purged { min_to_keep } => Self { kind: 12, first: min_to_keep.0, ..base },
+            K::Discarded { from } => Self { kind: 13, first: from.0, ..base },
+            K::Upgrade { step: text } => Self { kind: 14, text, ..base },
+            K::OutOfStep => Self { kind: 15, ..base },
+            K::InStep => Self { kind: 16, ..base },
+            K::IndexRebuilt { segments: count } => Self { kind: 17, count, ..base },
         }
     }
 
@@ -131,17 +119,10 @@ impl StoredEvent {
 
     /// Returns the decoded event; `None` for a kind that only a newer build has.
     pub(super) fn event(self, seq: u64, journal: &JournalId) -> Option<HistoryEvent> {
-        let at = UNIX_EPOCH.checked_add(Duration::from_millis(self.at_ms));
-        let at = at.unwrap_or(SystemTime::UNIX_EPOCH);
-        let (peer, what) = (self.peer.clone(), self.what()?);
-        Some(HistoryEvent { seq, at, journal: journal.clone(), what, peer })
-    }
-
-    fn what(self) -> Option<HistoryKind> {
         use HistoryKind as K;
         let (epoch, first, last) = (Epoch(self.epoch), TxId(self.first), TxId(self.last));
-        let Self { kind, count, text, .. } = self;
-        Some(match kind {
+        let Self { at_ms, kind, peer, count, text, .. } = self;
+        let what = match kind {
             1 => K::Formatted { cluster_id: text },
             2 => K::Promised { epoch },
             3 => K::WriterEpoch { epoch },
@@ -160,14 +141,15 @@ impl StoredEvent {
             16 => K::InStep,
             17 => K::IndexRebuilt { segments: count },
             _ => return None,
-        })
+        };
+        Some(HistoryEvent { seq, at: from_millis(at_ms), journal: journal.clone(), what, peer })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
-    use std::time::UNIX_EPOCH;
+    use std::time::{Duration, UNIX_EPOCH};
 
     use super::*;
     use crate::index::store::MemoryStore;

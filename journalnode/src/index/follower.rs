@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant, SystemTime};
@@ -58,10 +57,16 @@ impl Follower {
 
     /// Opens the index, fills it until [`stop`](Self::stop), and closes it.
     pub async fn run(&self) {
-        let Some(directory) = self.index.0.options.directory.clone() else { return };
-        let (journals, shared, pace) =
-            (Arc::clone(&self.journals), Arc::clone(&self.index.0), Arc::clone(&self.pace));
-        let mut index_loop = IndexLoop::new(journals, shared, pace, &directory);
+        let Some(directory) = &self.index.0.options.directory else { return };
+        let mut index_loop = IndexLoop {
+            journals: Arc::clone(&self.journals),
+            shared: Arc::clone(&self.index.0),
+            pace: Arc::clone(&self.pace),
+            store: StoreManager::new(Arc::clone(&self.index.0), directory),
+            generation: 0,
+            followed: BTreeMap::new(),
+            rebuild: None,
+        };
         let mut idleness = Idleness { summaries: Vec::new(), since: Instant::now() };
         while !self.stopping.is_cancelled() {
             let updated = spawn_blocking(move || {
@@ -137,17 +142,6 @@ struct IndexLoop {
 }
 
 impl IndexLoop {
-    fn new(
-        journals: Arc<dyn Journals>,
-        shared: Arc<Shared>,
-        pace: Arc<ReadPace>,
-        directory: &Path,
-    ) -> Self {
-        let store = StoreManager::new(Arc::clone(&shared), directory);
-        let (followed, rebuild) = (BTreeMap::new(), None);
-        Self { journals, shared, pace, store, generation: 0, followed, rebuild }
-    }
-
     /// Looks once. Whether there is more to do at once.
     fn update(&mut self) -> bool {
         let Some(entries) = self.store.entries() else { return false };
@@ -287,9 +281,7 @@ impl IndexLoop {
                 };
                 let what = HistoryKind::IndexRebuilt { segments: segments as u64 };
                 // Behind the events that wait: a history is in the order of time.
-                if !self.shared.queue(event(journal, SystemTime::now(), what)) {
-                    self.shared.counters.events_dropped.fetch_add(1, Relaxed);
-                }
+                self.shared.queue(event(journal, SystemTime::now(), what));
             }
         }
         self.publish_state(missing);

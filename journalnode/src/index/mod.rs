@@ -70,8 +70,8 @@ impl Index {
         IndexStatus {
             state: self.0.state(),
             directory: self.0.options.directory.clone(),
-            size_bytes: entries.as_ref().map_or(0, |entries| entries.size_bytes()),
-            entries: entries.as_ref().map_or(0, |entries| entries.keys()),
+            size_bytes: entries.as_ref().map_or(0, |entries| entries.0.size_bytes()),
+            entries: entries.as_ref().map_or(0, |entries| entries.0.keys()),
             segments: counters.segments.load(Relaxed),
             hits: counters.hits.load(Relaxed),
             misses: counters.misses.load(Relaxed),
@@ -96,8 +96,8 @@ impl Index {
     /// Adds to a history, soon. Never waits: with too many events at once some are dropped, and
     /// counted.
     pub fn record(&self, event: HistoryEvent) {
-        if self.0.options.directory.is_some() && !self.0.queue(event) {
-            self.0.counters.events_dropped.fetch_add(1, Relaxed);
+        if self.0.options.directory.is_some() {
+            self.0.queue(event);
         }
     }
 

@@ -1,9 +1,8 @@
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use prost::Message;
 
-use super::entries::{Entries, FinishedSegment, decode};
+use super::entries::{Entries, FinishedSegment, from_millis, to_millis};
 use super::key;
 use super::key::Keys;
 use super::store::{Batch, StoreError};
@@ -71,13 +70,9 @@ impl Entries {
         &self,
         journal: &JournalId,
     ) -> Result<BTreeMap<TxId, Checkpoint>, StoreError> {
-        let (from, to) = Keys::of(journal).checkpoints();
-        let pairs = self.0.range(&from, &to, usize::MAX)?;
-        let read = |(key, value): (Vec<u8>, Vec<u8>)| {
-            let checkpoint = decode::<StoredCheckpoint>(&value)?.into();
-            Ok(key::last_txid(&key).map(|first| (first, checkpoint)))
-        };
-        pairs.into_iter().filter_map(|pair| read(pair).transpose()).collect()
+        let read =
+            |key: &[u8], stored: StoredCheckpoint| Some((key::last_txid(key)?, stored.into()));
+        self.messages(Keys::of(journal).checkpoints(), usize::MAX, read)
     }
 
     /// Forgets a segment in progress; its positions too, unless it was finished.
@@ -148,13 +143,8 @@ impl Entries {
     }
 
     pub(super) fn records(&self, journal: &JournalId) -> Result<Vec<SegmentRecord>, StoreError> {
-        let (from, to) = Keys::of(journal).records();
-        let pairs = self.0.range(&from, &to, usize::MAX)?;
-        let read = |(key, value): (Vec<u8>, Vec<u8>)| {
-            let stored = decode::<StoredRecord>(&value)?;
-            Ok(key::finished(&key).and_then(|file| stored.record(file)))
-        };
-        pairs.into_iter().filter_map(|pair| read(pair).transpose()).collect()
+        let read = |key: &[u8], stored: StoredRecord| stored.record(key::finished(key)?);
+        self.messages(Keys::of(journal).records(), usize::MAX, read)
     }
 
     pub(super) fn write_record(
@@ -162,11 +152,8 @@ impl Entries {
         journal: &JournalId,
         record: &SegmentRecord,
     ) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
         let file = SegmentFile::finalized(record.first, record.last);
-        let key = Keys::of(journal).record(file);
-        batch.put(key, StoredRecord::of(record).encode_to_vec());
-        self.0.write(batch)
+        self.put(Keys::of(journal).record(file), StoredRecord::of(record).encode_to_vec())
     }
 }
 
@@ -210,23 +197,21 @@ pub(crate) struct StoredRecord {
 
 impl StoredRecord {
     pub(crate) fn of(record: &SegmentRecord) -> Self {
-        let checked = record.checked_at.duration_since(UNIX_EPOCH).unwrap_or_default();
         Self {
             len_bytes: record.len_bytes,
             digest: record.digest.0.to_vec(),
-            checked_at_ms: u64::try_from(checked.as_millis()).unwrap_or(u64::MAX),
+            checked_at_ms: to_millis(record.checked_at),
         }
     }
 
     /// `None` if the digest is not valid.
     pub(crate) fn record(&self, file: SegmentFile) -> Option<SegmentRecord> {
-        let checked_at = UNIX_EPOCH.checked_add(Duration::from_millis(self.checked_at_ms));
         Some(SegmentRecord {
             first: file.first,
             last: file.last?,
             len_bytes: self.len_bytes,
             digest: Digest(self.digest.as_slice().try_into().ok()?),
-            checked_at: checked_at.unwrap_or(SystemTime::UNIX_EPOCH),
+            checked_at: from_millis(self.checked_at_ms),
         })
     }
 }

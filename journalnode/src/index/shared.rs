@@ -1,5 +1,6 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
@@ -57,11 +58,7 @@ impl Shared {
     }
 
     pub(super) fn set_state(&self, state: IndexState) {
-        self.state.send_if_modified(|now| {
-            let differs = *now != state;
-            *now = state;
-            differs
-        });
+        self.state.send_if_modified(|now| std::mem::replace(now, state) != *now);
     }
 
     pub(super) fn rebuild_left(&self) -> Option<Duration> {
@@ -118,15 +115,15 @@ impl Shared {
         self.checkpoints.write().unwrap_or_else(PoisonError::into_inner).clear();
     }
 
-    /// Queues an event. Returns false if the queue is full.
-    pub(super) fn queue(&self, event: HistoryEvent) -> bool {
+    /// Queues an event, or counts it as dropped if the queue is full.
+    pub(super) fn queue(&self, event: HistoryEvent) {
         let mut waiting = self.waiting();
-        let room = waiting.len() < MAX_WAITING;
-        if room {
+        if waiting.len() < MAX_WAITING {
             waiting.push(event);
             self.event_queued.notify_one();
+        } else {
+            self.counters.events_dropped.fetch_add(1, Relaxed);
         }
-        room
     }
 
     pub(super) fn queued(&self) -> Vec<HistoryEvent> {

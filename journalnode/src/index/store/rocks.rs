@@ -29,13 +29,13 @@ impl RocksStore {
     pub(super) fn open(directory: &Path) -> Result<Self, StoreError> {
         std::fs::create_dir_all(directory)
             .map_err(|error| StoreError::Failed(format!("{}: {error}", directory.display())))?;
-        DB::open(&options(), directory).map(Self).map_err(|error| judge(&error))
+        DB::open(&options(), directory).map(Self).map_err(judge)
     }
 }
 
 impl Store for RocksStore {
     fn value(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        self.0.get(key).map_err(|error| judge(&error))
+        self.0.get(key).map_err(judge)
     }
 
     fn range(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Pair>, StoreError> {
@@ -47,14 +47,14 @@ impl Store for RocksStore {
         let pairs = self.0.iterator_opt(IteratorMode::From(from, Direction::Forward), read);
         let owned = |pair: (Box<[u8]>, Box<[u8]>)| (pair.0.into_vec(), pair.1.into_vec());
         let pairs = pairs.take(limit).map(|pair| pair.map(owned));
-        pairs.collect::<Result<_, _>>().map_err(|error| judge(&error))
+        pairs.collect::<Result<_, _>>().map_err(judge)
     }
 
     fn last(&self, from: &[u8], through: &[u8]) -> Result<Option<Pair>, StoreError> {
         let mut read = ReadOptions::default();
         read.set_iterate_lower_bound(from);
         let mut pairs = self.0.iterator_opt(IteratorMode::From(through, Direction::Reverse), read);
-        let last = pairs.next().transpose().map_err(|error| judge(&error))?;
+        let last = pairs.next().transpose().map_err(judge)?;
         let last = last.map(|(key, value)| (key.into_vec(), value.into_vec()));
         Ok(last.filter(|(key, _)| from <= key.as_slice() && key.as_slice() <= through))
     }
@@ -69,7 +69,7 @@ impl Store for RocksStore {
                 Change::RemoveRange(from, to) => changes.delete_range(from, to),
             }
         }
-        self.0.write(changes).map_err(|error| judge(&error))
+        self.0.write(changes).map_err(judge)
     }
 
     fn size_bytes(&self) -> u64 {
@@ -118,7 +118,7 @@ fn options() -> Options {
     options
 }
 
-fn judge(error: &Error) -> StoreError {
+fn judge(error: Error) -> StoreError {
     judge_text(error.kind(), error.to_string())
 }
 
