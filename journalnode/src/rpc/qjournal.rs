@@ -7,12 +7,12 @@ use futures_util::future::BoxFuture;
 use hadoop_common::overview::{ArchiveReport, JournalReport};
 use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
+use hadoop_proto::JsonProto;
 use hadoop_proto::qjournal::*;
-use hadoop_proto::{JsonProto, Message};
 use url::Url;
 
 use super::inter_qjournal::{journal_report, manifest};
-use super::{HttpAddress, inter_qjournal};
+use super::{HttpAddress, encode, exception, find, read};
 use crate::engine::{Decision, Facts, State};
 use crate::http::KnownCallers;
 use crate::journal::Journal;
@@ -235,7 +235,12 @@ impl QJournalProtocol {
                 engine::prepare_recovery(state, facts, &prepare)
             })
             .await?;
-        Ok(inter_qjournal::prepared_response(&prepared))
+        Ok(PrepareRecoveryResponseProto {
+            segment_state: prepared.segment.map(wire::segment_state_proto),
+            accepted_in_epoch: prepared.accepted_in.map(|epoch| epoch.0 as u64),
+            last_writer_epoch: prepared.last_writer_epoch.0 as u64,
+            last_committed_tx_id: prepared.committed_txid.map(|txid| txid.0 as u64),
+        })
     }
 
     async fn accept_recovery(
@@ -244,7 +249,10 @@ impl QJournalProtocol {
         request: AcceptRecoveryRequestProto,
     ) -> Result<AcceptRecoveryResponseProto, CallError> {
         let url = request.from_url;
-        Url::parse(&url).map_err(|error| inter_qjournal::malformed_url(&url, error))?;
+        // Java refuses it before it reads the journal.
+        Url::parse(&url).map_err(|error| {
+            RpcException::new("java.net.MalformedURLException", format!("{error}: {url}"))
+        })?;
         let accept = engine::AcceptRecovery {
             info: wire::request_info_from(&request.req_info),
             segment: wire::segment_state(&request.state_to_accept),
@@ -264,7 +272,7 @@ impl QJournalProtocol {
         let journal = self.find(&request.jid, request.name_service_id.as_deref()).await?;
         let since = wire::txid(request.since_tx_id);
         let edits = journal.edits_from(since, request.max_txns).await;
-        let edits = edits.map_err(|error| inter_qjournal::of_journal(journal.id(), &error))?;
+        let edits = edits.map_err(|error| exception(journal.id(), &error))?;
         let edit_log = (edits.count > 0).then_some(edits.edit_log);
         Ok(GetJournaledEditsResponseProto { txn_count: edits.count, edit_log })
     }
@@ -399,7 +407,7 @@ impl QJournalProtocol {
         id: &JournalIdProto,
         nameservice: Option<&str>,
     ) -> Result<Arc<Journal>, CallError> {
-        self.node.journal(&id.identifier, nameservice).await.map_err(inter_qjournal::of_node)
+        find(&self.node, id, nameservice).await
     }
 
     /// Answers a request of a writer, which names its journal in the request info.
@@ -428,16 +436,5 @@ async fn change<R>(
         .change_for(Some(by), decide)
         .await
         .inspect_err(|failure| journal.refused_writer(failure))
-        .map_err(|failure| inter_qjournal::of_journal(journal.id(), &failure))
-}
-
-async fn read<R>(
-    journal: &Journal,
-    decide: impl Fn(&State, &Facts) -> Decision<R>,
-) -> Result<R, CallError> {
-    journal.read(decide).await.map_err(|error| inter_qjournal::of_journal(journal.id(), &error))
-}
-
-fn encode(answer: Result<impl Message, CallError>) -> Result<Bytes, CallError> {
-    answer.map(|message| message.encode_to_vec().into())
+        .map_err(|failure| exception(journal.id(), &failure))
 }
