@@ -1,5 +1,4 @@
 use std::collections::BTreeSet;
-use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -243,21 +242,14 @@ impl Failure {
 
 /// A failed query or effect of the shell: a failed disk, an unreachable peer. The engine only
 /// passes it on.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[error("{message}")]
 pub struct Fault {
     /// The Java exception class to answer with.
     pub java_class: &'static str,
     /// The failure, the object that it concerns and the remedy.
     pub message: String,
 }
-
-impl fmt::Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
-    }
-}
-
-impl std::error::Error for Fault {}
 
 /// The damage of a finished segment.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -146,16 +146,10 @@ fn kind_of(effect: &Effect) -> Option<HistoryKind> {
         Effect::Purge { min_to_keep, .. } => Kind::Purged { min_to_keep: *min_to_keep },
         Effect::Discard { from } => Kind::Discarded { from: *from },
         Effect::Format { info, .. } => Kind::Formatted { cluster_id: info.cluster_id.clone() },
-        effect => Kind::Upgrade { step: step(effect)?.to_owned() },
+        Effect::PreUpgrade => Kind::Upgrade { step: "prepared".to_owned() },
+        Effect::Upgrade(_) => Kind::Upgrade { step: "done".to_owned() },
+        Effect::FinalizeUpgrade => Kind::Upgrade { step: "finalized".to_owned() },
+        Effect::Rollback => Kind::Upgrade { step: "rolled back".to_owned() },
+        _ => return None,
     })
-}
-
-fn step(effect: &Effect) -> Option<&'static str> {
-    match effect {
-        Effect::PreUpgrade => Some("prepared"),
-        Effect::Upgrade(_) => Some("done"),
-        Effect::FinalizeUpgrade => Some("finalized"),
-        Effect::Rollback => Some("rolled back"),
-        _ => None,
-    }
 }

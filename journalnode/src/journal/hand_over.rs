@@ -77,7 +77,7 @@ impl Journal {
         let mut journal = Self::unread(id, directory, disk, fetcher, options, hints);
         journal.state_mut().replace_with(state);
         *journal.owner.get_mut() = Owner::Serving(Box::new(storage));
-        journal.writer_state.out_of_step.store(passed.out_of_step, Relaxed);
+        journal.out_of_step.store(passed.out_of_step, Relaxed);
         journal.writer_watch().resume(passed.left_whole, Instant::now());
         journal.note_change();
         journal.publish_progress();
@@ -133,7 +133,7 @@ impl FrozenJournal<'_> {
             directory: self.journal.files.root().to_owned(),
             segment: memory.open.zip(place).map(passed_segment),
             memory,
-            out_of_step: self.journal.writer_state.out_of_step.load(Relaxed),
+            out_of_step: self.journal.out_of_step.load(Relaxed),
             left_whole: self.journal.writer_watch().left_whole(),
             lock,
         }))

@@ -22,7 +22,7 @@ use hadoop_common::mutant;
 use tokio::sync::{Mutex, MutexGuard, watch};
 use tracing::error;
 use waiting::Waiting;
-use writer::WriterState;
+use writer::WriterWatch;
 
 use crate::engine;
 use crate::engine::cache::EditsCache;
@@ -61,7 +61,9 @@ pub struct Journal {
     known_changes: std::sync::Mutex<[Option<SystemTime>; 2]>,
     owner: Mutex<Owner>,
     waiting: Waiting,
-    writer_state: WriterState,
+    writer_watch: std::sync::Mutex<WriterWatch>,
+    /// Whether the writer continues without this node.
+    out_of_step: AtomicBool,
     metrics: JournalMetrics,
     fetcher: Arc<SegmentFetcher>,
     options: JournalOptions,
@@ -136,7 +138,8 @@ impl Journal {
             known_changes: std::sync::Mutex::default(),
             owner: Mutex::new(Owner::Unread),
             waiting: Waiting::default(),
-            writer_state: WriterState::new(),
+            writer_watch: std::sync::Mutex::new(WriterWatch::new(Instant::now())),
+            out_of_step: AtomicBool::new(false),
             metrics: JournalMetrics::default(),
             fetcher,
             options: options.clone(),
@@ -186,7 +189,7 @@ impl Journal {
         let rejoin = if status.is_formatted() { None } else { self.rejoin_progress() };
         JournalStatus {
             rejoin,
-            out_of_step: self.writer_state.out_of_step.load(Relaxed),
+            out_of_step: self.out_of_step.load(Relaxed),
             running: self.running(),
             queued_since: self.queued_since(),
             standing: self.writer_relation(),

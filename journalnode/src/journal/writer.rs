@@ -1,7 +1,6 @@
 use std::net::SocketAddr;
-use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use tracing::{info, warn};
@@ -22,21 +21,6 @@ pub struct Writer {
     pub since: SystemTime,
     /// The time of its latest request of any kind.
     pub last_request: SystemTime,
-}
-
-/// The state that a journal keeps about its writer.
-#[derive(Debug)]
-pub(super) struct WriterState {
-    pub(super) watch: Mutex<WriterWatch>,
-    /// The writer continues without this node.
-    pub(super) out_of_step: AtomicBool,
-}
-
-impl WriterState {
-    pub(super) fn new() -> Self {
-        let watch = Mutex::new(WriterWatch::new(Instant::now()));
-        Self { watch, out_of_step: AtomicBool::new(false) }
-    }
 }
 
 /// Follows the requests of the writers of one journal. A writer of lower epoch than another one
@@ -167,7 +151,7 @@ impl Journal {
             let state = self.state();
             (state.last_promised_epoch > Epoch(0), state.open.is_some())
         };
-        let left_out = self.writer_state.out_of_step.load(Relaxed);
+        let left_out = self.out_of_step.load(Relaxed);
         let watch = self.writer_watch();
         let (left_whole, silent_for) = (watch.left_whole(), watch.silent_for(Instant::now()));
         let signs = WriterSigns { had_writer, segment_open, left_whole, left_out, silent_for };
@@ -195,7 +179,7 @@ impl Journal {
     }
 
     pub(super) fn writer_watch(&self) -> MutexGuard<'_, WriterWatch> {
-        self.writer_state.watch.lock().unwrap_or_else(PoisonError::into_inner)
+        self.writer_watch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -306,16 +290,14 @@ impl Journal {
 
     pub(super) fn note_step(&self, effect: &Effect) {
         self.writer_watch().note(effect, Instant::now());
-        if matches!(effect, Effect::OpenSegment { .. })
-            && self.writer_state.out_of_step.swap(false, Relaxed)
-        {
+        if matches!(effect, Effect::OpenSegment { .. }) && self.out_of_step.swap(false, Relaxed) {
             info!(journal = %self.id, "in step again");
             self.record_event(HistoryKind::InStep, None);
         }
     }
 
     fn note_out_of_step(&self) {
-        if !self.writer_state.out_of_step.swap(true, Relaxed) {
+        if !self.out_of_step.swap(true, Relaxed) {
             warn!(journal = %self.id, "out of step: the writer continues without this node, which \
                 joins again at the next roll (hdfs dfsadmin -rollEdits), unless the line above names \
                 another remedy");

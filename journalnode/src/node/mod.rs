@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use thiserror::Error;
@@ -162,15 +162,16 @@ impl JournalNode {
 
     /// Returns the journals loaded so far, by name.
     pub fn loaded(&self) -> Vec<Arc<Journal>> {
-        let journals = self.journals.lock().unwrap_or_else(PoisonError::into_inner);
-        journals.values().filter_map(|place| place.journal.get().cloned()).collect()
+        self.places().values().filter_map(|place| place.journal.get().cloned()).collect()
     }
 
     /// Returns the journals that could not be loaded when they were last asked for, with the
     /// reasons.
     pub fn failed(&self) -> Vec<(JournalId, String)> {
-        let journals = self.journals.lock().unwrap_or_else(PoisonError::into_inner);
-        journals.iter().filter_map(|(id, place)| Some((id.clone(), place.failure()?))).collect()
+        self.places()
+            .iter()
+            .filter_map(|(id, place)| Some((id.clone(), place.failure()?)))
+            .collect()
     }
 
     /// Returns the relation to its writer of a journal that has one, but has had no request yet.
@@ -219,8 +220,7 @@ impl JournalNode {
         self.share_disk(&journal);
         let journal = OnceCell::new_with(Some(Arc::new(journal)));
         let place = Place { journal, ..Place::default() };
-        let mut journals = self.journals.lock().unwrap_or_else(PoisonError::into_inner);
-        journals.insert(id, Arc::new(place));
+        self.places().insert(id, Arc::new(place));
         Ok(())
     }
 
@@ -265,9 +265,12 @@ impl JournalNode {
         journal
     }
 
+    fn places(&self) -> MutexGuard<'_, BTreeMap<JournalId, Arc<Place>>> {
+        self.journals.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn loaded_journal(&self, id: &JournalId) -> Option<Arc<Journal>> {
-        let journals = self.journals.lock().unwrap_or_else(PoisonError::into_inner);
-        journals.get(id)?.journal.get().cloned()
+        self.places().get(id)?.journal.get().cloned()
     }
 
     async fn load(&self, id: JournalId, base: PathBuf) -> Result<Arc<Journal>, NodeError> {
@@ -310,7 +313,7 @@ impl JournalNode {
 
     /// Returns the place of a journal, shared by all callers that wait for it to load.
     fn place(&self, id: &JournalId) -> Result<Arc<Place>, NodeError> {
-        let mut journals = self.journals.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut journals = self.places();
         if let Some(place) = journals.get(id) {
             return Ok(Arc::clone(place));
         }
