@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use super::disk::{Disk, DiskError, DiskFile, EntryKind, OpenMode};
+use super::disk::{Disk, DiskError, DiskFile, EntryKind, OpenMode, if_found};
 use super::error::StorageError;
 use super::layout::{Layout, with_suffix};
 use super::{layout, paxos_file};
@@ -140,7 +140,7 @@ fn log(result: Result<(), DiskError>, path: &Path) -> bool {
         Ok(()) => tracing::info!(path = %path.display(), "purged"),
         Err(error) => tracing::warn!(%error, "could not purge"),
     }
-    result.map_or_else(|error| error.is_not_found(), |()| true)
+    if_found(result).is_ok()
 }
 
 /// Renames every segment that starts at `from` or later to `.trash`. Refused, before anything
@@ -187,10 +187,7 @@ fn keep_aside(disk: &dyn Disk, layout: &Layout, bad: &Path) -> Result<(), DiskEr
         return Ok(());
     }
     let aside = with_suffix(bad, SUFFIX);
-    match disk.remove_file(&aside) {
-        Err(error) if !error.is_not_found() => return Err(error),
-        _ => {}
-    }
+    if_found(disk.remove_file(&aside))?;
     if disk.hard_link(bad, &aside).is_err() {
         disk.rename(bad, &aside)?;
     }

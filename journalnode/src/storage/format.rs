@@ -4,7 +4,7 @@
 
 use std::time::SystemTime;
 
-use super::disk::{Disk, DiskError, EntryKind};
+use super::disk::{Disk, DiskError, EntryKind, if_found};
 use super::error::StorageError;
 use super::layout::{COMMITTED_TXID, LAST_PROMISED_EPOCH, Layout, VERSION};
 use super::small_files::{BestEffortLong, PersistentLong};
@@ -39,25 +39,19 @@ pub(super) fn start_empty(
 
 /// Refuses to format over existing files, as a NameNode expects unless it forces the format.
 pub(super) fn check_empty(disk: &dyn Disk, layout: &Layout) -> Result<(), StorageError> {
-    match disk.read_dir(&layout.current) {
-        Err(error) if error.is_not_found() => Ok(()),
-        entries if entries.as_ref().is_ok_and(Vec::is_empty) => Ok(()),
-        entries => {
-            entries?;
-            let reason = "Can't format the storage directory because the current directory \
-                          is not empty.";
-            Err(StorageError::inconsistent(&layout.root, reason))
-        }
+    if if_found(disk.read_dir(&layout.current))?.is_none_or(|entries| entries.is_empty()) {
+        return Ok(());
     }
+    let reason = "Can't format the storage directory because the current directory is not empty.";
+    Err(StorageError::inconsistent(&layout.root, reason))
 }
 
 fn clear(disk: &dyn Disk, layout: &Layout) -> Result<(), DiskError> {
     if disk.kind(&layout.current)? != Some(EntryKind::Directory) {
         return Ok(());
     }
-    match disk.remove_file(&layout.current.join(VERSION)) {
-        Err(error) if error.is_not_found() => {}
-        removed => removed.and_then(|()| disk.sync_dir(&layout.current))?,
+    if if_found(disk.remove_file(&layout.current.join(VERSION)))?.is_some() {
+        disk.sync_dir(&layout.current)?;
     }
     disk.remove_dir_all(&layout.current)
 }

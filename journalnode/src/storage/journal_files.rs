@@ -3,7 +3,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use super::disk::{Disk, DiskError, DiskFile, EntryKind, OpenMode};
+use super::disk::{Disk, DiskError, DiskFile, EntryKind, OpenMode, if_found};
 use super::error::StorageError;
 use super::layout::{Layout, VERSION};
 use super::small_files::sync_parent;
@@ -195,10 +195,8 @@ impl JournalFiles {
 
     /// Removes a fetched segment that is not wanted.
     pub fn remove_synced(&self, file: SegmentFile) -> Result<(), StorageError> {
-        match self.disk.remove_file(&self.layout.synced(file)) {
-            Err(error) if error.is_not_found() => Ok(()),
-            removed => Ok(removed?),
-        }
+        if_found(self.disk.remove_file(&self.layout.synced(file)))?;
+        Ok(())
     }
 
     /// Creates, or empties, the file that a peer's copy of a damaged segment is fetched into.
@@ -236,10 +234,7 @@ impl JournalFiles {
     pub fn remove_copies(&self, file: SegmentFile, peers: usize) -> Result<(), StorageError> {
         let copies = (0..peers).map(|peer| self.layout.copy(file, peer));
         for path in copies.chain([self.layout.good_copy(file)]) {
-            match self.disk.remove_file(&path) {
-                Err(error) if !error.is_not_found() => return Err(error.into()),
-                _ => {}
-            }
+            if_found(self.disk.remove_file(&path))?;
         }
         Ok(())
     }

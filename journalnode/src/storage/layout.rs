@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::disk::{Disk, DiskError};
+use super::disk::{Disk, DiskError, if_found};
 use crate::types::{Epoch, SegmentFile, TxId};
 
 /// The paths of one journal's files (`Storage.StorageDirectory`, `JNStorage`).
@@ -164,10 +164,7 @@ pub(super) fn name_of(
     if disk.kind(&layout.current.join(&usual))?.is_some() {
         return Ok(usual);
     }
-    let entries = match disk.read_dir(&layout.current) {
-        Err(error) if error.is_not_found() => Vec::new(),
-        entries => entries?,
-    };
+    let entries = if_found(disk.read_dir(&layout.current))?.unwrap_or_default();
     let found = entries.into_iter().find(|entry| segment(&entry.name) == Some(file));
     Ok(found.map_or(usual, |entry| entry.name))
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hadoop_proto::qjournal::{PersistedRecoveryPaxosData, SegmentStateProto};
 use hadoop_proto::{Bytes, Message, decode};
 
-use super::disk::{Disk, OpenMode};
+use super::disk::Disk;
 use super::error::StorageError;
 use super::layout::Layout;
 use super::{layout, small_files};
@@ -21,11 +21,7 @@ pub(super) fn read(
     first: TxId,
 ) -> Result<Option<PaxosRecord>, StorageError> {
     let path = layout.paxos_record(first);
-    let content = match disk.open(&path, OpenMode::Read) {
-        Ok(file) => file.read_to_limit(PAXOS_LIMIT_BYTES)?,
-        Err(error) if error.is_not_found() => return Ok(None),
-        Err(error) => return Err(error.into()),
-    };
+    let Some(content) = small_files::read(disk, &path, PAXOS_LIMIT_BYTES)? else { return Ok(None) };
     if content.is_empty() {
         return Err(bad_record(first));
     }
@@ -100,7 +96,7 @@ pub(super) fn encode(record: &PaxosRecord) -> Vec<u8> {
 
 /// Decodes the record in front of the text; the text is not read.
 pub(super) fn parse(mut content: Bytes) -> Result<PaxosRecord, String> {
-    let len = prost_length(&mut content)?;
+    let len = prost::decode_length_delimiter(&mut content).map_err(|error| error.to_string())?;
     if len > content.len() {
         return Err("is cut off".to_owned());
     }
@@ -113,10 +109,6 @@ pub(super) fn parse(mut content: Bytes) -> Result<PaxosRecord, String> {
         in_progress: state.is_in_progress,
     };
     Ok(PaxosRecord { segment, accepted_in: Epoch(message.accepted_in_epoch as i64) })
-}
-
-fn prost_length(content: &mut Bytes) -> Result<usize, String> {
-    prost::decode_length_delimiter(content).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use std::path::Path;
 
 use hadoop_common::mutant;
 
-use super::disk::{Disk, DiskError, OpenMode};
+use super::disk::{Disk, DiskError, OpenMode, if_found};
 use super::error::StorageError;
 use super::layout::{LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH, Layout, VERSION, with_suffix};
 use super::segment_writer::{LONGEST_PADDING_BYTES, UNSYNCED_LIMIT_BYTES, copy_content};
@@ -55,10 +55,7 @@ pub(super) fn settle(
 /// Returns the segments with an accepted recovery. If there are none, the directory is created
 /// again: a record whose removal was lost must not come back.
 fn settle_records(disk: &dyn Disk, layout: &Layout) -> Result<BTreeSet<TxId>, DiskError> {
-    let entries = match disk.read_dir(&layout.paxos) {
-        Err(error) if error.is_not_found() => return Ok(BTreeSet::new()),
-        entries => entries?,
-    };
+    let Some(entries) = if_found(disk.read_dir(&layout.paxos))? else { return Ok(BTreeSet::new()) };
     if entries.is_empty() {
         disk.remove_dir_all(&layout.paxos)?;
         disk.create_dir(&layout.paxos)?;
@@ -73,11 +70,8 @@ fn settle_records(disk: &dyn Disk, layout: &Layout) -> Result<BTreeSet<TxId>, Di
 
 /// Replaces a small file by itself, if it is there.
 fn renew_small(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
-    match disk.open(path, OpenMode::Read) {
-        Ok(file) => small_files::replace(disk, path, &file.read_to_limit(SMALL_FILE_LIMIT_BYTES)?),
-        Err(error) if error.is_not_found() => Ok(()),
-        Err(error) => Err(error),
-    }
+    let content = small_files::read(disk, path, SMALL_FILE_LIMIT_BYTES)?;
+    content.map_or(Ok(()), |content| small_files::replace(disk, path, &content))
 }
 
 /// Replaces a segment by a copy, name and content: the accepted recovery says that it is this

@@ -6,10 +6,20 @@ use std::path::{Path, PathBuf};
 
 use hadoop_common::mutant;
 
-use super::disk::{Disk, DiskError, DiskFile, OpenMode};
+use super::disk::{Disk, DiskError, DiskFile, OpenMode, if_found};
 use super::error::StorageError;
 use super::layout::with_suffix;
 use crate::types::TxId;
+
+/// Reads at most `limit_bytes` of a file; `None` if it does not exist.
+pub(super) fn read(
+    disk: &dyn Disk,
+    path: &Path,
+    limit_bytes: usize,
+) -> Result<Option<Vec<u8>>, DiskError> {
+    let file = if_found(disk.open(path, OpenMode::Read))?;
+    file.map(|file| file.read_to_limit(limit_bytes)).transpose()
+}
 
 /// Replaces `path`. When it returns, content and name are durable.
 pub(super) fn replace(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<(), DiskError> {
@@ -50,11 +60,10 @@ pub(super) struct PersistentLong {
 impl PersistentLong {
     /// Reads the file; a missing one means 0.
     pub(super) fn load(disk: &dyn Disk, path: PathBuf) -> Result<Self, StorageError> {
-        let value = match disk.open(&path, OpenMode::Read) {
-            Ok(file) => parse(&file.read_to_limit(LINE_LIMIT_BYTES)?)
+        let value = match read(disk, &path, LINE_LIMIT_BYTES)? {
+            Some(content) => parse(&content)
                 .ok_or_else(|| StorageError::corrupt(&path, "does not begin with a number"))?,
-            Err(error) if error.is_not_found() => 0,
-            Err(error) => return Err(error.into()),
+            None => 0,
         };
         Ok(Self { path, known: Some(value) })
     }
@@ -145,11 +154,7 @@ impl BestEffortLong {
 
     /// Reads the file; a missing or an empty one means none.
     pub(super) fn read(&self, disk: &dyn Disk) -> Result<Option<TxId>, StorageError> {
-        let content = match disk.open(&self.path, OpenMode::Read) {
-            Ok(file) => file.read_to_limit(LONG_BYTES + 1)?,
-            Err(error) if error.is_not_found() => Vec::new(),
-            Err(error) => return Err(error.into()),
-        };
+        let content = read(disk, &self.path, LONG_BYTES + 1)?.unwrap_or_default();
         match <[u8; LONG_BYTES]>::try_from(content.as_slice()) {
             Ok(value) => Ok(TxId::from_java(i64::from_be_bytes(value))),
             Err(_) if content.is_empty() => Ok(None),
@@ -172,11 +177,10 @@ impl BestEffortLong {
 
     /// Opens the file, unless it is missing or empty.
     fn open_whole(&self, disk: &dyn Disk) -> Result<Option<Box<dyn DiskFile>>, DiskError> {
-        match disk.open(&self.path, OpenMode::Update) {
-            Ok(file) => Ok((file.len_bytes()? != 0).then_some(file)),
-            Err(error) if error.is_not_found() => Ok(None),
-            Err(error) => Err(error),
-        }
+        let Some(file) = if_found(disk.open(&self.path, OpenMode::Update))? else {
+            return Ok(None);
+        };
+        Ok((file.len_bytes()? != 0).then_some(file))
     }
 
     /// Writes a value again whose file was deleted. Answers false if it was not.

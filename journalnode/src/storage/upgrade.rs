@@ -8,7 +8,7 @@
 use std::path::Path;
 use std::time::SystemTime;
 
-use super::disk::{Disk, DiskError, EntryKind};
+use super::disk::{Disk, DiskError, EntryKind, if_found};
 use super::error::StorageError;
 use super::layout::{COMMITTED_TXID, LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH, Layout};
 use super::small_files::{BestEffortLong, PersistentLong};
@@ -271,11 +271,8 @@ fn take(disk: &dyn Disk, layout: &Layout, step: Step) -> Result<(), StorageError
 }
 
 /// Removes a directory, if it exists.
-pub(super) fn remove_if_there(disk: &dyn Disk, path: &std::path::Path) -> Result<(), DiskError> {
-    match disk.remove_dir_all(path) {
-        Err(error) if error.is_not_found() => Ok(()),
-        removed => removed,
-    }
+pub(super) fn remove_if_there(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
+    if_found(disk.remove_dir_all(path)).map(drop)
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@
 //! away: then the node rejoins the quorum like an empty one.
 
 use super::JournalStorage;
-use crate::storage::disk::{DiskError, OpenMode};
+use crate::storage::disk::{DiskError, OpenMode, if_found};
 use crate::storage::error::StorageError;
 use crate::storage::layout::{self, COMMITTED_TXID, LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH};
 use crate::storage::layout::{PAXOS, VERSION};
@@ -68,10 +68,8 @@ impl JournalStorage {
     /// Whether `current` is the directory that this process has opened or created.
     fn is_same_directory(&self) -> Result<bool, DiskError> {
         let Some(known) = &self.current else { return Ok(false) };
-        match self.disk.open(&self.layout.current, OpenMode::Read) {
-            Err(error) if error.is_not_found() => Ok(false),
-            there => Ok(there?.is_same(known.as_ref())),
-        }
+        let there = if_found(self.disk.open(&self.layout.current, OpenMode::Read))?;
+        Ok(there.is_some_and(|there| there.is_same(known.as_ref())))
     }
 
     /// Whether there is a VERSION; `None` if it is not the known one.
