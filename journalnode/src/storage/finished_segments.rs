@@ -175,7 +175,7 @@ pub(super) fn replace(
     if disk.kind(&good)?.is_none() {
         return Err(StorageError::IllegalState(format!("no good copy of {file} is at hand")));
     }
-    let bad = layout.current.join(layout::name_of(disk, layout, file)?);
+    let bad = layout::path_of(disk, layout, file)?;
     keep_aside(disk, layout, &bad)?;
     disk.rename(&good, &bad)?;
     Ok(disk.sync_dir(&layout.current)?)

@@ -66,18 +66,12 @@ pub(super) fn rejoin(
     PersistentLong::load(disk, layout.current.join(LAST_PROMISED_EPOCH))?
         .set(disk, request.promised.0)?;
     BestEffortLong::new(layout.current.join(COMMITTED_TXID)).set(disk, request.committed_txid)?;
-    link_segments(disk, layout, request)?;
-    disk.sync_dir(&layout.current)?;
-    version_file::write(disk, &layout.version(), &request.namespace, (options.now)())?;
-    Ok(())
-}
-
-/// Links the fetched segments instead of moving them: a crash before VERSION leaves them to be used
-/// again.
-fn link_segments(disk: &dyn Disk, layout: &Layout, request: &Rejoin) -> Result<(), DiskError> {
+    // Linked, not moved: a crash before VERSION leaves the fetched segments to be used again.
     for file in &request.segments {
         disk.hard_link(&layout.synced(*file), &layout.segment(*file))?;
     }
+    disk.sync_dir(&layout.current)?;
+    version_file::write(disk, &layout.version(), &request.namespace, (options.now)())?;
     Ok(())
 }
 

@@ -114,10 +114,7 @@ impl JournalFiles {
 
     fn target_path(&self, target: ScanTarget) -> Result<PathBuf, DiskError> {
         match target {
-            ScanTarget::Segment(file) => {
-                let name = layout::name_of(self.disk.as_ref(), &self.layout, file)?;
-                Ok(self.layout.current.join(name))
-            }
+            ScanTarget::Segment(file) => layout::path_of(self.disk.as_ref(), &self.layout, file),
             ScanTarget::Download { first, epoch } => Ok(self.layout.download(first, epoch)),
         }
     }
@@ -286,8 +283,7 @@ impl JournalFiles {
         segment: SegmentFile,
         hint: Option<Position>,
     ) -> Result<Position, StorageError> {
-        let name = layout::name_of(self.disk.as_ref(), &self.layout, segment)?;
-        let path = self.layout.current.join(name);
+        let path = layout::path_of(self.disk.as_ref(), &self.layout, segment)?;
         let file = self.disk.open(&path, OpenMode::Read)?;
         let last = segment.last.map_or(query.up_to, |last| last.min(query.up_to));
         let read = reader.read(file.as_ref(), segment.first, last, hint);

@@ -139,7 +139,7 @@ impl JournalStorage {
         open: Option<&ExportedSegment>,
     ) -> Result<(Self, Contents), StorageError> {
         let layout = Arc::new(Layout::new(root));
-        let lock = adopt(disk.as_ref(), &layout, shared_lock)?;
+        let lock = require_held(disk.adopt_lock(&layout.lock(), shared_lock)?, &layout)?;
         let info = match upgrade::is_formatted(disk.as_ref(), &layout)? {
             true => Some(version_file::read(disk.as_ref(), &layout.root, &layout.version())?),
             false => None,
@@ -418,8 +418,7 @@ impl JournalStorage {
     }
 
     fn move_aside(&mut self, file: SegmentFile, suffix: &str) -> Result<(), StorageError> {
-        let name = layout::name_of(self.disk.as_ref(), &self.layout, file)?;
-        let from = self.layout.current.join(name);
+        let from = layout::path_of(self.disk.as_ref(), &self.layout, file)?;
         Ok(self.rename_in_current(&from, &with_suffix(&from, suffix))?)
     }
 
@@ -490,22 +489,12 @@ fn load_epochs(
 }
 
 /// Takes the lock of a directory that exists.
-pub(super) fn lock(disk: &dyn Disk, layout: &Layout) -> Result<Box<dyn HeldLock>, StorageError> {
-    match disk.lock(&layout.lock(), &owner())? {
-        LockAttempt::Held(lock) => Ok(lock),
-        LockAttempt::Busy { owner } => {
-            Err(StorageError::Locked { directory: layout.root.clone(), owner })
-        }
-    }
+fn lock(disk: &dyn Disk, layout: &Layout) -> Result<Box<dyn HeldLock>, StorageError> {
+    require_held(disk.lock(&layout.lock(), &owner())?, layout)
 }
 
-/// Takes over the lock of another process.
-pub(super) fn adopt(
-    disk: &dyn Disk,
-    layout: &Layout,
-    shared: OwnedFd,
-) -> Result<Box<dyn HeldLock>, StorageError> {
-    match disk.adopt_lock(&layout.lock(), shared)? {
+fn require_held(attempt: LockAttempt, layout: &Layout) -> Result<Box<dyn HeldLock>, StorageError> {
+    match attempt {
         LockAttempt::Held(lock) => Ok(lock),
         LockAttempt::Busy { owner } => {
             Err(StorageError::Locked { directory: layout.root.clone(), owner })

@@ -154,6 +154,15 @@ pub(super) fn segments(
     }
 }
 
+/// Returns the path under which a segment is there.
+pub(super) fn path_of(
+    disk: &dyn Disk,
+    layout: &Layout,
+    file: SegmentFile,
+) -> Result<PathBuf, DiskError> {
+    Ok(layout.current.join(name_of(disk, layout, file)?))
+}
+
 /// Returns the name under which a segment is there, which may have fewer or more than 19 digits.
 pub(super) fn name_of(
     disk: &dyn Disk,

@@ -36,8 +36,7 @@ pub(super) fn settle(
     let renamed = !mutant::is("trust-a-name-after-a-failed-sync");
     let recovered = if renamed { settle_records(disk, layout)? } else { BTreeSet::new() };
     for file in segments {
-        let path =
-            || Ok::<_, DiskError>(layout.current.join(layout::name_of(disk, layout, *file)?));
+        let path = || layout::path_of(disk, layout, *file);
         if recovered.contains(&file.first) {
             renew_segment(disk, &path()?)?;
         } else if file.is_in_progress() && !mutant::is("vouch-for-the-page-cache") {

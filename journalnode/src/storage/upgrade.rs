@@ -197,14 +197,13 @@ pub(super) fn is_formatted(disk: &dyn Disk, layout: &Layout) -> Result<bool, Sto
 }
 
 fn analyse(disk: &dyn Disk, layout: &Layout) -> Result<Step, StorageError> {
-    let exists = |path: &std::path::Path| Ok::<_, DiskError>(disk.kind(path)?.is_some());
     let presence = Presence {
-        version: exists(&layout.version())?,
-        previous: exists(&layout.previous)?,
-        previous_tmp: exists(&layout.previous_tmp())?,
-        removed_tmp: exists(&layout.removed_tmp())?,
-        finalized_tmp: exists(&layout.finalized_tmp())?,
-        checkpoint_tmp: exists(&layout.last_checkpoint_tmp())?,
+        version: exists(disk, &layout.version())?,
+        previous: exists(disk, &layout.previous)?,
+        previous_tmp: exists(disk, &layout.previous_tmp())?,
+        removed_tmp: exists(disk, &layout.removed_tmp())?,
+        finalized_tmp: exists(disk, &layout.finalized_tmp())?,
+        checkpoint_tmp: exists(disk, &layout.last_checkpoint_tmp())?,
     };
     presence.step().map_err(|reason| StorageError::inconsistent(&layout.root, reason))
 }

@@ -30,9 +30,7 @@ pub(super) fn read(disk: &dyn Disk, root: &Path, path: &Path) -> Result<StorageI
 
 /// Decodes the content of a VERSION file. The paths are for messages.
 pub(super) fn parse(content: &[u8], root: &Path, path: &Path) -> Result<StorageInfo, StorageError> {
-    let properties =
-        properties::parse(content).map_err(|e| StorageError::corrupt(path, e.to_string()))?;
-    decode(&Properties { properties, root, path })
+    decode(&Properties::parse(content, root, path)?)
 }
 
 /// Puts the cluster id, which VERSION may lack, back from another VERSION of the same namespace: of
@@ -49,9 +47,7 @@ pub(super) fn restore_cluster_id(
         read => read?,
     };
     let content = disk.open(from, OpenMode::Read)?.read_to_limit(VERSION_LIMIT_BYTES)?;
-    let properties =
-        properties::parse(&content).map_err(|e| StorageError::corrupt(from, e.to_string()))?;
-    let there = Properties { properties, root, path: from };
+    let there = Properties::parse(&content, root, from)?;
     let refused = |reason: String| Err(StorageError::corrupt(from, reason));
     let namespace_id: i32 = there.number("namespaceID")?;
     if namespace_id != info.namespace_id {
@@ -101,7 +97,13 @@ struct Properties<'a> {
     path: &'a Path,
 }
 
-impl Properties<'_> {
+impl<'a> Properties<'a> {
+    fn parse(content: &[u8], root: &'a Path, path: &'a Path) -> Result<Self, StorageError> {
+        let properties =
+            properties::parse(content).map_err(|e| StorageError::corrupt(path, e.to_string()))?;
+        Ok(Self { properties, root, path })
+    }
+
     fn text(&self, key: &str) -> Result<&str, StorageError> {
         self.properties.get(key).map(String::as_str).ok_or_else(|| {
             StorageError::inconsistent(self.root, format!("file VERSION has {key} missing."))

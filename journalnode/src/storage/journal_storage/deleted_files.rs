@@ -110,8 +110,7 @@ impl JournalStorage {
             return Ok(true);
         }
         let Some(newest) = newest else { return Ok(false) };
-        let name = layout::name_of(disk, &self.layout, newest)?;
-        Ok(disk.kind(&self.layout.current.join(name))?.is_some())
+        Ok(disk.kind(&layout::path_of(disk, &self.layout, newest)?)?.is_some())
     }
 
     /// Writes the accepted recoveries again that were deleted.
