@@ -23,7 +23,7 @@ pub enum Record {
     Damage {
         /// Its first byte.
         offset: u64,
-        /// The offset of the next operation; `None` if none follows, or [none is looked
+        /// The offset of the next operation; `None` if none follows, or [none is searched
         /// for](Records::until_damage).
         resumes_at: Option<u64>,
         /// The kind of damage.
@@ -80,7 +80,7 @@ pub enum HeaderFault {
     NotFramed(LayoutVersion),
 }
 
-/// The records of an edits file in order: all of them, where [`scan`](super::scan) only looks
+/// The records of an edits file in order: all of them, where [`scan`](super::scan) only searches
 /// for the last transaction.
 pub struct Records<'a, S: ReadAt + ?Sized> {
     window: Window<'a, S>,
@@ -115,7 +115,7 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
 
     /// Ends with the first damage. What a daemon reads by itself must not cost more the worse it
     /// is: each byte behind the damage may claim an operation of 50 MB, whose checksum would have
-    /// to be looked at.
+    /// to be computed.
     pub fn until_damage(mut self) -> Self {
         self.until_damage = true;
         self

@@ -211,7 +211,7 @@ pub struct Contents {
 /// The outcome of an [`Effect`](super::Effect) that became durable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// Done, as the effect says.
+    /// The effect is done.
     Done,
     /// A batch was appended; writing and syncing it took this long.
     Synced(Duration),

@@ -4,7 +4,7 @@ use thiserror::Error;
 
 use crate::types::{Epoch, SegmentFile, SegmentState, TxId};
 
-/// The protocol says no. Each maps to the one exception class that Java throws there, and
+/// A refusal of the protocol. Each maps to the one exception class that Java throws there, and
 /// keeps the parts of its text that Hadoop's tools and tests look for.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum Refusal {

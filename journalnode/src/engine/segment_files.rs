@@ -41,7 +41,7 @@ impl SegmentFiles {
     }
 
     /// Returns, in order, at least the segments that start or end at `txid` or later, and all in
-    /// progress: their names do not say where they end.
+    /// progress: their names do not show where they end.
     pub fn not_before(&self, txid: TxId) -> impl Iterator<Item = SegmentFile> + '_ {
         let from = self.disjoint_from(txid).next().map_or(txid, |file| file.first.min(txid));
         let from = SegmentFile::in_progress(from);

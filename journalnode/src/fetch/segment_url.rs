@@ -3,7 +3,7 @@ use url::Url;
 use crate::types::{StorageInfo, TxId};
 
 /// Returns the address of a segment on a peer (`GetJournalEditServlet.buildPath`): scheme and port
-/// as the peer says, the host as configured here, for the peer may know itself as `0.0.0.0`.
+/// as the peer reports, the host as configured here, for the peer may know itself as `0.0.0.0`.
 pub(crate) fn peer_segment_url(
     from_url: &str,
     host: &str,

@@ -58,7 +58,7 @@ impl Entries {
 
     /// Returns the state of a journal when it was last followed; `None` if it never was.
     pub(super) fn known(&self, journal: &JournalId) -> Result<Option<KnownJournal>, StoreError> {
-        self.message(&Keys::of(journal).known())
+        self.message(&Keys::new(journal).known())
     }
 
     pub(super) fn write_known(
@@ -66,12 +66,12 @@ impl Entries {
         journal: &JournalId,
         known: &KnownJournal,
     ) -> Result<(), StoreError> {
-        self.put(Keys::of(journal).known(), known.encode_to_vec())
+        self.put(Keys::new(journal).known(), known.encode_to_vec())
     }
 
     /// Forgets the files of a journal, not its history.
     pub(super) fn forget_files(&self, journal: &JournalId) -> Result<(), StoreError> {
-        let (from, to) = Keys::of(journal).files();
+        let (from, to) = Keys::new(journal).files();
         let mut batch = Batch::default();
         batch.remove_range(from, to);
         self.0.write(batch)
@@ -152,7 +152,7 @@ pub(super) struct KnownJournal {
 }
 
 impl KnownJournal {
-    pub(super) fn of(namespace: &StorageInfo) -> Self {
+    pub(super) fn new(namespace: &StorageInfo) -> Self {
         Self { namespace_id: namespace.namespace_id, cluster_id: namespace.cluster_id.clone() }
     }
 }

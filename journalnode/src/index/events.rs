@@ -21,11 +21,11 @@ impl Entries {
         journal: &JournalId,
         events: &[HistoryEvent],
     ) -> Result<(), StoreError> {
-        let (keys, mut batch) = (Keys::of(journal), Batch::default());
+        let (keys, mut batch) = (Keys::new(journal), Batch::default());
         let (from, to) = keys.events();
         let first = self.next_seq(&keys)?;
         for (seq, event) in (first..).zip(events) {
-            batch.put(keys.event(seq), StoredEvent::of(event).encode_to_vec());
+            batch.put(keys.event(seq), StoredEvent::new(event).encode_to_vec());
         }
         let next = first + events.len() as u64;
         let oldest = self.0.range(&from, &to, 1)?;
@@ -42,7 +42,7 @@ impl Entries {
         journal: &JournalId,
         query: HistoryQuery,
     ) -> Result<Vec<HistoryEvent>, StoreError> {
-        let keys = Keys::of(journal);
+        let keys = Keys::new(journal);
         let from = match query.after {
             Some(after) => after.saturating_add(1),
             None => self.next_seq(&keys)?.saturating_sub(query.limit as u64),
@@ -81,7 +81,7 @@ pub(super) struct StoredEvent {
 }
 
 impl StoredEvent {
-    pub(super) fn of(event: &HistoryEvent) -> Self {
+    pub(super) fn new(event: &HistoryEvent) -> Self {
         use HistoryKind as K;
         let base = Self { at_ms: to_millis(event.at), peer: event.peer.clone(), ..Self::default() };
         match event.what.clone() {
@@ -234,7 +234,7 @@ mod tests {
         for (what, peer) in kinds.into_iter().flat_map(|k| [(k.clone(), None), (k, Some(text()))]) {
             let at = UNIX_EPOCH + Duration::from_millis(1_700_000_000_123);
             let event = HistoryEvent { seq: 8, at, journal: journal.clone(), what, peer };
-            let bytes = StoredEvent::of(&event).encode_to_vec();
+            let bytes = StoredEvent::new(&event).encode_to_vec();
             let stored = StoredEvent::decode(bytes.as_slice()).unwrap();
             assert_eq!(stored.event(8, &journal), Some(event));
         }

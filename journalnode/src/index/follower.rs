@@ -129,7 +129,7 @@ impl Idleness {
 /// The longest time spent on finished segments before everything else is checked again.
 const TURN: Duration = Duration::from_secs(1);
 
-/// Looks at all journals, again and again. Blocking.
+/// Checks all journals, again and again. Blocking.
 #[derive(Debug)]
 struct IndexLoop {
     journals: Arc<dyn Journals>,
@@ -142,7 +142,7 @@ struct IndexLoop {
 }
 
 impl IndexLoop {
-    /// Looks once. Whether there is more to do at once.
+    /// Checks once. Returns whether there is more to do at once.
     fn update(&mut self) -> bool {
         let Some(entries) = self.store.entries() else { return false };
         let updated = self.follow(&entries);
@@ -222,7 +222,7 @@ impl IndexLoop {
         let Some(namespace) = journal.namespace() else { return Ok(()) };
         if !self.followed.contains_key(journal.id()) {
             let context = IndexContext { shared: &self.shared, entries, pace: &self.pace };
-            let namespace = KnownJournal::of(&namespace);
+            let namespace = KnownJournal::new(&namespace);
             let followed = IndexedJournal::begin(context, journal, &namespace, waiting)?;
             self.followed.insert(journal.id().clone(), followed);
         }

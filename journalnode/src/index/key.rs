@@ -33,7 +33,7 @@ pub(super) struct Keys(Vec<u8>);
 pub(super) type KeyRange = (Vec<u8>, Vec<u8>);
 
 impl Keys {
-    pub(super) fn of(journal: &JournalId) -> Self {
+    pub(super) fn new(journal: &JournalId) -> Self {
         let name = journal.as_str().as_bytes();
         // An id has at most 255 bytes.
         let len = u8::try_from(name.len()).unwrap_or(u8::MAX);
@@ -119,7 +119,7 @@ pub(super) fn journal(key: &[u8]) -> Option<(JournalId, Vec<u8>)> {
     let (len, rest) = key.get(1..)?.split_first()?;
     let name = rest.get(..usize::from(*len))?;
     let id = JournalId::new(std::str::from_utf8(name).ok()?).ok()?;
-    let (_, next) = between(&Keys::of(&id).0);
+    let (_, next) = between(&Keys::new(&id).0);
     Some((id, next))
 }
 
@@ -175,7 +175,7 @@ mod tests {
     use super::*;
 
     fn keys(name: &str) -> Keys {
-        Keys::of(&JournalId::new(name).unwrap())
+        Keys::new(&JournalId::new(name).unwrap())
     }
 
     #[test]
@@ -214,10 +214,10 @@ mod tests {
     #[test]
     fn a_key_names_its_journal() {
         let id = JournalId::new("nsd1907").unwrap();
-        let key = Keys::of(&id).position(TxId(1), TxId(2));
+        let key = Keys::new(&id).position(TxId(1), TxId(2));
         let (found, next) = journal(&key).unwrap();
         assert_eq!(found, id);
-        assert!(next > key && !next.starts_with(&Keys::of(&id).0));
+        assert!(next > key && !next.starts_with(&Keys::new(&id).0));
         assert_eq!((journal(&[1]), journal(&[1, 9, b'x'])), (None, None));
     }
 

@@ -22,7 +22,7 @@ impl Entries {
         journal: &JournalId,
         txid: TxId,
     ) -> Result<Option<Position>, StoreError> {
-        let keys = Keys::of(journal);
+        let keys = Keys::new(journal);
         let newest = self.0.last(&keys.first_position(), &keys.position(txid, HIGHEST))?;
         let Some((segment, _)) = newest.and_then(|(key, _)| key::position(&key)) else {
             return Ok(None);
@@ -37,7 +37,7 @@ impl Entries {
         segment: TxId,
         txid: TxId,
     ) -> Result<Option<Position>, StoreError> {
-        let keys = Keys::of(journal);
+        let keys = Keys::new(journal);
         let found = self.0.last(&keys.position(segment, LOWEST), &keys.position(segment, txid))?;
         Ok(found.and_then(|(key, offset)| {
             let (segment_first, txid) = key::position(&key)?;
@@ -53,7 +53,7 @@ impl Entries {
         positions: &[Position],
         checkpoint: Option<(TxId, Checkpoint)>,
     ) -> Result<(), StoreError> {
-        let (keys, mut batch) = (Keys::of(journal), Batch::default());
+        let (keys, mut batch) = (Keys::new(journal), Batch::default());
         for position in positions {
             let key = keys.position(position.segment_first, position.txid);
             batch.put(key, position.offset.to_be_bytes().to_vec());
@@ -72,7 +72,7 @@ impl Entries {
     ) -> Result<BTreeMap<TxId, Checkpoint>, StoreError> {
         let read =
             |key: &[u8], stored: StoredCheckpoint| Some((key::last_txid(key)?, stored.into()));
-        self.messages(Keys::of(journal).checkpoints(), usize::MAX, read)
+        self.messages(Keys::new(journal).checkpoints(), usize::MAX, read)
     }
 
     /// Forgets a segment in progress; its positions too, unless it was finished.
@@ -82,7 +82,7 @@ impl Entries {
         first: TxId,
         finished: bool,
     ) -> Result<(), StoreError> {
-        let (keys, mut batch) = (Keys::of(journal), Batch::default());
+        let (keys, mut batch) = (Keys::new(journal), Batch::default());
         batch.remove(keys.checkpoint(first));
         if !finished {
             let (from, to) = keys.positions_of(first);
@@ -96,7 +96,7 @@ impl Entries {
         &self,
         journal: &JournalId,
     ) -> Result<BTreeSet<SegmentFile>, StoreError> {
-        let (from, to) = Keys::of(journal).segments();
+        let (from, to) = Keys::new(journal).segments();
         let pairs = self.0.range(&from, &to, usize::MAX)?;
         Ok(pairs.iter().filter_map(|(key, _)| key::finished(key)).collect())
     }
@@ -108,11 +108,11 @@ impl Entries {
         segment: FinishedSegment,
         record: &SegmentRecord,
     ) -> Result<(), StoreError> {
-        let (keys, mut batch) = (Keys::of(journal), Batch::default());
+        let (keys, mut batch) = (Keys::new(journal), Batch::default());
         let file = SegmentFile::finalized(record.first, record.last);
         batch.put(keys.segment(file), segment.encode_to_vec());
         if self.0.value(&keys.record(file))?.is_none() {
-            batch.put(keys.record(file), StoredRecord::of(record).encode_to_vec());
+            batch.put(keys.record(file), StoredRecord::new(record).encode_to_vec());
         }
         self.0.write(batch)
     }
@@ -123,7 +123,7 @@ impl Entries {
         journal: &JournalId,
         files: &[SegmentFile],
     ) -> Result<(), StoreError> {
-        let (keys, mut batch) = (Keys::of(journal), Batch::default());
+        let (keys, mut batch) = (Keys::new(journal), Batch::default());
         for file in files {
             batch.remove(keys.segment(*file));
             batch.remove(keys.record(*file));
@@ -138,13 +138,13 @@ impl Entries {
         journal: &JournalId,
         file: SegmentFile,
     ) -> Result<Option<SegmentRecord>, StoreError> {
-        let stored = self.message::<StoredRecord>(&Keys::of(journal).record(file))?;
+        let stored = self.message::<StoredRecord>(&Keys::new(journal).record(file))?;
         Ok(stored.and_then(|stored| stored.record(file)))
     }
 
     pub(super) fn records(&self, journal: &JournalId) -> Result<Vec<SegmentRecord>, StoreError> {
         let read = |key: &[u8], stored: StoredRecord| stored.record(key::finished(key)?);
-        self.messages(Keys::of(journal).records(), usize::MAX, read)
+        self.messages(Keys::new(journal).records(), usize::MAX, read)
     }
 
     pub(super) fn write_record(
@@ -153,7 +153,7 @@ impl Entries {
         record: &SegmentRecord,
     ) -> Result<(), StoreError> {
         let file = SegmentFile::finalized(record.first, record.last);
-        self.put(Keys::of(journal).record(file), StoredRecord::of(record).encode_to_vec())
+        self.put(Keys::new(journal).record(file), StoredRecord::new(record).encode_to_vec())
     }
 }
 
@@ -196,7 +196,7 @@ pub(crate) struct StoredRecord {
 }
 
 impl StoredRecord {
-    pub(crate) fn of(record: &SegmentRecord) -> Self {
+    pub(crate) fn new(record: &SegmentRecord) -> Self {
         Self {
             len_bytes: record.len_bytes,
             digest: record.digest.0.to_vec(),

@@ -143,7 +143,7 @@ impl StoreManager {
         Ok((entries, checkpoints))
     }
 
-    /// Moves the unusable store aside. The next look begins a new one.
+    /// Moves the unusable store aside. The next check begins a new one.
     fn set_aside(&mut self, why: &str) {
         let (store, aside) = (self.store.display(), self.aside.display());
         let moved = match fs::remove_dir_all(&self.aside) {

@@ -118,7 +118,7 @@ impl<'a> SegmentWalk<'a> {
 pub(crate) enum IndexFault {
     /// The index failed.
     Store(StoreError),
-    /// An edits file could not be read, which says nothing about the others.
+    /// An edits file could not be read, which does not affect the others.
     File(String),
     /// The process is ending.
     Stopped,

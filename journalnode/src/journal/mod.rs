@@ -185,7 +185,7 @@ impl Journal {
 
     /// Returns the present status.
     pub fn status(&self) -> JournalStatus {
-        let status = JournalStatus::of(&self.id, &self.state());
+        let status = JournalStatus::from_state(&self.id, &self.state());
         let rejoin = if status.is_formatted() { None } else { self.rejoin_progress() };
         JournalStatus {
             rejoin,

@@ -61,7 +61,7 @@ pub struct JournalStatus {
 }
 
 impl JournalStatus {
-    pub(super) fn of(id: &JournalId, state: &State) -> Self {
+    pub(super) fn from_state(id: &JournalId, state: &State) -> Self {
         Self {
             id: id.clone(),
             directory: state.directory.clone(),
@@ -127,7 +127,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    fn of(state: &State) -> Self {
+    fn from_state(state: &State) -> Self {
         Self { highest_written: state.highest_written, committed: state.committed_and_served() }
     }
 }
@@ -156,7 +156,7 @@ impl Journal {
         }
         // Read the state in here, so that an older one never replaces a newer one.
         self.progress.send_if_modified(|published| {
-            let now = Progress::of(&self.state());
+            let now = Progress::from_state(&self.state());
             std::mem::replace(published, now) != now
         });
     }

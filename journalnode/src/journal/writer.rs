@@ -164,7 +164,7 @@ impl Journal {
         self.writer_relation()
     }
 
-    /// Notes the turn of a request, and how long it waited for it. A late batch says nothing: a
+    /// Notes the turn of a request, and how long it waited for it. A late batch means nothing: a
     /// writer without edits sends none. A long wait in the queue does.
     pub(super) fn note_turn(&self, by: Option<SocketAddr>, waited: Duration, asked: Instant) {
         let Some(by) = by else { return };
@@ -191,7 +191,7 @@ impl Drop for TrackedRequest<'_> {
     }
 }
 
-/// The relation of a journal to the NameNode that writes it, as far as this node can tell.
+/// The relation of a journal to the NameNode that writes it, as far as this node knows.
 ///
 /// A NameNode with nothing to write is silent, and one that leaves this node out shows it only at
 /// its next flush, by a heartbeat. So a short silence means little. But where a standby runs, it

@@ -98,8 +98,8 @@ impl EditsDirectories {
         true
     }
 
-    /// Returns the directory where this journal exists already, looking at all of them: HTTP
-    /// requests do not say which nameservice they mean.
+    /// Returns the directory where this journal exists already, searching all of them: HTTP
+    /// requests do not name their nameservice.
     pub fn existing(&self, id: &JournalId) -> Option<&Path> {
         std::iter::once(&self.default)
             .chain(self.by_nameservice.values())
@@ -152,7 +152,7 @@ fn unusable(directory: &Path, source: io::Error) -> DirectoryError {
 }
 
 /// A part of the name of the directory that systemd makes the `/tmp` of one service, if its unit
-/// says `PrivateTmp`, and deletes when the service stops.
+/// sets `PrivateTmp`, and deletes when the service stops.
 const PRIVATE: &str = "/systemd-private-";
 
 /// Whether a directory is gone once this process has ended.
@@ -162,7 +162,7 @@ pub(super) fn is_in_private_tmp(directory: &Path) -> bool {
         .is_ok_and(|mounts| is_private(directory, &mounts))
 }
 
-/// Looks at the innermost mount that holds the directory. The fourth word of a line is what is
+/// Checks the innermost mount that holds the directory. The fourth word of a line is what is
 /// mounted, the fifth where.
 fn is_private(directory: &Path, mounts: &str) -> bool {
     let mounts = mounts.lines().filter_map(|line| {

@@ -140,8 +140,8 @@ impl JournalNode {
         Ok(self.touched(journal, nameservice))
     }
 
-    /// As [`journal`](Self::journal), for callers that cannot say which nameservice they
-    /// mean: a journal that exists is found in whichever edits directory it is.
+    /// As [`journal`](Self::journal), for callers that cannot name their nameservice:
+    /// a journal that exists is found in whichever edits directory it is.
     pub async fn find_journal(&self, name: &str) -> Result<Arc<Journal>, NodeError> {
         let id = JournalId::new(name)?;
         if let Some(journal) = self.loaded_journal(&id) {

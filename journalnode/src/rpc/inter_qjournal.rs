@@ -135,7 +135,7 @@ impl HttpAddress {
         Self { port: bound.port(), url: format!("http://{bound}") }
     }
 
-    /// Returns the address of an entrance, with TLS or without.
+    /// Returns the address of a listener, with TLS or without.
     pub fn of(listener: &HttpListener) -> Self {
         let (scheme, bound) = (listener.scheme(), listener.address());
         Self { port: bound.port(), url: format!("{scheme}://{bound}") }

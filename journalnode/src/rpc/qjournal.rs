@@ -151,7 +151,7 @@ impl QJournalProtocol {
         request: HeartbeatRequestProto,
     ) -> Result<HeartbeatResponseProto, CallError> {
         let info = wire::request_info_from(&request.req_info);
-        let journal = self.of_writer(&request.req_info).await?;
+        let journal = self.find_for_writer(&request.req_info).await?;
         let _asked = journal.track_request(by, info.epoch);
         change(&journal, by, |state, _| engine::heartbeat(state, &info)).await?;
         journal.heartbeat_received();
@@ -202,7 +202,7 @@ impl QJournalProtocol {
             min_to_keep: wire::txid(request.min_tx_id_to_keep),
         };
         self.write(by, &request.req_info, |state, _| engine::purge_logs(state, &purge)).await?;
-        self.of_writer(&request.req_info).await?.delete_purged();
+        self.find_for_writer(&request.req_info).await?.delete_purged();
         Ok(PurgeLogsResponseProto {})
     }
 
@@ -417,12 +417,12 @@ impl QJournalProtocol {
         info: &RequestInfoProto,
         decide: impl Fn(&State, &Facts) -> Decision<R>,
     ) -> Result<R, CallError> {
-        let journal = self.of_writer(info).await?;
+        let journal = self.find_for_writer(info).await?;
         let _asked = journal.track_request(by, wire::epoch(info.epoch));
         change(&journal, by, decide).await
     }
 
-    async fn of_writer(&self, info: &RequestInfoProto) -> Result<Arc<Journal>, CallError> {
+    async fn find_for_writer(&self, info: &RequestInfoProto) -> Result<Arc<Journal>, CallError> {
         self.find(&info.journal_id, info.name_service_id.as_deref()).await
     }
 }

@@ -24,7 +24,7 @@ pub(super) enum ScrubVerdict {
     Sound(SegmentRecord),
     /// The segment is damaged. With its content, if it can be read to its end.
     Damaged(SegmentDamage, Option<Content>),
-    /// It could not be read now, which says nothing about the file.
+    /// It could not be read now, which is not a sign of damage.
     Unknown(String),
     /// The process is ending.
     Stopped,
@@ -66,7 +66,7 @@ fn check_opened(
     Checked { bytes: file.bytes_read(), verdict }
 }
 
-/// Compares a segment with its record. The digest says more than the checksums: they leave out the
+/// Compares a segment with its record. The digest covers more than the checksums: they leave out the
 /// header and missing transactions.
 fn compare(
     opened: &OpenedSegment,
@@ -106,7 +106,7 @@ fn damaged(what: String, withheld: bool, content: Option<Content>) -> ScrubVerdi
 }
 
 /// Judges a failed read. A file that is gone or that the disk does not give back is damaged; a
-/// process that is short of something, or may not look, knows nothing.
+/// process that is short of something, or lacks a permission, knows nothing.
 fn unreadable(error: &DiskError) -> ScrubVerdict {
     const PASSING: [Errno; 8] = [
         Errno::NOMEM,
@@ -138,7 +138,7 @@ pub enum Finding {
         /// The reason why it is still damaged; `None` if a peer's copy has replaced it.
         not_healed: Option<String>,
     },
-    /// It could not be read now, which says nothing about it.
+    /// It could not be read now, which is not a sign of damage.
     Unknown(String),
     /// It was purged meanwhile.
     Gone,

@@ -54,7 +54,7 @@ impl Repair<'_> {
         match choose(peers.nodes, self.record.is_some(), self.ours, &candidates) {
             Choice::Take(peer) => self.take(peers, peer).await,
             Choice::Ours => Ok(Repaired::NotNeeded),
-            Choice::Nobody => Err(format!("no peer has a good copy ({})", reasons.join("; "))),
+            Choice::NoCopy => Err(format!("no peer has a good copy ({})", reasons.join("; "))),
             Choice::Disagreement => Err(DISAGREEMENT.to_owned()),
         }
     }
@@ -128,7 +128,7 @@ pub(super) enum Choice {
     /// Our copy is right, the record kept of it is not.
     Ours,
     /// No peer has a copy.
-    Nobody,
+    NoCopy,
     /// Copies differ, and no majority has the same.
     Disagreement,
 }
@@ -147,7 +147,7 @@ pub(super) fn choose(
         return Choice::Take(recorded.peer);
     }
     if candidates.is_empty() {
-        return Choice::Nobody;
+        return Choice::NoCopy;
     }
     // The record is ours alone and may be of another life of the segment; that a peer has by
     // chance what rotted here is out of the question.
@@ -175,7 +175,7 @@ pub(super) enum Repaired {
 
 #[cfg(test)]
 mod tests {
-    use super::Choice::{Disagreement, Nobody, Ours, Take};
+    use super::Choice::{Disagreement, NoCopy, Ours, Take};
     use super::*;
 
     fn id(name: u8) -> Identity {
@@ -204,7 +204,7 @@ mod tests {
         assert_eq!(choose(3, false, None, &copies(&[1, 2], None)), Disagreement);
         assert_eq!(choose(5, false, None, &copies(&[1, 2, 2], None)), Disagreement);
         assert_eq!(choose(5, false, None, &copies(&[1, 2, 2, 2], None)), Take(1));
-        assert_eq!(choose(3, false, None, &[]), Nobody);
+        assert_eq!(choose(3, false, None, &[]), NoCopy);
     }
 
     #[test]
@@ -218,6 +218,6 @@ mod tests {
     fn a_record_that_another_node_contradicts_as_we_do_is_wrong() {
         assert_eq!(choose(3, true, Some(id(1)), &copies(&[1], None)), Ours);
         assert_eq!(choose(3, true, Some(id(1)), &copies(&[2, 1], None)), Ours);
-        assert_eq!(choose(3, true, Some(id(1)), &[]), Nobody);
+        assert_eq!(choose(3, true, Some(id(1)), &[]), NoCopy);
     }
 }

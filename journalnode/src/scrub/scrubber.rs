@@ -22,7 +22,7 @@ use crate::storage::paced_file::{Content, ReadPace};
 use crate::sync::Peers;
 use crate::types::{JournalId, SegmentFile};
 
-/// The shortest interval at which it looks for segments that are due.
+/// The shortest interval at which it searches for segments that are due.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The delay before a segment that could not be checked or replaced is tried again, if the syncer

@@ -256,7 +256,7 @@ pub struct EditsRead {
 
 impl JournalFiles {
     /// Reads consecutive transactions, each checked, from as many segments as it takes. `hint` may
-    /// say where to begin in the first one.
+    /// show where to begin in the first one.
     pub fn read_edits(&self, query: &EditsQuery, hint: Option<Position>) -> EditsRead {
         let mut reader = EditsReader::new(query.since, query.max, query.max_bytes);
         let (mut next, mut flaw) = (None, None);

@@ -266,7 +266,7 @@ pub(super) struct AppendFailure {
     source: DiskError,
 }
 
-/// The open segment as the process says that wrote it. Everything in it is synced.
+/// The open segment as reported by the process that wrote it. Everything in it is synced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExportedSegment {
     /// Its first transaction.

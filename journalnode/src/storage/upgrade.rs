@@ -172,7 +172,7 @@ pub(super) fn is_usable(disk: &dyn Disk, layout: &Layout) -> Result<bool, DiskEr
 /// Finishes what a crash interrupted. Answers whether the journal is formatted.
 ///
 /// Java leaves a journal "not formatted" after a recovery, until the process starts again;
-/// this looks again.
+/// this checks again.
 pub(super) fn recover(disk: &dyn Disk, layout: &Layout) -> Result<bool, StorageError> {
     let step = analyse(disk, layout)?;
     if matches!(step, Step::Normal | Step::NotFormatted) {

@@ -64,9 +64,9 @@ pub enum RejoinBlocked {
 /// Returns the agreement of `nodes` nodes, one of them blank. Needs a majority of all of them
 /// without the blank one: any writer that ever won an election with the blank node's vote had its
 /// other votes from one of these.
-pub fn agreed(nodes: usize, testimonies: &[PeerReport]) -> Result<Agreement, RejoinBlocked> {
+pub fn agreed(nodes: usize, reports: &[PeerReport]) -> Result<Agreement, RejoinBlocked> {
     let needed = nodes / 2 + 1;
-    let group = largest_group(testimonies);
+    let group = largest_group(reports);
     let Some(one) = group.first().filter(|_| group.len() >= needed) else {
         return Err(RejoinBlocked::NoMajority { agreeing: group.len(), nodes, needed });
     };
@@ -86,17 +86,17 @@ pub fn agreed(nodes: usize, testimonies: &[PeerReport]) -> Result<Agreement, Rej
 }
 
 /// Returns the largest group of peers with the same namespace. Layout versions differ in the middle
-/// of an upgrade, and say nothing about identity.
-fn largest_group(testimonies: &[PeerReport]) -> Vec<&PeerReport> {
+/// of an upgrade, and are not part of the identity.
+fn largest_group(reports: &[PeerReport]) -> Vec<&PeerReport> {
     let same = |a: &StorageInfo, b: &StorageInfo| {
         (a.namespace_id, &a.cluster_id, a.c_time) == (b.namespace_id, &b.cluster_id, b.c_time)
     };
     let formatted = |peer: &&PeerReport| peer.namespace.namespace_id != 0;
     let group = |one: &PeerReport| -> Vec<&PeerReport> {
         let agreeing = |peer: &&PeerReport| same(&peer.namespace, &one.namespace);
-        testimonies.iter().filter(formatted).filter(agreeing).collect()
+        reports.iter().filter(formatted).filter(agreeing).collect()
     };
-    testimonies.iter().map(group).max_by_key(Vec::len).unwrap_or_default()
+    reports.iter().map(group).max_by_key(Vec::len).unwrap_or_default()
 }
 
 fn disjoint(segments: &[SegmentFile]) -> Result<(), RejoinBlocked> {
@@ -205,9 +205,9 @@ mod tests {
         let one = peer(3, 9, &[log(1, 9)]);
         let stranger = PeerReport { namespace: namespace(8), ..one.clone() };
         let blank = PeerReport { namespace: namespace(0), ..one.clone() };
-        let needs = |nodes, testimonies: &[PeerReport], agreeing, needed| {
+        let needs = |nodes, reports: &[PeerReport], agreeing, needed| {
             assert_eq!(
-                agreed(nodes, testimonies),
+                agreed(nodes, reports),
                 Err(RejoinBlocked::NoMajority { agreeing, nodes, needed })
             );
         };
@@ -230,8 +230,8 @@ mod tests {
                 let promises = (0..others).map(|i| if i < won_with { 9 } else { 4 });
                 // The worst case: those that do not answer are of those that voted for it.
                 let answering = promises.skip(silent).map(|promised| peer(promised, 0, &[]));
-                let testimonies: Vec<PeerReport> = answering.collect();
-                assert_eq!(agreed(nodes, &testimonies).unwrap().promised, Epoch(9), "{nodes}");
+                let reports: Vec<PeerReport> = answering.collect();
+                assert_eq!(agreed(nodes, &reports).unwrap().promised, Epoch(9), "{nodes}");
             }
         }
     }

@@ -38,18 +38,18 @@ impl Rejoining {
             peer.note(answer.as_ref().err());
             answer.ok().flatten()
         });
-        let testimonies: Vec<_> = join_all(answers).await.into_iter().flatten().collect();
-        let agreement = match agreed(peers.nodes, &testimonies) {
+        let reports: Vec<_> = join_all(answers).await.into_iter().flatten().collect();
+        let agreement = match agreed(peers.nodes, &reports) {
             Ok(agreement) => agreement,
-            Err(not_yet) => return self.wait(journal, &not_yet),
+            Err(blocked) => return self.wait(journal, &blocked),
         };
         let goal = self.goal.get_or_insert_with(|| Goal::of(&agreement)).clone();
-        if !self.fetch(peers, journal, &agreement, &testimonies).await {
+        if !self.fetch(peers, journal, &agreement, &reports).await {
             return;
         }
         match goal.reached(&agreement) {
             Ok(rejoin) => self.rejoin(journal, &rejoin).await,
-            Err(not_yet) => self.wait(journal, &not_yet),
+            Err(blocked) => self.wait(journal, &blocked),
         }
     }
 
@@ -59,7 +59,7 @@ impl Rejoining {
         peers: &Peers,
         journal: &Arc<Journal>,
         agreement: &Agreement,
-        testimonies: &[PeerReport],
+        reports: &[PeerReport],
     ) -> bool {
         let id = journal.id();
         if let Err(error) = journal.files().create_sync_dir() {
@@ -74,7 +74,7 @@ impl Rejoining {
             }
             info!(journal = %id, "back-filling {segment}, {done} of {total} segments are here");
             journal.note_rejoin(format!("back-filling {segment}"));
-            if !fetch_from_any(peers, journal, agreement, testimonies, *segment).await {
+            if !fetch_from_any(peers, journal, agreement, reports, *segment).await {
                 journal.note_rejoin(format!("no peer could send {segment}, see the log"));
                 return false;
             }
@@ -116,7 +116,7 @@ async fn fetch_from_any(
     peers: &Peers,
     journal: &Arc<Journal>,
     agreement: &Agreement,
-    testimonies: &[PeerReport],
+    reports: &[PeerReport],
     segment: SegmentFile,
 ) -> bool {
     let has = |peer: &&PeerReport| {
@@ -124,9 +124,9 @@ async fn fetch_from_any(
             .iter()
             .any(|log| !log.in_progress && (log.start, log.end) == (segment.first, segment.last))
     };
-    for testimony in testimonies.iter().filter(has) {
-        let Some(peer) = peers.all.get(testimony.peer) else { continue };
-        let url = peer.segment_url(&testimony.url, segment.first, &agreement.namespace);
+    for report in reports.iter().filter(has) {
+        let Some(peer) = peers.all.get(report.peer) else { continue };
+        let url = peer.segment_url(&report.url, segment.first, &agreement.namespace);
         let Some(url) = url else { continue };
         match peers
             .fetcher
@@ -171,8 +171,8 @@ async fn ask_namespace(
     }
 }
 
-/// Asks a peer of Hadoop 3.4 for a segment as if from another namespace: its refusal says
-/// which one it is of.
+/// Asks a peer of Hadoop 3.4 for a segment as if from another namespace: its refusal names
+/// its own.
 async fn probe(
     peer: &Peer,
     fetcher: &SegmentFetcher,
@@ -180,13 +180,13 @@ async fn probe(
 ) -> Result<Option<StorageInfo>, ClientError> {
     let c_time = peer.c_time().await?;
     let layout_version = LayoutVersion::CURRENT;
-    let nobody = StorageInfo { layout_version, namespace_id: 0, cluster_id: "?".into(), c_time };
-    let Some(url) = peer.segment_url(url, TxId(1), &nobody) else { return Ok(None) };
+    let foreign = StorageInfo { layout_version, namespace_id: 0, cluster_id: "?".into(), c_time };
+    let Some(url) = peer.segment_url(url, TxId(1), &foreign) else { return Ok(None) };
     let page = fetcher.refusal_page(&url).await.unwrap_or_default();
     Ok(namespace_of_refusal(&page).map(|(namespace_id, cluster_id)| StorageInfo {
         namespace_id,
         cluster_id,
-        ..nobody
+        ..foreign
     }))
 }
 

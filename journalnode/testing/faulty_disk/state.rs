@@ -58,7 +58,7 @@ impl State {
         }
     }
 
-    /// Runs a change as its fate says; a failed one has no effect.
+    /// Runs a change according to its fate; a failed one has no effect.
     pub(super) fn run<T>(
         &mut self,
         change: impl FnOnce(&mut Self) -> io::Result<T>,

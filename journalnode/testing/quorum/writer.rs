@@ -78,7 +78,7 @@ impl QuorumWriter {
         self.order(Order::Purge(keep_from)).await
     }
 
-    /// Waits, at most this long, until every node has answered everything, and says whether
+    /// Waits, at most this long, until every node has answered everything, and returns whether
     /// they have.
     pub async fn settle(&mut self, limit: Duration) -> bool {
         let idle = |node: &NodeStatus| node.queued_calls == 0;

@@ -56,7 +56,7 @@ pub fn journaled_edits(
     })
 }
 
-/// Returns the edits in the cache, or a refusal that says by how much it missed. For a cache that
+/// Returns the edits in the cache, or a refusal with the distance of the miss. For a cache that
 /// ends early, Java reports that there are no new edits, and a standby then waits for the next
 /// batch.
 fn cached(cache: &EditsCache, since: TxId, max: u32) -> Result<Result<CachedEdits, Refusal>, Stop> {

@@ -59,7 +59,7 @@ pub enum QuorumError {
         /// The only transaction that may come next.
         next: TxId,
     },
-    /// The records are not the transactions they were said to be.
+    /// The records are not the transactions that the caller named.
     #[error("{operation} is not possible: the records are not those transactions")]
     BadRecords {
         /// The operation.

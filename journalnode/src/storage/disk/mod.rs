@@ -226,7 +226,7 @@ pub trait HeldLock: Debug + Send + Sync {
     }
 
     /// Makes a lock that was [adopted](Disk::adopt_lock) this process's own: the file
-    /// says so, and goes when the lock does.
+    /// names it, and goes when the lock does.
     fn take_up(&mut self, _owner: &str) -> io::Result<()> {
         Ok(())
     }

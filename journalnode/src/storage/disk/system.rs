@@ -14,7 +14,7 @@ use super::{Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode, 
 const LISTING_BUFFER_BYTES: usize = 256 << 10;
 
 /// The size of one write to fill a file, in bytes. Since Linux 6.16 the page cache keeps what one write
-/// brought to ext4 as one folio, and looks at all blocks of a folio whenever a part of it is written or
+/// brought to ext4 as one folio, and visits all blocks of a folio whenever a part of it is written or
 /// synced: up to 256 for each batch of edits.
 const FILL_BYTES: usize = 16 << 10;
 

@@ -29,7 +29,7 @@ impl Deadline {
         self.wake_at
     }
 
-    /// Notes that it is `now`, and says whether the time is over. What this process slept away
+    /// Notes that it is `now`, and returns whether the time is over. What this process slept away
     /// is added to the limit.
     pub fn is_over(&mut self, now: Duration) -> bool {
         let pause = now.saturating_sub(self.wake_at);

@@ -11,7 +11,7 @@ use crate::types::{SegmentState, TxId};
 pub enum Phase {
     /// It has sent nothing yet.
     New,
-    /// It looks for an epoch above every other.
+    /// It searches for an epoch above every other.
     Negotiating,
     /// It completes the last segment of the previous writer.
     Recovering,

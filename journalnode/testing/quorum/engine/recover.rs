@@ -163,13 +163,13 @@ mod tests {
 
     #[test]
     fn what_is_committed_may_not_be_lost() {
-        let told = PreparedRecovery { committed_txid: Some(TxId(13)), ..nothing(1) };
-        let answers = numbered(&[answer(12, true, 1), told]);
+        let reported = PreparedRecovery { committed_txid: Some(TxId(13)), ..nothing(1) };
+        let answers = numbered(&[answer(12, true, 1), reported]);
         assert!(matches!(
             choose(FIRST, &answers),
             Err(RecoveryContradiction::CommittedBeyondEnd { .. })
         ));
-        assert_eq!(chosen(&[answer(13, true, 1), told]), (0, 13));
+        assert_eq!(chosen(&[answer(13, true, 1), reported]), (0, 13));
     }
 
     #[test]
