@@ -1,4 +1,4 @@
-//! Clients for those who read the state of a cluster: its JournalNodes and the web pages of all
+//! Clients that read the state of a cluster: its JournalNodes and the web pages of all
 //! daemons, Java's and ours. They change nothing.
 
 pub mod journal;

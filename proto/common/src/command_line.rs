@@ -47,8 +47,8 @@ pub fn similar_name<'a>(word: &str, names: impl IntoIterator<Item = &'a str>) ->
     similar.min_by_key(|(distance, _)| *distance).map(|(_, name)| name)
 }
 
-/// The command for what a word asks for that is no tool of ours: one of a service manager, or of
-/// another program.
+/// The command for a word that is not a tool of ours: one of a service manager, or of another
+/// program.
 pub fn other_command(word: &str, program: &str) -> Option<String> {
     Some(match word {
         "stop" | "restart" | "reload" | "enable" | "disable" => {

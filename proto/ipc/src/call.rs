@@ -85,7 +85,7 @@ impl RequestHeader {
         }
     }
 
-    /// The rule for calls only: connection contexts may say any kind.
+    /// The rule for calls only: connection contexts may have any kind.
     pub fn check_kind(&self) -> Result<(), HeaderError> {
         match self.kind {
             Some(RpcKindProto::RpcProtocolBuffer) => Ok(()),

@@ -16,7 +16,7 @@ pub const RPC_NO_SUCH_PROTOCOL: &str = "org.apache.hadoop.ipc.RpcNoSuchProtocolE
 /// A call of a method the protocol lacks.
 pub const RPC_NO_SUCH_METHOD: &str = "org.apache.hadoop.ipc.RpcNoSuchMethodException";
 
-/// A message that is not what its sender says it is.
+/// A message that cannot be decoded as its declared type.
 pub const INVALID_PROTOCOL_BUFFER: &str =
     "org.apache.hadoop.thirdparty.protobuf.InvalidProtocolBufferException";
 

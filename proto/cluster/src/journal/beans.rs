@@ -1,7 +1,7 @@
 use hadoop_common::overview::{JournalNode, JournalNodeState};
 use serde_json::Value;
 
-/// What a JournalNode shows of a journal on `/jmx`. Java's has fewer figures than ours.
+/// The figures of a journal on a JournalNode's `/jmx`. Java's has fewer than ours.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JournalBeans {
     journal: Value,

@@ -1,4 +1,4 @@
-//! The JournalNodes of a journal, as those see them who only read.
+//! Read-only clients for the JournalNodes of a journal.
 
 mod beans;
 mod node_client;

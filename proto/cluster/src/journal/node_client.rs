@@ -19,8 +19,8 @@ use crate::web::HttpClient;
 const Q_JOURNAL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 const INTER_Q_JOURNAL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.InterQJournalProtocol";
 
-/// Who asks a JournalNode. With Kerberos and service authorization, each kind is let in by a protocol
-/// of its own.
+/// The kind of a JournalNode's caller. With Kerberos and service authorization, each kind is
+/// admitted by a protocol of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Caller {
     /// A NameNode, a controller or an operator.
@@ -113,7 +113,7 @@ impl JournalNodeClient {
         }
     }
 
-    /// Tells one of our own how a backup is. Java's does not know the method.
+    /// Reports the state of a backup to one of our own. Java's does not know the method.
     pub async fn report_archive(&self, archive: &Archive) -> Result<(), ClientError> {
         let report = ArchiveReport {
             journal: self.journal.identifier.clone(),
@@ -145,8 +145,8 @@ impl JournalNodeClient {
         self.call("getEditLogManifest", &request).await
     }
 
-    /// Returns the namespace; `None` for Hadoop 3.4 or older, which does not report it, and for who
-    /// is no JournalNode.
+    /// Returns the namespace; `None` for Hadoop 3.4 or older, which does not report it, and for a
+    /// caller that is not a JournalNode.
     pub async fn storage_info(&self) -> Result<Option<StorageInfoProto>, ClientError> {
         let Some(PeerClients { inter, .. }) = &self.peers else { return Ok(None) };
         let request = GetStorageInfoRequestProto {
@@ -209,8 +209,8 @@ impl JournalNodeClient {
     }
 }
 
-/// Whether a JournalNode does not know `InterQJournalProtocol`: it says so to a call, or, with
-/// service authorization, to the connection.
+/// Whether a JournalNode does not know `InterQJournalProtocol`: it refuses a call, or, with
+/// service authorization, the connection.
 fn is_of_hadoop_2(error: &ClientError) -> bool {
     let ClientError::Remote(error) = error else { return false };
     let exception = &error.exception;

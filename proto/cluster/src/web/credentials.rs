@@ -62,7 +62,7 @@ impl KerberosLogin {
     }
 
     /// Returns the same with the short name by `hadoop.security.auth_to_local`. A principal for which
-    /// there is no rule goes by its first part: servers that ask for proof do not look at the name.
+    /// there is no rule goes by its first part: servers that ask for proof ignore the name.
     pub fn from_conf(conf: &Configuration, login: Login) -> Result<Self, SecurityError> {
         let realm = default_realm(conf.environment());
         let rules = AuthToLocal::from_configuration(conf, realm.as_deref())?;

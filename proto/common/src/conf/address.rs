@@ -179,7 +179,7 @@ pub enum QuorumJournalUriError {
 
 impl QuorumJournalUri {
     /// Whether each name may stand for several JournalNodes, and
-    /// [`journal_nodes::resolve`](crate::journal_nodes::resolve) says for which.
+    /// [`journal_nodes::resolve`](crate::journal_nodes::resolve) finds them.
     pub fn has_group_names(&self) -> bool {
         self.has_group_names
     }

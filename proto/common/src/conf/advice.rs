@@ -123,7 +123,7 @@ fn is_meant(found: &str, key: &str, ids: &BTreeSet<String>) -> bool {
 ///
 /// Made by comparing those that we read with every `<name>` in core-default.xml and
 /// hdfs-default.xml, and every constant of the classes `*Keys`, in the jars of Hadoop 2.7.7, 2.10.2,
-/// 3.1.4, 3.3.6, 3.4.3 and 3.5.0. Look there again when a daemon reads a new key.
+/// 3.1.4, 3.3.6, 3.4.3 and 3.5.0. Compare again when a daemon reads a new key.
 const HADOOPS: [&str; 10] = [
     "dfs.journalnode.http-address",
     "dfs.journalnode.http-bind-host",
@@ -161,7 +161,7 @@ impl Configuration {
         self.conf_dir().map(|directory| format!("{} ({origin})", directory.display()))
     }
 
-    /// A sentence that says which file sets a key, or which one it belongs into.
+    /// A sentence that names the file that sets a key, or the one that it belongs into.
     pub fn advice_on(&self, key: &str) -> String {
         if !self.is_default(key) {
             return self.origin_with(key, self.raw(key).and_then(look_alike));

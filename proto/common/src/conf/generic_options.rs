@@ -94,7 +94,7 @@ impl GenericOptions {
         Ok(conf)
     }
 
-    /// As [`load`](Self::load), and logs nothing: a daemon that cannot start says why first.
+    /// As [`load`](Self::load), and logs nothing: a daemon that cannot start reports why first.
     pub fn read(&self, environment: Environment) -> Result<Configuration, ConfError> {
         let found = conf_dir(self.conf_dir.as_deref(), &environment)?;
         let mut conf = Configuration::empty(environment);

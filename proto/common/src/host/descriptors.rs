@@ -14,23 +14,23 @@ pub const RPC_PART: u64 = 4;
 /// The part for connections to each other port.
 pub const OTHER_PART: u64 = 16;
 
-/// Returns the number of connections that fit into one of so many parts of all descriptors.
+/// Returns the number of connections that fit into the descriptors, divided by `parts`.
 pub fn connections_in(parts: u64) -> usize {
     let limit = getrlimit(Resource::Nofile).current;
     limit.map_or(usize::MAX, |limit| usize::try_from(limit / parts).unwrap_or(usize::MAX).max(1))
 }
 
-/// The time without a trouble after which it is over.
+/// The time without a fault after which it is over.
 const OVER_AFTER: Duration = Duration::from_secs(60);
 
-/// A trouble that comes again and again, to be logged once until it is over.
+/// A recurring fault, to be logged once until it is over.
 #[derive(Debug, Default)]
 pub struct Episode {
     last: Option<Instant>,
 }
 
 impl Episode {
-    /// Notes the trouble. Answers whether it is the first time since it was over.
+    /// Notes the fault. Returns whether it is the first time since it was over.
     pub fn begins(&mut self) -> bool {
         self.begins_at(Instant::now())
     }

@@ -1,5 +1,5 @@
-//! The owners of files and ports of this host, for daemons that cannot start, to say what is in their
-//! way; and the descriptors and connections that one may have.
+//! The owners of files and ports of this host, for the message of a daemon that cannot start; and
+//! the descriptors and connections that a daemon may have.
 
 pub mod acceptor;
 pub mod descriptors;

@@ -94,7 +94,7 @@ impl Process {
 /// The owner of a port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PortOwner {
-    /// A process that this one may look at.
+    /// A process that this one may inspect.
     Process(Process),
     /// A process of this user.
     User(String),

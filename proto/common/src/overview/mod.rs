@@ -1,8 +1,8 @@
-//! The state of a nameservice at one look: NameNodes, JournalNodes, ZooKeeper, the last failovers,
-//! and a verdict that says how many more failures the service survives and what to do next.
+//! The state of a nameservice at one moment: NameNodes, JournalNodes, ZooKeeper, the last
+//! failovers, and a verdict on how many more failures the service survives and what to do next.
 //!
 //! Daemons collect an [`Overview`] and serve it with [`Response::page`] and [`Response::data`]. Tools
-//! print its verdicts, and alerts use their levels, so all of them say the same sentence. Nothing
+//! print its verdicts, and alerts use their levels, so all of them show the same sentence. Nothing
 //! here does I/O.
 
 mod model;

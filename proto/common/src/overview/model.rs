@@ -138,11 +138,11 @@ pub struct NameNode {
     pub is_stopped: Option<bool>,
     /// When it came into this state.
     pub since_ms: Option<u64>,
-    /// Whether it says that it is healthy.
+    /// Whether it reports that it is healthy.
     pub healthy: Option<bool>,
     /// The reason why it is not.
     pub health_error: Option<Text>,
-    /// Whether a standby says that it could become active.
+    /// Whether a standby reports that it could become active.
     pub ready: Option<bool>,
     /// The reason why it could not.
     pub not_ready_reason: Option<Text>,
@@ -295,7 +295,7 @@ pub struct Archive {
     pub at_ms: u64,
     /// The last transaction in it.
     pub last_txid: Option<u64>,
-    /// Where it is.
+    /// Its location.
     pub place: Text,
     /// The reason why it has not got on since.
     pub error: Option<Text>,
@@ -341,7 +341,7 @@ pub struct JournalNode {
 }
 
 impl JournalNode {
-    /// What is wrong with its disk if that is full: it takes no further segment.
+    /// The fault of its disk if that is full: it takes no further segment.
     pub fn full_disk(&self) -> Option<String> {
         let (free, reserve) = (self.free_bytes?, self.reserve_bytes?);
         (free < reserve).then(|| {

@@ -60,14 +60,14 @@ pub struct JournalReport {
     pub archive: Option<Archive>,
 }
 
-/// What an archiver tells every JournalNode of ours.
+/// The report of an archiver to every JournalNode of ours.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ArchiveReport {
     /// The journal that it copies.
     pub journal: String,
     /// Its nameservice.
     pub nameservice: Option<String>,
-    /// How far it is.
+    /// Its progress.
     pub archive: Archive,
 }
 
@@ -81,7 +81,7 @@ impl JournalReport {
     /// JournalNodes do not have it.
     pub const METHOD: &'static str = "getJournalReport";
 
-    /// The highest transaction that is known to be committed: by what a node says, else by what a
+    /// The highest transaction that is known to be committed: by a node's report, else by what a
     /// majority has. Compare the nodes with it that answer later, as a writer does not wait.
     pub fn committed(reports: &[Self]) -> Option<u64> {
         let reported = reports.iter().filter_map(|report| report.committed_txid).max();

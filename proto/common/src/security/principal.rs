@@ -174,7 +174,7 @@ impl ServerPrincipal {
         })
     }
 
-    /// The full principal of the server at this address that says it is `service/host`, or why it
+    /// The full principal of the server at this address that claims to be `service/host`, or why it
     /// is not to be talked to. Asks for the name of the address if the principal has `_HOST`.
     pub fn check(
         &self,
@@ -208,7 +208,7 @@ impl ServerPrincipal {
         }
     }
 
-    /// The server does not say its realm: it is that of the pattern, if that names one.
+    /// The server does not send its realm: it is that of the pattern, if that names one.
     fn check_pattern(&self, pattern: &Pattern, advertised: &str) -> Result<String, String> {
         let named = pattern.text.rsplit_once('@').map(|(_, realm)| realm.to_owned());
         let named = named.filter(|realm| !realm.contains(['*', '?', '[', '{']));

@@ -1,5 +1,5 @@
 //! The exchange of keys on P-521, which `ring` lacks. Over TLS 1.2, a server shows a certificate on
-//! this curve to those alone who can exchange keys on it.
+//! this curve only to clients that can exchange keys on it.
 
 use p521::{
     PublicKey,

@@ -1,5 +1,5 @@
-//! TLS as Java's daemons have it, for those who change to these: the same keystores, and the same
-//! rules for whom to trust. `rustls` carries the connections. Its own verifier and `ring` refuse
+//! TLS as Java's daemons have it, so that ours can replace them: the same keystores, and the same
+//! rules of trust. `rustls` carries the connections. Its own verifier and `ring` refuse
 //! certificates that Java takes from a private authority, so both are done here: `path` has the
 //! rules, `signature` the algorithms.
 

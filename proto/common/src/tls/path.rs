@@ -1,6 +1,6 @@
-//! Whom to trust, by the rules of `PKIXValidator` of `sun.security.validator`:
+//! The trust in a certificate, by the rules of `PKIXValidator` of `sun.security.validator`:
 //!
-//! - A certificate that stands itself in the truststore is good, whatever it says.
+//! - A certificate that stands itself in the truststore is good, whatever it contains.
 //! - Others need a path to one in the truststore. Of that last one only key and subject count, and
 //!   whether it may sign: its own signature, dates and version do not.
 //! - All between have dates, signatures, and since X.509 version 3 the right to sign. An authority of
@@ -144,7 +144,7 @@ fn check_signature(
     check_certificate(signed, &PublicKey::decode(issuer.public_key())?)
 }
 
-/// Checks that a trusted certificate may sign others: one of version 1 cannot say so.
+/// Checks that a trusted certificate may sign others: one of version 1 cannot state that.
 fn check_anchor(anchor: &X509Certificate<'_>) -> Result<(), CertificateError> {
     if anchor.version() == X509Version::V3 { check_right_to_sign(anchor).map(drop) } else { Ok(()) }
 }

@@ -1,4 +1,4 @@
-//! Why a certificate is refused, in words for an operator.
+//! The reason why a certificate is refused, in words for an operator.
 
 use std::fmt;
 use std::sync::Arc;
@@ -23,7 +23,8 @@ pub(super) fn refused(reason: impl Into<String>) -> CertificateError {
 }
 
 /// Returns the reason why a peer was refused, and the remedy. `truststore` is the file or the key of
-/// the configuration that says whom to trust. `None` if the peer's certificate is not the reason.
+/// the configuration with the trusted certificates. `None` if the peer's certificate is not the
+/// reason.
 pub fn explain(error: &Error, truststore: &str) -> Option<String> {
     let Error::InvalidCertificate(reason) = error else { return None };
     let remedy = match reason {

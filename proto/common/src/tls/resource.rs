@@ -101,7 +101,7 @@ pub fn reload_interval(conf: &Configuration) -> Result<Option<Duration>, ConfErr
     Ok(u64::try_from(millis).ok().filter(|millis| *millis > 0).map(Duration::from_millis))
 }
 
-/// Whether a key is one of those that say how other servers are reached over TLS.
+/// Whether a key is one of those that set how other servers are reached over TLS.
 pub fn is_own_key(key: &str) -> bool {
     [CERTIFICATE, KEY, AUTHORITIES, STORES_RELOAD].contains(&key)
 }

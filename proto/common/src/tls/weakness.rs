@@ -1,4 +1,4 @@
-//! What an operator should change about certificates that are accepted.
+//! The weaknesses of certificates that are accepted, with their remedies.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -16,7 +16,7 @@ const SOON: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 /// A truststore may have the hundreds of authorities of a whole system.
 const MAX_SHOWN: usize = 5;
 
-/// What is weak about the certificates of a file.
+/// The weaknesses of the certificates of a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Weakness {
     /// The observations.

@@ -1,4 +1,4 @@
-//! The findings of a tool that looks for what is wrong: a table with remedies, or JSON.
+//! The findings of a tool that checks for faults: a table with remedies, or JSON.
 
 use std::{
     fmt,
@@ -101,7 +101,7 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// Prints the findings to standard output. The exit says whether one of them is bad.
+/// Prints the findings to standard output. The exit shows whether one of them is bad.
 pub fn report(program: &str, findings: &[Finding], as_json: bool) -> ToolExit {
     let is_bad = findings.iter().any(|finding| finding.verdict == Verdict::Bad);
     let exit = if is_bad { ToolExit::Found } else { ToolExit::Clean };

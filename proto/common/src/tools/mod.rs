@@ -33,7 +33,7 @@ impl ToolExit {
         }
     }
 
-    /// The exit of a tool of `program` that could not do its work, after telling why.
+    /// The exit of a tool of `program` that could not do its work, after reporting why.
     pub fn failed(program: &str, why: impl Display) -> Self {
         report(program, why);
         Self::Failed

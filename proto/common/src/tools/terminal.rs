@@ -20,12 +20,12 @@ pub struct OutputStyle {
     pub colours: bool,
 }
 
-/// The meaning of a state. Its colour only repeats what its word says.
+/// The meaning of a state. Its colour only repeats its word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tone {
     /// As it should be: green.
     Good,
-    /// Worth a look: yellow.
+    /// In need of attention: yellow.
     Warning,
     /// Failed: red.
     Bad,

@@ -92,12 +92,12 @@ pub struct Closed {
 /// The way in which a connection ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum HowClosed {
-    /// The server's system said that nothing more will come: its process closed the socket, or
-    /// is gone. No middlebox says so by itself.
+    /// The server's system reported the end of the stream: its process closed the socket, or is
+    /// gone. No middlebox does so by itself.
     HungUp,
     /// A reset. The server's process may be gone, or a middlebox cut the connection.
     Reset,
-    /// Anything else the system said.
+    /// Any other error of the system.
     Broken,
     /// This side closed it.
     Here,

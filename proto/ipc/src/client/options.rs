@@ -129,8 +129,8 @@ pub struct SecureClient {
     /// Whether a server may do without all that (`ipc.client.fallback-to-simple-auth-allowed`).
     pub(super) falls_back: bool,
     pub(super) names: Arc<dyn HostNames>,
-    /// The host in this process's principal, unless `ipc.client.bind.wildcard.addr` says that it
-    /// does not matter from which address a connection leaves.
+    /// The host in this process's principal, unless `ipc.client.bind.wildcard.addr` lets a
+    /// connection leave from any address.
     pub(super) own_host: Option<String>,
 }
 

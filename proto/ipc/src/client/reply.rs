@@ -27,7 +27,7 @@ pub(super) struct Reply {
 
 impl Reply {
     /// Reads a frame. An error is the end of the connection: what follows cannot be trusted,
-    /// or the server said FATAL. Source: `Client.Connection.receiveRpcResponse`.
+    /// or the server sent FATAL. Source: `Client.Connection.receiveRpcResponse`.
     pub(super) fn parse(mut frame: Bytes, client_id: ClientId) -> Result<Self, ClientError> {
         let header = split_delimited(&mut frame)
             .ok_or_else(|| ClientError::malformed("the frame ends inside the header"))?;

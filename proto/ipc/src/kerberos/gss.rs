@@ -164,7 +164,7 @@ fn server_keys(
     keytab: &Path,
     mech: Mech,
 ) -> Result<ServerKeys, KerberosError> {
-    // The library says less about files.
+    // The library's errors about files have less detail.
     File::open(keytab).map_err(|error| KerberosError::Keytab {
         path: keytab.to_owned(),
         source: Arc::new(files::explain(keytab, error)),

@@ -30,7 +30,7 @@ pub use gss::{Acceptor, Login};
 pub use hadoop_common::security::{KerberosCause, KerberosError};
 pub use service::{KerberosMechanism, KerberosOptions, Service};
 
-/// A client's context, and what it has to say first.
+/// A client's context, with its first token.
 pub struct StartedContext {
     /// Takes the server's answers, if any are to come. No step waits for the KDC.
     pub context: Arc<dyn GssContext>,

@@ -18,7 +18,7 @@ pub struct Destination {
     addresses: Vec<SocketAddr>,
     /// The one that last took a connection, if it is still among them.
     reached: Option<SocketAddr>,
-    /// Where connections may leave from. Empty: from anywhere.
+    /// The addresses from which connections may leave; empty for any.
     own: Vec<IpAddr>,
 }
 
@@ -57,7 +57,7 @@ impl Destination {
         Ok(stream)
     }
 
-    /// Returns one error for all addresses. A refusal says most: the host is up.
+    /// Returns one error for all addresses. A refusal counts most: the host is up.
     fn unreachable(&self, mut failures: Vec<(SocketAddr, io::Error)>) -> io::Error {
         let is_literal = self.host.parse::<IpAddr>().is_ok();
         if let Some((_, error)) = failures.pop_if(|_| is_literal) {

@@ -59,7 +59,7 @@ struct Lookup {
     found: watch::Receiver<Option<Found>>,
 }
 
-/// Where the result of a lookup goes.
+/// The recipient of the result of a lookup.
 pub(super) struct Resolution {
     resolver: Arc<Resolver>,
     name: String,

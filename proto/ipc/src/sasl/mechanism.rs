@@ -34,7 +34,7 @@ pub trait MechanismFactory: Send + Sync {
 
 /// One client's negotiation, from its first token to its name.
 pub trait Mechanism: Send {
-    /// Takes the client's token and says what to answer.
+    /// Takes the client's token and returns the answer.
     fn step(&mut self, token: &[u8]) -> Result<Step, SaslError>;
 }
 

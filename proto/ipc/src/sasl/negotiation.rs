@@ -26,7 +26,7 @@ pub struct SaslClient {
 enum Stage {
     /// Nothing is known of the server yet.
     Asking,
-    /// A context is being made for the server that said this.
+    /// A context is being made for the server that offered this.
     Initiating(SaslAuth),
     Proving(GssClient),
 }

@@ -19,7 +19,7 @@ pub trait Authorize: Send + Sync {
     ) -> Result<(), String>;
 }
 
-/// `hadoop-policy.xml` at the RPC door. Each verdict is a line of the log, as Hadoop's audit wants.
+/// `hadoop-policy.xml` for the RPC port. Each verdict is logged, as Hadoop's audit wants.
 pub struct ServiceLevel(ServiceAuthorization);
 
 impl ServiceLevel {

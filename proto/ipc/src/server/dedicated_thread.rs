@@ -145,7 +145,7 @@ impl ConnectionSlot {
             }
         };
         let session = resume(blocking);
-        // Before the thread can look again: it must find where its reply goes.
+        // Before the thread can read the slot again: it must find where its reply goes.
         *state =
             SlotState::WithSession(session.as_ref().ok().map(|session| session.writer.clone()));
         Some(session)

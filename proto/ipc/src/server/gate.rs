@@ -1,4 +1,5 @@
-//! Where sessions wait while their server is halted. It is all that they know of a hand-over.
+//! The gate at which sessions wait while their server is halted. It is all that they know of a
+//! hand-over.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -46,9 +46,9 @@ pub struct IdleRules {
     pub threshold_connections: usize,
     /// Unused for longer counts as idle (twice `ipc.client.connection.maxidletime`).
     pub max_idle: Duration,
-    /// Time between two looks (`ipc.client.connection.idle-scan-interval.ms`).
+    /// Time between two scans (`ipc.client.connection.idle-scan-interval.ms`).
     pub scan_interval: Duration,
-    /// Connections closed per look (`ipc.client.kill.max`).
+    /// Connections closed per scan (`ipc.client.kill.max`).
     pub max_closed_per_scan: usize,
 }
 

@@ -24,7 +24,7 @@ use super::writer::{Writer, linger};
 use super::{Action, Authorize, Caller, CloseReason, Connection, ConnectionSettings, IncomingCall};
 use crate::net::{OwnedReadHalf, Passed, TcpStream};
 
-/// One connection: reads, lets [`Connection`] judge, and does what it says.
+/// One connection: reads, lets [`Connection`] judge, and runs its actions.
 pub(super) struct Session {
     pub(super) id: u64,
     pub(super) shared: Arc<Shared>,
@@ -41,7 +41,7 @@ pub(super) struct Session {
 enum End {
     /// Its client asks one call after the other: a thread of its own is to serve it.
     Steady(OwnedFd, OwnedSemaphorePermit),
-    /// The server said so, and the last reply should arrive.
+    /// The server refused the client, and the last reply should arrive.
     Refused(CloseReason),
     /// The client hung up, or is to be hung up on.
     Gone,

@@ -141,7 +141,7 @@ pub(super) fn write_blocking(
     Ok(())
 }
 
-/// Whether a socket only gave its thread the chance to look up.
+/// Whether a socket only gave its thread the chance to check for other events.
 pub(super) fn is_timeout(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted)
 }

@@ -13,7 +13,7 @@ pub(in crate::conf) fn look_alike(value: &str) -> Option<String> {
     })
 }
 
-/// What an operator probably wanted to write.
+/// The character that an operator probably wanted to write.
 enum Meant {
     Nothing,
     Letter,

@@ -12,7 +12,7 @@ use crate::{
 /// The state that another process needs to continue a connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConnectionState {
-    /// Whether the client has said which protocol and version it speaks.
+    /// Whether the client has sent its preamble, with protocol and version.
     pub greeted: bool,
     /// The authenticated principal, in a secure cluster.
     pub proved: Option<String>,

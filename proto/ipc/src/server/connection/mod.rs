@@ -186,7 +186,7 @@ pub enum Action {
     Close(CloseReason),
 }
 
-/// A call as it came in, its body not yet looked at.
+/// A call as it came in, its body not yet decoded.
 pub struct IncomingCall {
     /// The fields that the reply echoes.
     pub to: ResponseTo,
