@@ -123,7 +123,7 @@ pub enum ConfError {
         offset: usize,
     },
     /// Declared in an encoding that is not known.
-    #[error("configuration file {} declares the encoding {name:?}, which is not known: save it as UTF-8 and say so in its first line", path.display())]
+    #[error("configuration file {} declares the encoding {name:?}, which is not known: save it as UTF-8 and declare that in its first line", path.display())]
     UnknownEncoding {
         /// The file.
         path: PathBuf,

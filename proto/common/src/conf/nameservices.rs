@@ -50,8 +50,8 @@ pub enum SharedEditsError {
     Uri(#[from] QuorumJournalUriError),
     /// The name that stands for all JournalNodes cannot be resolved.
     #[error(
-        "{name} has no address, and stands for all JournalNodes ({GROUP_NAMES}): look at the name \
-         server, and at {SHARED_EDITS_DIR}"
+        "{name} has no address, and stands for all JournalNodes ({GROUP_NAMES}): check the name \
+         server, and {SHARED_EDITS_DIR}"
     )]
     NoAddress {
         /// The name.

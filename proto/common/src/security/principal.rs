@@ -186,7 +186,7 @@ impl ServerPrincipal {
             return self.check_pattern(pattern, advertised);
         }
         let Some(configured) = &self.configured else {
-            return Err(format!("{} must say which principal the server has", self.key));
+            return Err(format!("{} must name the principal of the server", self.key));
         };
         let expected = configured.at_address(address, names);
         match KerberosName::parse(&expected) {

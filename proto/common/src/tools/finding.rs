@@ -150,7 +150,7 @@ fn summary(findings: &[Finding]) -> String {
     let count = |verdict| findings.iter().filter(|finding| finding.verdict == verdict).count();
     let (bad, doubtful) = (count(Verdict::Bad), count(Verdict::Doubtful));
     let unknown = count(Verdict::Unknown);
-    format!("\n{} looked at: {bad} bad, {doubtful} doubtful, {unknown} unknown\n", findings.len())
+    format!("\n{} checked: {bad} bad, {doubtful} doubtful, {unknown} unknown\n", findings.len())
 }
 
 fn row(finding: &Finding) -> [Cell; 4] {
@@ -198,7 +198,7 @@ mod tests {
 What to do
   names, nn02; names, nn03: add it to DNS
 
-3 looked at: 2 bad, 0 doubtful, 0 unknown
+3 checked: 2 bad, 0 doubtful, 0 unknown
 ";
         assert_eq!(render(&findings, OutputStyle::default()), expected);
         assert_eq!(to_json(&findings)["all_well"], false);
