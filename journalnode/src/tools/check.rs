@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use clap::Args;
 use hadoop_common::conf::nameservices::{internal_nameservices, shared_journal};
-use hadoop_common::conf::{Configuration, Environment, GenericOptions};
+use hadoop_common::conf::{Configuration, Environment};
 use hadoop_common::host::files::{existing_parent, explain, ownership};
 use hadoop_common::host::ports::{JOURNALNODE, Kind, Process, overlap};
 use hadoop_common::security::{CachedGroups, SystemGroups};
@@ -19,17 +19,16 @@ use hadoop_common::tools::{ToolExit, listening, site_files};
 use hadoop_ipc::kerberos::{Login, Service};
 use hadoop_ipc::server::ServiceLevel;
 use rustix::fs::{Access, statvfs};
-use tokio::runtime;
 
 use super::verify::{holder, journals};
+use super::{block_on, failed, parse_generic};
 use crate::daemon::StartError;
 use crate::http::HttpOptions;
 use crate::inspect::{InspectAddress, InspectOptions};
 use crate::node::check_edits_directory;
 use crate::settings::{
-    EDITS_DIR, HTTP_ADDRESS, HTTP_POLICY, HTTPS_ADDRESS, HttpsOptions, INSPECT_ADDRESS,
-    INSPECT_TLS_CERTIFICATE, KEYTAB, PRINCIPAL, RPC_ADDRESS, Settings, SettingsError, access,
-    introduced,
+    EDITS_DIR, HTTP_ADDRESS, HTTP_POLICY, HTTPS_ADDRESS, INSPECT_ADDRESS, INSPECT_TLS_CERTIFICATE,
+    KEYTAB, PRINCIPAL, RPC_ADDRESS, Settings, SettingsError, access, introduced,
 };
 use crate::tls::ServerTls;
 
@@ -55,20 +54,13 @@ pub struct Options {
 
 /// Looks at everything and prints to standard output.
 pub fn run(options: &Options) -> ToolExit {
-    check_node(options).unwrap_or_else(|error| {
-        eprintln!("journalnode: {error:#}");
-        ToolExit::Failed
-    })
+    block_on(check_node(options)).unwrap_or_else(failed)
 }
 
-fn check_node(options: &Options) -> anyhow::Result<ToolExit> {
-    let generic = GenericOptions::parse(options.generic.iter().cloned())?;
-    if let Some(argument) = generic.remaining.first() {
-        anyhow::bail!("unknown argument {argument:?}; see journalnode check --help");
-    }
-    let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
+async fn check_node(options: &Options) -> anyhow::Result<ToolExit> {
+    let generic = parse_generic(&options.generic, "check")?;
     let findings = match generic.read(Environment::of_process()) {
-        Ok(conf) => runtime.block_on(examine(&conf)),
+        Ok(conf) => examine(&conf).await,
         Err(error) => {
             let remedy = "correct that first: nothing else can be looked at";
             vec![Finding::bad(site_files::AREA, "site files", error, remedy)]
@@ -92,16 +84,11 @@ async fn examine(conf: &Configuration) -> Vec<Finding> {
 
 /// Checks the addresses that the daemon listens on, but for those whose keys are wrong.
 fn ports(checked: &Checked, settings: &Settings) -> Vec<Finding> {
-    let https = settings.web.https.as_ref();
-    let inspect = match &settings.inspect {
-        InspectOptions::On(wanted) => Some(wanted.address),
-        InspectOptions::Off { .. } => None,
-    };
     let addresses = [
         (RPC_ADDRESS, Some(settings.rpc_address)),
         (HTTP_ADDRESS, settings.web.http),
-        (HTTPS_ADDRESS, https.map(|HttpsOptions { address, .. }| *address)),
-        (INSPECT_ADDRESS, inspect),
+        (HTTPS_ADDRESS, settings.web.https_address()),
+        (INSPECT_ADDRESS, settings.inspect.address()),
     ];
     let addresses = addresses.into_iter().filter_map(|(key, address)| Some((key, address?)));
     let addresses: Vec<_> = addresses.filter(|(key, _)| !checked.is_wrong(key)).collect();

@@ -11,8 +11,8 @@ use hadoop_common::tools::{ToolExit, table};
 use hadoop_proto::inspect::v1::{HistoryEvent, HistoryRequest};
 use serde_json::{Value, json};
 
-use super::block_on;
 use super::inspection::NodeArguments;
+use super::{block_on, failed, load_conf};
 
 /// Show what happened to a journal: epochs, segments, recoveries.
 ///
@@ -38,16 +38,15 @@ pub struct Options {
 
 /// Queries the node and prints to standard output.
 pub fn run(options: &Options) -> ToolExit {
-    let events = block_on(options.events());
-    match events {
+    match block_on(options.events()) {
         Ok(events) => ToolExit::of("journalnode", options.print(&events).map(|()| ToolExit::Clean)),
-        Err(error) => ToolExit::failed("journalnode", format_args!("{error:#}")),
+        Err(error) => failed(error),
     }
 }
 
 impl Options {
     async fn events(&self) -> anyhow::Result<Vec<HistoryEvent>> {
-        let conf = self.asked.conf("history")?;
+        let conf = load_conf(&self.asked.generic, "history")?;
         let mut client = self.asked.connect(&conf).await?;
         let journal = self.asked.journal(&conf, &mut client).await?;
         let request = HistoryRequest { journal, after_seq: None, limit: self.limit };

@@ -4,8 +4,7 @@ use std::ffi::OsString;
 
 use anyhow::{Context, bail};
 use clap::Args;
-use hadoop_common::conf::{Configuration, Environment, GenericOptions, HostPort};
-use hadoop_proto::inspect::v1::StatusResponse;
+use hadoop_common::conf::{Configuration, GenericOptions, HostPort};
 
 use super::status::quorums;
 use crate::inspect::InspectClient;
@@ -22,21 +21,10 @@ pub(super) struct NodeArguments {
     pub(super) journal: Option<String>,
     /// Hadoop's: --config DIR, -conf FILE, -D KEY=VALUE.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, hide = true)]
-    generic: Vec<String>,
+    pub(super) generic: Vec<String>,
 }
 
 impl NodeArguments {
-    /// Returns the configuration, found as the daemon finds it.
-    pub(super) fn conf(&self, tool: &str) -> anyhow::Result<Configuration> {
-        let generic = GenericOptions::parse(self.generic.iter().cloned())?;
-        if let Some(argument) = generic.remaining.first() {
-            bail!("unknown argument {argument:?}; see journalnode {tool} --help");
-        }
-        let conf = generic.load(Environment::of_process())?;
-        conf.warnings().iter().for_each(|warning| eprintln!("journalnode: {warning}"));
-        Ok(conf)
-    }
-
     /// Connects to the node.
     pub(super) async fn connect(&self, conf: &Configuration) -> anyhow::Result<InspectClient> {
         let node = self.host_port(conf)?;
@@ -66,7 +54,8 @@ impl NodeArguments {
         if let Some(journal) = &self.journal {
             return Ok(journal.clone());
         }
-        let names = names(client.status().await?);
+        let journals = client.status().await?.journals;
+        let names: Vec<_> = journals.into_iter().map(|journal| journal.journal).collect();
         match names.as_slice() {
             [only] => return Ok(only.clone()),
             [] => {}
@@ -80,10 +69,6 @@ impl NodeArguments {
             _ => bail!("the node has loaded no journal yet; name one with --journal"),
         }
     }
-}
-
-fn names(status: StatusResponse) -> Vec<String> {
-    status.journals.into_iter().map(|journal| journal.journal).collect()
 }
 
 /// Moves Hadoop's options, which may stand anywhere behind the program's name, behind those of the

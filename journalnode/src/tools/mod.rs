@@ -21,7 +21,7 @@ use std::ffi::{OsStr, OsString};
 use clap::error::ErrorKind;
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use hadoop_common::command_line::{Documents, generic_options, other_command};
-use hadoop_common::conf::GenericOptions;
+use hadoop_common::conf::{Configuration, Environment, GenericOptions};
 use hadoop_common::tools::ToolExit;
 use inspection::sort_arguments;
 use tokio::runtime;
@@ -210,6 +210,27 @@ impl Tools {
             Tool::Documents(documents) => documents.write(definition()),
         }
     }
+}
+
+/// Parses Hadoop's options behind those of `tool`, and refuses any other argument.
+fn parse_generic(arguments: &[String], tool: &str) -> anyhow::Result<GenericOptions> {
+    let generic = GenericOptions::parse(arguments.iter().cloned())?;
+    if let Some(argument) = generic.remaining.first() {
+        anyhow::bail!("unknown argument {argument:?}; see journalnode {tool} --help");
+    }
+    Ok(generic)
+}
+
+/// Returns the configuration, found as the daemon finds it, and prints its warnings.
+fn load_conf(arguments: &[String], tool: &str) -> anyhow::Result<Configuration> {
+    let conf = parse_generic(arguments, tool)?.load(Environment::of_process())?;
+    conf.warnings().iter().for_each(|warning| eprintln!("journalnode: {warning}"));
+    Ok(conf)
+}
+
+/// Reports the error that ended a tool, with its causes.
+fn failed(error: anyhow::Error) -> ToolExit {
+    ToolExit::failed("journalnode", format_args!("{error:#}"))
 }
 
 /// Runs the asynchronous part of a tool on this thread.

@@ -11,9 +11,9 @@ use hadoop_proto::inspect::v1::scrub_response::Event;
 use hadoop_proto::inspect::v1::{ScrubFinding, ScrubRequest, ScrubSummary};
 use serde_json::{Value, json};
 
-use super::block_on;
 use super::inspection::NodeArguments;
 use super::progress_bar::Progress;
+use super::{block_on, failed, load_conf};
 use crate::inspect::InspectClient;
 
 /// Make a JournalNode check and repair its finalized segments.
@@ -40,13 +40,12 @@ pub struct Options {
 
 /// Starts the scrub and prints its findings to standard output.
 pub fn run(options: &Options) -> ToolExit {
-    let scrubbed = block_on(options.scrub());
-    scrubbed.unwrap_or_else(|error| ToolExit::failed("journalnode", format_args!("{error:#}")))
+    block_on(options.scrub()).unwrap_or_else(failed)
 }
 
 impl Options {
     async fn scrub(&self) -> anyhow::Result<ToolExit> {
-        let conf = self.asked.conf("scrub")?;
+        let conf = load_conf(&self.asked.generic, "scrub")?;
         let client = self.asked.connect(&conf).await?;
         let progress = Progress::on_terminal();
         let summary = self.follow(client, &progress).await;
@@ -64,10 +63,8 @@ impl Options {
     ) -> anyhow::Result<ScrubSummary> {
         let request = ScrubRequest { journal: self.asked.journal.clone(), unpaced: self.unpaced };
         let mut events = client.scrub(request).await?;
-        let next = async |events: &mut tonic::Streaming<_>| {
-            events.message().await.map_err(|status| client.failed("scrub", &status))
-        };
-        while let Some(answer) = next(&mut events).await? {
+        let interrupted = |status| client.failed("scrub", &status);
+        while let Some(answer) = events.message().await.map_err(interrupted)? {
             match answer.event {
                 Some(Event::Progress(so_far)) => progress.scrubbed(&so_far),
                 Some(Event::Finding(finding)) => {

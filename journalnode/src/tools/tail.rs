@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::archive::chosen;
-use super::block_on;
 use super::inspection::NodeArguments;
 use super::status::quorums;
+use super::{block_on, failed, load_conf};
 use crate::editlog::opcode_name;
 use crate::inspect::TransactionDescriber;
 use crate::quorum::engine::Op;
@@ -53,11 +53,10 @@ pub struct Options {
 
 /// Follows the edits and prints them to standard output.
 pub fn run(options: &Options) -> ToolExit {
-    let followed = block_on(options.until_interrupted());
-    match followed {
+    match block_on(options.until_interrupted()) {
         Ok(()) => ToolExit::Clean,
         Err(error) if is_closed_pipe(&error) => ToolExit::Clean,
-        Err(error) => ToolExit::failed("journalnode", format_args!("{error:#}")),
+        Err(error) => failed(error),
     }
 }
 
@@ -70,7 +69,7 @@ impl Options {
     }
 
     async fn follow(&self) -> anyhow::Result<()> {
-        let conf = self.asked.conf("tail")?;
+        let conf = load_conf(&self.asked.generic, "tail")?;
         let begin = self.begin();
         let lines = Lines::new(stdout().lock(), self.count);
         if self.asked.node.is_some() {

@@ -10,14 +10,13 @@ use std::time::Duration;
 
 use clap::Args;
 use futures_util::future::join_all;
-use hadoop_common::conf::{Configuration, Environment, GenericOptions};
 use hadoop_common::tools::ToolExit;
 use hadoop_common::tools::terminal::{OutputStyle, can_erase};
 use hadoop_ipc::client::Identity;
-use tokio::runtime;
 use tokio::time::sleep;
 use view::exit;
 
+use super::{block_on, load_conf};
 use crate::fetch::Credentials;
 use crate::settings::{PRINCIPAL, user_credentials};
 
@@ -50,33 +49,21 @@ pub struct Options {
 
 /// Queries the nodes and prints to standard output.
 pub fn run(options: &Options) -> ToolExit {
-    watched(options).unwrap_or_else(|error| ToolExit::failed("journalnode", error))
+    block_on(query(options)).unwrap_or_else(|error| ToolExit::failed("journalnode", error))
 }
 
-fn watched(options: &Options) -> anyhow::Result<ToolExit> {
+async fn query(options: &Options) -> anyhow::Result<ToolExit> {
     let options = options.clone().with_trailing()?;
-    let generic = GenericOptions::parse(options.generic.iter().cloned())?;
-    if let Some(argument) = generic.remaining.first() {
-        anyhow::bail!("unknown argument {argument:?}; see journalnode status --help");
-    }
-    let conf = generic.load(Environment::of_process())?;
-    conf.warnings().iter().for_each(|warning| eprintln!("journalnode: {warning}"));
+    let conf = load_conf(&options.generic, "status")?;
     let identity = Identity::of_user(&conf, PRINCIPAL)?;
-    let quorums = quorums_to_query(&conf)?;
-    let credentials = user_credentials(&conf)?;
-    let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
-    let repeated = runtime.block_on(options.repeat(&quorums, &identity, &credentials));
-    Ok(ToolExit::of("journalnode", repeated))
-}
-
-fn quorums_to_query(conf: &Configuration) -> anyhow::Result<Vec<Quorum>> {
-    let quorums = quorums(conf)?;
+    let quorums = quorums(&conf)?;
     if quorums.is_empty() {
         anyhow::bail!(
             "dfs.namenode.shared.edits.dir is not set: no JournalNodes to query (--config DIR?)"
         );
     }
-    Ok(quorums)
+    let credentials = user_credentials(&conf)?;
+    Ok(ToolExit::of("journalnode", options.repeat(&quorums, &identity, &credentials).await))
 }
 
 impl Options {
