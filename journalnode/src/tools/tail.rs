@@ -70,21 +70,14 @@ impl Options {
 
     async fn follow(&self) -> anyhow::Result<()> {
         let conf = load_conf(&self.asked.generic, "tail")?;
-        let begin = self.begin();
+        // `None` stands for the next transaction that is committed.
+        let since = self.since.map(TxId).or(self.from_start.then_some(TxId(1)));
         let lines = Lines::new(stdout().lock(), self.count);
         if self.asked.node.is_some() {
-            return follow(&self.asked, &conf, begin, lines).await;
+            return follow(&self.asked, &conf, since, lines).await;
         }
         let quorum = QuorumTail::open(&conf, self.asked.journal.as_deref())?;
-        quorum.follow(begin, lines).await
-    }
-
-    fn begin(&self) -> StartPosition {
-        match (self.since, self.from_start) {
-            (Some(txid), _) => StartPosition::At(TxId(txid)),
-            (None, true) => StartPosition::At(TxId(1)),
-            (None, false) => StartPosition::Next,
-        }
+        quorum.follow(since, lines).await
     }
 }
 
@@ -94,22 +87,10 @@ fn is_closed_pipe(error: &anyhow::Error) -> bool {
     io.is_some_and(|error| error.kind() == io::ErrorKind::BrokenPipe)
 }
 
-/// The first transaction of a tail.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum StartPosition {
-    /// The next transaction that is committed.
-    Next,
-    /// This transaction.
-    At(TxId),
-}
-
-impl StartPosition {
-    /// Returns the first transaction wanted; `None` for the next one.
-    fn since(self) -> Option<TxId> {
-        match self {
-            Self::Next => None,
-            Self::At(txid) => Some(txid),
-        }
+/// Reports a gap before the next transaction, if there is one.
+fn report_gap(wanted: TxId, found: TxId) {
+    if let Some(notice) = skipped(wanted, found) {
+        report("journalnode", notice);
     }
 }
 
@@ -164,12 +145,11 @@ impl<W: Write> Lines<W> {
 async fn follow(
     asked: &NodeArguments,
     conf: &Configuration,
-    begin: StartPosition,
+    since: Option<TxId>,
     mut lines: Lines<impl Write>,
 ) -> anyhow::Result<()> {
     let mut client = asked.connect(conf).await?;
     let journal = asked.journal(conf, &mut client).await?;
-    let since = begin.since();
     let request = TailRequest {
         journal,
         since_txid: since.map(|txid| txid.0),
@@ -182,8 +162,8 @@ async fn follow(
         let answer = answers.message().await.map_err(|status| client.failed("tail", &status))?;
         let Some(answer) = answer else { anyhow::bail!("the node ended the tail") };
         let first = answer.transactions.first().map(|transaction| TxId(transaction.txid));
-        if let Some(notice) = wanted.take().zip(first).and_then(|(w, f)| skipped(w, f)) {
-            eprintln!("journalnode: {notice}");
+        if let Some((wanted, first)) = wanted.take().zip(first) {
+            report_gap(wanted, first);
         }
         if lines.print(&answer.transactions)?.is_break() {
             return Ok(());
@@ -228,10 +208,10 @@ impl QuorumTail {
     /// Follows until there are enough lines. Waits if the quorum is lost later.
     async fn follow(
         mut self,
-        begin: StartPosition,
+        since: Option<TxId>,
         mut lines: Lines<impl Write>,
     ) -> anyhow::Result<()> {
-        let mut next = match begin.since() {
+        let mut next = match since {
             Some(since) => since,
             None => self.end().await.map_err(explain)?.next(),
         };
@@ -250,9 +230,7 @@ impl QuorumTail {
                     }
                 }
                 Err(ReadError::Gone { since, oldest }) => {
-                    skipped(since, oldest)
-                        .iter()
-                        .for_each(|notice| eprintln!("journalnode: {notice}"));
+                    report_gap(since, oldest);
                     next = oldest;
                 }
                 Err(error) if is_first => return Err(explain(error)),
