@@ -70,10 +70,7 @@ fn row(view: &QuorumView, node: &NodeView) -> [Cell; 13] {
         NodeState::OutOfStep | NodeState::Behind { .. } => Tone::Warning,
         NodeState::Unreachable | NodeState::NotFormatted | NodeState::OutOfService => Tone::Bad,
     };
-    let nothing = Answer::not_formatted();
-    let answer = node.answer.as_ref().unwrap_or(&nothing);
-    let unknown = JmxFigures::default();
-    let jmx = answer.jmx.as_ref().unwrap_or(&unknown);
+    let (answer, jmx) = node.figures();
     let lag = answer.formatted.then(|| answer.lag_txns(view.committed));
     let sync_p99 = jmx.sync_p99_micros.map(Duration::from_micros);
     let version = jmx.version.as_deref().map(|version| version.chars().take(24));
@@ -151,13 +148,6 @@ fn size(bytes: u64) -> String {
     }
 }
 
-impl QuorumView {
-    /// Returns the highest transaction that any node has.
-    pub(super) fn last(&self) -> Option<TxId> {
-        self.nodes.iter().filter_map(|node| node.answer.as_ref().ok()?.last).max()
-    }
-}
-
 /// Returns all quorums as JSON. Unknown values are null.
 pub(super) fn to_json(views: &[QuorumView]) -> Value {
     let quorums: Vec<Value> = views.iter().map(quorum_json).collect();
@@ -166,6 +156,7 @@ pub(super) fn to_json(views: &[QuorumView]) -> Value {
 
 fn quorum_json(view: &QuorumView) -> Value {
     let nodes: Vec<Value> = view.nodes.iter().map(|node| node_json(view, node)).collect();
+    let last = view.nodes.iter().filter_map(|node| node.answer.as_ref().ok()?.last).max();
     json!({
         "nameservice": view.quorum.nameservice,
         "journal": view.quorum.uri.journal_id,
@@ -173,16 +164,13 @@ fn quorum_json(view: &QuorumView) -> Value {
         "in_step": view.in_step(),
         "needed": view.majority(),
         "committed_txid": number(view.committed),
-        "last_txid": number(view.last()),
+        "last_txid": number(last),
         "nodes": nodes,
     })
 }
 
 fn node_json(view: &QuorumView, node: &NodeView) -> Value {
-    let nothing = Answer::not_formatted();
-    let answer = node.answer.as_ref().unwrap_or(&nothing);
-    let unknown = JmxFigures::default();
-    let jmx = answer.jmx.as_ref().unwrap_or(&unknown);
+    let (answer, jmx) = node.figures();
     let is_asked = answer.formatted;
     let state = view.state(node);
     json!({

@@ -174,7 +174,14 @@ impl NodeView {
         nodes.first().map_or(NodeState::Unreachable, NodeState::of)
     }
 
-    /// Returns what the node says of itself.
+    /// Returns its answers and metrics; empty ones where it has none.
+    pub(super) fn figures(&self) -> (Answer, JmxFigures) {
+        let answer = self.answer.clone().unwrap_or_else(|_| Answer::not_formatted());
+        let jmx = answer.jmx.clone().unwrap_or_default();
+        (answer, jmx)
+    }
+
+    /// Returns its answers in the form of the overview.
     fn report(&self) -> JournalReport {
         let state = |state| JournalNode { state: Some(state), ..JournalNode::default() };
         let node = match &self.answer {
@@ -198,8 +205,7 @@ impl Answer {
     }
 
     fn node(&self) -> JournalNode {
-        let unknown = JmxFigures::default();
-        let jmx = self.jmx.as_ref().unwrap_or(&unknown);
+        let jmx = self.jmx.clone().unwrap_or_default();
         let is_mute = self.last.is_none() && !self.refusals.is_empty();
         JournalNode {
             state: Some(match jmx.out_of_service {

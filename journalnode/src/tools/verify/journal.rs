@@ -28,11 +28,6 @@ impl JournalFacts {
     pub fn last(&self) -> Option<TxId> {
         self.segments.iter().filter_map(|segment| segment.last.max(segment.file.last)).max()
     }
-
-    /// Returns the first transaction of the segment that a writer may be writing to.
-    pub(super) fn newest_in_progress(&self) -> Option<TxId> {
-        newest_in_progress(&self.segments)
-    }
 }
 
 /// Checks the files of a journal against each other.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
+use super::journal::newest_in_progress;
 use super::{Finding, JournalFacts, Problem, Progress, check_journal, check_segment};
 use crate::storage::disk::{Disk, DiskError, Entry, EntryKind, OpenMode, RealDisk};
 use crate::storage::{JournalFiles, StorageError};
@@ -42,14 +43,10 @@ pub fn verify_journal(root: &Path, holder: Option<i32>, progress: &Progress) -> 
     let Reading { mut findings, facts, .. } = reading;
     findings.extend(holder.map(|pid| Finding::new("in_use.lock", Problem::InUse { pid })));
     findings.extend(check_journal(&facts));
-    let newest = facts.newest_in_progress().map(SegmentFile::in_progress);
-    let written = |finding: &Finding| {
-        let name = finding.path.strip_prefix("current/").map(FileName::of);
-        holder.is_some() && name == newest.map(FileName::Segment)
-    };
+    let newest = newest_in_progress(&facts.segments).map(SegmentFile::in_progress);
     let findings = findings.into_iter().map(|finding| {
-        let is_written = written(&finding);
-        finding.while_written(is_written)
+        let name = finding.path.strip_prefix("current/").map(FileName::of);
+        finding.while_written(holder.is_some() && name == newest.map(FileName::Segment))
     });
     let findings = findings.collect();
     JournalReport { directory: root.to_owned(), holder, facts, findings }
@@ -158,7 +155,7 @@ impl<'a> Reading<'a> {
             let path = format!("current/{}", entry.name);
             match FileName::of(&entry.name) {
                 FileName::Segment(file) => segments.push((entry.name, file)),
-                FileName::Expected if entry.name == "edits.sync" => self.syncing(),
+                FileName::Expected if entry.name == SYNC_DIRECTORY => self.syncing(),
                 FileName::Expected => {}
                 FileName::Temporary => self.add(path, Problem::Temporary),
                 FileName::PutAside => self.add(path, Problem::PutAside),
@@ -175,7 +172,7 @@ impl<'a> Reading<'a> {
 
     /// Reports the files that a syncer was downloading.
     fn syncing(&mut self) {
-        let directory = self.current.join("edits.sync");
+        let directory = self.current.join(SYNC_DIRECTORY);
         for entry in self.list(&directory, "current/edits.sync") {
             self.add(format!("current/edits.sync/{}", entry.name), Problem::Temporary);
         }

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use hadoop_common::tools::ToolExit;
 use hadoop_common::tools::terminal::{OutputStyle, Tone, line, printable};
+use problem::or_none;
 use serde_json::{Value, json};
 
 use crate::storage::disk::{Disk, DiskError, EntryKind, RealDisk};
@@ -124,19 +125,17 @@ fn print(out: &mut impl Write, reports: &[JournalReport], style: OutputStyle) ->
 
 fn head(out: &mut impl Write, report: &JournalReport) -> io::Result<()> {
     let facts = &report.facts;
-    let none = || "none".to_owned();
-    let text = |txid: Option<TxId>| txid.map_or_else(none, |txid| txid.to_string());
     write!(out, "{}", line(report.directory.display()))?;
     writeln!(
         out,
         "  {} segments, {} operations, transactions {} to {}, committed {}",
         facts.segments.len(),
         operations(report),
-        text(facts.first()),
-        text(facts.last()),
-        text(facts.committed),
+        or_none(facts.first()),
+        or_none(facts.last()),
+        or_none(facts.committed),
     )?;
-    let layout = facts.layout_version.map_or_else(none, |version| version.to_string());
+    let layout = or_none(facts.layout_version);
     let (promised, writer) = (facts.promised_epoch, facts.writer_epoch);
     writeln!(out, "  promised epoch {promised}, writer epoch {writer}, layout version {layout}")
 }

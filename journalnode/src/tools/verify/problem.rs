@@ -206,8 +206,8 @@ pub enum Problem {
     },
 }
 
-fn or_none(txid: Option<TxId>) -> String {
-    txid.map_or_else(|| "none".to_owned(), |txid| txid.to_string())
+pub(super) fn or_none(value: Option<impl ToString>) -> String {
+    value.map_or_else(|| "none".to_owned(), |value| value.to_string())
 }
 
 fn next(resumes_at: Option<u64>) -> String {
