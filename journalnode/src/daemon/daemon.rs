@@ -31,14 +31,13 @@ use crate::overview::{OverviewRelay, take_samples};
 use crate::rpc::HttpAddress;
 use crate::scrub::Scrubber;
 use crate::settings::{
-    HTTP_ADDRESS, HTTPS_ADDRESS, PRINCIPAL, Settings, SettingsError, access, introduced,
+    HTTP_ADDRESS, HTTPS_ADDRESS, NAMENODE_PRINCIPAL, PRINCIPAL, Settings, SettingsError, access,
+    introduced,
 };
 use crate::slow_disk::SlowDiskWatch;
 use crate::storage::disk::RealDisk;
 use crate::sync::Syncers;
 
-/// The principal of NameNodes and their controllers.
-const NAMENODE_PRINCIPAL: &str = "dfs.namenode.kerberos.principal";
 /// Time limit for calls in flight during a stop. Hadoop's scripts kill after 5 s.
 const DRAIN: Duration = Duration::from_secs(3);
 /// Time limit for closing the index. It can be rebuilt; a stop cannot wait.

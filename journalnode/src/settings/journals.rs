@@ -6,7 +6,7 @@ use std::time::Duration;
 use hadoop_common::conf::nameservices::check_journal_addresses;
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
 
-use super::{SettingsError, keys};
+use super::{SettingsError, bandwidth, keys};
 use crate::index::IndexOptions;
 use crate::scrub::ScrubOptions;
 use crate::sync::SyncOptions;
@@ -86,7 +86,7 @@ pub(super) fn sync_options(
 ) -> Result<SyncOptions, ConfError> {
     let millis =
         |key: &str, default: Duration| conf.duration_or(key, TimeUnit::Milliseconds, default);
-    let bandwidth = conf.long_bytes_or(keys::EDITS_TRANSFER_BANDWIDTH, 0)?;
+    let bandwidth = bandwidth(conf, keys::EDITS_TRANSFER_BANDWIDTH, 0)?;
     let elections = millis(keys::NEW_EPOCH_TIMEOUT, WRITER_PATIENCE)?;
     let recoveries = millis(keys::ACCEPT_RECOVERY_TIMEOUT, WRITER_PATIENCE)?;
     let enabled = conf.boolean_or(keys::ENABLE_SYNC, true)?;
@@ -97,7 +97,7 @@ pub(super) fn sync_options(
         enabled,
         interval: millis(keys::SYNC_INTERVAL, DEFAULT_SYNC_INTERVAL)?.max(SHORTEST_INTERVAL),
         transfer_timeout: millis(keys::EDITS_TRANSFER_TIMEOUT, TRANSFER_TIMEOUT)?,
-        bandwidth: u64::try_from(bandwidth).ok().filter(|rate| *rate > 0),
+        bandwidth,
         reserve_bytes,
         rejoin: conf.boolean_or(keys::SYNC_FORMAT, true)?,
         settle: millis(keys::SYNC_FORMAT_WAIT, elections.max(recoveries))?,
@@ -108,15 +108,14 @@ pub(super) fn sync_options(
 const DEFAULT_SCRUB_INTERVAL: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// 8 MiB: a disk that takes edits does not feel it, and 600 GiB are read in a day.
-const BANDWIDTH: i64 = 8 << 20;
+const SCRUB_BANDWIDTH: i64 = 8 << 20;
 
 pub(super) fn scrub_options(conf: &Configuration) -> Result<ScrubOptions, ConfError> {
     let interval =
         conf.duration_or(keys::SCRUB_INTERVAL, TimeUnit::Milliseconds, DEFAULT_SCRUB_INTERVAL)?;
-    let bandwidth = conf.long_bytes_or(keys::SCRUB_BANDWIDTH, BANDWIDTH)?;
     Ok(ScrubOptions {
         interval: (!interval.is_zero()).then(|| interval.max(SHORTEST_INTERVAL)),
-        bandwidth: u64::try_from(bandwidth).ok().filter(|rate| *rate > 0),
+        bandwidth: bandwidth(conf, keys::SCRUB_BANDWIDTH, SCRUB_BANDWIDTH)?,
     })
 }
 
@@ -131,8 +130,7 @@ pub(super) fn index_options(
     edits_dir: &Path,
     by_nameservice: &BTreeMap<String, PathBuf>,
 ) -> Result<IndexOptions, SettingsError> {
-    let bandwidth = conf.long_bytes_or(keys::INDEX_BANDWIDTH, INDEX_BANDWIDTH)?;
-    let bandwidth = u64::try_from(bandwidth).ok().filter(|rate| *rate > 0);
+    let bandwidth = bandwidth(conf, keys::INDEX_BANDWIDTH, INDEX_BANDWIDTH)?;
     let directory = match conf.trimmed(keys::INDEX_DIR)? {
         Some(off) if off.eq_ignore_ascii_case(OFF) => None,
         Some(configured) => Some(PathBuf::from(configured)),

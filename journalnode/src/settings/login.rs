@@ -41,8 +41,7 @@ pub(super) fn kerberos_options(
     if !Authentication::from_configuration(conf)?.is_secure() {
         return Ok(None);
     }
-    let missing = |key| SettingsError::Missing { key };
-    let required = |key| conf.trimmed(key)?.ok_or_else(|| missing(key));
+    let required = |key| conf.trimmed(key)?.ok_or(SettingsError::Missing { key });
     let principal = required(keys::PRINCIPAL)?;
     let principal = PrincipalPattern::new(&principal);
     // Java takes the host that the configuration gives, not the one that it listens on.

@@ -92,7 +92,7 @@ impl Settings {
             edits_dir,
             edits_dirs_at_start: edits_dirs_at_start(conf)?,
             edits_dirs_by_nameservice,
-            rpc_address: listen_address(conf, keys::RPC_BIND_HOST, keys::RPC_ADDRESS, 0)?,
+            rpc_address: listen_address(conf, keys::RPC_BIND_HOST, keys::RPC_ADDRESS)?,
             web: web_options(conf)?,
             credentials: credentials(conf),
             rpc: rpc_options(conf)?,
@@ -105,7 +105,7 @@ impl Settings {
                 idle_after: idle_after(conf)?,
             },
             transfer_timeout: conf.duration(keys::TRANSFER_TIMEOUT, TimeUnit::Milliseconds)?,
-            transfer_bandwidth: bandwidth(conf)?,
+            transfer_bandwidth: bandwidth(conf, keys::TRANSFER_BANDWIDTH, 50 << 20)?,
             sync: sync_options(conf, reserve_bytes(conf)?)?,
             scrub: scrub_options(conf)?,
             index,
@@ -176,9 +176,9 @@ fn tail_period(conf: &Configuration) -> Duration {
     conf.duration_or(keys::TAIL_PERIOD, TimeUnit::Seconds, TAIL_PERIOD).unwrap_or(TAIL_PERIOD)
 }
 
-/// Returns the bandwidth limit. 0 and less mean no limit.
-fn bandwidth(conf: &Configuration) -> Result<Option<u64>, ConfError> {
-    let bytes_per_second = conf.long_bytes_or(keys::TRANSFER_BANDWIDTH, 50 << 20)?;
+/// Returns a bandwidth limit in bytes per second. 0 and less mean no limit.
+fn bandwidth(conf: &Configuration, key: &str, default: i64) -> Result<Option<u64>, ConfError> {
+    let bytes_per_second = conf.long_bytes_or(key, default)?;
     Ok(u64::try_from(bytes_per_second).ok().filter(|rate| *rate > 0))
 }
 

@@ -28,17 +28,22 @@ pub struct HttpsOptions {
 }
 
 pub(super) fn web_options(conf: &Configuration) -> Result<WebOptions, SettingsError> {
-    let policy = HttpPolicy::of(conf)?;
-    let http = policy
-        .has_http()
-        .then(|| listen_address(conf, keys::HTTP_BIND_HOST, keys::HTTP_ADDRESS, 0))
-        .transpose()?;
-    let https = policy.has_https().then(|| https_options(conf)).transpose()?;
+    let policy = conf.required(keys::HTTP_POLICY)?;
+    let http = || listen_address(conf, keys::HTTP_BIND_HOST, keys::HTTP_ADDRESS);
+    let (http, https) = match policy.to_ascii_uppercase().as_str() {
+        "HTTP_ONLY" => (Some(http()?), None),
+        "HTTPS_ONLY" => (None, Some(https_options(conf)?)),
+        "HTTP_AND_HTTPS" => (Some(http()?), Some(https_options(conf)?)),
+        _ => {
+            let reason = "must be HTTP_ONLY, HTTPS_ONLY or HTTP_AND_HTTPS";
+            return Err(SettingsError::Value { key: keys::HTTP_POLICY, value: policy, reason });
+        }
+    };
     Ok(WebOptions { http, https })
 }
 
 fn https_options(conf: &Configuration) -> Result<HttpsOptions, SettingsError> {
-    let address = listen_address(conf, keys::HTTPS_BIND_HOST, keys::HTTPS_ADDRESS, 0)?;
+    let address = listen_address(conf, keys::HTTPS_BIND_HOST, keys::HTTPS_ADDRESS)?;
     Ok(HttpsOptions { address, tls: server_tls(conf)? })
 }
 
@@ -49,48 +54,19 @@ impl WebOptions {
     }
 }
 
-/// The web ports that a node has (`dfs.http.policy`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum HttpPolicy {
-    HttpOnly,
-    HttpsOnly,
-    HttpAndHttps,
-}
-
-impl HttpPolicy {
-    pub(super) fn of(conf: &Configuration) -> Result<Self, SettingsError> {
-        let policy = conf.required(keys::HTTP_POLICY)?;
-        match policy.to_ascii_uppercase().as_str() {
-            "HTTP_ONLY" => Ok(Self::HttpOnly),
-            "HTTPS_ONLY" => Ok(Self::HttpsOnly),
-            "HTTP_AND_HTTPS" => Ok(Self::HttpAndHttps),
-            _ => Err(SettingsError::Value {
-                key: keys::HTTP_POLICY,
-                value: policy,
-                reason: "must be HTTP_ONLY, HTTPS_ONLY or HTTP_AND_HTTPS",
-            }),
-        }
-    }
-
-    pub(super) fn has_http(self) -> bool {
-        self != Self::HttpsOnly
-    }
-
-    pub(super) fn has_https(self) -> bool {
-        self != Self::HttpOnly
-    }
-}
-
 /// Returns the address to listen on: that of `key`, with the host replaced by that of
 /// `bind_host_key`.
 pub(super) fn listen_address(
     conf: &Configuration,
     bind_host_key: &'static str,
     key: &'static str,
-    default_port: u16,
 ) -> Result<SocketAddr, SettingsError> {
-    let address = conf.bind_address(bind_host_key, key, default_port)?;
-    let key = if conf.is_default(bind_host_key) { key } else { bind_host_key };
+    let address = conf.bind_address(bind_host_key, key, 0)?;
+    resolve(&address, if conf.is_default(bind_host_key) { key } else { bind_host_key })
+}
+
+/// Resolves an address to listen on. An error names `key`.
+fn resolve(address: &HostPort, key: &'static str) -> Result<SocketAddr, SettingsError> {
     let unresolved = |source| SettingsError::Resolve { key, host: address.host.clone(), source };
     address.listen_address().map_err(unresolved)
 }
@@ -171,7 +147,8 @@ pub(super) fn inspect_options(
     if secure && tls.is_none() {
         return Ok(InspectOptions::Off { reason: NEEDS_TLS.to_owned(), asked_for });
     }
-    Ok(InspectOptions::On(InspectAddress { address: resolve(&inspect_host_port(conf)?)?, tls }))
+    let address = resolve(&inspect_host_port(conf)?, keys::INSPECT_ADDRESS)?;
+    Ok(InspectOptions::On(InspectAddress { address, tls }))
 }
 
 /// Returns the address at which a node with this configuration offers the service; also when it is
@@ -190,10 +167,9 @@ pub fn inspect_host_port(conf: &Configuration) -> Result<HostPort, SettingsError
 
 /// Returns all three files, or none.
 pub fn inspect_tls(conf: &Configuration) -> Result<Option<TlsFiles>, SettingsError> {
-    let file = |key| -> Result<Option<String>, ConfError> { conf.trimmed(key) };
-    let certificate = file(keys::INSPECT_TLS_CERTIFICATE)?;
-    let key = file(keys::INSPECT_TLS_KEY)?;
-    let client_ca = file(keys::INSPECT_TLS_CLIENT_CA)?;
+    let certificate = conf.trimmed(keys::INSPECT_TLS_CERTIFICATE)?;
+    let key = conf.trimmed(keys::INSPECT_TLS_KEY)?;
+    let client_ca = conf.trimmed(keys::INSPECT_TLS_CLIENT_CA)?;
     match (certificate, key, client_ca) {
         (Some(certificate), Some(key), Some(client_ca)) => Ok(Some(TlsFiles {
             certificate: certificate.into(),
@@ -211,12 +187,6 @@ pub fn inspect_tls(conf: &Configuration) -> Result<Option<TlsFiles>, SettingsErr
             Err(SettingsError::Value { key, value, reason })
         }
     }
-}
-
-fn resolve(address: &HostPort) -> Result<SocketAddr, SettingsError> {
-    let key = keys::INSPECT_ADDRESS;
-    let unresolved = |source| SettingsError::Resolve { key, host: address.host.clone(), source };
-    address.listen_address().map_err(unresolved)
 }
 
 #[cfg(test)]

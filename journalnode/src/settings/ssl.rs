@@ -16,7 +16,9 @@ pub(super) fn server_tls(conf: &Configuration) -> Result<ServerTlsOptions, Setti
         (None, Some(resource)) => key_store(resource)?,
         (None, None) => {
             let name = conf.required(keys::SSL_SERVER_RESOURCE)?;
-            return Err(no_certificate(&format!("there is no {name} beside hdfs-site.xml")));
+            return Err(SettingsError::NoCertificate(format!(
+                "there is no {name} beside hdfs-site.xml"
+            )));
         }
     };
     let needs_certificate = conf.boolean_or(keys::CLIENT_NEEDS_CERTIFICATE, false)?;
@@ -35,7 +37,10 @@ pub(super) fn server_tls(conf: &Configuration) -> Result<ServerTlsOptions, Setti
 fn key_store(resource: &SslResource) -> Result<IdentitySource, SettingsError> {
     let store = resource.store("keystore")?;
     let (path, passwords) = store.ok_or_else(|| {
-        no_certificate(&format!("{} has no ssl.server.keystore.location", resource.name))
+        SettingsError::NoCertificate(format!(
+            "{} has no ssl.server.keystore.location",
+            resource.name
+        ))
     })?;
     Ok(IdentitySource::KeyStore { path, passwords })
 }
@@ -55,10 +60,6 @@ fn callers(
                  ssl-server.xml, or dfs.journalnode.https.tls.ca",
     })?;
     Ok(TrustSource { path, passwords })
-}
-
-fn no_certificate(why: &str) -> SettingsError {
-    SettingsError::NoCertificate(why.to_owned())
 }
 
 /// Returns the file that names the keystore of the HTTPS port, if there is one.
