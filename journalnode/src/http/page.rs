@@ -76,6 +76,11 @@ impl ErrorPage<'_> {
     }
 }
 
+/// Returns the error page of a request that reached no servlet of its own.
+pub(super) fn error_page(status: StatusCode, message: &str, path: &str) -> Response<Body> {
+    ErrorPage { status, message, path, servlet: "default" }.response()
+}
+
 fn cut(text: &str) -> &str {
     &text[..text.floor_char_boundary(MAX_MESSAGE_BYTES)]
 }

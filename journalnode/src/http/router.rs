@@ -9,7 +9,7 @@ use axum::http::header::{
 use axum::http::{HeaderValue, Method, Response, StatusCode, Uri};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::routing::get;
-use hadoop_common::conf::{Configuration, trimmed_strings};
+use hadoop_common::conf::Configuration;
 use hadoop_common::overview;
 use hadoop_common::security::{AccessControlList, GroupMapping};
 use tokio::task::spawn_blocking;
@@ -20,7 +20,7 @@ use super::conf_page::conf;
 use super::diagnostics::{log_level, stacks};
 use super::get_journal::get_journal;
 use super::jmx::jmx;
-use super::page::{ErrorPage, Query, TEXT, page};
+use super::page::{Query, TEXT, error_page, page};
 use super::prometheus::{metrics, prom};
 use super::readiness::{live, ready};
 use super::site::Shared;
@@ -83,7 +83,7 @@ async fn admitted(shared: &Arc<Shared>, mut request: Request, next: Next) -> Res
     let mut response = match *request.method() {
         Method::OPTIONS => options(),
         _ if is_forbidden(shared, request.uri().clone(), caller.clone()).await => {
-            forbidden(&request)
+            error_page(StatusCode::FORBIDDEN, REFUSAL, request.uri().path())
         }
         _ => {
             request.extensions_mut().insert(caller);
@@ -106,13 +106,14 @@ fn head_bytes(request: &Request) -> usize {
 
 fn head_too_large(request: &Request) -> Response<Body> {
     let status = StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE;
-    let (path, message) = (request.uri().path(), "Request Header Fields Too Large");
-    ErrorPage { status, message, path, servlet: "default" }.response()
+    error_page(status, "Request Header Fields Too Large", request.uri().path())
 }
 
 /// Serves every path that is not listed: a file, or nothing.
 async fn file(request: Request) -> Response<Body> {
-    let Some(response) = asset(request.uri()) else { return not_found(&request) };
+    let Some(response) = asset(request.uri()) else {
+        return error_page(StatusCode::NOT_FOUND, "Not Found", request.uri().path());
+    };
     match *request.method() {
         Method::GET | Method::HEAD => response,
         _ => method_not_allowed(request).await,
@@ -140,21 +141,9 @@ async fn is_forbidden(shared: &Arc<Shared>, uri: Uri, caller: Caller) -> bool {
     reading.await.unwrap_or(true)
 }
 
-fn forbidden(request: &Request) -> Response<Body> {
-    let (path, status) = (request.uri().path(), StatusCode::FORBIDDEN);
-    ErrorPage { status, message: REFUSAL, path, servlet: "default" }.response()
-}
-
-fn not_found(request: &Request) -> Response<Body> {
-    let path = request.uri().path();
-    let status = StatusCode::NOT_FOUND;
-    ErrorPage { status, message: "Not Found", path, servlet: "default" }.response()
-}
-
 async fn method_not_allowed(request: Request) -> Response<Body> {
     let message = format!("HTTP method {} is not supported by this URL", request.method());
-    let (path, status) = (request.uri().path(), StatusCode::METHOD_NOT_ALLOWED);
-    ErrorPage { status, message: &message, path, servlet: "default" }.response()
+    error_page(StatusCode::METHOD_NOT_ALLOWED, &message, request.uri().path())
 }
 
 /// Returns the length of an answer in bytes, as it is announced.
@@ -165,7 +154,7 @@ fn length(response: &Response<Body>) -> u64 {
 }
 
 /// The message for users without permission.
-pub(super) const REFUSAL: &str = "Unauthenticated users are not authorized to access this page.";
+const REFUSAL: &str = "Unauthenticated users are not authorized to access this page.";
 
 /// The user name of unauthenticated browsers (`StaticUserWebFilter`).
 const STATIC_USER: &str = "hadoop.http.staticuser.user";
@@ -175,7 +164,7 @@ const STATIC_USER: &str = "hadoop.http.staticuser.user";
 ///
 /// `caller` is the authenticated user. Without one the name in `user.name` counts, as with Java's
 /// pseudo authentication. May block while the system looks up the user's groups.
-pub(super) fn is_refused(
+fn is_refused(
     conf: &Configuration,
     groups: &dyn GroupMapping,
     query: Option<&str>,
@@ -188,7 +177,7 @@ pub(super) fn is_refused(
 }
 
 /// Whether only administrators may see the page of this path.
-pub(super) fn is_guarded(conf: &Configuration, path: &str) -> bool {
+fn is_guarded(conf: &Configuration, path: &str) -> bool {
     is_on(conf, "hadoop.security.authorization") && is_administrative(conf, path)
 }
 
@@ -207,9 +196,8 @@ fn is_administrative(conf: &Configuration, path: &str) -> bool {
 }
 
 fn is_open(conf: &Configuration, path: &str) -> bool {
-    let paths = conf.string("hadoop.http.authentication.kerberos.endpoint.whitelist");
-    let paths = paths.ok().flatten().unwrap_or_default();
-    trimmed_strings(&paths).iter().any(|open| open == path)
+    let paths = conf.strings("hadoop.http.authentication.kerberos.endpoint.whitelist");
+    paths.unwrap_or_default().iter().any(|open| open == path)
 }
 
 fn is_on(conf: &Configuration, key: &str) -> bool {

@@ -14,7 +14,7 @@ use tracing::{debug, warn};
 use super::cookie::{AuthToken, KERBEROS, SIMPLE, Signer, millis_in};
 use super::options::{FilterOptions, Kind};
 use super::{Caller, KnownCallers, Negotiator, cookie};
-use crate::http::page::{ErrorPage, Query};
+use crate::http::page::{Query, error_page};
 
 static HTTP: Scheme = Scheme::HTTP;
 
@@ -209,13 +209,7 @@ impl Filter {
     }
 
     fn refuse(&self, asking: RequestParts<'_>, denial: &Denial) -> Response<Body> {
-        let page = ErrorPage {
-            status: denial.status,
-            message: &denial.reason,
-            path: asking.path,
-            servlet: "default",
-        };
-        let mut response = page.response();
+        let mut response = error_page(denial.status, &denial.reason, asking.path);
         let is_https = *asking.scheme == Scheme::HTTPS;
         if let Ok(cookie) = self.options.cookie.header("", 0, is_https).parse() {
             response.headers_mut().insert(SET_COOKIE, cookie);

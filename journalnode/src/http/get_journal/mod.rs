@@ -41,12 +41,13 @@ pub(super) async fn get_journal(
             send(&shared, segment, first_byte(&headers), files.map(|Extension(files)| files))
         }
         Err(refusal) => {
-            match &refusal {
-                DownloadRefusal::NoSegment(_) => debug!("{}", refusal.message()),
+            let (status, message) = (refusal.status(), &refusal.message());
+            match refusal {
+                DownloadRefusal::NoSegment(_) => debug!("{message}"),
                 // The message may contain line breaks sent by the client.
-                _ => warn!("request for {uri} refused: {:?}", refusal.message()),
+                _ => warn!("request for {uri} refused: {message:?}"),
             }
-            refusal.response(uri.path())
+            ErrorPage { status, message, path: uri.path(), servlet: "getJournal" }.response()
         }
     }
 }
@@ -148,12 +149,6 @@ impl DownloadRefusal {
             Self::NoSegment(first) => format!("No edit log found starting at txid {first}"),
             Self::Failed { class, message } => format!("getedit failed. {class}: {message}"),
         }
-    }
-
-    fn response(&self, path: &str) -> Response<Body> {
-        let message = self.message();
-        ErrorPage { status: self.status(), message: &message, path, servlet: "getJournal" }
-            .response()
     }
 }
 

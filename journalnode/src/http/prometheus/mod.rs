@@ -13,7 +13,7 @@ use hadoop_common::conf::Configuration;
 use tokio::task::spawn_blocking;
 
 use super::jmx::journal_beans;
-use super::page::{ErrorPage, TEXT, page};
+use super::page::{TEXT, error_page, page};
 use super::site::Shared;
 
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -26,8 +26,7 @@ const BUILT_IN: &str = "core-default.xml";
 /// Serves `/prom`.
 pub(super) async fn prom(State(shared): State<Arc<Shared>>, uri: Uri) -> Response<Body> {
     if is_refused(&shared.site.conf) {
-        let (path, status) = (uri.path(), StatusCode::NOT_FOUND);
-        return ErrorPage { status, message: "Not Found", path, servlet: "default" }.response();
+        return error_page(StatusCode::NOT_FOUND, "Not Found", uri.path());
     }
     page(TEXT, hadoop::render(&journal_beans::all(shared).await))
 }
