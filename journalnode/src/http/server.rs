@@ -18,14 +18,16 @@ use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, Sleep, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
+use super::activity::RequestRate;
 use super::authentication::PeerAddress;
-use super::get_journal::{FileQueue, FileSocket};
-use super::site::{Credentials, Shared};
+use super::get_journal::{FileQueue, FileSocket, MAX_TRANSFERS};
+use super::site::Shared;
 use super::{HttpOptions, Site, router};
 use crate::journal::Blocking;
 use crate::overview::OverviewRelay;
@@ -96,14 +98,20 @@ impl HttpServer {
     /// are served as [`Blocking`](crate::journal::Blocking) says, which usually takes tokio's
     /// multi-thread runtime.
     pub async fn serve(self, site: Arc<Site>, shutdown: impl Future<Output = ()>) {
+        let tls = self.listeners().find_map(|listener| listener.tls.clone());
         let Self { first, second, options, overview, login } = self;
-        let tls =
-            [Some(&first), second.as_ref()].into_iter().flatten().find_map(|one| one.tls.clone());
-        let credentials = Credentials { tls, login };
         let blocking = site.node.blocking();
-        let shared = Shared::new(site, options.clone(), first.address());
-        let shared = Shared { overview, credentials, ..shared };
-        let router = router::router(Arc::new(shared));
+        let router = router::router(Arc::new(Shared {
+            site,
+            options: options.clone(),
+            address: first.address(),
+            transfers: Arc::new(Semaphore::new(MAX_TRANSFERS)),
+            activity: Arc::default(),
+            rpc_rate: RequestRate::new(std::time::Instant::now()),
+            overview,
+            tls,
+            login,
+        }));
         let (options, stop) = (Arc::new(options), CancellationToken::new());
         let serving = [Some(first), second].into_iter().flatten().map(|listener| {
             listener.serve(router.clone(), Arc::clone(&options), blocking, stop.clone())
@@ -222,16 +230,14 @@ async fn accept_connection(
     };
     let handshake = timeout(options.idle_timeout, tls.accept(stream));
     let shaken = tokio::select! {
-        shaken = handshake => Some(shaken),
-        () = end.comes() => None,
+        shaken = handshake => shaken,
+        () = end.comes() => return,
     };
     match shaken {
-        Some(Ok(Ok(stream))) => {
-            serve(stream, router, options, end.comes()).await;
-        }
-        Some(Ok(Err(error))) => debug!("no TLS with a caller: {error}"),
-        // It said nothing, or it is to end.
-        Some(Err(_)) | None => {}
+        Ok(Ok(stream)) => serve(stream, router, options, end.comes()).await,
+        Ok(Err(error)) => debug!("no TLS with a caller: {error}"),
+        // It sent nothing in time.
+        Err(_) => {}
     }
 }
 

@@ -1,18 +1,17 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
 use axum::http::{HeaderName, HeaderValue};
 use hadoop_common::conf::{ConfError, Configuration};
 use hadoop_common::security::GroupMapping;
-use hadoop_ipc::kerberos::{Login, ticket_end_seconds};
+use hadoop_ipc::kerberos::Login;
 use hadoop_ipc::server::RpcMetrics;
 use tokio::sync::Semaphore;
 use tracing::warn;
 
 use super::activity::{Activity, RequestRate};
 use super::authentication::Filter;
-use super::get_journal::MAX_TRANSFERS;
 use super::get_journal::requestors::Requestors;
 use crate::logging::LogLevels;
 use crate::node::JournalNode;
@@ -56,22 +55,9 @@ pub(super) struct Shared {
     pub(super) activity: Arc<Activity>,
     pub(super) rpc_rate: RequestRate,
     pub(super) overview: Option<Arc<OverviewRelay>>,
-    pub(super) credentials: Credentials,
-}
-
-impl Shared {
-    pub(super) fn new(site: Arc<Site>, options: HttpOptions, address: SocketAddr) -> Self {
-        Self {
-            site,
-            options,
-            address,
-            transfers: Arc::new(Semaphore::new(MAX_TRANSFERS)),
-            activity: Arc::default(),
-            rpc_rate: RequestRate::new(Instant::now()),
-            overview: None,
-            credentials: Credentials::default(),
-        }
-    }
+    /// The certificate and the ticket of this node, whose expiry is a metric.
+    pub(super) tls: Option<Arc<ServerTls>>,
+    pub(super) login: Option<Login>,
 }
 
 /// Access rules of the web server. The default allows everything, as on a cluster without Kerberos.
@@ -168,30 +154,6 @@ pub enum InspectState {
     Yes,
     /// It is configured but failed to start.
     Failed,
-}
-
-/// The certificate and the ticket of this node, which expire.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Credentials {
-    pub(super) tls: Option<Arc<ServerTls>>,
-    pub(super) login: Option<Login>,
-}
-
-impl Credentials {
-    pub(super) async fn ends(&self) -> CredentialEnds {
-        let certificate = match &self.tls {
-            Some(tls) => tls.ends_at().await.map_or(0.0, |at| at as f64),
-            None => 0.0,
-        };
-        CredentialEnds { certificate, ticket: ticket_end_seconds(self.login.as_ref()).await }
-    }
-}
-
-/// The expiry of each, as Unix time; 0 if there is none.
-#[derive(Debug, Default)]
-pub(super) struct CredentialEnds {
-    pub(super) certificate: f64,
-    pub(super) ticket: f64,
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{Response, StatusCode, Uri};
 use hadoop_common::conf::Configuration;
+use hadoop_ipc::kerberos::ticket_end_seconds;
 use tokio::task::spawn_blocking;
 
 use super::jmx::journal_beans;
@@ -33,8 +34,12 @@ pub(super) async fn prom(State(shared): State<Arc<Shared>>, uri: Uri) -> Respons
 
 /// Serves `/metrics`.
 pub(super) async fn metrics(State(shared): State<Arc<Shared>>) -> Response<Body> {
-    let ends = shared.credentials.ends().await;
-    let text = spawn_blocking(move || own::render(&shared.site, &ends)).await;
+    let certificate = match &shared.tls {
+        Some(tls) => tls.ends_at().await.map_or(0.0, |at| at as f64),
+        None => 0.0,
+    };
+    let ticket = ticket_end_seconds(shared.login.as_ref()).await;
+    let text = spawn_blocking(move || own::render(&shared.site, certificate, ticket)).await;
     page(OPEN_METRICS, text.unwrap_or_default())
 }
 

@@ -5,14 +5,14 @@ use hadoop_common::prometheus::{Exposition, Labels};
 
 use crate::http::Site;
 use crate::http::figures::{Figure, counters, gauges};
-use crate::http::site::{CredentialEnds, InspectState};
+use crate::http::site::InspectState;
 use crate::index::IndexStatus;
 use crate::journal::{Journal, JournalStatus, WriterRelation};
 use crate::metrics::{HistogramFigures, LatencyQuantiles, ProcessStatistics};
 
 /// Renders our own metrics in the OpenMetrics text format: base units, one name per quantity, the
-/// journal as a label.
-pub(super) fn render(site: &Site, ends: &CredentialEnds) -> String {
+/// journal as a label. The ends of certificate and ticket are Unix times, or 0.
+pub(super) fn render(site: &Site, certificate_end: f64, ticket_end: f64) -> String {
     let mut own = Own(Exposition::default());
     for journal in site.node.loaded() {
         own.journal(&journal);
@@ -20,7 +20,11 @@ pub(super) fn render(site: &Site, ends: &CredentialEnds) -> String {
     own.index(&site.node.index().status());
     own.rpc(site);
     own.process(site, &ProcessStatistics::now());
-    own.credentials(ends);
+    let help = "When the certificate of the HTTPS port ends, as Unix time; 0 without one.";
+    own.gauge("certificate_end_timestamp_seconds", help, &[], certificate_end);
+    let help = "When the Kerberos ticket ends, as Unix time; 0 without one. It is renewed long \
+        before.";
+    own.gauge("ticket_end_timestamp_seconds", help, &[], ticket_end);
     format!("{}# EOF\n", own.0.text())
 }
 
@@ -198,14 +202,4 @@ fn unix_seconds(at: SystemTime) -> f64 {
 /// Returns the seconds since then by this machine's clock; 0 if it was set back.
 fn age_seconds(at: SystemTime) -> f64 {
     SystemTime::now().duration_since(at).unwrap_or_default().as_secs_f64()
-}
-
-impl Own {
-    fn credentials(&mut self, ends: &CredentialEnds) {
-        let help = "When the certificate of the HTTPS port ends, as Unix time; 0 without one.";
-        self.gauge("certificate_end_timestamp_seconds", help, &[], ends.certificate);
-        let help = "When the Kerberos ticket ends, as Unix time; 0 without one. It is renewed long \
-            before.";
-        self.gauge("ticket_end_timestamp_seconds", help, &[], ends.ticket);
-    }
 }
