@@ -12,7 +12,7 @@ const BOUNDS_MICROS: [u64; 18] = [
 ];
 
 /// Latencies in fixed buckets, since the process started. Recording takes no lock.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct LatencyHistogram {
     /// The number of times in each bucket. The last one counts the times above every bound.
     buckets: [AtomicU64; BOUNDS_MICROS.len() + 1],
@@ -28,13 +28,6 @@ pub struct HistogramFigures {
     pub count: u64,
     /// All of them together, in seconds.
     pub sum_seconds: f64,
-}
-
-impl Default for LatencyHistogram {
-    fn default() -> Self {
-        let buckets = std::array::from_fn(|_| AtomicU64::default());
-        Self { buckets, sum_micros: AtomicU64::default() }
-    }
 }
 
 impl LatencyHistogram {
@@ -135,6 +128,11 @@ impl LatencyWindow {
 }
 
 impl LatencyQuantiles {
+    /// Returns the latencies, each after its percentile.
+    pub(crate) fn by_percentile(&self) -> [(u8, u64); 5] {
+        [(50, self.p50), (75, self.p75), (90, self.p90), (95, self.p95), (99, self.p99)]
+    }
+
     fn of(histogram: &Histogram<u64>) -> Self {
         let at = |quantile| histogram.value_at_quantile(quantile);
         Self {

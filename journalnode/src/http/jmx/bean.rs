@@ -1,5 +1,3 @@
-use std::fmt::Write;
-
 use hadoop_ipc::server::metrics::RateSnapshot;
 
 use super::ObjectName;
@@ -172,16 +170,11 @@ pub(super) fn to_json(value: &Value) -> String {
 
 fn write(out: &mut String, value: &Value, depth: usize) {
     match value {
-        Value::Null => out.push_str("null"),
-        Value::Boolean(value) => out.push_str(if *value { "true" } else { "false" }),
-        Value::Integer(value) => {
-            let _ = write!(out, "{value}");
-        }
+        Value::Boolean(value) => out.push_str(&value.to_string()),
+        Value::Integer(value) => out.push_str(&value.to_string()),
         // Debug keeps the ".0", which shows that the value is a float.
-        Value::Number(value) if value.is_finite() => {
-            let _ = write!(out, "{value:?}");
-        }
-        Value::Number(_) => out.push_str("null"),
+        Value::Number(value) if value.is_finite() => out.push_str(&format!("{value:?}")),
+        Value::Null | Value::Number(_) => out.push_str("null"),
         Value::Text(text) => quote(out, text),
         Value::List(values) => write_list(out, values, depth),
         Value::Record(fields) => write_record(out, fields, depth),

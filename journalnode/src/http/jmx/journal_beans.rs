@@ -5,14 +5,16 @@ use std::fs;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
+use serde_json::json;
 use tokio::task::spawn_blocking;
 
 use super::bean::{Bean, Value};
+use super::process_beans;
 use crate::http::Site;
 use crate::http::figures::{Figure, Reading, counters, gauges};
 use crate::http::site::Shared;
 use crate::journal::Journal;
-use crate::metrics::{LatencyQuantiles, MachineStatistics, ProcessStatistics};
+use crate::metrics::{MachineStatistics, ProcessStatistics};
 use crate::types::StorageInfo;
 use crate::version;
 
@@ -30,16 +32,16 @@ fn collect(shared: &Shared) -> Vec<Bean> {
     let journals = shared.site.node.loaded();
     let mut beans = vec![
         node_info_bean(&shared.site),
-        super::process_beans::rpc_activity_bean(shared, &rpc, host),
-        super::process_beans::rpc_detailed_bean(port, &rpc, host),
-        super::process_beans::jvm_metrics(&machine, &process),
-        super::process_beans::ugi_metrics(host),
+        process_beans::rpc_activity_bean(shared, &rpc, host),
+        process_beans::rpc_detailed_bean(port, &rpc, host),
+        process_beans::jvm_metrics(&machine, &process),
+        process_beans::ugi_metrics(host),
         http_server_bean(shared, host),
     ];
     beans.extend(journals.iter().map(|journal| journal_bean(journal, host)));
-    beans.push(super::process_beans::metrics_stats(beans.len() - 1, host));
-    beans.push(super::process_beans::metrics_control());
-    beans.extend(super::process_beans::java_lang_beans(&shared.site, &machine, &process));
+    beans.push(process_beans::metrics_stats(beans.len() - 1, host));
+    beans.push(process_beans::metrics_control());
+    beans.extend(process_beans::java_lang_beans(&shared.site, &machine, &process));
     beans
 }
 
@@ -53,7 +55,11 @@ fn journal_bean(journal: &Journal, host: &str) -> Bean {
         .tag("JournalId", status.id.as_str())
         .tag("Hostname", host);
     for (seconds, quantiles) in metrics.sync_quantiles() {
-        journal_bean = with_quantiles(journal_bean, seconds, &quantiles);
+        journal_bean = journal_bean.gauge(&format!("Syncs{seconds}sNumOps"), quantiles.count);
+        for (percentile, micros) in quantiles.by_percentile() {
+            let name = format!("Syncs{seconds}s{percentile}thPercentileLatencyMicros");
+            journal_bean = journal_bean.gauge(&name, micros);
+        }
     }
     for Figure { bean, value, .. } in counters(journal) {
         if let Some(name) = bean {
@@ -72,18 +78,6 @@ fn journal_bean(journal: &Journal, host: &str) -> Bean {
     journal_bean
         .plain("Standing", status.standing.word())
         .plain("LastWriter", writer.unwrap_or_default())
-}
-
-fn with_quantiles(journal_bean: Bean, seconds: u64, quantiles: &LatencyQuantiles) -> Bean {
-    let LatencyQuantiles { count, p50, p75, p90, p95, p99 } = *quantiles;
-    let journal_bean = journal_bean.gauge(&format!("Syncs{seconds}sNumOps"), count);
-    [(50, p50), (75, p75), (90, p90), (95, p95), (99, p99)].into_iter().fold(
-        journal_bean,
-        |journal_bean, (percent, micros)| {
-            journal_bean
-                .gauge(&format!("Syncs{seconds}s{percent}thPercentileLatencyMicros"), micros)
-        },
-    )
 }
 
 /// Java shows -1 for what is not known.
@@ -126,12 +120,8 @@ fn journals_status(site: &Site) -> String {
     for journal in site.node.loaded() {
         formatted.insert(journal.id().to_string(), journal.status().is_formatted());
     }
-    let shown: BTreeMap<String, BTreeMap<&str, String>> = formatted
-        .into_iter()
-        .map(|(name, is)| (name, BTreeMap::from([("Formatted", is.to_string())])))
-        .collect();
-    // A map of strings always has a JSON form.
-    serde_json::to_string(&shown).unwrap_or_default()
+    let shown = formatted.into_iter().map(|(id, is)| (id, json!({ "Formatted": is.to_string() })));
+    serde_json::Value::from_iter(shown).to_string()
 }
 
 fn directories(site: &Site) -> impl Iterator<Item = String> {

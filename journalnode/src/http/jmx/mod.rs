@@ -3,7 +3,7 @@
 
 mod bean;
 pub(super) mod journal_beans;
-pub(crate) mod process_beans;
+mod process_beans;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -12,7 +12,7 @@ use crate::version;
 
 /// Returns the beans of `java.lang` that scrapers look at, with the figures of `/proc` in place of
 /// Java's. The types are the classes behind them in Java 17.
-pub(crate) fn java_lang_beans(
+pub(super) fn java_lang_beans(
     site: &Site,
     machine: &MachineStatistics,
     process: &ProcessStatistics,
@@ -90,7 +90,7 @@ const MEBIBYTE: f64 = 1024.0 * 1024.0;
 
 /// `JvmMetrics` for a process without a virtual machine: resident memory is shown as the heap, the
 /// machine's memory as the limit. There is no garbage collector.
-pub(crate) fn jvm_metrics(machine: &MachineStatistics, process: &ProcessStatistics) -> Bean {
+pub(super) fn jvm_metrics(machine: &MachineStatistics, process: &ProcessStatistics) -> Bean {
     let used = process.resident_bytes as f64 / MEBIBYTE;
     let limit = machine.memory_bytes as f64 / MEBIBYTE;
     let threads = process.thread_states;
@@ -117,7 +117,7 @@ pub(crate) fn jvm_metrics(machine: &MachineStatistics, process: &ProcessStatisti
 }
 
 /// `UgiMetrics`: without security there are no logins and no group lookups.
-pub(crate) fn ugi_metrics(host: &str) -> Bean {
+pub(super) fn ugi_metrics(host: &str) -> Bean {
     Bean::hadoop("UgiMetrics", Some("UgiMetrics"))
         .tag("Context", "ugi")
         .tag("Hostname", host)
@@ -129,7 +129,7 @@ pub(crate) fn ugi_metrics(host: &str) -> Bean {
 }
 
 /// `MetricsSystem,sub=Stats`: there are sources of metrics here, but no sinks to push them to.
-pub(crate) fn metrics_stats(sources: usize, host: &str) -> Bean {
+pub(super) fn metrics_stats(sources: usize, host: &str) -> Bean {
     metrics_system_bean("Stats", "MetricsSystem,sub=Stats", Some("MetricsSystem"))
         .tag("Context", "metricssystem")
         .tag("Hostname", host)
@@ -143,7 +143,7 @@ pub(crate) fn metrics_stats(sources: usize, host: &str) -> Bean {
 }
 
 /// `MetricsSystem,sub=Control`: Java's has operations only, which `/jmx` does not show.
-pub(crate) fn metrics_control() -> Bean {
+pub(super) fn metrics_control() -> Bean {
     metrics_system_bean("Control", "org.apache.hadoop.metrics2.impl.MetricsSystemImpl", None)
 }
 
@@ -154,7 +154,7 @@ fn metrics_system_bean(sub: &str, modeler_type: &str, record: Option<&'static st
 
 /// `RpcActivityForPort<port>` (`RpcMetrics`). This server has no deferred, requeued or backed-off
 /// calls, and no lock shared by all handlers.
-pub(crate) fn rpc_activity_bean(shared: &Shared, rpc: &MetricsSnapshot, host: &str) -> Bean {
+pub(super) fn rpc_activity_bean(shared: &Shared, rpc: &MetricsSnapshot, host: &str) -> Bean {
     let port = shared.site.rpc_address.port();
     // A map of names and numbers always has a JSON form.
     let users = serde_json::to_string(&rpc.open_connections_per_user).unwrap_or_default();
@@ -218,24 +218,22 @@ const METHODS: [&str; 21] = [
 
 /// `RpcDetailedActivityForPort<port>` (`RpcDetailedMetrics`): times by method, and by
 /// exception for calls that failed.
-pub(crate) fn rpc_detailed_bean(port: u16, rpc: &MetricsSnapshot, host: &str) -> Bean {
+pub(super) fn rpc_detailed_bean(port: u16, rpc: &MetricsSnapshot, host: &str) -> Bean {
     let rates = by_shown_name(rpc);
-    let mut rpc_detailed_bean =
-        Bean::hadoop(&format!("RpcDetailedActivityForPort{port}"), Some("rpcdetailed"))
-            .tag("port", port.to_string())
-            .tag("Context", "rpcdetailed")
-            .tag("Hostname", host);
+    let mut bean = Bean::hadoop(&format!("RpcDetailedActivityForPort{port}"), Some("rpcdetailed"))
+        .tag("port", port.to_string())
+        .tag("Context", "rpcdetailed")
+        .tag("Hostname", host);
     for name in rates.keys() {
-        rpc_detailed_bean =
-            rpc_detailed_bean.rate(&format!("Deferred{name}"), RateSnapshot::default());
+        bean = bean.rate(&format!("Deferred{name}"), RateSnapshot::default());
     }
     for (name, rate) in &rates {
-        rpc_detailed_bean = rpc_detailed_bean.rate(&format!("Overall{name}"), rate.overall);
+        bean = bean.rate(&format!("Overall{name}"), rate.overall);
     }
     for (name, rate) in &rates {
-        rpc_detailed_bean = rpc_detailed_bean.rate(name, rate.processing);
+        bean = bean.rate(name, rate.processing);
     }
-    rpc_detailed_bean
+    bean
 }
 
 fn by_shown_name(rpc: &MetricsSnapshot) -> BTreeMap<String, DetailedRate> {

@@ -53,7 +53,7 @@ fn number(value: &Value) -> Option<f64> {
 
 /// Returns the name of a metric in Prometheus: words of the record's and the metric's name, in
 /// lower case, joined by underscores (`PrometheusMetricsSink.prometheusName`).
-pub(super) fn prometheus_name(record: &str, metric: &str) -> String {
+fn prometheus_name(record: &str, metric: &str) -> String {
     let name: Vec<char> = capitalized(record).chain(capitalized(metric)).collect();
     let mut out = String::new();
     for (index, c) in name.iter().enumerate() {

@@ -181,17 +181,16 @@ impl Own {
     }
 
     fn syncs(&mut self, journal: &str, seconds: u64, quantiles: &LatencyQuantiles) {
-        let LatencyQuantiles { count, p50, p75, p90, p95, p99 } = *quantiles;
         let window = format!("{seconds}s");
         let help = "Seconds to write and sync a batch, over the last full window.";
-        for (quantile, micros) in
-            [("0.5", p50), ("0.75", p75), ("0.9", p90), ("0.95", p95), ("0.99", p99)]
-        {
-            let labels = [("journal", journal), ("window", &window), ("quantile", quantile)];
+        for (percentile, micros) in quantiles.by_percentile() {
+            let quantile = (f64::from(percentile) / 100.0).to_string();
+            let labels = [("journal", journal), ("window", &window), ("quantile", &quantile)];
             self.gauge("sync_seconds", help, &labels, micros as f64 / 1e6);
         }
         let labels = [("journal", journal), ("window", window.as_str())];
-        self.gauge("syncs", "Batches timed in the last full window.", &labels, count as f64);
+        let count = quantiles.count as f64;
+        self.gauge("syncs", "Batches timed in the last full window.", &labels, count);
     }
 }
 
