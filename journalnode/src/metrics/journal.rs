@@ -5,6 +5,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use hadoop_common::overview::{Archive, Hours, JournalNodeHours};
+use hadoop_common::tools::time::now_ms;
 
 use super::{LatencyHistogram, LatencyQuantiles, LatencyWindow};
 use crate::engine::EditsSource;
@@ -13,14 +14,14 @@ use crate::engine::EditsSource;
 const WINDOWS_SECONDS: [u64; 3] = [60, 300, 3600];
 
 /// The counters and timers of one journal.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct JournalMetrics {
-    counters: [AtomicU64; 8],
+    counters: Counters,
     last_journal_timestamp_ms: AtomicU64,
     back_fill: [AtomicU64; 2],
     cache_misses: CacheMissStat,
     edits_answers: [AtomicU64; 2],
-    syncs: Mutex<[LatencyWindow; 3]>,
+    syncs: Mutex<SyncWindows>,
     times: RequestTimes,
     samples: Mutex<Samples>,
     archive: Mutex<Option<Archive>>,
@@ -47,21 +48,26 @@ pub struct JournalCounters {
     pub edit_logs_synced: u64,
 }
 
-impl Default for JournalMetrics {
+/// The same while they count.
+#[derive(Debug, Default)]
+struct Counters {
+    batches: AtomicU64,
+    lagging_batches: AtomicU64,
+    txns: AtomicU64,
+    bytes: AtomicU64,
+    served_txns: AtomicU64,
+    served_bytes: AtomicU64,
+    empty_responses: AtomicU64,
+    synced_logs: AtomicU64,
+}
+
+#[derive(Debug)]
+struct SyncWindows([LatencyWindow; 3]);
+
+impl Default for SyncWindows {
     fn default() -> Self {
         let now = Instant::now();
-        let window = |seconds| LatencyWindow::new(Duration::from_secs(seconds), now);
-        Self {
-            counters: Default::default(),
-            last_journal_timestamp_ms: AtomicU64::new(0),
-            back_fill: Default::default(),
-            cache_misses: CacheMissStat::default(),
-            edits_answers: Default::default(),
-            syncs: Mutex::new(WINDOWS_SECONDS.map(window)),
-            times: RequestTimes::default(),
-            samples: Mutex::default(),
-            archive: Mutex::default(),
-        }
+        Self(WINDOWS_SECONDS.map(|seconds| LatencyWindow::new(Duration::from_secs(seconds), now)))
     }
 }
 
@@ -78,30 +84,34 @@ impl JournalMetrics {
 
     /// Counts a batch that was written, and synced unless it was `lagging`.
     pub fn batch_written(&self, txns: u64, bytes: u64, lagging: bool, sync: Duration) {
-        self.add([1, u64::from(lagging), txns, bytes, 0, 0, 0, 0]);
-        let now_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-        self.last_journal_timestamp_ms.store(now_ms as u64, Relaxed);
-        if !lagging {
+        self.counters.batches.fetch_add(1, Relaxed);
+        self.counters.txns.fetch_add(txns, Relaxed);
+        self.counters.bytes.fetch_add(bytes, Relaxed);
+        self.last_journal_timestamp_ms.store(now_ms(), Relaxed);
+        if lagging {
+            self.counters.lagging_batches.fetch_add(1, Relaxed);
+        } else {
             self.times.syncs.record(sync);
         }
         let now = Instant::now();
         let mut windows = self.syncs.lock().unwrap_or_else(PoisonError::into_inner);
-        windows.iter_mut().for_each(|window| window.record(sync, now));
+        windows.0.iter_mut().for_each(|window| window.record(sync, now));
     }
 
     /// Counts edits that `getJournaledEdits` returned.
     pub fn edits_served(&self, txns: u64, bytes: u64) {
-        self.add([0, 0, 0, 0, txns, bytes, 0, 0]);
+        self.counters.served_txns.fetch_add(txns, Relaxed);
+        self.counters.served_bytes.fetch_add(bytes, Relaxed);
     }
 
     /// Counts a `getJournaledEdits` that had nothing to return.
     pub fn empty_response(&self) {
-        self.add([0, 0, 0, 0, 0, 0, 1, 0]);
+        self.counters.empty_responses.fetch_add(1, Relaxed);
     }
 
     /// Counts a missing segment that was fetched from a peer.
     pub fn edit_log_synced(&self) {
-        self.add([0, 0, 0, 0, 0, 0, 0, 1]);
+        self.counters.synced_logs.fetch_add(1, Relaxed);
     }
 
     /// Notes how far a blank node has got on its way back: segments fetched, of how many.
@@ -156,17 +166,16 @@ impl JournalMetrics {
 
     /// Returns all counters.
     pub fn counters(&self) -> JournalCounters {
-        let [batches, lagging, txns, bytes, txns_served, bytes_served, empty, synced] =
-            std::array::from_fn(|index| self.counters[index].load(Relaxed));
+        let counters = &self.counters;
         JournalCounters {
-            batches_written: batches,
-            batches_written_while_lagging: lagging,
-            txns_written: txns,
-            bytes_written: bytes,
-            txns_served_via_rpc: txns_served,
-            bytes_served_via_rpc: bytes_served,
-            rpc_empty_responses: empty,
-            edit_logs_synced: synced,
+            batches_written: counters.batches.load(Relaxed),
+            batches_written_while_lagging: counters.lagging_batches.load(Relaxed),
+            txns_written: counters.txns.load(Relaxed),
+            bytes_written: counters.bytes.load(Relaxed),
+            txns_served_via_rpc: counters.served_txns.load(Relaxed),
+            bytes_served_via_rpc: counters.served_bytes.load(Relaxed),
+            rpc_empty_responses: counters.empty_responses.load(Relaxed),
+            edit_logs_synced: counters.synced_logs.load(Relaxed),
         }
     }
 
@@ -175,7 +184,7 @@ impl JournalMetrics {
     pub fn sync_quantiles(&self) -> [(u64, LatencyQuantiles); 3] {
         let now = Instant::now();
         let mut windows = self.syncs.lock().unwrap_or_else(PoisonError::into_inner);
-        windows.each_mut().map(|window| (window.seconds(), window.quantiles(now)))
+        windows.0.each_mut().map(|window| (window.seconds(), window.quantiles(now)))
     }
 
     /// Adds a sample to the last hours.
@@ -190,14 +199,6 @@ impl JournalMetrics {
     /// Returns the samples of the last hours, if there are any.
     pub(crate) fn hours(&self) -> Option<Hours> {
         self.samples.lock().unwrap_or_else(PoisonError::into_inner).hours()
-    }
-
-    fn add(&self, amounts: [u64; 8]) {
-        for (counter, amount) in self.counters.iter().zip(amounts) {
-            if amount > 0 {
-                counter.fetch_add(amount, Relaxed);
-            }
-        }
     }
 }
 
@@ -279,7 +280,7 @@ impl ScrubMetrics {
 
 /// The last hours of one journal, for the plots of the overview. In memory: a restart forgets them.
 #[derive(Debug, Default)]
-pub(super) struct Samples {
+struct Samples {
     /// The time of the last sample, and the transactions written until then.
     last: Option<(u64, u64)>,
     /// The samples by the number of the step in which each was taken.
@@ -295,7 +296,7 @@ struct Sample {
 
 impl Samples {
     /// Adds the sample of this moment. The first only says where to count from.
-    pub(super) fn take(
+    fn take(
         &mut self,
         now_ms: u64,
         txns_written: u64,
@@ -315,7 +316,7 @@ impl Samples {
     }
 
     /// Returns all samples, with gaps where none was taken.
-    pub(super) fn hours(&self) -> Option<Hours> {
+    fn hours(&self) -> Option<Hours> {
         let ((first, _), (last, _)) = (self.taken.first_key_value()?, self.taken.last_key_value()?);
         let first = (*first).max(last.saturating_sub(Hours::SAMPLES as u64 - 1));
         let steps = || (first..=*last).map(|step| self.taken.get(&step));
