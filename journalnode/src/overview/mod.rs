@@ -9,7 +9,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use futures_util::future::{join_all, select_ok};
 use hadoop_common::conf::Configuration;
@@ -53,9 +53,7 @@ impl OverviewRelay {
         to_journalnodes: &Identity,
     ) -> Self {
         let credentials = Credentials::from_conf(conf);
-        let nameservices =
-            NameserviceClient::all(conf, to_namenodes, to_journalnodes, &credentials);
-        Self::of(node, nameservices)
+        Self::with_credentials(conf, node, (to_namenodes, to_journalnodes), &credentials)
     }
 
     /// The same for a node that has to prove its identity to web servers.
@@ -65,12 +63,8 @@ impl OverviewRelay {
         (to_namenodes, to_journalnodes): (&Identity, &Identity),
         credentials: &Credentials,
     ) -> Self {
-        Self::of(node, NameserviceClient::all(conf, to_namenodes, to_journalnodes, credentials))
-    }
-
-    fn of(node: Arc<node::JournalNode>, nameservices: Vec<NameserviceClient>) -> Self {
         Self {
-            nameservices,
+            nameservices: NameserviceClient::all(conf, to_namenodes, to_journalnodes, credentials),
             node,
             sources: Sources::default(),
             preferred: AtomicUsize::default(),
@@ -141,6 +135,7 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
         Some(_) => JournalNodeState::OutOfService,
         None => JournalNodeState::Ok,
     };
+    let awaited = status.rejoin.as_ref().map(|rejoin| rejoin.waiting_for.as_str());
     let txid = |txid: TxId| u64::try_from(txid.0).ok();
     JournalReport {
         at_ms: now_ms(),
@@ -148,11 +143,7 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
         node: JournalNode {
             state: Some(state),
             standing: Some(status.standing.word().into()),
-            reason: status
-                .out_of_service
-                .as_deref()
-                .or(status.rejoin.as_ref().map(|rejoin| rejoin.waiting_for.as_str()))
-                .map(Into::into),
+            reason: status.out_of_service.as_deref().or(awaited).map(Into::into),
             java: Some(false),
             last_txid: txid(status.highest_written),
             promised_epoch: u64::try_from(status.last_promised_epoch.0).ok(),
@@ -160,9 +151,7 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
             sync_p99_micros: has_synced.then_some(syncs.p99),
             free_bytes: status.free_space_bytes(),
             reserve_bytes: Some(status.reserve_bytes),
-            last_write_ms: status
-                .last_write
-                .and_then(|at| u64::try_from(at.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()),
+            last_write_ms: Some(metrics.last_journal_timestamp_ms()).filter(|at| *at > 0),
             ..JournalNode::default()
         },
         hours: metrics.hours(),

@@ -192,10 +192,7 @@ impl NameNodeClient {
     fn shown(&self, answer: &NameNodeAnswer, active: Option<&NameNodeAnswer>) -> NameNode {
         let NameNodeAnswer { status, figures } = answer;
         let ControllerSeen { java_since, error } = self.seen(|seen| seen.clone());
-        let is_standby = |status: &GetServiceStatusResponseProto| {
-            HaServiceStateProto::try_from(status.state) == Ok(HaServiceStateProto::Standby)
-        };
-        let standby = status.as_ref().ok().filter(|status| is_standby(status));
+        let standby = status.as_ref().ok().filter(|one| state(one.state) == NameNodeState::Standby);
         NameNode {
             id: self.id.as_str().into(),
             address: self.address.to_string().into(),
