@@ -150,14 +150,7 @@ impl LevelName {
 
 impl std::fmt::Display for LevelName {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self.0 {
-            LevelFilter::OFF => "OFF",
-            LevelFilter::ERROR => "ERROR",
-            LevelFilter::WARN => "WARN",
-            LevelFilter::INFO => "INFO",
-            LevelFilter::DEBUG => "DEBUG",
-            LevelFilter::TRACE => "TRACE",
-        })
+        f.write_str(&self.0.to_string().to_ascii_uppercase())
     }
 }
 

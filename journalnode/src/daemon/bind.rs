@@ -35,31 +35,29 @@ pub(super) async fn bind_web(
     let options = HttpOptions::from_conf(conf)?;
     let mut listeners = Vec::new();
     if let Some(address) = settings.web.http {
-        let keys = [HTTP_ADDRESS, HTTP_BIND_HOST];
-        listeners.push(bind_port((Endpoint::Http, address), None, keys, sockets).await?);
+        let bound = sockets.open::<HttpListener>(Endpoint::Http, address, None).await;
+        listeners.push(bound.map_err(bind_error(address, HTTP_ADDRESS, HTTP_BIND_HOST))?);
     }
     if let Some(HttpsOptions { address, tls }) = &settings.web.https {
-        let (tls, keys) = (ServerTls::open(tls.clone())?, [HTTPS_ADDRESS, HTTPS_BIND_HOST]);
-        listeners.push(bind_port((Endpoint::Https, *address), Some(tls), keys, sockets).await?);
+        let tls = ServerTls::open(tls.clone())?;
+        let bound = sockets.open::<HttpListener>(Endpoint::Https, *address, Some(tls)).await;
+        listeners.push(bound.map_err(bind_error(*address, HTTPS_ADDRESS, HTTPS_BIND_HOST))?);
     }
     let mut listeners = listeners.into_iter();
     let first = listeners.next().ok_or(StartError::NoEntrance)?;
     Ok(HttpServer::on(first, listeners.next(), options))
 }
 
-async fn bind_port(
-    (endpoint, address): (Endpoint, SocketAddr),
-    tls: Option<ServerTls>,
-    [key, bind_host_key]: [&'static str; 2],
-    sockets: &mut Sockets,
-) -> Result<HttpListener, StartError> {
-    let bound = sockets.open::<HttpListener>(endpoint, address, tls).await;
-    bound.map_err(|source| StartError::Bind {
-        address,
-        key,
-        bind_host_key,
-        source: ports::explain(JOURNALNODE, address, &source),
-    })
+/// Explains a failure to listen on the address that these keys give.
+fn bind_error(
+    address: SocketAddr,
+    key: &'static str,
+    bind_host_key: &'static str,
+) -> impl FnOnce(io::Error) -> StartError {
+    move |error| {
+        let source = ports::explain(JOURNALNODE, address, &error);
+        StartError::Bind { address, key, bind_host_key, source }
+    }
 }
 
 pub(super) async fn bind_rpc(
@@ -74,12 +72,7 @@ pub(super) async fn bind_rpc(
         Arc::new(InterQJournalProtocol::new(Arc::clone(node), http)),
     ];
     let bound = sockets.open::<Server>(Endpoint::Rpc, address, (options, protocols)).await;
-    bound.map_err(|source| StartError::Bind {
-        address,
-        key: RPC_ADDRESS,
-        bind_host_key: RPC_BIND_HOST,
-        source: ports::explain(JOURNALNODE, address, &source),
-    })
+    bound.map_err(bind_error(address, RPC_ADDRESS, RPC_BIND_HOST))
 }
 
 /// Binds the port of the inspection service. Java has no such port, so a failure must not keep this

@@ -7,7 +7,7 @@ use tonic::Status;
 use super::InspectContext;
 use super::status::millis_since_epoch;
 use crate::index::{HistoryEvent, HistoryKind, HistoryQuery};
-use crate::types::TxId;
+use crate::types::{Epoch, TxId};
 
 /// Most events in one answer.
 const MAX_EVENTS: usize = 1000;
@@ -42,25 +42,22 @@ fn message(event: HistoryEvent) -> v1::HistoryEvent {
 /// Returns the words for an event. They must not change: scripts depend on them.
 fn to_proto(what: HistoryKind) -> v1::HistoryEvent {
     use HistoryKind as K;
-    let of = |what: &str| v1::HistoryEvent { what: what.to_owned(), ..Default::default() };
-    let segment = |what: &str, first: TxId, last: TxId| v1::HistoryEvent {
-        first_txid: Some(first.0),
+    let named = |what: &str| v1::HistoryEvent { what: what.to_owned(), ..Default::default() };
+    let in_epoch = |event, epoch: Epoch| v1::HistoryEvent { epoch: Some(epoch.0), ..event };
+    let begun = |what, first: TxId| v1::HistoryEvent { first_txid: Some(first.0), ..named(what) };
+    let segment = |what, first, last: TxId| v1::HistoryEvent {
         last_txid: Some(last.0),
-        ..of(what)
+        ..begun(what, first)
     };
     match what {
-        K::Formatted { cluster_id } => noted(of("formatted"), format!("cluster {cluster_id}")),
-        K::Promised { epoch } => v1::HistoryEvent { epoch: Some(epoch.0), ..of("promised") },
-        K::WriterEpoch { epoch } => v1::HistoryEvent { epoch: Some(epoch.0), ..of("writer-epoch") },
-        K::SegmentStarted { first } => {
-            v1::HistoryEvent { first_txid: Some(first.0), ..of("segment-started") }
-        }
-        K::SegmentLeft { first } => {
-            v1::HistoryEvent { first_txid: Some(first.0), ..of("segment-left") }
-        }
+        K::Formatted { cluster_id } => noted(named("formatted"), format!("cluster {cluster_id}")),
+        K::Promised { epoch } => in_epoch(named("promised"), epoch),
+        K::WriterEpoch { epoch } => in_epoch(named("writer-epoch"), epoch),
+        K::SegmentStarted { first } => begun("segment-started", first),
+        K::SegmentLeft { first } => begun("segment-left", first),
         K::SegmentFinalized { first, last } => segment("segment-finalized", first, last),
         K::RecoveryAccepted { epoch, first, last } => {
-            v1::HistoryEvent { epoch: Some(epoch.0), ..segment("recovery-accepted", first, last) }
+            in_epoch(segment("recovery-accepted", first, last), epoch)
         }
         K::SegmentFetched { first, last } => segment("segment-fetched", first, last),
         K::SegmentDamaged { first, last, what } => {
@@ -70,18 +67,17 @@ fn to_proto(what: HistoryKind) -> v1::HistoryEvent {
             noted(segment("segment-replaced", first, last), format!("by the copy of {from}"))
         }
         K::Rejoined { epoch, segments } => {
-            let rejoined = v1::HistoryEvent { epoch: Some(epoch.0), ..of("rejoined") };
-            noted(rejoined, format!("with {segments} segments"))
+            noted(in_epoch(named("rejoined"), epoch), format!("with {segments} segments"))
         }
         K::Purged { min_to_keep } => {
-            noted(of("purged"), format!("what is older than {min_to_keep}"))
+            noted(named("purged"), format!("what is older than {min_to_keep}"))
         }
-        K::Discarded { from } => noted(of("discarded"), format!("from {from} on")),
-        K::Upgrade { step } => noted(of("upgrade"), step),
-        K::OutOfStep => of("out-of-step"),
-        K::InStep => of("in-step"),
+        K::Discarded { from } => noted(named("discarded"), format!("from {from} on")),
+        K::Upgrade { step } => noted(named("upgrade"), step),
+        K::OutOfStep => named("out-of-step"),
+        K::InStep => named("in-step"),
         K::IndexRebuilt { segments } => {
-            noted(of("index-rebuilt"), format!("from {segments} segments"))
+            noted(named("index-rebuilt"), format!("from {segments} segments"))
         }
     }
 }
