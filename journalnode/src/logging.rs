@@ -58,7 +58,7 @@ impl Default for Levels {
 }
 
 impl LogLevels {
-    /// Starts logging to stderr: `info`, or what `RUST_LOG` says (`info,journalnode::rpc=debug`).
+    /// Starts logging to stderr: `info`, or the levels of `RUST_LOG` (`info,journalnode::rpc=debug`).
     pub fn install(format: LogFormat) -> Result<Arc<Self>, LoggingError> {
         let wanted = std::env::var("RUST_LOG").ok();
         let parsed = wanted.as_deref().map(str::parse::<Targets>);

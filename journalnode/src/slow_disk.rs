@@ -77,7 +77,7 @@ impl Alarms {
 
 fn log(journal: &Journal, notice: Notice) {
     let (id, directory) = (journal.id(), journal.files().root());
-    let disk = Mount::of(directory)
+    let disk = Mount::containing(directory)
         .map_or_else(|| "an unknown disk".to_owned(), |mount| mount.to_string());
     let directory = directory.display();
     match notice {
@@ -170,7 +170,7 @@ struct Mount {
 
 impl Mount {
     /// Finds the mount point in the kernel's present list for this process.
-    fn of(directory: &Path) -> Option<Self> {
+    fn containing(directory: &Path) -> Option<Self> {
         Self::find(&std::fs::read_to_string("/proc/self/mountinfo").ok()?, directory)
     }
 
@@ -270,6 +270,6 @@ mod tests {
     #[test]
     fn nonsense_names_nothing() {
         assert_eq!(Mount::find("a b c\n\n1 2 3 - 4", Path::new("/var")), None);
-        assert!(Mount::of(Path::new("/")).is_some());
+        assert!(Mount::containing(Path::new("/")).is_some());
     }
 }

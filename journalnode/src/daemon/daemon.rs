@@ -202,7 +202,7 @@ impl Daemon {
         let index = tokio::spawn(alone.then(stopped, index));
         let supervisor = Supervisor::of_process();
         supervisor.ready();
-        let end = ShutdownCause::of(replaceable, stop.as_mut()).await;
+        let end = ShutdownCause::wait(replaceable, stop.as_mut()).await;
         self.node.stop_fetching();
         self.scrubber.stop();
         end.announce(&supervisor);
@@ -280,7 +280,7 @@ fn edits_directories(settings: &Settings) -> Result<EditsDirectories, StartError
 }
 
 /// Logs what an operator should know of the configuration. Comes after all that may fail: then the
-/// first line of the log says why there is no daemon.
+/// first line of the log gives the reason why there is no daemon.
 fn log_configuration(conf: &Configuration, node: &JournalNode) {
     // Read again when a journal is first used; a misspelled one is to be reported now.
     for nameservice in internal_nameservices(conf).unwrap_or_default() {

@@ -40,7 +40,7 @@ impl HandOverTrigger {
 
 impl ShutdownCause {
     /// Waits for the cause. A failed hand-over does not count.
-    pub(super) async fn of<S: Future<Output = Exit>>(
+    pub(super) async fn wait<S: Future<Output = Exit>>(
         replaceable: Option<HandOverTrigger>,
         mut stop: Pin<&mut S>,
     ) -> Self {

@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rate_is_that_since_the_last_look() {
+    fn the_rate_is_that_since_the_last_reading() {
         let start = Instant::now();
         let rate = RequestRate::new(start);
         assert_eq!(rate.per_second(50, start), 0);

@@ -23,7 +23,7 @@ pub(super) struct Readiness {
     ready: bool,
     /// Journals in service.
     journals: Vec<String>,
-    /// Journals in service with an open segment whose writer was heard lately.
+    /// Journals in service with an open segment whose writer sent a request lately.
     in_step: Vec<String>,
     /// Journals in service without an active writer, here or elsewhere.
     idle: Vec<String>,
@@ -37,7 +37,7 @@ pub(super) struct Readiness {
 }
 
 impl Readiness {
-    pub(super) fn of(statuses: &[JournalStatus]) -> Self {
+    pub(super) fn new(statuses: &[JournalStatus]) -> Self {
         let mut readiness = Self::default();
         for status in statuses {
             let id = status.id.to_string();
@@ -51,8 +51,8 @@ impl Readiness {
         readiness
     }
 
-    fn add_journal(&mut self, id: String, standing: WriterRelation) {
-        match standing {
+    fn add_journal(&mut self, id: String, relation: WriterRelation) {
+        match relation {
             WriterRelation::InStep => self.in_step.push(id.clone()),
             WriterRelation::Idle => self.idle.push(id.clone()),
             WriterRelation::AwaitingWriter { idle_in } => return self.reasons.push(format!(
@@ -80,14 +80,14 @@ impl Readiness {
 
     /// Adds journals written before this process started and not requested since. A request from a
     /// writer would have loaded them.
-    pub(super) fn add_unloaded(&mut self, directory: &Path, standing: WriterRelation) {
+    pub(super) fn add_unloaded(&mut self, directory: &Path, relation: WriterRelation) {
         for id in written_before(directory) {
             if self.seen.contains(&id) {
                 continue;
             }
             match no_cluster_id(&directory.join(&id)) {
                 Some(why) => self.reasons.push(format!("journal {id} cannot be loaded: {why}")),
-                None => self.add_journal(id, standing),
+                None => self.add_journal(id, relation),
             }
         }
     }
@@ -165,12 +165,12 @@ pub(super) async fn ready(State(shared): State<Arc<Shared>>) -> Response<Body> {
     let reading = spawn_blocking(move || {
         let statuses: Vec<JournalStatus> =
             shared.site.node.loaded().iter().map(|journal| journal.status()).collect();
-        let mut readiness = Readiness::of(&statuses);
+        let mut readiness = Readiness::new(&statuses);
         readiness.failed(shared.site.node.failed());
-        let standing = shared.site.node.relation_of_unloaded();
+        let relation = shared.site.node.relation_of_unloaded();
         for directory in shared.site.node.directories().used() {
             readiness.check_directory(&directory);
-            readiness.add_unloaded(&directory, standing);
+            readiness.add_unloaded(&directory, relation);
         }
         readiness.finish()
     });
@@ -225,7 +225,7 @@ mod tests {
 
     #[test]
     fn an_unformatted_journal_waits_and_is_not_broken() {
-        let readiness = Readiness::of(&[status("new", false), status("old", true)]).finish();
+        let readiness = Readiness::new(&[status("new", false), status("old", true)]).finish();
         assert!(readiness.is_ready());
         assert_eq!(
             (readiness.waiting, readiness.journals),
@@ -239,7 +239,7 @@ mod tests {
         failed.failed_segments.push((TxId(7), "EIO".into()));
         let mut out = status("b", true);
         out.out_of_service = Some("sync failed".into());
-        let readiness = Readiness::of(&[failed, out]).finish();
+        let readiness = Readiness::new(&[failed, out]).finish();
         assert!(!readiness.is_ready());
         assert_eq!(readiness.reasons.len(), 2);
         assert!(
@@ -253,7 +253,7 @@ mod tests {
         let (directory, standing) = (edits.path().to_owned(), WriterRelation::OutOfStep);
         let full =
             JournalStatus { directory, standing, reserve_bytes: u64::MAX, ..status("a", true) };
-        let readiness = Readiness::of(&[full]).finish();
+        let readiness = Readiness::new(&[full]).finish();
         let [reason] = readiness.reasons.as_slice() else { panic!("{readiness:?}") };
         assert!(reason.contains("its disk is full") && !reason.contains("roll"), "{reason}");
     }
@@ -268,13 +268,13 @@ mod tests {
                 "for 1s more",
             ),
         ] {
-            let readiness = Readiness::of(&[standing]).finish();
+            let readiness = Readiness::new(&[standing]).finish();
             assert!(!readiness.is_ready());
             assert!(readiness.reasons[0].contains("-rollEdits"), "{:?}", readiness.reasons);
             assert!(readiness.reasons[0].contains(hint), "{:?}", readiness.reasons);
         }
         let written = standing("w", WriterRelation::InStep);
-        let readiness = Readiness::of(&[status("idle", true), written]).finish();
+        let readiness = Readiness::new(&[status("idle", true), written]).finish();
         assert!(readiness.is_ready());
         assert_eq!(readiness.journals, ["idle", "w"]);
         assert_eq!((readiness.in_step, readiness.idle), (vec!["w".into()], vec!["idle".into()]));
@@ -291,7 +291,7 @@ mod tests {
         }
         fs::create_dir(edits.path().join("lost+found")).unwrap();
         let reading = |standing| {
-            let mut readiness = Readiness::of(&[status("loaded", true)]);
+            let mut readiness = Readiness::new(&[status("loaded", true)]);
             readiness.add_unloaded(edits.path(), standing);
             readiness.finish()
         };
@@ -304,7 +304,7 @@ mod tests {
 
     #[test]
     fn a_directory_that_is_gone_makes_the_node_not_ready() {
-        let mut readiness = Readiness::of(&[]);
+        let mut readiness = Readiness::new(&[]);
         readiness.check_directory(Path::new("/nonexistent"));
         assert!(!readiness.finish().is_ready());
     }

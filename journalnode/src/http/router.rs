@@ -73,7 +73,7 @@ async fn around(State(shared): State<Arc<Shared>>, request: Request, next: Next)
 /// Authenticates and authorizes a request, then answers it.
 async fn admitted(shared: &Arc<Shared>, mut request: Request, next: Next) -> Response<Body> {
     let admission = match &shared.site.access.filter {
-        Some(filter) => match filter.admit(RequestParts::of(&request)).await {
+        Some(filter) => match filter.admit(RequestParts::new(&request)).await {
             Ok(admission) => admission,
             Err(refusal) => return *refusal,
         },
@@ -95,7 +95,7 @@ async fn admitted(shared: &Arc<Shared>, mut request: Request, next: Next) -> Res
 }
 
 /// Returns the length of a request's head. hyper's limit is one of its buffer, which may take in a
-/// little more before it is looked at.
+/// little more before it is checked.
 fn head_bytes(request: &Request) -> usize {
     let uri = request.uri();
     let target = uri.path().len() + uri.query().map_or(0, str::len);

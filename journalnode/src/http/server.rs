@@ -50,7 +50,7 @@ impl HttpServer {
         Ok(Self::on(HttpListener::bind(address, None)?, None, options))
     }
 
-    /// Serves at entrances that are open already. Peers are sent to the first.
+    /// Serves on listeners that are open already. Peers are sent to the first.
     pub fn on(first: HttpListener, second: Option<HttpListener>, options: HttpOptions) -> Self {
         Self { first, second, options, overview: None, login: None }
     }
@@ -95,7 +95,7 @@ impl HttpServer {
     }
 
     /// Serves until `shutdown`, then finishes the answers in flight, within limits. Journals
-    /// are served as [`Blocking`](crate::journal::Blocking) says, which usually takes tokio's
+    /// are served as [`Blocking`](crate::journal::Blocking) prescribes, which usually takes tokio's
     /// multi-thread runtime.
     pub async fn serve(self, site: Arc<Site>, shutdown: impl Future<Output = ()>) {
         let tls = self.listeners().find_map(|listener| listener.tls.clone());

@@ -1,4 +1,4 @@
-//! What a call works with: the parts of the node, and a bounded queue for its responses.
+//! The context of a call: the parts of the node, and a bounded queue for its responses.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

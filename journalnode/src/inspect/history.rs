@@ -16,7 +16,7 @@ const MAX_EVENTS: usize = 1000;
 const OPENING: Duration = Duration::from_secs(5);
 
 /// Returns the history of a journal.
-pub(super) async fn of(
+pub(super) async fn read(
     inspected: &InspectContext,
     request: &v1::HistoryRequest,
 ) -> Result<v1::HistoryResponse, Status> {

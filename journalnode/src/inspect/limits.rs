@@ -1,4 +1,4 @@
-//! What one caller of the inspection service may use.
+//! The limits for one caller of the inspection service.
 
 use std::time::Duration;
 

@@ -37,7 +37,7 @@ impl Inspect for InspectService {
     type ScrubStream = ResponseStream<ScrubResponse>;
 
     async fn status(&self, _: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {
-        status::of(&self.inspected).await.map(Response::new)
+        status::read(&self.inspected).await.map(Response::new)
     }
 
     async fn watch(
@@ -46,14 +46,14 @@ impl Inspect for InspectService {
     ) -> Result<Response<Self::WatchStream>, Status> {
         let interval = status::interval(request.get_ref())?;
         let inspected = Arc::clone(&self.inspected);
-        self.long_calls.start(|answers| status::run(inspected, interval, answers))
+        self.long_calls.start(|answers| status::watch(inspected, interval, answers))
     }
 
     async fn history(
         &self,
         request: Request<HistoryRequest>,
     ) -> Result<Response<HistoryResponse>, Status> {
-        history::of(&self.inspected, request.get_ref()).await.map(Response::new)
+        history::read(&self.inspected, request.get_ref()).await.map(Response::new)
     }
 
     async fn tail(

@@ -18,7 +18,7 @@ use crate::types::TxId;
 use crate::version;
 
 /// Returns the current status of the node.
-pub(super) async fn of(inspected: &Arc<InspectContext>) -> Result<v1::StatusResponse, Status> {
+pub(super) async fn read(inspected: &Arc<InspectContext>) -> Result<v1::StatusResponse, Status> {
     let inspected = Arc::clone(inspected);
     // Free space is read from a disk that may hang.
     let read = spawn_blocking(move || read_status(&inspected)).await;
@@ -87,7 +87,7 @@ fn journal_status(journal: &Journal) -> v1::JournalStatus {
         last_txid: number(Some(status.highest_written).filter(|txid| *txid > TxId(0))),
         committed_txid: number(status.committed_txid),
         lag_txns: status.lag_txns,
-        standing: standing(status.standing).into(),
+        standing: writer_relation(status.standing).into(),
         last_writer: status.writer.map(|writer| writer.address.to_string()),
         last_write_at_ms: Some(metrics.last_journal_timestamp_ms()).filter(|at| *at > 0),
         syncs: syncs.into_iter().map(|(window, syncs)| sync_latency(window, &syncs)).collect(),
@@ -123,8 +123,8 @@ fn namespace(status: &JournalStatus) -> Option<v1::Namespace> {
     })
 }
 
-fn standing(standing: WriterRelation) -> v1::Standing {
-    match standing {
+fn writer_relation(relation: WriterRelation) -> v1::Standing {
+    match relation {
         WriterRelation::InStep => v1::Standing::InStep,
         WriterRelation::OutOfStep => v1::Standing::OutOfStep,
         WriterRelation::Idle => v1::Standing::Idle,
@@ -211,14 +211,14 @@ pub(super) fn interval(request: &WatchRequest) -> Result<Duration, Status> {
 }
 
 /// Sends the status at once, and again after each change.
-pub(super) async fn run(
+pub(super) async fn watch(
     inspected: Arc<InspectContext>,
     interval: Duration,
     answers: ResponseSender<StatusResponse>,
 ) -> Result<(), Status> {
     let mut last_sent = None;
     loop {
-        let now = of(&inspected).await?;
+        let now = read(&inspected).await?;
         let lasting = Some(without_clocks(now.clone()));
         if lasting != last_sent {
             last_sent = lasting;

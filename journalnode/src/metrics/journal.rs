@@ -72,7 +72,7 @@ impl Default for SyncWindows {
 }
 
 impl JournalMetrics {
-    /// Stores what an archiver says of its copy.
+    /// Stores the report of an archiver on its copy.
     pub(crate) fn set_archive(&self, archive: Archive) {
         *self.archive.lock().unwrap_or_else(PoisonError::into_inner) = Some(archive);
     }
@@ -295,7 +295,7 @@ struct Sample {
 }
 
 impl Samples {
-    /// Adds the sample of this moment. The first only says where to count from.
+    /// Adds the sample of this moment. The first only sets where to count from.
     fn take(
         &mut self,
         now_ms: u64,

@@ -120,8 +120,11 @@ impl LatencyWindow {
         let Some(histogram) = &mut self.filling else { return };
         // A window in which nothing happened has passed since: the figures are old.
         let missed_one = elapsed >= self.length * 2;
-        self.shown =
-            if missed_one { LatencyQuantiles::default() } else { LatencyQuantiles::of(histogram) };
+        self.shown = if missed_one {
+            LatencyQuantiles::default()
+        } else {
+            LatencyQuantiles::read(histogram)
+        };
         histogram.reset();
         self.started = now;
     }
@@ -133,7 +136,7 @@ impl LatencyQuantiles {
         [(50, self.p50), (75, self.p75), (90, self.p90), (95, self.p95), (99, self.p99)]
     }
 
-    fn of(histogram: &Histogram<u64>) -> Self {
+    fn read(histogram: &Histogram<u64>) -> Self {
         let at = |quantile| histogram.value_at_quantile(quantile);
         Self {
             count: histogram.len(),

@@ -71,7 +71,7 @@ fn filter_keys(conf: &Configuration, users: &AuthToLocal) -> Result<Keys, Settin
         let others = Spnego::of_service(service, &keytab, users.clone());
         let others = others.map_err(|_| SecurityError::from(error.clone()))?;
         error!(
-            "the web server refuses everybody, NameNodes too, which then cannot read edits from this \
+            "the web server refuses all callers, NameNodes too, which then cannot read edits from this \
              node: {error}. Add a key of HTTP/_HOST to {}",
             keytab.display()
         );

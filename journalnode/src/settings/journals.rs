@@ -54,7 +54,7 @@ fn check_fraction(conf: &Configuration) -> Result<(), SettingsError> {
 /// The default of `DFSConfigKeys`, for a key that Hadoop's files do not set.
 const LOG_ROLL_PERIOD_SECONDS: u64 = 120;
 
-/// The standby looks at the clock about once a minute.
+/// The standby checks the clock about once a minute.
 const PERIODS: u32 = 2;
 
 /// Returns the silence of all writers after which a journal counts as idle. If no standby asks for

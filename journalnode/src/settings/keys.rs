@@ -1,4 +1,4 @@
-//! Names of the keys, as Hadoop's `DFSConfigKeys` has them; those of our own say so.
+//! Names of the keys, as Hadoop's `DFSConfigKeys` has them; those of our own are marked.
 
 /// The directory of the edits; also with `.<nameservice>`.
 pub const EDITS_DIR: &str = "dfs.journalnode.edits.dir";

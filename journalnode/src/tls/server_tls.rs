@@ -44,7 +44,7 @@ struct Served {
 }
 
 impl ServerTls {
-    /// Reads the certificates: a node that cannot serve must say so when it starts.
+    /// Reads the certificates: a node that cannot serve must report it when it starts.
     pub fn open(options: ServerTlsOptions) -> Result<Self, TlsError> {
         let mut files = options.identity.files();
         files.extend(options.callers.as_ref().map(|trust| trust.path.clone()));

@@ -52,7 +52,7 @@ pub struct Options {
     generic: Vec<String>,
 }
 
-/// Looks at everything and prints to standard output.
+/// Checks everything and prints to standard output.
 pub fn run(options: &Options) -> ToolExit {
     block_on(check_node(options)).unwrap_or_else(failed)
 }
@@ -62,7 +62,7 @@ async fn check_node(options: &Options) -> anyhow::Result<ToolExit> {
     let findings = match generic.read(Environment::of_process()) {
         Ok(conf) => examine(&conf).await,
         Err(error) => {
-            let remedy = "correct that first: nothing else can be looked at";
+            let remedy = "correct that first: nothing else can be checked";
             vec![Finding::bad(site_files::AREA, "site files", error, remedy)]
         }
     };

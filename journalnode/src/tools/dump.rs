@@ -87,7 +87,7 @@ impl<W: Write> Dump<'_, W> {
         &self.options.file
     }
 
-    /// Tells the user something, in the place of the progress line.
+    /// Prints a message in the place of the progress line.
     fn report(&self, text: impl fmt::Display) {
         self.progress.clear();
         report("journalnode", text);

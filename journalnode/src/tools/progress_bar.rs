@@ -14,7 +14,7 @@ const REDRAW: Duration = Duration::from_millis(100);
 /// Before this, rate and remaining time are guesses.
 const KNOWN_AFTER: Duration = Duration::from_secs(1);
 
-/// A bar that is narrower says nothing.
+/// A bar that is narrower is of no use.
 const MIN_BAR_WIDTH: usize = 10;
 
 const MAX_BAR_WIDTH: usize = 40;
@@ -141,7 +141,7 @@ impl<S: ReadAt + ?Sized> ReadAt for ProgressReader<'_, S> {
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> Result<usize, S::Error> {
         let read = self.source.read_at(buffer, offset)?;
-        // Behind damage a reader looks ahead and comes back.
+        // Behind damage a reader searches ahead and comes back.
         self.progress.reached(self.before + offset + read as u64);
         Ok(read)
     }

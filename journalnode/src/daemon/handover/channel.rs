@@ -245,7 +245,7 @@ struct WireSegment {
 }
 
 impl WireConnection {
-    pub(super) fn of(carried: &ConnectionState, protection: Option<&CarriedProtection>) -> Self {
+    pub(super) fn new(carried: &ConnectionState, protection: Option<&CarriedProtection>) -> Self {
         let caller = carried.caller.clone();
         let caller = caller.map(|CallerState { user, protocol }| WireCaller { user, protocol });
         let protection =
@@ -283,20 +283,20 @@ impl WireProtection {
 }
 
 impl WireJournal {
-    pub(super) fn of(journal: &ExportedJournal) -> Self {
+    pub(super) fn new(journal: &ExportedJournal) -> Self {
         let ExportedJournal { id, directory, memory, segment, out_of_step, left_whole, .. } =
             journal;
         Self {
             id: id.as_str().to_owned(),
             directory: directory.clone(),
-            info: memory.info.as_ref().map(WireInfo::of),
+            info: memory.info.as_ref().map(WireInfo::new),
             last_promised_epoch: memory.last_promised_epoch.0,
             last_writer_epoch: memory.last_writer_epoch.0,
             committed_txid: memory.committed_txid.map(|txid| txid.0),
             ipc_serial: memory.ipc_serial,
             last_opened: memory.last_opened.map(|txid| txid.0),
             highest_written: memory.highest_written.0,
-            open: segment.as_ref().map(WireSegment::of),
+            open: segment.as_ref().map(WireSegment::new),
             out_of_step: *out_of_step,
             left_whole: *left_whole,
         }
@@ -327,7 +327,7 @@ impl WireJournal {
 }
 
 impl WireInfo {
-    fn of(info: &StorageInfo) -> Self {
+    fn new(info: &StorageInfo) -> Self {
         Self {
             layout_version: info.layout_version.0,
             namespace_id: info.namespace_id,
@@ -347,7 +347,7 @@ impl WireInfo {
 }
 
 impl WireSegment {
-    fn of(segment: &ExportedSegment) -> Self {
+    fn new(segment: &ExportedSegment) -> Self {
         Self {
             first: segment.first.0,
             layout_version: segment.layout_version.0,

@@ -257,11 +257,11 @@ fn send_all(
     deadline: Instant,
 ) -> io::Result<()> {
     for journal in journals {
-        let message = Message::Journal(WireJournal::of(journal));
+        let message = Message::Journal(WireJournal::new(journal));
         channel.send(&message, &[], &[journal.lock.as_fd()], left(deadline)?)?;
     }
     for (ExportedConnection { stream, carried }, protection) in connections {
-        let message = Message::Connection(WireConnection::of(carried, protection.as_ref()));
+        let message = Message::Connection(WireConnection::new(carried, protection.as_ref()));
         let unwrapped = protection.as_ref().map_or(&[][..], |protection| &protection.undecoded);
         let read = [&carried.undecoded, unwrapped].concat();
         channel.send(&message, &read, &[stream.as_fd()], left(deadline)?)?;

@@ -73,7 +73,7 @@ pub(super) struct AuthToken {
 
 impl AuthToken {
     /// Returns `None` if the caller has no name, or one that the format cannot contain.
-    pub(super) fn of(caller: &Caller, expires: i64, max_inactive: Option<i64>) -> Option<Self> {
+    pub(super) fn issue(caller: &Caller, expires: i64, max_inactive: Option<i64>) -> Option<Self> {
         let (user, principal, kind) = match caller {
             Caller::Anonymous => return None,
             Caller::Claimed(user) => (user, user, SIMPLE),
@@ -260,7 +260,7 @@ mod tests {
 
     #[test]
     fn the_text_is_javas_both_ways() {
-        let token = AuthToken::of(&namenode(), 1_795_397_753_847, None).unwrap();
+        let token = AuthToken::issue(&namenode(), 1_795_397_753_847, None).unwrap();
         assert_eq!(token.text(), JAVA);
         assert_eq!(AuthToken::parse(JAVA), Some(token.clone()));
         assert_eq!(token.clone().caller(KERBEROS), Some(namenode()));
@@ -275,8 +275,8 @@ mod tests {
         for text in ["", "u=a", "u=a&p=a&t=simple", "u=&p=a&t=simple&e=1", "u=a&p&t=simple&e=1"] {
             assert_eq!(AuthToken::parse(text), None, "{text}");
         }
-        assert_eq!(AuthToken::of(&Caller::Claimed("a&b".to_owned()), 1, None), None);
-        assert_eq!(AuthToken::of(&Caller::Anonymous, 1, None), None);
+        assert_eq!(AuthToken::issue(&Caller::Claimed("a&b".to_owned()), 1, None), None);
+        assert_eq!(AuthToken::issue(&Caller::Anonymous, 1, None), None);
     }
 
     #[test]

@@ -65,7 +65,7 @@ struct Denial {
 }
 
 impl<'a> RequestParts<'a> {
-    pub(in crate::http) fn of(request: &'a Request) -> Self {
+    pub(in crate::http) fn new(request: &'a Request) -> Self {
         let uri = request.uri();
         let scheme = request.extensions().get::<Scheme>().unwrap_or(&HTTP);
         let address =
@@ -100,21 +100,21 @@ impl Filter {
 
     pub(in crate::http) async fn admit(
         &self,
-        asking: RequestParts<'_>,
+        request: RequestParts<'_>,
     ) -> Result<Admission, Box<Response<Body>>> {
-        let kind = self.kind(asking.path);
-        let (token, ignored) = match self.token(asking.headers, kind) {
+        let kind = self.kind(request.path);
+        let (token, ignored) = match self.token(request.headers, kind) {
             Ok(token) => (token, None),
             // The caller may still authenticate without the cookie.
             Err(reason) => (None, Some(reason)),
         };
-        let entered = match token {
-            Some(token) => Ok(self.renew_cookie(token, kind, asking.scheme)),
-            None => self.authenticate(asking, kind).await,
+        let admitted = match token {
+            Some(token) => Ok(self.renew_cookie(token, kind, request.scheme)),
+            None => self.authenticate(request, kind).await,
         };
-        entered.map_err(|denial| {
+        admitted.map_err(|denial| {
             let reason = ignored.unwrap_or(&denial.reason).to_owned();
-            Box::new(self.refuse(asking, &Denial { reason, ..denial }))
+            Box::new(self.refuse(request, &Denial { reason, ..denial }))
         })
     }
 
@@ -149,32 +149,32 @@ impl Filter {
 
     async fn authenticate(
         &self,
-        asking: RequestParts<'_>,
+        request: RequestParts<'_>,
         kind: Kind,
     ) -> Result<Admission, Denial> {
         let (caller, answer) = match kind {
-            Kind::Simple { anonymous } => (claimed(asking.query, anonymous)?, None),
-            Kind::Kerberos if self.options.open_paths.iter().any(|path| path == asking.path) => {
+            Kind::Simple { anonymous } => (claimed(request.query, anonymous)?, None),
+            Kind::Kerberos if self.options.open_paths.iter().any(|path| path == request.path) => {
                 (Caller::Anonymous, None)
             }
-            Kind::Kerberos => match self.known(asking).await {
+            Kind::Kerberos => match self.known(request).await {
                 Some(caller) => return Ok(Admission { caller, headers: Vec::new() }),
-                None => self.negotiate(asking.headers).await?,
+                None => self.negotiate(request.headers).await?,
             },
         };
         let expires = millis_in(self.options.validity);
         let inactive = self.options.max_inactive.map(millis_in);
-        let token = AuthToken::of(&caller, expires, inactive);
-        let cookie = token.and_then(|token| self.set_cookie(&token, asking.scheme));
+        let token = AuthToken::issue(&caller, expires, inactive);
+        let cookie = token.and_then(|token| self.set_cookie(&token, request.scheme));
         let answer = answer.map(|answer| (WWW_AUTHENTICATE, answer));
         Ok(Admission { caller, headers: cookie.into_iter().chain(answer).collect() })
     }
 
-    async fn known(&self, asking: RequestParts<'_>) -> Option<Caller> {
-        if !self.guarded.contains(&asking.path) || asking.headers.contains_key(AUTHORIZATION) {
+    async fn known(&self, request: RequestParts<'_>) -> Option<Caller> {
+        if !self.guarded.contains(&request.path) || request.headers.contains_key(AUTHORIZATION) {
             return None;
         }
-        self.known.as_ref()?.without_ticket(asking.address?).await
+        self.known.as_ref()?.without_ticket(request.address?).await
     }
 
     async fn negotiate(
@@ -208,9 +208,9 @@ impl Filter {
         Some((SET_COOKIE, value.parse().ok()?))
     }
 
-    fn refuse(&self, asking: RequestParts<'_>, denial: &Denial) -> Response<Body> {
-        let mut response = error_page(denial.status, &denial.reason, asking.path);
-        let is_https = *asking.scheme == Scheme::HTTPS;
+    fn refuse(&self, request: RequestParts<'_>, denial: &Denial) -> Response<Body> {
+        let mut response = error_page(denial.status, &denial.reason, request.path);
+        let is_https = *request.scheme == Scheme::HTTPS;
         if let Ok(cookie) = self.options.cookie.header("", 0, is_https).parse() {
             response.headers_mut().insert(SET_COOKIE, cookie);
         }

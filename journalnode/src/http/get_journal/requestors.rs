@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::{DownloadRefusal, IO};
 use crate::http::authentication::Caller;
 
-const NOBODY: &str = "Security enabled but user not authenticated by filter";
+const UNAUTHENTICATED: &str = "Security enabled but user not authenticated by filter";
 
-const SOMEBODY_ELSE: &str = "Only Namenode and another JournalNode may access this servlet";
+const NOT_PERMITTED: &str = "Only Namenode and another JournalNode may access this servlet";
 
 /// Callers that may fetch segments on a secure cluster: NameNodes and other JournalNodes
 /// (`GetJournalEditServlet.isValidRequestor`).
@@ -22,9 +22,9 @@ pub struct Requestors {
 impl Requestors {
     pub(super) fn check(&self, caller: &Caller) -> Result<(), DownloadRefusal> {
         match caller {
-            Caller::Anonymous => Err(DownloadRefusal::failed(IO, NOBODY)),
+            Caller::Anonymous => Err(DownloadRefusal::failed(IO, UNAUTHENTICATED)),
             caller if self.admit(caller) => Ok(()),
-            _ => Err(DownloadRefusal::Forbidden(SOMEBODY_ELSE.to_owned())),
+            _ => Err(DownloadRefusal::Forbidden(NOT_PERMITTED.to_owned())),
         }
     }
 

@@ -50,7 +50,7 @@ impl Bean {
         let list: Vec<String> =
             properties.iter().map(|(key, value)| format!("{key}={value}")).collect();
         Self {
-            name: ObjectName::of(domain, properties),
+            name: ObjectName::new(domain, properties),
             text: format!("{domain}:{}", list.join(",")),
             modeler_type: modeler_type.to_owned(),
             record,

@@ -116,7 +116,7 @@ struct ObjectName {
 
 impl ObjectName {
     /// Creates the name of a bean. Nothing in it is taken for a wildcard.
-    fn of(domain: &str, properties: &[(&str, &str)]) -> Self {
+    fn new(domain: &str, properties: &[(&str, &str)]) -> Self {
         let properties = properties
             .iter()
             .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
@@ -274,7 +274,7 @@ mod tests {
     }
 
     fn hadoop(name: &str) -> ObjectName {
-        ObjectName::of("Hadoop", &[("service", "JournalNode"), ("name", name)])
+        ObjectName::new("Hadoop", &[("service", "JournalNode"), ("name", name)])
     }
 
     fn fits(pattern: &str, name: &str) -> bool {

@@ -10,7 +10,7 @@ use crate::http::site::Shared;
 use crate::metrics::{MachineStatistics, ProcessStatistics};
 use crate::version;
 
-/// Returns the beans of `java.lang` that scrapers look at, with the figures of `/proc` in place of
+/// Returns the beans of `java.lang` that scrapers read, with the figures of `/proc` in place of
 /// Java's. The types are the classes behind them in Java 17.
 pub(super) fn java_lang_beans(
     site: &Site,

@@ -28,7 +28,7 @@ impl QuorumView {
 
     /// Returns the state of a node compared with the others, by the rules of the overview page.
     pub fn state(&self, node: &NodeView) -> NodeState {
-        self.compared(node).as_ref().map_or(NodeState::Unreachable, NodeState::of)
+        self.compared(node).as_ref().map_or(NodeState::Unreachable, NodeState::from_overview)
     }
 
     /// Returns what the comparison finds wrong with a node.
@@ -137,7 +137,7 @@ pub struct JmxFigures {
     pub damaged_segments: Option<u64>,
     /// The time for which the disk, or a request queued for it, has been stuck, in milliseconds.
     pub stalled_ms: Option<u64>,
-    /// The relation to its writer: the words of [`Standing`](crate::journal::WriterRelation).
+    /// The relation to its writer: the words of [`WriterRelation`](crate::journal::WriterRelation).
     pub standing: Option<String>,
     /// The address and epoch of the last writer.
     pub last_writer: Option<String>,
@@ -171,7 +171,7 @@ impl NodeView {
     /// Returns the state of this node in a quorum with this committed transaction.
     pub fn state(&self, committed: Option<TxId>) -> NodeState {
         let nodes = compared(std::iter::once(self), committed);
-        nodes.first().map_or(NodeState::Unreachable, NodeState::of)
+        nodes.first().map_or(NodeState::Unreachable, NodeState::from_overview)
     }
 
     /// Returns its answers and metrics; empty ones where it has none.
@@ -231,7 +231,7 @@ impl Answer {
 }
 
 impl NodeState {
-    fn of(node: &JournalNode) -> Self {
+    fn from_overview(node: &JournalNode) -> Self {
         match node.state {
             Some(JournalNodeState::Ok) => Self::Ok,
             Some(JournalNodeState::Behind) => {

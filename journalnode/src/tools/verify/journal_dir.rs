@@ -45,7 +45,7 @@ pub fn verify_journal(root: &Path, holder: Option<i32>, progress: &Progress) -> 
     findings.extend(check_journal(&facts));
     let newest = newest_in_progress(&facts.segments).map(SegmentFile::in_progress);
     let findings = findings.into_iter().map(|finding| {
-        let name = finding.path.strip_prefix("current/").map(FileName::of);
+        let name = finding.path.strip_prefix("current/").map(FileName::parse);
         finding.while_written(holder.is_some() && name == newest.map(FileName::Segment))
     });
     let findings = findings.collect();
@@ -153,7 +153,7 @@ impl<'a> Reading<'a> {
         let current = self.current.clone();
         for entry in self.list(&current, "current") {
             let path = format!("current/{}", entry.name);
-            match FileName::of(&entry.name) {
+            match FileName::parse(&entry.name) {
                 FileName::Segment(file) => segments.push((entry.name, file)),
                 FileName::Expected if entry.name == SYNC_DIRECTORY => self.syncing(),
                 FileName::Expected => {}
@@ -241,7 +241,7 @@ const PUT_ASIDE: [&str; 4] = [".empty", ".stale", ".corrupt", ".trash"];
 
 impl FileName {
     /// Parses a name.
-    pub(super) fn of(name: &str) -> Self {
+    pub(super) fn parse(name: &str) -> Self {
         if let Some(file) = segment(name) {
             return Self::Segment(file);
         }
@@ -342,7 +342,7 @@ mod tests {
             ("notes.trash", FileName::Unknown),
             ("edits_9223372036854775808-9223372036854775809", FileName::Unknown),
         ] {
-            assert_eq!(FileName::of(name), expected, "{name}");
+            assert_eq!(FileName::parse(name), expected, "{name}");
         }
     }
 

@@ -149,7 +149,7 @@ pub enum Problem {
     /// VERSION is damaged.
     #[error("{0}")]
     VersionFile(String),
-    /// VERSION says nothing of the cluster.
+    /// VERSION does not name the cluster.
     #[error("clusterID is missing, as a JournalNode of Hadoop 2 leaves it when NameNodes upgrade")]
     ClusterIdMissing,
     /// VERSION is missing.
