@@ -1,6 +1,7 @@
 //! The names and states that all parts of the controller share.
 
 use std::fmt;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hadoop_proto::common::HaServiceStateProto;
 use hadoop_proto::hdfs::ActiveNodeInfo;
@@ -145,6 +146,11 @@ impl fmt::Display for ServiceState {
             Self::Observer => "observer",
         })
     }
+}
+
+/// Locks a mutex, even if a task has panicked while it held it.
+pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

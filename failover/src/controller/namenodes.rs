@@ -1,4 +1,4 @@
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -12,7 +12,7 @@ use crate::namenode::{self, CallOptions, NameNode, ThreadDump};
 use crate::rpc::{CallFailure, PeerController};
 use crate::self_fencing::GuardedNameNode;
 use crate::settings::{ControllerSettings, NameNodeSettings};
-use crate::types::{NameNodeId, ServiceState};
+use crate::types::{NameNodeId, ServiceState, locked};
 
 /// The longest wait for another NameNode to report its state, where the configuration sets no limit.
 const LONGEST_STATE_LIMIT: Duration = Duration::from_secs(60);
@@ -75,7 +75,7 @@ impl NameNodes {
     /// from its first fencing on.
     pub(super) fn peer(&self, namenode: &NameNodeSettings) -> Arc<Peer> {
         let is_it = |peer: &&Arc<Peer>| peer.namenode().id == namenode.id;
-        let mut former = self.former.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut former = locked(&self.former);
         if let Some(known) = self.peers.0.iter().chain(&*former).find(is_it) {
             return Arc::clone(known);
         }

@@ -1,4 +1,4 @@
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use hadoop_common::overview::{OngoingFailover, Phases};
@@ -9,7 +9,7 @@ use crate::coordination::LockSession;
 use crate::engine::{ElectorState, Status};
 use crate::http::{ControllerStatus, Counters, FailoverSummary, SessionStatus, StuckFencing};
 use crate::self_fencing::HeldLock;
-use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
+use crate::types::{ActiveNode, Health, NameNodeId, ServiceState, locked};
 
 /// The state of the controller after its last step.
 pub(super) struct Snapshot {
@@ -51,18 +51,18 @@ impl SharedSnapshot {
     }
 
     pub(super) fn change(&self, change: impl FnOnce(&mut Snapshot)) {
-        let mut snapshot = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut snapshot = locked(&self.0);
         snapshot.taken = Instant::now();
         change(&mut snapshot);
     }
 
     pub(super) fn service_state(&self) -> ServiceState {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).status.service_state
+        locked(&self.0).status.service_state
     }
 
     /// Returns the lock, if the local NameNode is active and no other session can have it yet.
     pub(super) fn held_lock(&self) -> Option<HeldLock> {
-        let snapshot = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let snapshot = locked(&self.0);
         let (session, _) = snapshot.session.as_ref()?;
         let is_held = snapshot.status.service_state == ServiceState::Active
             && snapshot.status.elector == ElectorState::Active
@@ -72,11 +72,11 @@ impl SharedSnapshot {
     }
 
     pub(super) fn page(&self) -> ControllerStatus {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).page()
+        locked(&self.0).page()
     }
 
     pub(super) fn ongoing(&self) -> Option<OngoingFailover> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).ongoing()
+        locked(&self.0).ongoing()
     }
 }
 

@@ -9,7 +9,7 @@ mod journal_quorum;
 use std::io;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
@@ -20,6 +20,8 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
+
+use crate::types::locked;
 
 pub(crate) use journal_quorum::{EpochPromise, JournalQuorum, namespace_info};
 
@@ -66,7 +68,7 @@ impl HostWatch {
 
     /// Extends the watch.
     pub(crate) fn renew(&self) {
-        *self.asked.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
+        *locked(&self.asked) = Instant::now();
     }
 
     /// Waits until the host has been silent for that long, or is not silent, for a minute at most.
@@ -91,7 +93,7 @@ async fn keep_probing(
     reports: watch::Sender<Silence>,
 ) {
     let mut is_silent = false;
-    while asked.lock().unwrap_or_else(PoisonError::into_inner).elapsed() < FORGOTTEN_AFTER {
+    while locked(&asked).elapsed() < FORGOTTEN_AFTER {
         let begun = Instant::now();
         let probe = probe_all(&endpoints, CONNECT_PATIENCE).await;
         if is_silent != (probe == ProbeResult::Silent) {

@@ -7,6 +7,8 @@ use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};
 use tokio::process::{Child, Command};
 use tracing::{info, warn};
 
+use crate::types::locked;
+
 /// A child process in its own process group. Dropping this before the child has ended kills the
 /// whole group.
 #[derive(Debug)]
@@ -87,16 +89,14 @@ impl OutputLog {
             LogLevel::Info => info!("{}: {line}", self.prefix),
             LogLevel::Warn => warn!("{}: {line}", self.prefix),
         }
-        if !line.trim().is_empty()
-            && let Ok(mut last) = self.last.lock()
-        {
-            *last = Some(line.trim().to_owned());
+        if !line.trim().is_empty() {
+            *locked(&self.last) = Some(line.trim().to_owned());
         }
     }
 
     /// Returns the last line that was not blank, as an addition to a reason.
     pub(super) fn last_line(&self) -> String {
-        let last = self.last.lock().ok().and_then(|last| last.clone());
+        let last = locked(&self.last).clone();
         last.map(|line| format!("; its last line: {line}")).unwrap_or_default()
     }
 }

@@ -1,5 +1,5 @@
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hadoop_common::overview::{FencingTest, Text};
@@ -13,6 +13,7 @@ use crate::cluster::{TargetCheck, check_fencing};
 use crate::controller::ControllerHandle;
 use crate::fence::CheckState;
 use crate::settings::{ControllerSettings, NameserviceSettings, fencing_test_interval};
+use crate::types::locked;
 
 /// The time of the first test after the start: by then the controller has joined the election.
 const FIRST: Duration = Duration::from_secs(10);
@@ -46,7 +47,7 @@ struct Shared {
 impl FencingTests {
     /// Returns the last results by the name of the NameNode.
     pub(crate) fn latest(&self) -> BTreeMap<Text, FencingTest> {
-        self.0.latest.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        locked(&self.0.latest).clone()
     }
 
     /// Has fencing tested again, and waits for the result, though not for long.
@@ -96,7 +97,7 @@ impl FencingTests {
     fn note(&self, check: &TargetCheck) {
         let test = result(check, now_ms());
         let name: Text = check.id.namenode.as_str().into();
-        let mut tests = self.0.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tests = locked(&self.0.latest);
         let was = tests.insert(name, test.clone()).and_then(|test| test.ok);
         if test.ok == was {
             return;

@@ -1,4 +1,4 @@
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use hadoop_cluster::JAVA_LASTS;
@@ -17,7 +17,7 @@ use crate::cluster::{NameNodeView, probe_port};
 use crate::namenode::{self, BoundedClient, CallOptions, Fault, FaultKind};
 use crate::rpc::PROTOCOL;
 use crate::settings::NameNodeSettings;
-use crate::types::{NameNodeId, ServiceState};
+use crate::types::{NameNodeId, ServiceState, locked};
 
 /// The clients for one NameNode and its controller.
 pub(super) struct NameNodeClient {
@@ -208,13 +208,14 @@ impl ControllerClient {
             let why = "dfs.ha.zkfc.port is 0 and it holds no lock that shows the port";
             return ControllerAnswer::without_report(Err(why.to_owned()), None);
         }
-        let is_java = self.memory().java_since.is_some_and(|since| since.elapsed() < JAVA_LASTS);
+        let is_java =
+            locked(&self.memory).java_since.is_some_and(|since| since.elapsed() < JAVA_LASTS);
         if is_java {
             let listens = probe_port(address, self.reader.patience()).await;
             return ControllerAnswer::without_report(listens, Some(true));
         }
         let client = self.client(address);
-        let wants_test = self.reader == Reader::Tool && self.memory().report.is_none();
+        let wants_test = self.reader == Reader::Tool && locked(&self.memory).report.is_none();
         let request = if wants_test { ControllerReport::TEST_FENCING } else { "" };
         let request = JsonProto { json: request.to_owned() };
         let answer: Result<JsonProto, Fault> =
@@ -223,7 +224,7 @@ impl ControllerClient {
     }
 
     fn client(&self, address: &HostPort) -> Arc<BoundedClient> {
-        let mut memory = self.memory();
+        let mut memory = locked(&self.memory);
         match &memory.client {
             Some((at, client)) if at == address => Arc::clone(client),
             _ => {
@@ -236,7 +237,7 @@ impl ControllerClient {
     }
 
     fn learn(&self, answer: Result<JsonProto, Fault>) -> ControllerAnswer {
-        let mut memory = self.memory();
+        let mut memory = locked(&self.memory);
         match answer {
             Ok(JsonProto { json }) => {
                 let report: ControllerReport = serde_json::from_str(&json).unwrap_or_default();
@@ -258,10 +259,6 @@ impl ControllerClient {
                 ControllerAnswer { listens: Err(fault.message), is_java: None, report }
             }
         }
-    }
-
-    fn memory(&self) -> MutexGuard<'_, ControllerMemory> {
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

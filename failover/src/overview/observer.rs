@@ -1,5 +1,5 @@
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -12,6 +12,7 @@ use tokio::time::sleep;
 
 use super::Collector;
 use crate::rpc::Reports;
+use crate::types::locked;
 
 /// The pause between two looks at the cluster: a failover is seen this much later or longer.
 const INTERVAL: Duration = Duration::from_secs(2);
@@ -55,7 +56,7 @@ impl Observer {
 
     async fn collect(&self) -> Overview {
         let mut overview = self.collector.collect().await;
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = locked(&self.seen);
         for nameservice in &mut overview.nameservices {
             let seen = seen.entry(nameservice.nameservice.clone()).or_default();
             seen.note(nameservice, overview.at_ms, &overview.by);

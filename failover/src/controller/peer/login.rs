@@ -1,4 +1,4 @@
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use hadoop_common::conf::Configuration;
@@ -10,6 +10,7 @@ use super::Peer;
 use crate::cluster::fence_target;
 use crate::fence::{FenceOptions, FenceTarget, Fencer, PreparedLogin, keeps_logins};
 use crate::settings::NameNodeSettings;
+use crate::types::locked;
 
 /// The interval at which an open login is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -65,12 +66,12 @@ impl PeerLogin {
             debug!(peer = %peer.id, is_open, "logged in ahead of a failover");
             // If it failed, the fencing test says why, and a failover tries again.
             let has_failed = !is_open || {
-                *lock(&self.open) = Some(login);
+                *locked(&self.open) = Some(login);
                 while self.is_open() && is_needed() && began.elapsed() < LONGEST_AGE {
                     sleep(CHECK_INTERVAL).await;
                 }
                 // It is gone if a failover has taken it.
-                let closed = lock(&self.open).take().is_some_and(|mut old| !old.is_open());
+                let closed = locked(&self.open).take().is_some_and(|mut old| !old.is_open());
                 closed && began.elapsed() < LASTING
             };
             pause = if has_failed { LONGEST_PAUSE.min(pause * 2) } else { SHORTEST_PAUSE };
@@ -86,21 +87,21 @@ impl PeerLogin {
         let (conf, peer) = (conf.clone(), peer.clone());
         // As for an open login: its shell runs no kill that arrives late.
         let logging_in = async move { (log_in(&conf, &peer).await, Instant::now()) };
-        *lock(&self.begun) = Some(AbortOnDropHandle::new(tokio::spawn(logging_in)));
+        *locked(&self.begun) = Some(AbortOnDropHandle::new(tokio::spawn(logging_in)));
     }
 
     /// Ends what [`begin`](Self::begin) began: the NameNode answers again.
     pub(super) fn cancel(&self) {
-        drop(lock(&self.begun).take());
+        drop(locked(&self.begun).take());
     }
 
     fn is_open(&self) -> bool {
-        lock(&self.open).as_mut().is_some_and(PreparedLogin::is_open)
+        locked(&self.open).as_mut().is_some_and(PreparedLogin::is_open)
     }
 
     /// Takes the open login for this target, if it is still connected.
     fn take_open(&self, target: &FenceTarget) -> Option<PreparedLogin> {
-        let mut login = lock(&self.open).take()?;
+        let mut login = locked(&self.open).take()?;
         (login.is_open() && login.leads_to(target)).then_some(login)
     }
 
@@ -111,14 +112,14 @@ impl PeerLogin {
         target: &FenceTarget,
         is_silent: impl Fn() -> bool,
     ) -> Option<PreparedLogin> {
-        let begun = lock(&self.begun).take()?;
+        let begun = locked(&self.begun).take()?;
         let (mut login, ended) = begun.await.ok()?;
         let counts = login.is_open() || (ended.elapsed() < FAILURE_COUNTS_FOR && is_silent());
         (counts && login.leads_to(target)).then_some(login)
     }
 
     fn has_begun(&self) -> bool {
-        lock(&self.begun).is_some()
+        locked(&self.begun).is_some()
     }
 }
 
@@ -176,10 +177,6 @@ pub(in crate::controller) fn fencer_of(
     fencer.map_err(|problem| format!("cannot fence {}: {problem}", namenode.id))
 }
 
-fn lock<T>(value: &Mutex<T>) -> MutexGuard<'_, T> {
-    value.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -194,7 +191,7 @@ mod tests {
         let fencer = Fencer::parse("sshfence", FenceOptions::default()).unwrap();
         let failed = (fencer.begin(&target).await, Instant::now());
         let login = PeerLogin::default();
-        *lock(&login.begun) = Some(AbortOnDropHandle::new(tokio::spawn(async { failed })));
+        *locked(&login.begun) = Some(AbortOnDropHandle::new(tokio::spawn(async { failed })));
         (target, login)
     }
 

@@ -2,7 +2,7 @@ mod login;
 
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use hadoop_common::conf::HostPort;
@@ -15,7 +15,7 @@ use crate::evidence::HostWatch;
 use crate::fence::{Fencer, keeps_logins};
 use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus};
 use crate::settings::{ControllerSettings, NameNodeSettings};
-use crate::types::ServiceState;
+use crate::types::{ServiceState, locked};
 
 pub(super) use login::fencer_of;
 
@@ -80,12 +80,12 @@ impl Peer {
 
     /// Returns the time since it has answered nothing.
     pub(super) fn silence(&self) -> Option<Duration> {
-        self.silent_since.lock().unwrap_or_else(PoisonError::into_inner).map(|at| at.elapsed())
+        locked(&self.silent_since).map(|at| at.elapsed())
     }
 
     /// Returns the time since it was last seen active.
     pub(super) fn since_active(&self) -> Option<Duration> {
-        self.active_at.lock().unwrap_or_else(PoisonError::into_inner).map(|at| at.elapsed())
+        locked(&self.active_at).map(|at| at.elapsed())
     }
 
     /// Returns its state at the configured address. A silence that is known is not waited for again.
@@ -164,12 +164,12 @@ impl Peer {
                 }
             };
             if answer.as_ref().is_ok_and(|status| status.state == ServiceState::Active) {
-                *self.active_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(asked);
+                *locked(&self.active_at) = Some(asked);
             }
             let was_silent = !answers;
             answers = !answer.is_err_and(|fault| fault.is_silence());
             if answers {
-                *self.silent_since.lock().unwrap_or_else(PoisonError::into_inner) = None;
+                *locked(&self.silent_since) = None;
                 self.login.cancel();
             } else if was_silent {
                 self.note_silence(suspected.unwrap_or(asked));
@@ -183,7 +183,7 @@ impl Peer {
 
     /// Begins what takes long if its host is gone: a login, and the silence that evidence needs.
     fn note_silence(&self, since: Instant) {
-        let mut silent_since = self.silent_since.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut silent_since = locked(&self.silent_since);
         if silent_since.is_some() {
             return;
         }
@@ -208,7 +208,7 @@ impl Peer {
     /// Watches its host, at these addresses. Continues an earlier watch if they are the same.
     pub(super) fn watch_host(&self, at: &NameNodeSettings, fencer: &Fencer) -> Arc<HostWatch> {
         let endpoints = endpoints(at, fencer);
-        let mut host = self.host.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut host = locked(&self.host);
         match host.as_ref().filter(|watch| watch.is_running() && watch.watches(&endpoints)) {
             Some(watch) => {
                 watch.renew();
@@ -220,7 +220,7 @@ impl Peer {
 
     /// Ends that: it is fenced, or has stepped down.
     pub(super) fn stop_watching_host(&self) {
-        *self.host.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *locked(&self.host) = None;
     }
 }
 

@@ -14,7 +14,7 @@ mod tls;
 mod znodes;
 
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::Transport;
@@ -27,6 +27,7 @@ use tracing::{debug, warn};
 
 use super::{AclEntry, AuthEntry, LockError, LockService, LockSession, SessionEvent};
 use crate::settings::{StartFailure, ZooKeeperSettings};
+use crate::types::locked;
 
 pub use administration::{Administration, AncestorAcls};
 pub use client::{Client, CreateMode, Operation, Stat};
@@ -52,12 +53,12 @@ pub struct Refusals(Arc<Mutex<Vec<String>>>);
 
 impl Refusals {
     fn add(&self, refusal: String) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(refusal);
+        locked(&self.0).push(refusal);
     }
 
     /// Returns all of them, in chronological order.
     pub fn text(&self) -> String {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).join("; ")
+        locked(&self.0).join("; ")
     }
 }
 

@@ -1,4 +1,4 @@
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -13,6 +13,7 @@ use crate::coordination::ledger::{Ledger, ZooKeeperLedger};
 use crate::coordination::{
     AclEntry, Breadcrumb, LockError, LockOwner, LockSession, SessionEvent, SessionId,
 };
+use crate::types::locked;
 
 /// A session with ZooKeeper. Dropping it closes it, in the background.
 #[derive(Debug)]
@@ -201,7 +202,7 @@ impl LockSession for ZooKeeperSession {
     }
 
     fn events(&self) -> mpsc::UnboundedReceiver<SessionEvent> {
-        let events = self.events.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let events = locked(&self.events).take();
         events.unwrap_or_else(|| mpsc::unbounded_channel().1)
     }
 

@@ -17,7 +17,7 @@ mod tests;
 mod worker;
 
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -32,6 +32,7 @@ use worker::{Link, Request, Shared, Worker};
 
 use super::Ensemble;
 use crate::coordination::{AclEntry, LockError, SessionEvent, SessionId};
+use crate::types::locked;
 
 pub(super) use connection::{Connection, ServerRefusal, Transport};
 pub use operation::{CreateMode, Operation, Stat};
@@ -95,7 +96,7 @@ impl Client {
     /// Returns the time at which the last request was sent that the leader of the ensemble
     /// answered.
     pub fn last_contact(&self) -> Instant {
-        *self.shared.contact.lock().unwrap_or_else(PoisonError::into_inner)
+        *locked(&self.shared.contact)
     }
 
     /// Creates a znode.

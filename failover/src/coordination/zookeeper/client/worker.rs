@@ -1,6 +1,6 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tokio::sync::{mpsc, oneshot, watch};
@@ -14,6 +14,7 @@ use super::record::{Fields, Record};
 use super::session::Session;
 use super::{Connection, ServerRefusal};
 use crate::coordination::{LockError, SessionEvent};
+use crate::types::locked;
 
 /// The time limit for the ensemble to confirm the end of a session: a process that is asked to stop
 /// is killed after 5 s.
@@ -210,7 +211,7 @@ impl Worker {
         let is_outcome =
             matches!(answer.error, 0 | fault::NODE_EXISTS | fault::NO_NODE | fault::BAD_VERSION);
         if is_outcome && is_answered_by_leader(request.operation) {
-            let mut contact = self.shared.contact.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut contact = locked(&self.shared.contact);
             *contact = (*contact).max(at);
         }
         if let Some((path, change)) = request.watch.filter(|_| is_outcome) {
