@@ -9,7 +9,6 @@ use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::host::ports::{self, ZKFC};
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
-use hadoop_ipc::client::Target;
 use hadoop_ipc::kerberos::Service;
 use hadoop_ipc::server::{Auth, Protocol, Server, ServerOptions, ServiceLevel};
 use tokio::signal::unix::{SignalKind, signal};
@@ -24,9 +23,11 @@ use crate::controller::{
 use crate::coordination::{LockService, LockSession};
 use crate::engine;
 use crate::engine::{EvidencePolicy, Stop};
-use crate::fence::{FenceOptions, Fencer};
+use crate::fence::Fencer;
 use crate::http::StatusServer;
-use crate::namenode::{CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode};
+use crate::namenode::{
+    CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode, rpc_target,
+};
 use crate::overview::{Collector, FencingTests, Reader, Reporter, credentials};
 use crate::rpc::{Admins, Reports, ZkfcProtocol, server_options};
 use crate::self_fencing::{GuardedNameNode, Keeper};
@@ -286,11 +287,8 @@ async fn check_parent(
 
 /// Checks that there is a fencing method. Without one the controller does not start, as in Java.
 async fn check_fencing(settings: &ControllerSettings) -> Result<(), StartFailure> {
-    let methods = settings.local.fencing_methods.as_deref().unwrap_or_default();
-    let options = FenceOptions::from_conf(&settings.conf);
-    let fencer = options.and_then(|options| Fencer::parse(methods, options));
     let namenode = settings.local.id.namenode.clone();
-    let fencer = fencer
+    let fencer = Fencer::configured(&settings.conf, &settings.local)
         .map_err(|problem| StartFailure::NoFencer { namenode, reason: problem.to_string() })?;
     fencer.warnings().iter().for_each(|warning| warn!("{warning}"));
     fencer.delete_abandoned_files().await;
@@ -389,8 +387,7 @@ fn health_monitor(
     settings: &ControllerSettings,
     options: &CallOptions,
 ) -> Result<(HealthMonitor, mpsc::Receiver<HealthReport>), StartFailure> {
-    let address = settings.local.health_address();
-    let target = Target::new(address.host.clone(), address.port);
+    let target = rpc_target(settings.local.health_address());
     let once = options.clone().without_retries();
     let namenode = NameNode::new(settings.local.id.clone(), target, &once);
     let (monitor, reports) =

@@ -1,10 +1,9 @@
 use futures_util::future::join_all;
-use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_ipc::net::resolve;
+use hadoop_common::conf::Configuration;
 
-use crate::fence::{CheckResult, CheckState, FenceOptions, FenceTarget, Fencer};
+use crate::fence::{CheckResult, CheckState, FenceTarget, Fencer};
 use crate::settings::{NameNodeSettings, NameserviceSettings};
-use crate::types::{ActiveNode, NameNodeId};
+use crate::types::NameNodeId;
 
 /// The fencing checks for one NameNode, from this host.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,27 +37,11 @@ pub async fn check_fencing(
 }
 
 async fn check_one(conf: &Configuration, namenode: &NameNodeSettings) -> TargetCheck {
-    let methods = namenode.fencing_methods.clone().unwrap_or_default();
-    let fencer = FenceOptions::from_conf(conf).and_then(|options| Fencer::parse(&methods, options));
-    let rows = match fencer {
-        Ok(fencer) => Ok(fencer.check(&fence_target(namenode).await).await),
+    let rows = match Fencer::configured(conf, namenode) {
+        Ok(fencer) => Ok(fencer.check(&FenceTarget::configured(namenode).await).await),
         Err(error) => Err(error.to_string()),
     };
     TargetCheck { id: namenode.id.clone(), rows }
-}
-
-pub(crate) async fn fence_target(namenode: &NameNodeSettings) -> FenceTarget {
-    let HostPort { host, port } = &namenode.service_address;
-    FenceTarget {
-        node: ActiveNode {
-            id: namenode.id.clone(),
-            hostname: host.clone(),
-            port: i32::from(*port),
-            zkfc_port: i32::from(namenode.zkfc_port),
-        },
-        address: resolve(host, *port).await.ok().and_then(|found| found.first().copied()),
-        properties: namenode.properties.clone(),
-    }
 }
 
 #[cfg(test)]

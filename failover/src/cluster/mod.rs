@@ -19,7 +19,6 @@ use crate::coordination::zookeeper::{Ensemble, Znodes, ZooKeeperLock, ZooKeeperS
 use crate::coordination::{LockError, LockSession};
 use crate::settings::{NameNodeSettings, NameserviceSettings};
 
-pub(crate) use fencing::fence_target;
 pub use fencing::{TargetCheck, check_fencing};
 pub(crate) use view::count;
 pub use view::{

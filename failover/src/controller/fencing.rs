@@ -16,7 +16,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
 
 use super::namenodes::NameNodes;
-use super::peer::{Peer, fencer_of, resolve};
+use super::peer::Peer;
 use crate::coordination::LockSession;
 use crate::engine::{Evidence, FenceOutcome};
 use crate::fence::{FenceTarget, Fencer, PreparedLogin};
@@ -245,13 +245,10 @@ async fn prepare(
     namenode: &NameNodeSettings,
     peer: &Arc<Peer>,
 ) -> Result<Ready, String> {
-    let fencer = fencer_of(&namenodes.settings.conf, namenode)?;
+    let fencer = Fencer::configured(&namenodes.settings.conf, namenode)
+        .map_err(|problem| format!("cannot fence {}: {problem}", namenode.id))?;
     let evidence = EvidenceCollector::begin(namenodes, peer, namenode, &fencer);
-    let target = FenceTarget {
-        node,
-        address: resolve(&namenode.service_address).await,
-        properties: namenode.properties.clone(),
-    };
+    let target = FenceTarget::look_up(node, namenode).await;
     let (open_login, fresh_login) = peer.take_logins(&fencer, &target);
     Ok(Ready { fencer, target, open_login, fresh_login, evidence })
 }

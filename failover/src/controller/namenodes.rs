@@ -5,10 +5,10 @@ use futures_util::future::join_all;
 use hadoop_ipc::client::Target;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::peer::{Peer, target};
+use super::peer::Peer;
 use crate::coordination::LockSession;
 use crate::engine::{Answer, Fault};
-use crate::namenode::{self, CallOptions, NameNode, ThreadDump};
+use crate::namenode::{self, CallOptions, NameNode, ThreadDump, rpc_target};
 use crate::rpc::{CallFailure, PeerController};
 use crate::self_fencing::GuardedNameNode;
 use crate::settings::{ControllerSettings, NameNodeSettings};
@@ -50,7 +50,7 @@ impl NameNodes {
         let local = &settings.local;
         // A NameNode that refuses connects is not active, and the health monitor looks again.
         let once = options.clone().without_retries();
-        let own = NameNode::new(local.id.clone(), target(&local.service_address), &once);
+        let own = NameNode::new(local.id.clone(), rpc_target(&local.service_address), &once);
         let peers = settings.peers.iter().map(|peer| Peer::new(&settings, peer.clone(), &options));
         let (peers, guarded) = (Peers(peers.collect()), GuardedNameNode::default());
         Self { settings, options, own, peers, former: Mutex::default(), guarded }
@@ -151,7 +151,7 @@ impl NameNodes {
         let local = &self.settings.local;
         let timeout = self.settings.health.thread_dump_timeout.filter(|_| !local.https);
         let Some(timeout) = timeout else { return Vec::new() };
-        let dump = |address| ThreadDump { address: target(address), timeout };
+        let dump = |address| ThreadDump { address: rpc_target(address), timeout };
         local.web_addresses().map(dump).collect()
     }
 
@@ -169,7 +169,7 @@ impl NameNodes {
         if address.port == 0 {
             return Err(format!("the port of the controller of {peer} is unknown"));
         }
-        Ok(target(&address))
+        Ok(rpc_target(&address))
     }
 }
 

@@ -2,9 +2,8 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hadoop_common::conf::QuorumJournalUri;
+use hadoop_common::conf::{HostPort, QuorumJournalUri};
 use hadoop_common::journal_nodes;
-use hadoop_ipc::client::Target;
 use hadoop_proto::Required;
 use hadoop_proto::hdfs::{NamespaceInfoProto, VersionRequestProto, VersionResponseProto};
 use hadoop_proto::qjournal::{
@@ -12,7 +11,7 @@ use hadoop_proto::qjournal::{
     NewEpochRequestProto, NewEpochResponseProto,
 };
 
-use crate::namenode::{BoundedClient, CallOptions, Fault};
+use crate::namenode::{BoundedClient, CallOptions, Fault, rpc_target};
 
 const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 
@@ -50,13 +49,13 @@ impl JournalQuorum {
     /// Returns the journal with clients for its present nodes; `None` if they are those that it has.
     pub(crate) async fn moved(&self) -> Result<Option<Self>, String> {
         let uri = journal_nodes::resolve_apart(&self.uri).await.map_err(|why| why.to_string())?;
-        let targets = || uri.journal_nodes.iter().map(|node| Target::new(&node.host, node.port));
-        if self.clients.iter().map(BoundedClient::target).eq(&targets().collect::<Vec<_>>()) {
+        let targets: Vec<_> = uri.journal_nodes.iter().map(rpc_target).collect();
+        if self.clients.iter().map(BoundedClient::target).eq(&targets) {
             return Ok(None);
         }
         let client = |target| BoundedClient::new(PROTOCOL, target, &self.options);
         Ok(Some(Self {
-            clients: targets().map(client).collect(),
+            clients: targets.into_iter().map(client).collect(),
             uri: self.uri.clone(),
             options: self.options.clone(),
             journal: self.journal.clone(),
@@ -179,11 +178,11 @@ const NAMENODE_PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.Namenode
 /// Reads the namespace from a NameNode, which may be a standby: JournalNodes reject requests for
 /// another namespace.
 pub(crate) async fn namespace_info(
-    namenode: Target,
+    namenode: &HostPort,
     options: &CallOptions,
     limit: Duration,
 ) -> Result<NamespaceInfoProto, Fault> {
-    let client = BoundedClient::new(NAMENODE_PROTOCOL, namenode, options);
+    let client = BoundedClient::new(NAMENODE_PROTOCOL, rpc_target(namenode), options);
     let answer: VersionResponseProto =
         client.call(limit, "versionRequest", &VersionRequestProto {}).await?;
     Ok(answer.info)

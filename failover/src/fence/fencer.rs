@@ -2,6 +2,7 @@ use std::future;
 use std::net::IpAddr;
 use std::time::Instant;
 
+use hadoop_common::conf::Configuration;
 use tracing::{info, warn};
 
 use super::methods::{Method, Methods};
@@ -10,6 +11,7 @@ use super::ssh::{ControlDir, Login, SshMethod};
 use super::{
     CheckResult, FenceConfigError, FenceOptions, FenceReport, FenceTarget, MethodAttempt, Outcome,
 };
+use crate::settings::NameNodeSettings;
 
 /// The methods of `dfs.ha.fencing.methods`, ready to run. Java: `NodeFencer`.
 #[derive(Clone, Debug)]
@@ -31,6 +33,15 @@ impl Fencer {
             }
         }
         Ok(Self { methods: list, options, warnings })
+    }
+
+    /// Returns the fencer with the methods that are configured for this NameNode.
+    pub(crate) fn configured(
+        conf: &Configuration,
+        namenode: &NameNodeSettings,
+    ) -> Result<Self, FenceConfigError> {
+        let methods = namenode.fencing_methods.as_deref().unwrap_or_default();
+        Self::parse(methods, FenceOptions::from_conf(conf)?)
     }
 
     /// Returns warnings for the operator at start: the configuration is valid but suspicious.

@@ -2,6 +2,10 @@ use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use hadoop_common::conf::HostPort;
+use hadoop_ipc::net::resolve;
+
+use crate::settings::NameNodeSettings;
 use crate::types::ActiveNode;
 
 /// The result of fencing one NameNode.
@@ -84,6 +88,24 @@ pub struct FenceTarget {
 }
 
 impl FenceTarget {
+    /// Returns the NameNode of a breadcrumb, and looks its address up.
+    pub(crate) async fn look_up(node: ActiveNode, namenode: &NameNodeSettings) -> Self {
+        let HostPort { host, port } = &namenode.service_address;
+        let address = resolve(host, *port).await.ok().and_then(|found| found.first().copied());
+        Self { node, address, properties: namenode.properties.clone() }
+    }
+
+    /// The same without a breadcrumb, by the configuration alone.
+    pub(crate) async fn configured(namenode: &NameNodeSettings) -> Self {
+        let node = ActiveNode {
+            id: namenode.id.clone(),
+            hostname: namenode.service_address.host.clone(),
+            port: namenode.service_address.port.into(),
+            zkfc_port: namenode.zkfc_port.into(),
+        };
+        Self::look_up(node, namenode).await
+    }
+
     /// Returns the service address as Java prints a socket address: `host/ip:port`, `/ip:port` for
     /// a bare IP, `host/<unresolved>:port` for a name that does not resolve.
     pub(super) fn java_address(&self) -> String {

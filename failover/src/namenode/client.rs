@@ -1,9 +1,8 @@
-use std::net::SocketAddr;
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration};
+use hadoop_common::conf::{ConfError, Configuration, HostPort};
 use hadoop_common::security::SecurityError;
-use hadoop_ipc::client::{Client, ClientError, ClientOptions, Disconnected, Identity, Target};
+use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_ipc::kerberos::Login;
 use hadoop_proto::{Message, Required};
 use tokio::time::{Instant, sleep};
@@ -11,10 +10,15 @@ use tokio::time::{Instant, sleep};
 use super::Fault;
 use crate::settings::{KERBEROS_PRINCIPAL, timing};
 
+/// Returns an address of the configuration as the target of calls.
+pub(crate) fn rpc_target(address: &HostPort) -> Target {
+    Target::new(&address.host, address.port)
+}
+
 /// A client whose calls always end in time: connects, pauses and the wait for the answer share one
 /// limit. Looking the name up does not count.
 pub(crate) struct BoundedClient {
-    client: Client,
+    pub(super) rpc: Client,
     connect_retries: u32,
     connect_retry_interval: Duration,
 }
@@ -22,7 +26,7 @@ pub(crate) struct BoundedClient {
 impl BoundedClient {
     pub(crate) fn new(protocol: &str, target: Target, options: &CallOptions) -> Self {
         Self {
-            client: Client::new(target, options.client(protocol)),
+            rpc: Client::new(target, options.client(protocol)),
             connect_retries: options.connect_retries,
             connect_retry_interval: options.connect_retry_interval,
         }
@@ -40,7 +44,7 @@ impl BoundedClient {
         let mut retries = self.connect_retries;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            let answer = self.client.call_within(left, method, request).await;
+            let answer = self.rpc.call_within(left, method, request).await;
             let fault = match answer {
                 Ok(answer) => return Ok(answer),
                 // The error names the whole limit, not its remaining part.
@@ -60,24 +64,11 @@ impl BoundedClient {
 
     /// Connects, if there is no connection, within the limit of the options.
     pub(crate) async fn connect(&self) -> Result<(), Fault> {
-        self.client.connect().await.map_err(|error| Fault::new(self.target(), error))
+        self.rpc.connect().await.map_err(|error| Fault::new(self.target(), error))
     }
 
     pub(crate) fn target(&self) -> &Target {
-        self.client.target()
-    }
-
-    /// Waits until the open connection ends. Returns `None` at once if there is no connection.
-    pub(crate) async fn disconnected(&self) -> Option<Disconnected> {
-        self.client.disconnected().await
-    }
-
-    pub(crate) async fn disconnect(&self) {
-        self.client.disconnect().await;
-    }
-
-    pub(crate) async fn peer(&self) -> Option<SocketAddr> {
-        self.client.peer().await
+        self.rpc.target()
     }
 }
 

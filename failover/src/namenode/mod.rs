@@ -10,8 +10,8 @@ mod process;
 mod protocol;
 mod thread_dump;
 
-pub(crate) use client::BoundedClient;
 pub use client::CallOptions;
+pub(crate) use client::{BoundedClient, rpc_target};
 pub use fault::{Fault, FaultKind};
 pub use health::{HealthMonitor, HealthReport, HealthSettings};
 pub(crate) use process::NameNodeProcess;

@@ -88,17 +88,17 @@ impl NameNode {
 
     /// Waits until the open connection ends. Returns `None` at once if there is no connection.
     pub async fn disconnected(&self) -> Option<Disconnected> {
-        self.client.disconnected().await
+        self.client.rpc.disconnected().await
     }
 
     /// Closes the connection: the next call resolves the name again.
     pub async fn disconnect(&self) {
-        self.client.disconnect().await;
+        self.client.rpc.disconnect().await;
     }
 
     /// Returns the address of the latest connection.
     pub(super) async fn peer(&self) -> Option<SocketAddr> {
-        self.client.peer().await
+        self.client.rpc.peer().await
     }
 }
 

@@ -9,12 +9,11 @@ use hadoop_common::overview::{
     ControllerReport, FencingTest, NameNode, NameNodeState, OngoingFailover, Sources, without_code,
 };
 use hadoop_common::tools::time::now_ms;
-use hadoop_ipc::client::Target;
 use hadoop_proto::JsonProto;
 
 use super::Reader;
 use crate::cluster::{NameNodeView, probe_port};
-use crate::namenode::{self, BoundedClient, CallOptions, Fault, FaultKind};
+use crate::namenode::{self, BoundedClient, CallOptions, Fault, FaultKind, rpc_target};
 use crate::rpc::PROTOCOL;
 use crate::settings::NameNodeSettings;
 use crate::types::{NameNodeId, ServiceState, locked};
@@ -48,7 +47,7 @@ impl NameNodeClient {
         reader: Reader,
     ) -> Self {
         let client = |address: &HostPort| {
-            namenode::NameNode::new(settings.id.clone(), target(address), calls)
+            namenode::NameNode::new(settings.id.clone(), rpc_target(address), calls)
         };
         Self {
             service: client(&settings.service_address),
@@ -109,10 +108,6 @@ impl NameNodeClient {
             report,
         }
     }
-}
-
-fn target(address: &HostPort) -> Target {
-    Target::new(address.host.clone(), address.port)
 }
 
 impl NameNodeAnswer {
@@ -228,7 +223,7 @@ impl ControllerClient {
         match &memory.client {
             Some((at, client)) if at == address => Arc::clone(client),
             _ => {
-                let client = BoundedClient::new(PROTOCOL, target(address), &self.calls);
+                let client = BoundedClient::new(PROTOCOL, rpc_target(address), &self.calls);
                 let client = Arc::new(client);
                 memory.client = Some((address.clone(), Arc::clone(&client)));
                 client

@@ -4,7 +4,7 @@ use std::time::Duration;
 use hadoop_common::conf::QuorumJournalUri;
 
 use super::super::namenodes::NameNodes;
-use super::super::peer::{Peer, target};
+use super::super::peer::Peer;
 use crate::coordination::LockSession;
 use crate::engine::Evidence;
 use crate::evidence::{EpochPromise, HostWatch, JournalQuorum, Silence, namespace_info};
@@ -61,7 +61,7 @@ pub(super) async fn cut_off(
     let local = &namenodes.settings.local;
     let limit = namenodes.settings.transitions.graceful_fence_timeout;
     let options = &namenodes.options;
-    let namespace = namespace_info(target(&local.service_address), options, limit).await;
+    let namespace = namespace_info(&local.service_address, options, limit).await;
     let namespace = namespace
         .map_err(|fault| format!("cannot read the namespace of the local NameNode: {fault}"))?;
     let quorum = JournalQuorum::new(journal, &local.id.nameservice, options);

@@ -1,7 +1,6 @@
 use futures_util::future::join;
 
 use crate::controller::namenodes::NameNodes;
-use crate::controller::peer::target;
 use crate::evidence::namespace_info;
 use crate::fence::is_plain_host;
 use crate::settings::{ControllerSettings, NameNodeSettings, SystemHost, UnknownNode};
@@ -54,7 +53,7 @@ impl OldActive {
         let limit = namenodes.settings.transitions.graceful_fence_timeout;
         let (here, there) =
             (&namenodes.settings.local.service_address, &self.namenode.service_address);
-        let read = |address| namespace_info(target(address), &namenodes.options, limit);
+        let read = |address| namespace_info(address, &namenodes.options, limit);
         let (ours, its) = join(read(here), read(there)).await;
         let (ours, its) = (ours.ok()?.storage_info, its.ok()?.storage_info);
         let is_ours = (&ours.cluster_id, ours.namespce_id) == (&its.cluster_id, its.namespce_id);

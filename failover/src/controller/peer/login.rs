@@ -7,8 +7,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info};
 
 use super::Peer;
-use crate::cluster::fence_target;
-use crate::fence::{FenceOptions, FenceTarget, Fencer, PreparedLogin, keeps_logins};
+use crate::fence::{FenceTarget, Fencer, PreparedLogin, keeps_logins};
 use crate::settings::NameNodeSettings;
 use crate::types::locked;
 
@@ -160,26 +159,16 @@ async fn begin_again(fencer: &Fencer, target: &FenceTarget) -> Option<PreparedLo
 
 /// Logs in on the host of another NameNode, and prepares there what a failover needs.
 async fn log_in(conf: &Configuration, peer: &NameNodeSettings) -> PreparedLogin {
-    match fencer_of(conf, peer) {
-        Ok(fencer) => fencer.begin_ahead(&fence_target(peer).await).await,
+    match Fencer::configured(conf, peer) {
+        Ok(fencer) => fencer.begin_ahead(&FenceTarget::configured(peer).await).await,
         Err(_) => PreparedLogin::default(),
     }
-}
-
-/// Returns the fencer with the methods that are configured for this NameNode.
-pub(in crate::controller) fn fencer_of(
-    conf: &Configuration,
-    namenode: &NameNodeSettings,
-) -> Result<Fencer, String> {
-    let methods = namenode.fencing_methods.as_deref().unwrap_or_default();
-    let options = FenceOptions::from_conf(conf);
-    let fencer = options.and_then(|options| Fencer::parse(methods, options));
-    fencer.map_err(|problem| format!("cannot fence {}: {problem}", namenode.id))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fence::FenceOptions;
     use crate::types::{ActiveNode, NameNodeId};
 
     /// Returns a target on this machine, and a login there that fails for want of a key.

@@ -1,23 +1,19 @@
 mod login;
 
-use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use hadoop_common::conf::HostPort;
-use hadoop_ipc::client::Target;
 use hadoop_ipc::net;
 use login::PeerLogin;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use crate::evidence::HostWatch;
 use crate::fence::{Fencer, keeps_logins};
-use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus};
+use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus, rpc_target};
 use crate::settings::{ControllerSettings, NameNodeSettings};
 use crate::types::{ServiceState, locked};
-
-pub(super) use login::fencer_of;
 
 /// The number of questions in the time limit of an answer.
 const PARTS_OF_LIMIT: u32 = 10;
@@ -75,7 +71,7 @@ impl Peer {
 
     /// Creates a client for it, at this address.
     pub(super) fn client_at(&self, address: &HostPort) -> NameNode {
-        NameNode::new(self.namenode.id.clone(), target(address), &self.options)
+        NameNode::new(self.namenode.id.clone(), rpc_target(address), &self.options)
     }
 
     /// Returns the time since it has answered nothing.
@@ -190,7 +186,7 @@ impl Peer {
         *silent_since = Some(since);
         drop(silent_since);
         let conf = &self.settings.conf;
-        if let Ok(fencer) = fencer_of(conf, &self.namenode) {
+        if let Ok(fencer) = Fencer::configured(conf, &self.namenode) {
             if self.settings.evidence.is_some() {
                 let _ = self.watch_host(&self.namenode, &fencer);
             }
@@ -240,13 +236,4 @@ fn endpoints(namenode: &NameNodeSettings, fencer: &Fencer) -> Vec<HostPort> {
         }
     }
     once
-}
-
-pub(super) fn target(address: &HostPort) -> Target {
-    Target::new(address.host.clone(), address.port)
-}
-
-/// Returns the first address of a name.
-pub(super) async fn resolve(address: &HostPort) -> Option<SocketAddr> {
-    net::resolve(&address.host, address.port).await.ok()?.first().copied()
 }

@@ -6,13 +6,13 @@ use hadoop_cluster::journal::{Caller, JournalNodeClient};
 use hadoop_cluster::reason;
 use hadoop_common::conf::QuorumJournalUri;
 use hadoop_common::journal_nodes::resolve_apart;
-use hadoop_ipc::client::{ClientError, Target};
+use hadoop_ipc::client::ClientError;
 
 use super::plan::{FormatLock, Journals};
 use crate::cluster::PATIENCE;
 use crate::coordination::zookeeper::{AncestorAcls, ZooKeeperLock, ZooKeeperSession};
 use crate::coordination::{LockError, LockSession};
-use crate::namenode::{CallOptions, NameNode};
+use crate::namenode::{CallOptions, NameNode, rpc_target};
 use crate::settings::ControllerSettings;
 
 /// The content of the lock once the format is complete. Until then it is the id of its holder.
@@ -86,13 +86,12 @@ impl Survey<'_> {
             Err(error) => return Journals::Unknown(error.to_string()),
         };
         let each = uri.journal_nodes.iter().map(async |node| {
-            let (target, nameservice) =
-                (Target::new(&node.host, node.port), self.settings.local.id.nameservice.clone());
+            let nameservice = Some(self.settings.local.id.nameservice.clone());
             let caller = (Caller::NameNode, self.calls.to_journalnodes.clone());
             let client = JournalNodeClient::new(
-                target,
+                rpc_target(node),
                 &uri.journal_id,
-                Some(nameservice),
+                nameservice,
                 caller,
                 PATIENCE,
             );
@@ -106,10 +105,9 @@ impl Survey<'_> {
     /// Returns another NameNode that answers.
     pub(super) async fn peer(&self) -> Option<String> {
         let each = self.settings.peers.iter().map(async |peer| {
-            let target = Target::new(&peer.service_address.host, peer.service_address.port);
-            let status = NameNode::new(peer.id.clone(), target, &self.calls)
-                .get_service_status(PATIENCE)
-                .await;
+            let namenode =
+                NameNode::new(peer.id.clone(), rpc_target(&peer.service_address), &self.calls);
+            let status = namenode.get_service_status(PATIENCE).await;
             status.is_ok().then(|| peer.id.namenode.clone())
         });
         join_all(each).await.into_iter().flatten().next()
