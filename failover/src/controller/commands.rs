@@ -12,7 +12,9 @@ use super::ledger_writer;
 use super::namenodes::NameNodes;
 use super::sessions::{LockTakeover, Sessions};
 use crate::coordination::{LockService, LockSession};
-use crate::engine::{Answer, Call, CallId, Command, LockError, Refusal, RequestId, SessionSeq};
+use crate::engine::{
+    Answer, Call, CallId, Command, Event, LockError, Refusal, RequestId, SessionSeq,
+};
 use crate::namenode::ThreadDump;
 use crate::types::ServiceState;
 
@@ -141,7 +143,7 @@ impl Executor {
                     .await;
             }
             if let Ok(Some(state)) = own {
-                let _ = inputs.send(Input::Reported(state));
+                let _ = inputs.send(Input::Event(Event::Reported(state)));
             }
             read
         });
@@ -171,7 +173,10 @@ impl Executor {
         let task = tokio::spawn(async move {
             let _ = inputs.send(match call.await {
                 Ok((answer, tried)) => Input::Answered(no, answer, tried),
-                Err(died) => Input::Died(format!("call {}: {died}", no.0)),
+                // The call will never be answered. This is fatal, as in Java.
+                Err(died) => {
+                    Input::Event(Event::HealthMonitorFailed(format!("call {}: {died}", no.0)))
+                }
             });
         });
         self.calls.insert(no, AbortOnDropHandle::new(task));

@@ -7,7 +7,7 @@ use tracing::{debug, info, warn};
 
 use super::commands::Executor;
 use super::decision_log::DecisionLog;
-use super::handle::{Input, Request};
+use super::handle::Input;
 use super::ledger_writer::LedgerWriter;
 use super::namenodes::NameNodes;
 use super::recorder::{Recorder, unix_time_ms};
@@ -119,19 +119,19 @@ impl EventLoop {
     fn take(&mut self, input: Input) {
         match input {
             Input::Opened(no, result) => self.session_opened(no, result),
-            Input::Session(no, event) => self.step(Event::Session(no, event)),
+            Input::Event(event) => self.step(event),
+            Input::Request(event, reply) => {
+                let request = self.executor.requests.add(reply);
+                self.step(event(request));
+            }
             Input::Answered(call, answer, tried) => self.answered(call, answer, tried),
-            // The call will never be answered. This is fatal, as in Java.
-            Input::Died(what) => self.step(Event::HealthMonitorFailed(what)),
             Input::LockRead(owner) => {
                 self.reporter.latest.change(|snapshot| snapshot.lock_owner = owner);
             }
             Input::OperatorRequests(requests) => self.apply_operator_requests(requests),
             Input::Confirmed(confirmation) => self.confirmed(confirmation),
             Input::Unwritten(record) => self.reporter.ledger.keep(record),
-            Input::Reported(state) => self.step(Event::Reported(state)),
             Input::Health(report) => self.health_reported(report),
-            Input::Asked(ask) => self.asked(ask),
             Input::Woken => self.woken(),
         }
     }
@@ -312,24 +312,6 @@ impl EventLoop {
             self.step(Event::Reported(state));
         }
         self.step(Event::Health(report.health));
-    }
-
-    fn asked(&mut self, ask: Request) {
-        let event = match ask {
-            Request::Cede { period_ms, caller, reply } => {
-                Event::CedeActive { request: self.executor.requests.add(reply), period_ms, caller }
-            }
-            Request::Failover { caller, reply } => {
-                Event::GracefulFailover { request: self.executor.requests.add(reply), caller }
-            }
-            Request::Confirm { node, caller, reply } => {
-                Event::ConfirmFenced { request: self.executor.requests.add(reply), node, caller }
-            }
-            Request::Pause { caller } => Event::Pause { caller },
-            Request::Resume { caller } => Event::Resume { caller },
-            Request::Stop(stop) => Event::Stop(stop),
-        };
-        self.step(event);
     }
 
     fn woken(&mut self) {

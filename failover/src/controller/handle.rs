@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
-use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use futures_util::{FutureExt, TryFutureExt};
 use hadoop_common::overview::OngoingFailover;
 use hadoop_ipc::call::class_name;
 use tokio::sync::{mpsc, oneshot};
@@ -9,7 +9,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::snapshot::SharedSnapshot;
 use crate::coordination::ledger::{Confirmation, FailoverRecord, OperatorRequests};
 use crate::coordination::{LockError, LockSession};
-use crate::engine::{Answer, CallId, Refusal, SessionEvent, SessionSeq, Stop};
+use crate::engine::{Answer, CallId, Event, Refusal, RequestId, SessionSeq, Stop};
 use crate::http::{ControllerStatus, StatusSource};
 use crate::namenode::HealthReport;
 use crate::rpc::{CallFailure, ControllerCalls, Requester};
@@ -47,22 +47,22 @@ impl ControllerHandle {
 
     /// Asks the controller to stop.
     pub fn stop(&self, stop: Stop) {
-        self.send(Request::Stop(stop));
+        self.send(Event::Stop(stop));
     }
 
     /// Pauses the controller.
     pub fn pause(&self, caller: String) {
-        self.send(Request::Pause { caller });
+        self.send(Event::Pause { caller });
     }
 
     /// Resumes the controller.
     pub fn resume(&self, caller: String) {
-        self.send(Request::Resume { caller });
+        self.send(Event::Resume { caller });
     }
 
     /// Records an operator's confirmation that the old active is gone.
     pub async fn confirm_fenced(&self, node: NameNodeId, caller: String) -> Result<(), Refusal> {
-        self.ask(|reply| Request::Confirm { node, caller, reply }).await
+        self.ask(|request| Event::ConfirmFenced { request, node, caller }).await
     }
 
     /// Returns the failover to the local NameNode that is under way.
@@ -70,14 +70,18 @@ impl ControllerHandle {
         self.latest.ongoing()
     }
 
-    fn send(&self, ask: Request) {
+    fn send(&self, event: Event) {
         // A controller that has ended ignores it.
-        let _ = self.inputs.send(Input::Asked(ask));
+        let _ = self.inputs.send(Input::Event(event));
     }
 
-    async fn ask(&self, ask: impl FnOnce(Reply) -> Request) -> Result<(), Refusal> {
+    async fn ask(
+        &self,
+        event: impl FnOnce(RequestId) -> Event + Send + 'static,
+    ) -> Result<(), Refusal> {
         let (reply, answer) = oneshot::channel();
-        self.send(ask(reply));
+        // If the controller has ended, the reply is dropped.
+        let _ = self.inputs.send(Input::Request(Box::new(event), reply));
         answer.await.unwrap_or_else(|_| Err(Refusal::Stopping(self.own.clone())))
     }
 }
@@ -88,21 +92,16 @@ impl ControllerCalls for ControllerHandle {
         millis: i32,
         requester: Requester,
     ) -> BoxFuture<'_, Result<(), CallFailure>> {
-        async move {
-            let caller = requester.to_string();
-            let asked = self.ask(|reply| Request::Cede { period_ms: millis, caller, reply });
-            asked.await.map_err(|refusal| failure(&refusal))
-        }
-        .boxed()
+        let caller = requester.to_string();
+        let answer =
+            self.ask(move |request| Event::CedeActive { request, period_ms: millis, caller });
+        answer.map_err(|refusal| failure(&refusal)).boxed()
     }
 
     fn graceful_failover(&self, requester: Requester) -> BoxFuture<'_, Result<(), CallFailure>> {
-        async move {
-            let caller = requester.to_string();
-            let asked = self.ask(|reply| Request::Failover { caller, reply });
-            asked.await.map_err(|refusal| failure(&refusal))
-        }
-        .boxed()
+        let caller = requester.to_string();
+        let answer = self.ask(|request| Event::GracefulFailover { request, caller });
+        answer.map_err(|refusal| failure(&refusal)).boxed()
     }
 }
 
@@ -122,12 +121,12 @@ impl StatusSource for ControllerHandle {
 pub(super) enum Input {
     /// An attempt to open a session ended.
     Opened(SessionSeq, Result<Arc<dyn LockSession>, LockError>),
-    /// A session reported an event.
-    Session(SessionSeq, SessionEvent),
+    /// An event that only the engine handles.
+    Event(Event),
+    /// The same for a caller that waits for an answer. The event needs the number of the request.
+    Request(Box<dyn FnOnce(RequestId) -> Event + Send>, Reply),
     /// A call was answered. Fencing adds a description of its attempts.
     Answered(CallId, Answer, Option<String>),
-    /// A task of a call has died.
-    Died(String),
     /// The holder that the lock names.
     LockRead(Option<ActiveNode>),
     /// The operators' requests have changed.
@@ -136,24 +135,10 @@ pub(super) enum Input {
     Confirmed(Confirmation),
     /// A failover that could not be recorded because ZooKeeper was unreachable.
     Unwritten(FailoverRecord),
-    /// The state of the local NameNode, reported outside of its checks.
-    Reported(ServiceState),
     /// A health report; `None`: the health monitor has ended.
     Health(Option<HealthReport>),
-    /// A request to the controller.
-    Asked(Request),
     /// A timer, or the tick.
     Woken,
-}
-
-/// The requests of operators and other controllers.
-pub(super) enum Request {
-    Cede { period_ms: i32, caller: String, reply: Reply },
-    Failover { caller: String, reply: Reply },
-    Confirm { node: NameNodeId, caller: String, reply: Reply },
-    Pause { caller: String },
-    Resume { caller: String },
-    Stop(Stop),
 }
 
 pub(super) type Reply = oneshot::Sender<Result<(), Refusal>>;

@@ -10,7 +10,7 @@ use tracing::{info, warn};
 use super::handle::{Input, Inputs};
 use super::namenodes::NameNodes;
 use crate::coordination::{self, LockService, LockSession};
-use crate::engine::{LockError, SessionEvent, SessionSeq};
+use crate::engine::{Event, LockError, SessionEvent, SessionSeq};
 use crate::types::ServiceState;
 
 /// The sessions with the ensemble: the one in use, one on its way, and those being closed.
@@ -52,7 +52,7 @@ impl Sessions {
         let (mut events, inputs) = (session.events(), self.inputs.clone());
         let forward = tokio::spawn(async move {
             while let Some(event) = events.recv().await {
-                let _ = inputs.send(Input::Session(no, converted(event)));
+                let _ = inputs.send(Input::Event(Event::Session(no, converted(event))));
             }
         });
         let (opened, reported_contact) = (Instant::now(), session.last_contact());
