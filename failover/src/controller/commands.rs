@@ -80,7 +80,7 @@ impl Executor {
                 });
             }
             Call::Fence { node, force_starting } => {
-                let session = self.sessions.current().map(|(session, _)| session);
+                let session = self.sessions.current();
                 let fencing = Fencing { namenodes, node, force_starting, session };
                 self.spawn(no, async move {
                     let (outcome, tried) = fencing.run().await;
@@ -92,7 +92,7 @@ impl Executor {
             }),
             Call::RestoreLock(session, data) => self.restore_lock(no, session, data),
             Call::TransitionToActive => {
-                let session = self.sessions.current().map(|(session, _)| session);
+                let session = self.sessions.current();
                 self.spawn(no, async move { (namenodes.activate(session).await, None) });
             }
             Call::TransitionToStandby => {

@@ -5,21 +5,20 @@ use tracing::{Level, debug, error, info, warn};
 use crate::engine::{CallId, Reason};
 use crate::types::NameNodeId;
 
-/// The log of decisions: one line for each, always with the same fields.
-pub(super) struct DecisionLog {
-    pub(super) own: NameNodeId,
-}
-
-impl DecisionLog {
-    pub(super) fn write(&self, session: &dyn Display, call: Option<CallId>, reason: &Reason) {
-        let NameNodeId { nameservice, namenode } = &self.own;
-        let call = call.map(|call| call.0);
-        match level(reason) {
-            Level::ERROR => error!(nameservice, namenode, %session, call, "{reason}"),
-            Level::WARN => warn!(nameservice, namenode, %session, call, "{reason}"),
-            Level::INFO => info!(nameservice, namenode, %session, call, "{reason}"),
-            _ => debug!(nameservice, namenode, %session, call, "{reason}"),
-        }
+/// Logs a decision: one line for each, always with the same fields.
+pub(super) fn log_decision(
+    own: &NameNodeId,
+    session: &dyn Display,
+    call: Option<CallId>,
+    reason: &Reason,
+) {
+    let NameNodeId { nameservice, namenode } = own;
+    let call = call.map(|call| call.0);
+    match level(reason) {
+        Level::ERROR => error!(nameservice, namenode, %session, call, "{reason}"),
+        Level::WARN => warn!(nameservice, namenode, %session, call, "{reason}"),
+        Level::INFO => info!(nameservice, namenode, %session, call, "{reason}"),
+        _ => debug!(nameservice, namenode, %session, call, "{reason}"),
     }
 }
 

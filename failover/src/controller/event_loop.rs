@@ -1,16 +1,17 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use hadoop_common::tools::time::now_ms;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{sleep_until, timeout};
 use tracing::{debug, info, warn};
 
 use super::commands::Executor;
-use super::decision_log::DecisionLog;
+use super::decision_log::log_decision;
 use super::handle::Input;
 use super::ledger_writer::LedgerWriter;
 use super::namenodes::NameNodes;
-use super::recorder::{Recorder, unix_time_ms};
+use super::recorder::Recorder;
 use super::snapshot::SharedSnapshot;
 use super::timers::Timers;
 use super::{Mailbox, sessions};
@@ -33,25 +34,15 @@ pub struct EventLoop {
     received: mpsc::UnboundedReceiver<Input>,
     health: Option<mpsc::Receiver<HealthReport>>,
     executor: Executor,
-    reporter: Reporter,
-    timers: Timers,
-    open_limit: OpenLimit,
-    ended: Option<ControllerExit>,
-}
-
-/// The outputs for the engine's decisions: log, status page and ledger.
-struct Reporter {
     recorder: Recorder,
-    log: DecisionLog,
     latest: SharedSnapshot,
     ledger: LedgerWriter,
-}
-
-/// The limit of consecutive failures to open a session, after which the process ends if this is
-/// configured, as in Java.
-struct OpenLimit {
-    tries: Option<u32>,
-    failed: u32,
+    timers: Timers,
+    /// See [`EventLoopParts::session_tries`].
+    session_tries: Option<u32>,
+    /// The number of consecutive failures to open a session.
+    failed_sessions: u32,
+    ended: Option<ControllerExit>,
 }
 
 impl EventLoop {
@@ -68,17 +59,12 @@ impl EventLoop {
             received,
             health: Some(parts.health),
             executor: Executor::new(parts.lock, parts.namenodes, inputs.clone()),
-            reporter: Reporter {
-                recorder: Recorder::new(own.id.clone(), own.hostname.clone()),
-                log: DecisionLog { own: own.id.clone() },
-                latest,
-                ledger: LedgerWriter::new(
-                    inputs,
-                    OperatorRequests { paused: parts.paused, confirmation: None },
-                ),
-            },
+            recorder: Recorder::new(own.id.clone(), own.hostname.clone()),
+            latest,
+            ledger: LedgerWriter::new(inputs, parts.paused),
             timers: Timers::new(start, parts.session_timeout, parts.longest_turn),
-            open_limit: OpenLimit { tries: parts.session_tries, failed: 0 },
+            session_tries: parts.session_tries,
+            failed_sessions: 0,
             own,
             ended: None,
         }
@@ -87,7 +73,7 @@ impl EventLoop {
     /// Runs until it is stopped or fails. `turned` is called on each iteration.
     pub async fn run(mut self, mut turned: impl FnMut()) -> ControllerExit {
         let _watch = self.executor.namenodes.watch_peers();
-        if let Some(paused) = self.reporter.ledger.operator_requests.paused.clone() {
+        if let Some(paused) = self.ledger.operator_requests.paused.clone() {
             self.step(Event::Pause { caller: caller_of(&paused) });
         }
         loop {
@@ -126,11 +112,11 @@ impl EventLoop {
             }
             Input::Answered(call, answer, tried) => self.answered(call, answer, tried),
             Input::LockRead(owner) => {
-                self.reporter.latest.change(|snapshot| snapshot.lock_owner = owner);
+                self.latest.change(|snapshot| snapshot.lock_owner = owner);
             }
             Input::OperatorRequests(requests) => self.apply_operator_requests(requests),
             Input::Confirmed(confirmation) => self.confirmed(confirmation),
-            Input::Unwritten(record) => self.reporter.ledger.keep(record),
+            Input::Unwritten(record) => self.ledger.keep(record),
             Input::Health(report) => self.health_reported(report),
             Input::Woken => self.woken(),
         }
@@ -144,9 +130,10 @@ impl EventLoop {
         }
         self.step_with(event);
         self.publish();
-        if self.engine.status().connected {
-            let session = self.executor.sessions.current();
-            self.reporter.ledger.write(|| session.map(|(session, _)| session.ledger()));
+        if self.engine.status().connected
+            && let Some(session) = self.executor.sessions.current()
+        {
+            self.ledger.write(session.as_ref());
         }
         self.use_confirmation();
     }
@@ -168,23 +155,21 @@ impl EventLoop {
 
     fn note(&mut self, now: Time, call: Option<CallId>, reason: &Reason) {
         let session = match self.executor.sessions.current() {
-            Some((session, _)) => session.id().to_string(),
+            Some(session) => session.id().to_string(),
             None => "none".to_owned(),
         };
-        self.reporter.log.write(&session, call, reason);
+        log_decision(&self.own.id, &session, call, reason);
         if let Reason::NotFenced { why, .. }
         | Reason::BadBreadcrumb { mismatch: why, .. }
         | Reason::UnreadableBreadcrumb { why, .. } = reason
         {
-            self.reporter.latest.change(|snapshot| snapshot.stuck_reason.clone_from(why));
+            self.latest.change(|snapshot| snapshot.stuck_reason.clone_from(why));
         }
         if matches!(reason, Reason::Activating) {
-            self.reporter
-                .latest
-                .change(|snapshot| snapshot.breadcrumb_written = Some(Instant::now()));
+            self.latest.change(|snapshot| snapshot.breadcrumb_written = Some(Instant::now()));
         }
-        if let (Reason::Activated { .. }, Some((session, _))) =
-            (reason, self.executor.sessions.current())
+        if matches!(reason, Reason::Activated { .. })
+            && let Some(session) = self.executor.sessions.current()
         {
             tokio::spawn(sessions::mark(session, self.own.encode().into()));
         }
@@ -192,7 +177,7 @@ impl EventLoop {
             let why = format!("the controller of {} was stopped", self.own.id.namenode);
             self.note_failure(Some((why, Duration::ZERO)));
         }
-        let Some(mut timeline) = self.reporter.recorder.note(now, unix_time_ms(), reason) else {
+        let Some(mut timeline) = self.recorder.note(now, now_ms(), reason) else {
             return;
         };
         let record = &mut timeline.record;
@@ -208,13 +193,13 @@ impl EventLoop {
             }
         }
         info!(namenode = %self.own.id, "{timeline}");
-        self.reporter.ledger.add(&timeline);
+        self.ledger.add(&timeline);
     }
 
     /// Notes a failure of the local NameNode in ZooKeeper, if that is active, or that it is well.
     fn note_failure(&self, failure: Option<(String, Duration)>) {
         let is_active = self.engine.status().service_state == ServiceState::Active;
-        let Some((session, _)) = self.executor.sessions.current().filter(|_| is_active) else {
+        let Some(session) = self.executor.sessions.current().filter(|_| is_active) else {
             return;
         };
         let failure = failure.map(|(why, noticed)| NameNodeFailure {
@@ -231,12 +216,12 @@ impl EventLoop {
 
     fn publish(&self) {
         let now = self.timers.at(Instant::now());
-        let ongoing = self.reporter.recorder.ongoing(now, unix_time_ms());
-        self.reporter.latest.change(|snapshot| {
+        let ongoing = self.recorder.ongoing(now, now_ms());
+        self.latest.change(|snapshot| {
             snapshot.ongoing = ongoing;
             snapshot.status = self.engine.status();
-            snapshot.session = self.executor.sessions.current();
-            snapshot.note_failovers(&self.reporter.recorder);
+            snapshot.session = self.executor.sessions.current_with_start();
+            snapshot.note_failovers(&self.recorder);
         });
     }
 
@@ -267,20 +252,19 @@ impl EventLoop {
     fn session_opened(&mut self, no: SessionSeq, result: Result<Arc<dyn LockSession>, LockError>) {
         match result {
             Ok(session) => {
-                self.open_limit.failed = 0;
+                self.failed_sessions = 0;
                 let (owner, timeout) = (session.id(), session.timeout());
                 let contact = self.timers.at(session.last_contact());
-                self.reporter.ledger.follow(session.ledger());
+                self.ledger.follow(session.ledger());
                 self.executor.sessions.opened(no, session);
                 self.timers.set_session_timeout(timeout);
                 // The lock of a previous process comes by `LockTakeover`, not with its session.
                 let resumed = false;
                 self.step(Event::SessionOpened { session: no, owner, timeout, contact, resumed });
             }
-            Err(error) => {
+            Err(fault) => {
                 self.executor.sessions.not_opened(no);
-                self.open_limit.failed += 1;
-                let fault = error;
+                self.failed_sessions += 1;
                 self.step(Event::SessionNotOpened { session: no, fault });
                 self.give_up_on_ensemble();
             }
@@ -289,8 +273,8 @@ impl EventLoop {
 
     /// Ends the process after too many failures to open a session, if this is configured.
     fn give_up_on_ensemble(&mut self) {
-        let OpenLimit { tries, failed } = self.open_limit;
-        if tries.is_some_and(|tries| failed >= tries.max(1)) {
+        let failed = self.failed_sessions;
+        if self.session_tries.is_some_and(|tries| failed >= tries.max(1)) {
             let text = format!("no session with ZooKeeper in {failed} attempts");
             self.ended = Some(ControllerExit { code: 1, text });
         }
@@ -307,7 +291,7 @@ impl EventLoop {
             let is_well = report.health == Health::Healthy;
             self.note_failure((!is_well).then_some((what, report.detected_after)));
         }
-        self.reporter.latest.change(|snapshot| snapshot.health_reason = report.why);
+        self.latest.change(|snapshot| snapshot.health_reason = report.why);
         if let Some(state) = report.state {
             self.step(Event::Reported(state));
         }
@@ -324,13 +308,12 @@ impl EventLoop {
     fn answered(&mut self, call: CallId, answer: Answer, tried: Option<String>) {
         self.executor.calls.remove(&call);
         if let Some(tried) = tried {
-            self.reporter.recorder.note_fencing(tried);
+            self.recorder.note_fencing(tried);
         }
         match &answer {
             Answer::LockOwner(Ok(owner)) => self.read_holder(owner.is_some()),
             Answer::Breadcrumb(Ok(read)) => {
-                self.reporter.ledger.breadcrumb =
-                    read.as_ref().map(|breadcrumb| breadcrumb.version);
+                self.ledger.breadcrumb = read.as_ref().map(|breadcrumb| breadcrumb.version);
             }
             _ => {}
         }
@@ -340,8 +323,8 @@ impl EventLoop {
     /// Reads the lock to show its holder on the status page.
     fn read_holder(&self, is_held: bool) {
         let inputs = self.executor.inputs.clone();
-        let Some((session, _)) = self.executor.sessions.current().filter(|_| is_held) else {
-            return self.reporter.latest.change(|snapshot| snapshot.lock_owner = None);
+        let Some(session) = self.executor.sessions.current().filter(|_| is_held) else {
+            return self.latest.change(|snapshot| snapshot.lock_owner = None);
         };
         tokio::spawn(async move {
             if let Ok(data) = session.read_lock().await {
@@ -355,9 +338,9 @@ impl EventLoop {
 /// Handles the requests that operators leave in the ledger.
 impl EventLoop {
     fn apply_operator_requests(&mut self, operator_requests: OperatorRequests) {
-        let was_paused = self.reporter.ledger.operator_requests.paused.is_some();
+        let was_paused = self.ledger.operator_requests.paused.is_some();
         let paused = operator_requests.paused.clone();
-        self.reporter.ledger.operator_requests = operator_requests;
+        self.ledger.operator_requests = operator_requests;
         match paused {
             Some(paused) if !was_paused => {
                 self.step(Event::Pause { caller: caller_of(&paused) });
@@ -369,14 +352,14 @@ impl EventLoop {
 
     /// Takes an operator's confirmation, only if this node needs it: it can be used once.
     fn use_confirmation(&mut self) {
-        let Some(confirmation) = &self.reporter.ledger.operator_requests.confirmation else {
+        let Some(confirmation) = &self.ledger.operator_requests.confirmation else {
             return;
         };
         let stuck = self.engine.status().stuck;
         if stuck.is_some_and(|stuck| stuck.node.id == confirmation.namenode)
-            && let Some((session, _)) = self.executor.sessions.current()
+            && let Some(session) = self.executor.sessions.current()
         {
-            self.reporter.ledger.take_confirmation(session.ledger());
+            self.ledger.take_confirmation(session.ledger());
         }
     }
 

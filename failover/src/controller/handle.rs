@@ -42,7 +42,7 @@ impl ControllerHandle {
 
     /// Returns the last state that the local NameNode was ordered into or reported.
     pub(crate) fn service_state(&self) -> ServiceState {
-        self.latest.service_state()
+        self.latest.read().status.service_state
     }
 
     /// Asks the controller to stop.
@@ -67,7 +67,7 @@ impl ControllerHandle {
 
     /// Returns the failover to the local NameNode that is under way.
     pub fn ongoing_failover(&self) -> Option<OngoingFailover> {
-        self.latest.ongoing()
+        self.latest.read().ongoing()
     }
 
     fn send(&self, event: Event) {
@@ -107,13 +107,13 @@ impl ControllerCalls for ControllerHandle {
 
 impl LockHolder for ControllerHandle {
     fn held_lock(&self) -> Option<HeldLock> {
-        self.latest.held_lock()
+        self.latest.read().held_lock()
     }
 }
 
 impl StatusSource for ControllerHandle {
     fn status(&self) -> ControllerStatus {
-        self.latest.page()
+        self.latest.read().page()
     }
 }
 

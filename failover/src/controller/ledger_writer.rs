@@ -8,7 +8,8 @@ use tracing::{debug, warn};
 
 use super::handle::{Input, Inputs};
 use super::recorder::Timeline;
-use crate::coordination::ledger::{FailoverRecord, Ledger, OperatorRequests};
+use crate::coordination::LockSession;
+use crate::coordination::ledger::{FailoverRecord, Ledger, OperatorRequests, Pause};
 
 /// The pause after a failure to read the ledger.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
@@ -30,10 +31,10 @@ pub(super) struct LedgerWriter {
 }
 
 impl LedgerWriter {
-    pub(super) fn new(inputs: Inputs, operator_requests: OperatorRequests) -> Self {
+    pub(super) fn new(inputs: Inputs, paused: Option<Pause>) -> Self {
         Self {
             inputs,
-            operator_requests,
+            operator_requests: OperatorRequests { paused, confirmation: None },
             breadcrumb: None,
             unwritten: VecDeque::new(),
             last: None,
@@ -80,11 +81,11 @@ impl LedgerWriter {
     }
 
     /// Records the waiting failovers.
-    pub(super) fn write(&mut self, ledger: impl FnOnce() -> Option<Arc<dyn Ledger>>) {
+    pub(super) fn write(&mut self, session: &dyn LockSession) {
         if self.unwritten.is_empty() {
             return;
         }
-        let Some(ledger) = ledger() else { return };
+        let ledger = session.ledger();
         let records = std::mem::take(&mut self.unwritten);
         let inputs = self.inputs.clone();
         tokio::spawn(async move {

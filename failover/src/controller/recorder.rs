@@ -1,5 +1,4 @@
 use std::fmt;
-use std::time::Duration;
 
 use hadoop_common::overview::{self, OngoingFailover};
 
@@ -26,6 +25,7 @@ pub(super) struct Recorder {
     has_left: bool,
 }
 
+#[derive(Default)]
 struct Running {
     why: String,
     begun: Time,
@@ -96,44 +96,27 @@ impl Recorder {
                     let text = reason.to_string();
                     self.sign.get_or_insert((now, text));
                 }
-                None
             }
             Reason::LockElsewhere | Reason::Leaving { .. } => {
                 self.sign = None;
                 self.has_left = true;
-                None
             }
             // A request that was refused explains nothing that happens later.
-            Reason::FailoverEnded(Err(_)) if self.running.is_none() => {
-                self.sign = None;
-                None
-            }
-            Reason::LockTaken | Reason::LockOurs => {
-                self.begin(now, reason);
-                None
-            }
+            Reason::FailoverEnded(Err(_)) if self.running.is_none() => self.sign = None,
+            Reason::LockTaken | Reason::LockOurs => self.begin(now, reason),
             // It found its own lock again, and no activation follows.
             Reason::IdleWhilePaused => {
                 self.running.take_if(|running| running.locked == now);
-                None
             }
-            _ => self.continue_timeline(now, unix_time_ms, reason),
+            _ => return self.continue_timeline(now, unix_time_ms, reason),
         }
+        None
     }
 
     fn begin(&mut self, now: Time, reason: &Reason) {
         self.has_left = false;
         let (begun, why) = self.sign.take().unwrap_or_else(|| (now, reason.to_string()));
-        self.running = Some(Running {
-            why,
-            begun,
-            locked: now,
-            from: None,
-            fenced: None,
-            written: None,
-            fencing: None,
-            fenced_by: None,
-        });
+        self.running = Some(Running { why, begun, locked: now, ..Running::default() });
     }
 
     fn continue_timeline(
@@ -230,12 +213,6 @@ fn millis(from: Time, to: Time) -> u64 {
     u64::try_from(to.since(from).as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Returns the time in milliseconds since 1970.
-pub(super) fn unix_time_ms() -> u64 {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-    u64::try_from(since.unwrap_or(Duration::ZERO).as_millis()).unwrap_or(u64::MAX)
-}
-
 /// One failover to the local NameNode, from its first sign to its end.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timeline {
@@ -289,6 +266,8 @@ impl fmt::Display for Timeline {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::types::ActiveNode;
 

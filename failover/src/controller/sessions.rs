@@ -87,8 +87,13 @@ impl Sessions {
         self.open.get(&no).map(|open| Arc::clone(&open.session))
     }
 
-    /// Returns the session in use and the time when it was opened.
-    pub(super) fn current(&self) -> Option<(Arc<dyn LockSession>, Instant)> {
+    /// Returns the session in use.
+    pub(super) fn current(&self) -> Option<Arc<dyn LockSession>> {
+        self.current_with_start().map(|(session, _)| session)
+    }
+
+    /// The same with the time when it was opened.
+    pub(super) fn current_with_start(&self) -> Option<(Arc<dyn LockSession>, Instant)> {
         let (_, open) = self.open.last_key_value()?;
         Some((Arc::clone(&open.session), open.opened))
     }
@@ -167,7 +172,9 @@ impl LockTakeover {
         let Some(breadcrumb) = breadcrumb.filter(|found| found.data == self.data) else {
             return Ok(false);
         };
-        if lock.as_ref() != Some(&self.data) || !self.is_active().await {
+        if lock.as_ref() != Some(&self.data)
+            || self.namenodes.own_state().await != Some(ServiceState::Active)
+        {
             return Ok(false);
         }
         let data = self.data.clone();
@@ -179,10 +186,6 @@ impl LockTakeover {
             Err(LockError::BadVersion | LockError::NoNode) => Ok(false),
             Err(error) => Err(error),
         }
-    }
-
-    async fn is_active(&self) -> bool {
-        self.namenodes.own_state().await == Some(ServiceState::Active)
     }
 }
 

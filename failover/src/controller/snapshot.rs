@@ -1,4 +1,4 @@
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use hadoop_common::overview::{OngoingFailover, Phases};
@@ -56,31 +56,22 @@ impl SharedSnapshot {
         change(&mut snapshot);
     }
 
-    pub(super) fn service_state(&self) -> ServiceState {
-        locked(&self.0).status.service_state
-    }
-
-    /// Returns the lock, if the local NameNode is active and no other session can have it yet.
-    pub(super) fn held_lock(&self) -> Option<HeldLock> {
-        let snapshot = locked(&self.0);
-        let (session, _) = snapshot.session.as_ref()?;
-        let is_held = snapshot.status.service_state == ServiceState::Active
-            && snapshot.status.elector == ElectorState::Active
-            && !session.lease_left().is_zero();
-        let activated = snapshot.breadcrumb_written;
-        is_held.then(|| HeldLock { session: Arc::clone(session), activated })
-    }
-
-    pub(super) fn page(&self) -> ControllerStatus {
-        locked(&self.0).page()
-    }
-
-    pub(super) fn ongoing(&self) -> Option<OngoingFailover> {
-        locked(&self.0).ongoing()
+    pub(super) fn read(&self) -> MutexGuard<'_, Snapshot> {
+        locked(&self.0)
     }
 }
 
 impl Snapshot {
+    /// Returns the lock, if the local NameNode is active and no other session can have it yet.
+    pub(super) fn held_lock(&self) -> Option<HeldLock> {
+        let (session, _) = self.session.as_ref()?;
+        let is_held = self.status.service_state == ServiceState::Active
+            && self.status.elector == ElectorState::Active
+            && !session.lease_left().is_zero();
+        let activated = self.breadcrumb_written;
+        is_held.then(|| HeldLock { session: Arc::clone(session), activated })
+    }
+
     pub(super) fn note_failovers(&mut self, recorder: &Recorder) {
         self.counters = recorder.counters;
         if self.failovers.first().map(|last| last.at_ms)
@@ -91,7 +82,7 @@ impl Snapshot {
     }
 
     /// Returns the failover that is under way. Repeated attempts to fence count as one failover.
-    fn ongoing(&self) -> Option<OngoingFailover> {
+    pub(super) fn ongoing(&self) -> Option<OngoingFailover> {
         let Some(stuck) = self.stuck(self.taken.elapsed()) else { return self.ongoing.clone() };
         let stuck_for_ms = (stuck.since_seconds * 1e3) as u64;
         Some(OngoingFailover {
@@ -106,7 +97,7 @@ impl Snapshot {
         })
     }
 
-    fn page(&self) -> ControllerStatus {
+    pub(super) fn page(&self) -> ControllerStatus {
         let since = self.taken.elapsed();
         let status = &self.status;
         ControllerStatus {
