@@ -20,7 +20,7 @@ use super::peer::Peer;
 use crate::coordination::LockSession;
 use crate::engine::{Evidence, FenceOutcome};
 use crate::fence::{FenceTarget, Fencer, PreparedLogin};
-use crate::namenode::{FaultKind, NameNode};
+use crate::namenode::{Fault, FaultKind};
 use crate::settings::NameNodeSettings;
 use crate::types::{ActiveNode, ServiceState};
 
@@ -37,13 +37,6 @@ pub(super) struct Fencing {
     pub(super) force_starting: bool,
     /// The session that holds the lock.
     pub(super) session: Option<Arc<dyn LockSession>>,
-}
-
-/// The outcome of the graceful step.
-enum Graceful {
-    Done(FenceOutcome),
-    /// The reason why force is needed.
-    Failed(String),
 }
 
 impl Fencing {
@@ -82,14 +75,14 @@ impl Fencing {
         let graceful = self.ask(old, &peer).await;
         let took = begun.elapsed().as_millis();
         match graceful {
-            Graceful::Done(outcome) => {
+            Ok(outcome) => {
                 drop(force);
                 peer.stop_watching_host();
                 let tried = format!("graceful ({took} ms): {}", describe(&outcome));
                 info!(peer = %namenode.id, "fencing {}: {tried}", self.node);
                 (outcome, tried)
             }
-            Graceful::Failed(why) => {
+            Err(why) => {
                 let tried = format!("graceful ({took} ms): {why}");
                 warn!(peer = %namenode.id, "fencing {}: {tried}", self.node);
                 let (outcome, report) = force.apply(&self.namenodes, self.session.as_deref()).await;
@@ -98,7 +91,8 @@ impl Fencing {
         }
     }
 
-    async fn ask(&self, old: &OldActive, peer: &Peer) -> Graceful {
+    /// Runs the graceful step. The error is the reason why force is needed.
+    async fn ask(&self, old: &OldActive, peer: &Peer) -> Result<FenceOutcome, String> {
         let limit = self.namenodes.settings.transitions.graceful_fence_timeout;
         let namenode = peer.client_at(&old.namenode.service_address);
         let status = match old.difference {
@@ -108,38 +102,31 @@ impl Fencing {
         };
         let status = match status {
             Ok(status) => status,
-            Err(fault) => return self.failed(fault.kind, fault.to_string()),
+            Err(fault) => return self.failed(&fault),
         };
         if let Some(stranger) = old.stranger(&self.namenodes).await {
-            return Graceful::Done(FenceOutcome::Mismatched(stranger));
+            return Ok(FenceOutcome::Mismatched(stranger));
         }
         match status.state {
             ServiceState::Standby | ServiceState::Observer => {
-                Graceful::Done(FenceOutcome::Harmless(status.state))
+                Ok(FenceOutcome::Harmless(status.state))
             }
             ServiceState::Active | ServiceState::Initializing => {
-                self.demote(&namenode, limit).await
+                match namenode.transition_to_standby(limit).await {
+                    Ok(()) => Ok(FenceOutcome::Fenced { by: "transitionToStandby".to_owned() }),
+                    Err(fault) => self.failed(&fault),
+                }
             }
-        }
-    }
-
-    async fn demote(&self, namenode: &NameNode, limit: Duration) -> Graceful {
-        match namenode.transition_to_standby(limit).await {
-            Ok(()) => {
-                let by = "transitionToStandby".to_owned();
-                Graceful::Done(FenceOutcome::Fenced { by })
-            }
-            Err(fault) => self.failed(fault.kind, fault.to_string()),
         }
     }
 
     /// Returns the outcome of a failed graceful step. A NameNode that is still starting cannot be
     /// active, and killing it would only make it start again.
-    fn failed(&self, kind: FaultKind, why: String) -> Graceful {
-        if kind == FaultKind::NotStartedYet && !self.force_starting {
-            return Graceful::Done(FenceOutcome::StillStarting);
+    fn failed(&self, fault: &Fault) -> Result<FenceOutcome, String> {
+        if fault.kind == FaultKind::NotStartedYet && !self.force_starting {
+            return Ok(FenceOutcome::StillStarting);
         }
-        Graceful::Failed(why)
+        Err(fault.to_string())
     }
 }
 
@@ -181,11 +168,11 @@ impl ForcedFencing {
         peer: Arc<Peer>,
     ) -> Self {
         let needed = Arc::new(Notify::new());
-        let (begin, of) = (Arc::clone(&needed), Arc::clone(&peer));
+        let (begin, old_active) = (Arc::clone(&needed), Arc::clone(&peer));
         let ready = tokio::spawn(async move {
             // The login starts in either case.
             let _ = timeout(SUSPICIOUS_AFTER, begin.notified()).await;
-            prepare(&namenodes, node, &namenode, &of).await
+            prepare(&namenodes, node, &namenode, &old_active).await
         });
         Self { peer, ready: AbortOnDropHandle::new(ready), needed }
     }

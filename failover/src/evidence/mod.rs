@@ -77,7 +77,7 @@ impl HostWatch {
         let now = Instant::now();
         let mut silence = self.silence.clone();
         let is_decided = |silence: &Silence| {
-            silence.last_probe().is_some_and(|at| at >= now)
+            silence.last_probe.is_some_and(|at| at >= now)
                 && (silence.since.is_none()
                     || silence.lasted() >= needed
                     || now.elapsed() >= LONGEST_WAIT)
@@ -119,6 +119,7 @@ fn log(endpoints: &[HostPort], probe: &ProbeResult) {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Silence {
     since: Option<Instant>,
+    /// The start of the latest probe.
     last_probe: Option<Instant>,
     broken: Option<String>,
 }
@@ -141,11 +142,6 @@ impl Silence {
             }
             ProbeResult::Answered(why) | ProbeResult::Unclear(why) => self.break_off(why),
         }
-    }
-
-    /// Returns the start of the latest probe.
-    fn last_probe(&self) -> Option<Instant> {
-        self.last_probe
     }
 
     /// Returns the length of the silence, up to the latest probe.

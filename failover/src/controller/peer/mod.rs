@@ -224,16 +224,13 @@ impl Peer {
 fn endpoints(namenode: &NameNodeSettings, fencer: &Fencer) -> Vec<HostPort> {
     let host = &namenode.service_address.host;
     let at_host = |port| HostPort { host: host.clone(), port };
-    let mut endpoints = namenode.addresses.clone();
     let ports = fencer.ssh_ports().into_iter().chain([SSH_PORT, namenode.zkfc_port]);
-    endpoints.extend(ports.map(at_host));
-    // Port 0 means any port and cannot be probed.
-    endpoints.retain(|endpoint| endpoint.port != 0);
-    let mut once: Vec<HostPort> = Vec::new();
-    for endpoint in endpoints {
-        if !once.contains(&endpoint) {
-            once.push(endpoint);
+    let mut endpoints = Vec::new();
+    for endpoint in namenode.addresses.iter().cloned().chain(ports.map(at_host)) {
+        // Port 0 means any port and cannot be probed.
+        if endpoint.port != 0 && !endpoints.contains(&endpoint) {
+            endpoints.push(endpoint);
         }
     }
-    once
+    endpoints
 }

@@ -19,6 +19,7 @@ use watch::{Failure, HealthConclusion, HealthWatch, NextCheck, Observation, Prob
 use super::{Fault, FaultKind, NameNode, ServiceStatus};
 use crate::settings::timing;
 use crate::types::{Health, ServiceState};
+
 /// A NameNode is asked for its state this often between two looks. One that hangs does so at any time:
 /// the limit of the call that shows it must begin soon after.
 const PARTS_OF_PAUSE: u32 = 10;
@@ -96,7 +97,7 @@ impl HealthMonitor {
             let next = self.watch.step(seen);
             then = next.then;
             if let Some(settled) = next.settled
-                && self.settle(settled).await.is_err()
+                && !self.settle(settled).await
             {
                 return;
             }
@@ -216,21 +217,15 @@ impl HealthMonitor {
         self.first_sign.get_or_insert_with(Instant::now);
     }
 
-    async fn settle(
-        &mut self,
-        settled: HealthConclusion,
-    ) -> Result<(), mpsc::error::SendError<()>> {
+    /// Reports a conclusion. Returns whether the reports still have a receiver.
+    async fn settle(&mut self, settled: HealthConclusion) -> bool {
         let HealthConclusion { health, changed, why } = settled;
         let detected_after = self.first_sign.take().map_or(Duration::ZERO, |sign| sign.elapsed());
         let status = self.status.take();
         if health == Health::NotResponding {
             self.namenode.disconnect().await;
             if !changed {
-                return if self.reports.is_closed() {
-                    Err(mpsc::error::SendError(()))
-                } else {
-                    Ok(())
-                };
+                return !self.reports.is_closed();
             }
         }
         if changed {
@@ -245,7 +240,7 @@ impl HealthMonitor {
             why,
             detected_after,
         };
-        self.reports.send(report).await.map_err(|_| mpsc::error::SendError(()))
+        self.reports.send(report).await.is_ok()
     }
 }
 

@@ -58,25 +58,22 @@ impl KerberosClient {
 }
 
 impl KerberosLogin {
-    /// Logs in. `None`: the server continues without a login.
-    pub(super) async fn run(
-        self,
-        connection: &mut Connection,
-    ) -> Result<Option<()>, ServerRefusal> {
+    /// Logs in. `false`: the server continues without a login.
+    pub(super) async fn run(self, connection: &mut Connection) -> Result<bool, ServerRefusal> {
         let StartedContext { context, mut token, mut complete } = self.0;
         while !complete {
-            let Some(answer) = connection.log_in(&token).await? else { return Ok(None) };
+            let Some(answer) = connection.log_in(&token).await? else { return Ok(false) };
             let step = context.step(&answer).map_err(failure)?;
             (token, complete) = (step.token.unwrap_or_default(), step.complete);
         }
-        let Some(offer) = connection.log_in(&token).await? else { return Ok(None) };
+        let Some(offer) = connection.log_in(&token).await? else { return Ok(false) };
         let offer = context.unwrap(&offer).map_err(failure)?;
         if offer.first().is_none_or(|layers| layers & NO_LAYER == 0) {
             return Err(failure("it insists on a security layer"));
         }
         let choice = context.wrap(&[NO_LAYER, 0, 0, 0], false).map_err(failure)?;
         connection.log_in(&choice).await?;
-        Ok(Some(()))
+        Ok(true)
     }
 }
 

@@ -69,31 +69,32 @@ impl Sasl {
 impl Login {
     /// Logs in. A server without SASL continues without a login, as with Java.
     pub(super) async fn run(self, connection: &mut Connection) -> Result<(), ServerRefusal> {
-        let is_known = match self {
+        let is_logged_in = match self {
             Self::Password(credentials) => by_password(&credentials, connection).await?,
             #[cfg(feature = "kerberos")]
             Self::Kerberos(login) => login.run(connection).await?,
         };
-        if is_known.is_none() {
+        if !is_logged_in {
             warn!("ZooKeeper continues without a login: its servers are not configured for SASL");
         }
         Ok(())
     }
 }
 
-/// Logs in with a password. Each side proves to the other that it knows it.
+/// Logs in with a password. Each side proves to the other that it knows it. `false`: the server
+/// continues without a login.
 async fn by_password(
     credentials: &Credentials,
     connection: &mut Connection,
-) -> Result<Option<()>, ServerRefusal> {
-    let Some(challenge) = connection.log_in(b"").await? else { return Ok(None) };
+) -> Result<bool, ServerRefusal> {
+    let Some(challenge) = connection.log_in(b"").await? else { return Ok(false) };
     let challenge = String::from_utf8_lossy(&challenge);
     let cnonce = format!("{:032x}", rand::random::<u128>());
     let response = credentials.respond(&challenge, URI, &cnonce);
     let response = response.ok_or_else(|| failure("its challenge is not valid DIGEST-MD5"))?;
-    let Some(proof) = connection.log_in(response.text.as_bytes()).await? else { return Ok(None) };
+    let Some(proof) = connection.log_in(response.text.as_bytes()).await? else { return Ok(false) };
     match value(&String::from_utf8_lossy(&proof), "rspauth") {
-        Some(proof) if proof == response.proof => Ok(Some(())),
+        Some(proof) if proof == response.proof => Ok(true),
         _ => Err(failure("it does not know the password itself")),
     }
 }
