@@ -14,9 +14,9 @@ use hadoop_ipc::net::{connect_within, resolve};
 use tokio::time::timeout;
 use view::role_of;
 
+use crate::coordination::LockSession;
 use crate::coordination::ledger::{FailoverRecord, LedgerError};
 use crate::coordination::zookeeper::{Ensemble, Znodes, ZooKeeperLock, ZooKeeperSession};
-use crate::coordination::{LockError, LockSession};
 use crate::settings::{NameNodeSettings, NameserviceSettings};
 
 pub use fencing::{TargetCheck, check_fencing};
@@ -57,7 +57,10 @@ pub(crate) async fn read(
     let breadcrumb = named(&znodes, &paths.breadcrumb).await?;
     let mut acls = Vec::new();
     for path in [&paths.parent, &paths.lock, &paths.breadcrumb] {
-        let acl = znodes.acl(path).await.map_err(|error| failed("read the ACL of", path, error))?;
+        let acl = znodes
+            .acl(path)
+            .await
+            .map_err(|error| LedgerError::znode("read the ACL of", path, error))?;
         acls.extend(acl.map(|acl| (path.clone(), acl)));
     }
     let failovers = ledger.history().await?;
@@ -76,12 +79,8 @@ pub(crate) async fn read(
 }
 
 async fn named(znodes: &Znodes, path: &str) -> Result<Option<NodeRecord>, LedgerError> {
-    let read = znodes.read(path).await.map_err(|error| failed("read", path, error))?;
+    let read = znodes.read(path).await.map_err(|error| LedgerError::znode("read", path, error))?;
     Ok(read.as_ref().map(NodeRecord::of))
-}
-
-fn failed(what: &'static str, path: &str, source: LockError) -> LedgerError {
-    LedgerError::Znode { what, path: path.to_owned(), source }
 }
 
 /// Asks a server for its role: by `srvr`, and by `stat` where only that is allowed. Also returns

@@ -123,6 +123,10 @@ pub enum LedgerError {
 }
 
 impl LedgerError {
+    pub(crate) fn znode(what: &'static str, path: &str, source: LockError) -> Self {
+        Self::Znode { what, path: path.to_owned(), source }
+    }
+
     /// Whether ZooKeeper was unreachable: the request can be repeated in a later session.
     pub fn is_lost_contact(&self) -> bool {
         use LockError::{ConnectionLoss, SessionExpired};

@@ -11,7 +11,6 @@ use crate::settings::ControllerSettings;
 #[derive(Debug)]
 pub struct Administration {
     session: ZooKeeperSession,
-    paths: ElectionPaths,
     tries: u32,
 }
 
@@ -31,8 +30,8 @@ impl AncestorAcls {
 }
 
 impl Administration {
-    pub(super) fn new(session: ZooKeeperSession, paths: ElectionPaths, retries: u32) -> Self {
-        Self { session, paths, tries: retries.max(1) }
+    pub(super) fn new(session: ZooKeeperSession, retries: u32) -> Self {
+        Self { session, tries: retries.max(1) }
     }
 
     /// Returns the session, for queries.
@@ -42,7 +41,7 @@ impl Administration {
 
     /// Returns the paths of the election.
     pub fn paths(&self) -> &ElectionPaths {
-        &self.paths
+        self.session.znodes.paths()
     }
 
     /// Returns the owner of the lock, if any.
@@ -52,8 +51,8 @@ impl Administration {
 
     /// Deletes the znode of the nameservice and everything below it.
     pub async fn clear(&self) -> Result<(), LockError> {
-        info!("deleting {} and all below it from ZooKeeper", self.paths.parent);
-        let mut to_do = vec![(self.paths.parent.clone(), false)];
+        info!("deleting {} and all below it from ZooKeeper", self.paths().parent);
+        let mut to_do = vec![(self.paths().parent.clone(), false)];
         while let Some((path, is_emptied)) = to_do.pop() {
             if is_emptied {
                 self.delete(&path).await?;
@@ -68,7 +67,7 @@ impl Administration {
 
     /// Creates the znode of the nameservice and its missing ancestors.
     pub async fn create(&self, ancestors: AncestorAcls) -> Result<(), LockError> {
-        for path in self.paths.components() {
+        for path in self.paths().components() {
             match self.retrying(|| self.create_empty(path)).await {
                 Ok(()) => info!("created {path} in ZooKeeper"),
                 Err(LockError::NodeExists) => self.found(path, ancestors).await?,
@@ -87,7 +86,7 @@ impl Administration {
 
     /// Handles a znode that already exists.
     async fn found(&self, path: &str, ancestors: AncestorAcls) -> Result<(), LockError> {
-        let is_ours = path == self.paths.parent || ancestors == AncestorAcls::Set;
+        let is_ours = path == self.paths().parent || ancestors == AncestorAcls::Set;
         let fixed = self.retrying(|| self.fix_acl(path, is_ours)).await;
         match fixed {
             // Without read permission the ACL cannot be compared.

@@ -12,7 +12,7 @@ use crate::coordination::ledger::{
     Confirmation, FailoverRecord, History, Ledger, LedgerError, NameNodeFailure, OperatorRequests,
     Pause, SelfFencing,
 };
-use crate::types::{ActiveNode, NameNodeId};
+use crate::types::ActiveNode;
 
 /// The longest time for which a change stays unnoticed if its notification is lost.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -25,13 +25,26 @@ const WRITE_TRIES: u32 = 5;
 pub struct ZooKeeperLedger {
     znodes: Znodes,
     base: String,
+    history_path: String,
+    failed_path: String,
+    self_fencing_path: String,
+    paused_path: String,
+    confirmed_path: String,
 }
 
 impl ZooKeeperLedger {
     /// Returns the ledger of the nameservice of this session.
     pub(crate) fn new(znodes: Znodes) -> Self {
         let base = znodes.paths().ledger();
-        Self { znodes, base }
+        Self {
+            history_path: format!("{base}/history"),
+            failed_path: format!("{base}/failed"),
+            self_fencing_path: format!("{base}/self-fencing"),
+            paused_path: format!("{base}/paused"),
+            confirmed_path: format!("{base}/confirmed-fenced"),
+            znodes,
+            base,
+        }
     }
 
     async fn add_record(&self, failover: FailoverRecord) -> Result<(), LedgerError> {
@@ -39,7 +52,7 @@ impl ZooKeeperLedger {
         self.add_to_history(self.explained(failover).await).await?;
         if is_over {
             // It would explain the next one, which has another reason.
-            self.remove(&self.failed_path()).await?;
+            self.remove(&self.failed_path).await?;
         }
         Ok(())
     }
@@ -47,13 +60,12 @@ impl ZooKeeperLedger {
     /// Adds what the controller of the old active noted, if it did. Both times are ZooKeeper's: the
     /// clocks of the hosts may differ.
     async fn explained(&self, mut failover: FailoverRecord) -> FailoverRecord {
-        let noted = self.read(&self.failed_path()).await.ok().flatten();
+        let noted = self.read(&self.failed_path).await.ok().flatten();
         let Some(noted) = noted else { return failover };
         let failure = serde_json::from_slice::<NameNodeFailure>(&noted.data).ok();
         // One that stood by before it ended left no breadcrumb, which would name it.
-        let is_of = |from: &NameNodeId, failure: &NameNodeFailure| *from == failure.namenode;
         let failure = failure
-            .filter(|failure| failover.from.as_ref().is_none_or(|from| is_of(from, failure)));
+            .filter(|failure| failover.from.as_ref().is_none_or(|from| *from == failure.namenode));
         let breadcrumb = self.read(&self.znodes.paths().breadcrumb).await.ok().flatten();
         if let (Some(failure), Some(breadcrumb)) = (failure, breadcrumb) {
             let until_breadcrumb_ms = breadcrumb.mtime_ms.saturating_sub(noted.mtime_ms);
@@ -66,25 +78,27 @@ impl ZooKeeperLedger {
     }
 
     async fn add_to_history(&self, failover: FailoverRecord) -> Result<(), LedgerError> {
-        let path = self.history_path();
+        let path = &self.history_path;
         for _ in 0..WRITE_TRIES {
-            let found = self.read(&path).await?;
+            let found = self.read(path).await?;
             let mut history = History::read(found.as_ref().map_or(&[], |znode| &znode.data));
             if !history.add(failover.clone()) {
                 return Ok(());
             }
             let data = Bytes::from(history.text());
             let written = match found {
-                Some(znode) => self.znodes.write(&path, data, Some(znode.version)).await,
-                None => self.create(&path, data).await,
+                Some(znode) => self.znodes.write(path, data, Some(znode.version)).await,
+                None => self.create(path, data).await,
             };
             match written {
                 Err(LockError::BadVersion | LockError::NodeExists | LockError::NoNode) => {}
-                written => return written.map_err(|error| self.error("write", &path, error)),
+                written => {
+                    return written.map_err(|error| LedgerError::znode("write", path, error));
+                }
             }
             self.check_formatted().await?;
         }
-        Err(LedgerError::Contended { path })
+        Err(LedgerError::Contended { path: path.clone() })
     }
 
     /// Creates or replaces the znode of a pause or a confirmation.
@@ -100,7 +114,7 @@ impl ZooKeeperLedger {
                 self.check_formatted().await?;
                 Err(LedgerError::Contended { path: path.to_owned() })
             }
-            written => written.map_err(|error| self.error("write", path, error)),
+            written => written.map_err(|error| LedgerError::znode("write", path, error)),
         }
     }
 
@@ -137,8 +151,8 @@ impl ZooKeeperLedger {
     ) -> Result<OperatorRequests, LedgerError> {
         loop {
             // Set the watches before reading, so that no change is missed.
-            let paused = self.watch(&self.paused_path()).await?;
-            let confirmed = self.watch(&self.confirmed_path()).await?;
+            let paused = self.watch(&self.paused_path).await?;
+            let confirmed = self.watch(&self.confirmed_path).await?;
             let now = self.operator_requests().await?;
             if now != *seen {
                 return Ok(now);
@@ -153,9 +167,9 @@ impl ZooKeeperLedger {
     }
 
     async fn take(&self, version: i32) -> Result<Option<Confirmation>, LedgerError> {
-        let (path, breadcrumb_path) = (self.confirmed_path(), &self.znodes.paths().breadcrumb);
-        let Some(left) = self.read(&path).await? else { return Ok(None) };
-        let Some(confirmation) = readable(&path, &left) else { return Ok(None) };
+        let (path, breadcrumb_path) = (&self.confirmed_path, &self.znodes.paths().breadcrumb);
+        let Some(left) = self.read(path).await? else { return Ok(None) };
+        let Some(confirmation) = readable(path, &left) else { return Ok(None) };
         let breadcrumb = self.read(breadcrumb_path).await?;
         let Some(breadcrumb) = breadcrumb.filter(|found| found.version == version) else {
             return Ok(None);
@@ -168,8 +182,9 @@ impl ZooKeeperLedger {
             return Ok(None);
         }
         let condition = (breadcrumb_path.as_str(), version);
-        let deleted = self.znodes.delete_if(&path, left.version, condition).await;
-        let is_taken = is_taken(deleted).map_err(|error| self.error("take", &path, error))?;
+        let deleted = self.znodes.delete_if(path, left.version, condition).await;
+        let is_taken =
+            is_taken(deleted).map_err(|error| LedgerError::znode("take", path, error))?;
         Ok(is_taken.then_some(confirmation))
     }
 
@@ -177,7 +192,7 @@ impl ZooKeeperLedger {
         let breadcrumb = self.read(&self.znodes.paths().breadcrumb).await?;
         match breadcrumb {
             Some(found) if found.mzxid == confirmation.breadcrumb_mzxid => {
-                self.put(&self.confirmed_path(), confirmation).await
+                self.put(&self.confirmed_path, confirmation).await
             }
             _ => Err(LedgerError::BreadcrumbChanged),
         }
@@ -187,32 +202,16 @@ impl ZooKeeperLedger {
         match self.znodes.delete(path, None).await {
             Ok(()) => Ok(true),
             Err(LockError::NoNode) => Ok(false),
-            Err(error) => Err(self.error("delete", path, error)),
+            Err(error) => Err(LedgerError::znode("delete", path, error)),
         }
     }
 
     async fn read(&self, path: &str) -> Result<Option<Znode>, LedgerError> {
-        self.znodes.read(path).await.map_err(|error| self.error("read", path, error))
+        self.znodes.read(path).await.map_err(|error| LedgerError::znode("read", path, error))
     }
 
     async fn watch(&self, path: &str) -> Result<impl Future + use<>, LedgerError> {
-        self.znodes.watch(path).await.map_err(|error| self.error("watch", path, error))
-    }
-
-    fn error(&self, what: &'static str, path: &str, source: LockError) -> LedgerError {
-        LedgerError::Znode { what, path: path.to_owned(), source }
-    }
-
-    fn history_path(&self) -> String {
-        format!("{}/history", self.base)
-    }
-
-    fn failed_path(&self) -> String {
-        format!("{}/failed", self.base)
-    }
-
-    fn self_fencing_path(&self) -> String {
-        format!("{}/self-fencing", self.base)
+        self.znodes.watch(path).await.map_err(|error| LedgerError::znode("watch", path, error))
     }
 
     async fn write_self_fencing(&self, own: ActiveNode) -> Result<(), LedgerError> {
@@ -228,12 +227,12 @@ impl ZooKeeperLedger {
             breadcrumb_mzxid: breadcrumb.mzxid,
             is_relied_on: false,
         };
-        self.put(&self.self_fencing_path(), &promise).await
+        self.put(&self.self_fencing_path, &promise).await
     }
 
     async fn rely(&self, old: ActiveNode) -> Result<bool, LedgerError> {
-        let path = self.self_fencing_path();
-        let Some(znode) = self.read(&path).await? else { return Ok(false) };
+        let path = &self.self_fencing_path;
+        let Some(znode) = self.read(path).await? else { return Ok(false) };
         let promise = serde_json::from_slice::<SelfFencing>(&znode.data).ok();
         let Some(mut promise) = promise.filter(|promise| promise.is_of(&old)) else {
             return Ok(false);
@@ -252,16 +251,8 @@ impl ZooKeeperLedger {
             return Ok(false);
         }
         promise.is_relied_on = true;
-        self.put(&path, &promise).await?;
+        self.put(path, &promise).await?;
         Ok(true)
-    }
-
-    fn paused_path(&self) -> String {
-        format!("{}/paused", self.base)
-    }
-
-    fn confirmed_path(&self) -> String {
-        format!("{}/confirmed-fenced", self.base)
     }
 }
 
@@ -278,22 +269,22 @@ impl Ledger for ZooKeeperLedger {
 
     fn history(&self) -> BoxFuture<'_, Result<Vec<FailoverRecord>, LedgerError>> {
         Box::pin(async {
-            let found = self.read(&self.history_path()).await?;
+            let found = self.read(&self.history_path).await?;
             Ok(found.map_or_else(Vec::new, |znode| History::read(&znode.data).latest_first()))
         })
     }
 
     fn pause(&self, paused: Pause) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(async move { self.put(&self.paused_path(), &paused).await })
+        Box::pin(async move { self.put(&self.paused_path, &paused).await })
     }
 
     fn resume(&self) -> BoxFuture<'_, Result<bool, LedgerError>> {
-        Box::pin(async { self.remove(&self.paused_path()).await })
+        Box::pin(async { self.remove(&self.paused_path).await })
     }
 
     fn paused(&self) -> BoxFuture<'_, Result<Option<Pause>, LedgerError>> {
         Box::pin(async {
-            let found = self.read(&self.paused_path()).await?;
+            let found = self.read(&self.paused_path).await?;
             Ok(found.map(|znode| Pause::read(&znode.data, znode.mtime_ms)))
         })
     }
@@ -304,8 +295,8 @@ impl Ledger for ZooKeeperLedger {
 
     fn confirmation(&self) -> BoxFuture<'_, Result<Option<Confirmation>, LedgerError>> {
         Box::pin(async {
-            let path = self.confirmed_path();
-            Ok(self.read(&path).await?.and_then(|znode| readable(&path, &znode)))
+            let path = &self.confirmed_path;
+            Ok(self.read(path).await?.and_then(|znode| readable(path, &znode)))
         })
     }
 
@@ -322,8 +313,8 @@ impl Ledger for ZooKeeperLedger {
     ) -> BoxFuture<'_, Result<(), LedgerError>> {
         Box::pin(async move {
             match failure {
-                Some(failure) => self.put(&self.failed_path(), &failure).await,
-                None => self.remove(&self.failed_path()).await.map(drop),
+                Some(failure) => self.put(&self.failed_path, &failure).await,
+                None => self.remove(&self.failed_path).await.map(drop),
             }
         })
     }
@@ -333,13 +324,13 @@ impl Ledger for ZooKeeperLedger {
     }
 
     fn withdraw_self_fencing(&self) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(async { self.remove(&self.self_fencing_path()).await.map(drop) })
+        Box::pin(async { self.remove(&self.self_fencing_path).await.map(drop) })
     }
 
     fn is_self_fencing(&self, node: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
         let node = node.clone();
         Box::pin(async move {
-            let found = self.read(&self.self_fencing_path()).await?;
+            let found = self.read(&self.self_fencing_path).await?;
             let promise = found.and_then(|found| serde_json::from_slice(&found.data).ok());
             Ok(promise.is_some_and(|promise: SelfFencing| promise.is_of(&node)))
         })

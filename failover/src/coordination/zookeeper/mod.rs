@@ -171,8 +171,7 @@ impl ZooKeeperLock {
 
     /// Opens a session for `-formatZK`.
     pub async fn administer(&self) -> Result<Administration, LockError> {
-        let session = self.session().await?;
-        Ok(Administration::new(session, self.paths.clone(), self.operation_retries))
+        Ok(Administration::new(self.session().await?, self.operation_retries))
     }
 
     /// Opens a session, as [`LockService::open`] does.

@@ -78,7 +78,11 @@ impl ZooKeeperSession {
             *lock_watch = Some(AbortOnDropHandle::new(tokio::spawn(async move {
                 // On an error the session is over, which is reported separately.
                 if let Ok(change) = watch.await {
-                    let event = event_of(change);
+                    let event = match change {
+                        Change::Created => SessionEvent::LockCreated,
+                        Change::Deleted => SessionEvent::LockDeleted,
+                        Change::Written => SessionEvent::LockChanged,
+                    };
                     debug!("{event}");
                     let _ = events.send(event);
                 }
@@ -89,14 +93,6 @@ impl ZooKeeperSession {
             version: stat.version,
             czxid: stat.czxid,
         }))
-    }
-}
-
-fn event_of(change: Change) -> SessionEvent {
-    match change {
-        Change::Created => SessionEvent::LockCreated,
-        Change::Deleted => SessionEvent::LockDeleted,
-        Change::Written => SessionEvent::LockChanged,
     }
 }
 

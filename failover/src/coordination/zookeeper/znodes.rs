@@ -3,6 +3,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::client::if_exists;
 use super::{Client, CreateMode, Operation, Stat};
 use crate::coordination::{AclEntry, LockError, SessionId};
 
@@ -31,19 +32,19 @@ impl Znodes {
         let (synced, read) =
             tokio::join!(biased; self.client.sync(path), self.client.get_data(path));
         synced?;
-        some(read.map(|(data, stat)| Znode::new(data, &stat)))
+        if_exists(read.map(|(data, stat)| Znode::new(data, &stat)))
     }
 
     /// Returns the ACL of a znode.
     pub async fn acl(&self, path: &str) -> Result<Option<Vec<AclEntry>>, LockError> {
-        some(self.client.get_acl(path).await.map(|(acl, _)| acl))
+        if_exists(self.client.get_acl(path).await.map(|(acl, _)| acl))
     }
 
     /// Returns the ensemble's own list of its servers: `server.1=…:participant`, one per line.
     /// `None`: not supported (ZooKeeper 3.4).
     pub async fn members(&self) -> Result<Option<String>, LockError> {
         let config = self.client.get_config().await;
-        some(config.map(|data| String::from_utf8_lossy(&data).into_owned()))
+        if_exists(config.map(|data| String::from_utf8_lossy(&data).into_owned()))
     }
 
     /// Creates a znode.
@@ -85,14 +86,6 @@ impl Znodes {
     ) -> Result<impl Future<Output = ()> + Send + Unpin + use<>, LockError> {
         let (_, watch) = self.client.watch(path).await?;
         Ok(Box::pin(async move { drop(watch.await) }))
-    }
-}
-
-fn some<T>(answer: Result<T, LockError>) -> Result<Option<T>, LockError> {
-    match answer {
-        Ok(found) => Ok(Some(found)),
-        Err(LockError::NoNode) => Ok(None),
-        Err(error) => Err(error),
     }
 }
 

@@ -171,7 +171,7 @@ impl Client {
     pub async fn get_acl(&self, path: &str) -> Result<(Vec<AclEntry>, Stat), LockError> {
         let record = Record::default().text(&self.at(path));
         let mut answer = self.request(code::GET_ACL, record, None).await?;
-        read(answer.acl().and_then(|acl| Ok((acl, Stat::read(&mut answer)?))))
+        Ok((read(answer.acl())?, read(Stat::read(&mut answer))?))
     }
 
     /// Replaces the ACL of a znode, or that version of it.
@@ -216,11 +216,8 @@ impl Client {
     async fn get_data_at(&self, path: &str) -> Result<(Bytes, Stat), LockError> {
         let record = Record::default().text(path).flag(false);
         let mut answer = self.request(code::GET_DATA, record, None).await?;
-        read(
-            answer
-                .bytes()
-                .and_then(|data| Ok((data.unwrap_or_default(), Stat::read(&mut answer)?))),
-        )
+        let data = read(answer.bytes())?.unwrap_or_default();
+        Ok((data, read(Stat::read(&mut answer))?))
     }
 
     async fn request(
@@ -261,12 +258,16 @@ impl Drop for Client {
     }
 }
 
-fn stat(answer: Result<Fields, LockError>) -> Result<Option<Stat>, LockError> {
+/// Returns `None` for the answer that the znode does not exist.
+pub(super) fn if_exists<T>(answer: Result<T, LockError>) -> Result<Option<T>, LockError> {
     match answer {
-        Ok(mut answer) => read(Stat::read(&mut answer)).map(Some),
         Err(LockError::NoNode) => Ok(None),
-        Err(error) => Err(error),
+        answer => answer.map(Some),
     }
+}
+
+fn stat(answer: Result<Fields, LockError>) -> Result<Option<Stat>, LockError> {
+    if_exists(answer.and_then(|mut answer| read(Stat::read(&mut answer))))
 }
 
 /// Returns the content of an answer. An unreadable answer counts as lost.
