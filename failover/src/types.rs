@@ -148,6 +148,53 @@ impl fmt::Display for ServiceState {
     }
 }
 
+/// The JSON form of names and states: their text, as in log lines. Only a NameNode is read back,
+/// from `nameservice/namenode`. Neither name can hold a slash: both are in paths or in keys.
+pub(crate) mod as_text {
+    use std::fmt::Display;
+
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    use super::NameNodeId;
+
+    pub(crate) fn serialize<S: Serializer>(value: &impl Display, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(value)
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<NameNodeId, D::Error> {
+        parse(&String::deserialize(from)?)
+    }
+
+    fn parse<E: Error>(text: &str) -> Result<NameNodeId, E> {
+        let parts = text.split_once('/');
+        let (nameservice, namenode) =
+            parts.ok_or_else(|| E::custom(format!("{text:?} is not nameservice/namenode")))?;
+        Ok(NameNodeId::new(nameservice, namenode))
+    }
+
+    /// The same for an optional value.
+    pub(crate) mod optional {
+        use super::{Deserialize, Deserializer, Display, NameNodeId, Serializer, parse};
+
+        pub(crate) fn serialize<S: Serializer>(
+            value: &Option<impl Display>,
+            to: S,
+        ) -> Result<S::Ok, S::Error> {
+            match value {
+                Some(value) => to.collect_str(value),
+                None => to.serialize_none(),
+            }
+        }
+
+        pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
+            from: D,
+        ) -> Result<Option<NameNodeId>, D::Error> {
+            Option::<String>::deserialize(from)?.map(|text| parse(&text)).transpose()
+        }
+    }
+}
+
 /// Locks a mutex, even if a task has panicked while it held it.
 pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)

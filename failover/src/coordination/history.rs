@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::types::NameNodeId;
+use crate::types::{NameNodeId, as_text};
 
 /// The failover history of a nameservice: one JSON object per line, the latest last. A single znode
 /// holds all records, so that the limits hold even if a writer dies.
@@ -67,10 +67,10 @@ pub struct FailoverRecord {
     /// The time of its end, in milliseconds since 1970, by the clock of the winner's host.
     pub at_ms: u64,
     /// The previous active; `None` if there was none or it is unknown.
-    #[serde(with = "namenode_text::optional", default)]
+    #[serde(with = "as_text::optional", default)]
     pub from: Option<NameNodeId>,
     /// The new active.
-    #[serde(with = "namenode_text")]
+    #[serde(with = "as_text")]
     pub to: NameNodeId,
     /// The reason for the failover.
     pub why: String,
@@ -169,57 +169,6 @@ impl fmt::Display for Outcome {
         match self {
             Self::Activated => f.write_str("active"),
             Self::Failed(why) => write!(f, "failed: {why}"),
-        }
-    }
-}
-
-/// The JSON form of a NameNode: `nameservice/namenode`, as in log lines. Neither name can hold a
-/// slash: both are in paths or in keys.
-pub(super) mod namenode_text {
-    use serde::de::Error;
-    use serde::{Deserialize, Deserializer, Serializer};
-
-    use crate::types::NameNodeId;
-
-    pub(crate) fn serialize<S: Serializer>(
-        id: &NameNodeId,
-        serializer: S,
-    ) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(id)
-    }
-
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<NameNodeId, D::Error> {
-        parse(&String::deserialize(from)?)
-    }
-
-    fn parse<E: Error>(text: &str) -> Result<NameNodeId, E> {
-        let parts = text.split_once('/');
-        let (nameservice, namenode) =
-            parts.ok_or_else(|| E::custom(format!("{text:?} is not nameservice/namenode")))?;
-        Ok(NameNodeId::new(nameservice, namenode))
-    }
-
-    /// The JSON form of an optional NameNode.
-    pub(crate) mod optional {
-        use serde::{Deserialize, Deserializer, Serializer};
-
-        use crate::types::NameNodeId;
-
-        pub(crate) fn serialize<S: Serializer>(
-            id: &Option<NameNodeId>,
-            serializer: S,
-        ) -> Result<S::Ok, S::Error> {
-            match id {
-                Some(id) => serializer.collect_str(id),
-                None => serializer.serialize_none(),
-            }
-        }
-
-        pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
-            from: D,
-        ) -> Result<Option<NameNodeId>, D::Error> {
-            let text = Option::<String>::deserialize(from)?;
-            text.map(|text| super::parse(&text)).transpose()
         }
     }
 }

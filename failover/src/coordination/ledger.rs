@@ -11,8 +11,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::LockError;
-use super::history::namenode_text;
-use crate::types::{ActiveNode, NameNodeId};
+use crate::types::{ActiveNode, NameNodeId, as_text};
 
 pub use super::history::{FailoverRecord, History, Outcome, Phases};
 pub use super::zookeeper::ledger::ZooKeeperLedger;
@@ -154,7 +153,7 @@ pub struct Confirmation {
     /// The evidence that the operator names; may be empty.
     pub why: String,
     /// The NameNode.
-    #[serde(with = "namenode_text")]
+    #[serde(with = "as_text")]
     pub namenode: NameNodeId,
     /// The version of the breadcrumb.
     pub breadcrumb_version: i32,
@@ -166,7 +165,7 @@ pub struct Confirmation {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NameNodeFailure {
     /// The NameNode.
-    #[serde(with = "namenode_text")]
+    #[serde(with = "as_text")]
     pub namenode: NameNodeId,
     /// What failed.
     pub why: String,
@@ -178,7 +177,7 @@ pub struct NameNodeFailure {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SelfFencing {
     /// The NameNode.
-    #[serde(with = "namenode_text")]
+    #[serde(with = "as_text")]
     pub(crate) namenode: NameNodeId,
     /// Its host.
     pub(crate) hostname: String,

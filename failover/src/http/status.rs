@@ -1,14 +1,12 @@
-use std::fmt::Display;
+use serde::Serialize;
 
-use serde::{Serialize, Serializer};
-
-use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
+use crate::types::{ActiveNode, Health, NameNodeId, ServiceState, as_text};
 
 /// The state of a controller, as `/status` shows it.
 #[derive(Clone, Debug, Serialize)]
 pub struct ControllerStatus {
     /// The NameNode it controls.
-    #[serde(serialize_with = "text")]
+    #[serde(with = "as_text")]
     pub namenode: NameNodeId,
     /// Its state in the election: `INIT`, `ACTIVE`, `STANDBY` or `NEUTRAL`.
     pub elector: &'static str,
@@ -19,18 +17,18 @@ pub struct ControllerStatus {
     /// The session with ZooKeeper, if any.
     pub session: Option<SessionStatus>,
     /// The holder of the lock, if known.
-    #[serde(serialize_with = "optional_text")]
+    #[serde(with = "as_text::optional")]
     pub lock_owner: Option<ActiveNode>,
     /// The health of its NameNode.
-    #[serde(serialize_with = "text")]
+    #[serde(with = "as_text")]
     pub health: Health,
     /// The reason why it is not healthy; empty if it is.
     pub health_reason: String,
     /// The last state that its NameNode was ordered into or reported.
-    #[serde(serialize_with = "text")]
+    #[serde(with = "as_text")]
     pub service_state: ServiceState,
     /// The state that its NameNode reported last.
-    #[serde(serialize_with = "optional_text")]
+    #[serde(with = "as_text::optional")]
     pub reported_state: Option<ServiceState>,
     /// The time for which it stays out of the election, in seconds.
     pub delay_remaining_seconds: f64,
@@ -62,7 +60,7 @@ pub struct SessionStatus {
 #[derive(Clone, Debug, Serialize)]
 pub struct StuckFencing {
     /// The old active.
-    #[serde(serialize_with = "text")]
+    #[serde(with = "as_text")]
     pub target: ActiveNode,
     /// The time since the first failed attempt, in seconds.
     pub since_seconds: f64,
@@ -114,20 +112,6 @@ pub struct Counters {
     pub health_changes: u64,
     /// The times that its NameNode was not in the expected state.
     pub state_mismatches: u64,
-}
-
-fn text<S: Serializer>(value: &impl Display, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_str(value)
-}
-
-fn optional_text<S: Serializer, T: Display>(
-    value: &Option<T>,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
-    match value {
-        Some(value) => serializer.collect_str(value),
-        None => serializer.serialize_none(),
-    }
 }
 
 /// The source of the data on the pages. It is called for each request and must not block.
