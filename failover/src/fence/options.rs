@@ -6,6 +6,7 @@ use thiserror::Error;
 use tracing::warn;
 
 use super::shell::{CommaRule, ShellOptions};
+use crate::settings::non_empty;
 
 /// The options of the fencing methods.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -113,7 +114,7 @@ fn shell_options(conf: &Configuration) -> Result<ShellOptions, FenceConfigError>
 }
 
 fn path(conf: &Configuration, key: &str) -> Result<Option<PathBuf>, FenceConfigError> {
-    Ok(conf.trimmed(key)?.filter(|text| !text.is_empty()).map(Into::into))
+    Ok(non_empty(conf, key)?.map(Into::into))
 }
 
 fn bad_value(key: &'static str, value: String, expected: &'static str) -> FenceConfigError {

@@ -9,8 +9,8 @@ use thiserror::Error;
 use super::kerberos::kerberos_options;
 use super::{
     EvidenceSettings, HealthSettings, Host, NameNodeSettings, NameserviceSettings, StartFailure,
-    SystemHost, TransitionSettings, ZooKeeperSettings, host, keys, namenodes, nameservice, timing,
-    zookeeper,
+    SystemHost, TransitionSettings, ZooKeeperSettings, host, keys, namenodes, nameservice,
+    non_empty, timing, zookeeper,
 };
 use crate::types::{ActiveNode, NameNodeId};
 
@@ -243,14 +243,11 @@ fn resolves_alike(one: &str, other: &str, names: &dyn Host) -> bool {
 }
 
 fn rpc_bind(conf: &Configuration, local: &NameNodeSettings) -> Result<HostPort, StartFailure> {
-    let bind_host = |key| Ok::<_, StartFailure>(conf.trimmed(key)?.filter(|host| !host.is_empty()));
-    let host = match bind_host(keys::SERVICE_RPC_BIND_HOST)? {
-        Some(host) => host,
-        None => {
-            let host = bind_host(keys::RPC_BIND_HOST)?;
-            host.unwrap_or_else(|| local.service_address.host.clone())
-        }
+    let host = match non_empty(conf, keys::SERVICE_RPC_BIND_HOST)? {
+        None => non_empty(conf, keys::RPC_BIND_HOST)?,
+        host => host,
     };
+    let host = host.unwrap_or_else(|| local.service_address.host.clone());
     Ok(HostPort { host, port: local.zkfc_port })
 }
 

@@ -8,7 +8,7 @@ use hadoop_common::conf::nameservices::{
 };
 use hadoop_common::security::{HostNames, SystemHostNames};
 
-use super::{StartFailure, keys};
+use super::{StartFailure, keys, non_empty};
 use crate::types::NameNodeId;
 
 /// The host that the controller runs on.
@@ -53,7 +53,7 @@ pub fn local_namenode(conf: &Configuration) -> Option<NameNodeId> {
 /// (`DFSUtil.getNamenodeNameServiceId`, `HAUtil.getNameNodeId`).
 pub(super) fn detect(conf: &Configuration, host: &dyn Host) -> Result<NameNodeId, StartFailure> {
     let addresses = namenode_rpc_addresses(conf)?;
-    let pinned = conf.trimmed(keys::NAMENODE_ID)?.filter(|id| !id.is_empty());
+    let pinned = non_empty(conf, keys::NAMENODE_ID)?;
     let nameservice = nameservice(conf, host, &addresses, pinned.as_deref())?;
     let of_nameservice: Vec<_> =
         addresses.iter().filter(|at| at.nameservice.as_deref() == Some(&nameservice)).collect();
@@ -75,7 +75,7 @@ fn nameservice(
     addresses: &[NameNodeAddress],
     pinned_namenode: Option<&str>,
 ) -> Result<String, StartFailure> {
-    if let Some(pinned) = conf.trimmed(keys::NAMESERVICE_ID)?.filter(|id| !id.is_empty()) {
+    if let Some(pinned) = non_empty(conf, keys::NAMESERVICE_ID)? {
         return Ok(pinned);
     }
     let mut nameservices = nameservices(conf)?;

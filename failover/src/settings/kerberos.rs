@@ -7,7 +7,7 @@ use hadoop_common::security::{Authentication, PrincipalPattern, SecurityError, S
 use hadoop_ipc::kerberos::KerberosOptions;
 use hadoop_ipc::sasl::QopMask;
 
-use super::{StartFailure, keys, local_namenode, namenodes};
+use super::{StartFailure, keys, local_namenode, namenodes, required};
 
 /// Returns the Kerberos options of a controller's NameNode, from the configuration of that
 /// NameNode; `None` in a cluster without Kerberos (`DFSZKFailoverController.loginAsFCUser`).
@@ -17,13 +17,15 @@ pub(super) fn kerberos_options(
     if !is_secure(conf)? {
         return Ok(None);
     }
-    let principal = required(conf, keys::KERBEROS_PRINCIPAL)?;
+    let why = "hadoop.security.authentication = kerberos, and the controller logs in as its \
+               NameNode: set it as for that";
+    let principal = required(conf, keys::KERBEROS_PRINCIPAL, why)?;
     // Java uses the host of the address for clients, even if there is a service address.
     let address = conf.optional_address(keys::RPC_ADDRESS, 0)?;
     let host = address.map(|address| address.host).unwrap_or_default();
     Ok(Some(KerberosOptions {
         principal: PrincipalPattern::new(&principal).on_host(&host, &SystemHostNames::new()),
-        keytab: PathBuf::from(required(conf, keys::KEYTAB)?),
+        keytab: PathBuf::from(required(conf, keys::KEYTAB, why)?),
         protections: QopMask::from_configuration(conf).map_err(StartFailure::Security)?,
     }))
 }
@@ -37,22 +39,9 @@ pub fn local_kerberos_options(conf: &Configuration) -> Option<KerberosOptions> {
 fn is_secure(conf: &Configuration) -> Result<bool, StartFailure> {
     match Authentication::from_configuration(conf) {
         Ok(authentication) => Ok(authentication.is_secure()),
-        Err(SecurityError::UnknownAuthentication { value }) => Err(StartFailure::Value {
-            key: keys::AUTHENTICATION,
-            value,
-            reason: "must be simple or kerberos".to_owned(),
-        }),
+        Err(SecurityError::UnknownAuthentication { value }) => {
+            Err(StartFailure::value(keys::AUTHENTICATION, value, "must be simple or kerberos"))
+        }
         Err(other) => Err(StartFailure::Security(other)),
     }
-}
-
-fn required(conf: &Configuration, key: &'static str) -> Result<String, StartFailure> {
-    let value = conf.trimmed(key)?.filter(|value| !value.is_empty());
-    value.ok_or_else(|| StartFailure::Value {
-        key,
-        value: String::new(),
-        reason: "hadoop.security.authentication = kerberos, and the controller logs in as its \
-                 NameNode: set it as for that"
-            .to_owned(),
-    })
 }

@@ -16,6 +16,8 @@ mod status_pages;
 pub(crate) mod timing;
 mod zookeeper;
 
+use hadoop_common::conf::{ConfError, Configuration};
+
 pub use controller_settings::{ControllerSettings, UnknownNode};
 pub use host::{Host, SystemHost, local_namenode};
 pub use kerberos::local_kerberos_options;
@@ -32,3 +34,13 @@ pub use zookeeper::{SaslLogin, TlsFiles, ZooKeeperSettings};
 
 // The names of the first release.
 pub use controller_settings::UnknownNode as StrangeNode;
+
+/// Returns the trimmed value of a key. An empty one counts as not set.
+pub(crate) fn non_empty(conf: &Configuration, key: &str) -> Result<Option<String>, ConfError> {
+    Ok(conf.trimmed(key)?.filter(|value| !value.is_empty()))
+}
+
+/// The same for a key that must be set, for this reason.
+fn required(conf: &Configuration, key: &'static str, why: &str) -> Result<String, StartFailure> {
+    non_empty(conf, key)?.ok_or_else(|| StartFailure::value(key, "", why))
+}

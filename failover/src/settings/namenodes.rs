@@ -1,7 +1,7 @@
 use hadoop_common::conf::nameservices::{NAMENODE_RPC_PORT, namenode_ids, suffixed_key};
 use hadoop_common::conf::{ConfError, Configuration, HostPort};
 
-use super::{StartFailure, keys};
+use super::{StartFailure, keys, non_empty};
 use crate::types::NameNodeId;
 
 const HTTP_PORT: u16 = 9870;
@@ -47,8 +47,8 @@ pub(super) fn settings_at(
         https,
         zkfc_port: zkfc_port(&own)?,
         fencing_methods: own.string(keys::FENCING_METHODS)?.filter(|text| !text.trim().is_empty()),
-        principal: own.trimmed(keys::KERBEROS_PRINCIPAL)?.filter(|name| !name.is_empty()),
-        properties: properties(&own),
+        principal: non_empty(&own, keys::KERBEROS_PRINCIPAL)?,
+        properties: own.written().map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
         service_address: service,
         id: id.clone(),
     })
@@ -78,11 +78,10 @@ fn address(
 fn lifeline(conf: &Configuration, id: &NameNodeId) -> Result<Option<HostPort>, StartFailure> {
     let lifeline = address(conf, keys::LIFELINE_RPC_ADDRESS, id, 0)?;
     match lifeline {
-        Some(HostPort { host, port: 0 }) => Err(StartFailure::Value {
-            key: keys::LIFELINE_RPC_ADDRESS,
-            value: host,
-            reason: format!("the address for {id} needs a port: host:port"),
-        }),
+        Some(HostPort { host, port: 0 }) => {
+            let reason = format!("the address for {id} needs a port: host:port");
+            Err(StartFailure::value(keys::LIFELINE_RPC_ADDRESS, host, reason))
+        }
         lifeline => Ok(lifeline),
     }
 }
@@ -130,15 +129,8 @@ fn addresses(
 
 fn zkfc_port(own: &Configuration) -> Result<u16, StartFailure> {
     let port = own.int_or(keys::ZKFC_PORT, ZKFC_PORT)?;
-    u16::try_from(port).map_err(|_| StartFailure::Value {
-        key: keys::ZKFC_PORT,
-        value: port.to_string(),
-        reason: "must be a port, 1 to 65535, or 0 for any".to_owned(),
-    })
-}
-
-fn properties(own: &Configuration) -> Vec<(String, String)> {
-    own.written().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+    let reason = "must be a port, 1 to 65535, or 0 for any";
+    u16::try_from(port).map_err(|_| StartFailure::value(keys::ZKFC_PORT, port, reason))
 }
 
 /// The configuration of one NameNode: its own keys (`….<nameservice>.<namenode>`) override the

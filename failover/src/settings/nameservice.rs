@@ -113,13 +113,10 @@ pub(super) fn settings(
     if silent_for.is_zero() {
         return Ok(None);
     }
-    let bad = |reason| StartFailure::Value {
-        key: keys::EVIDENCE_SILENCE,
-        value: format!("{} ms", silent_for.as_millis()),
-        reason,
-    };
+    let value = format!("{} ms", silent_for.as_millis());
+    let bad = |reason: &str| StartFailure::value(keys::EVIDENCE_SILENCE, &value, reason);
     if silent_for < session_timeout {
-        return Err(bad(format!(
+        return Err(bad(&format!(
             "must be at least the {} ms of ha.zookeeper.session-timeout.ms; 60s is a good start, \
              and 0 switches evidence off",
             session_timeout.as_millis()
@@ -132,9 +129,8 @@ pub(super) fn settings(
             Ok(Some(EvidenceSettings { silent_for, journal }))
         }
         Ok(None) => {
-            Err(bad("needs JournalNodes: dfs.namenode.shared.edits.dir is not set; set this to 0"
-                .to_owned()))
+            Err(bad("needs JournalNodes: dfs.namenode.shared.edits.dir is not set; set this to 0"))
         }
-        Err(error) => Err(bad(format!("needs JournalNodes: {error}; set this to 0"))),
+        Err(error) => Err(bad(&format!("needs JournalNodes: {error}; set this to 0"))),
     }
 }

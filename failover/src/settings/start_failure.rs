@@ -146,6 +146,10 @@ pub enum StartFailure {
 }
 
 impl StartFailure {
+    pub(super) fn value(key: &'static str, value: impl ToString, reason: impl ToString) -> Self {
+        Self::Value { key, value: value.to_string(), reason: reason.to_string() }
+    }
+
     /// Returns the exit status of the process, as in Java.
     pub fn exit_code(&self) -> u8 {
         match self {

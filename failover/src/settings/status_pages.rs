@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit, trimmed_strings};
 
-use super::keys;
+use super::{keys, non_empty};
 
 /// Hadoop's key for the pages that probes and scrapers can read without a ticket.
 pub const OPEN_PAGES: &str = "hadoop.http.authentication.kerberos.endpoint.whitelist";
@@ -26,7 +26,7 @@ pub const LOCAL_PAGES: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHO
 
 /// Whether the controller's pages have their default address.
 pub fn are_pages_local(conf: &Configuration) -> Result<bool, ConfError> {
-    Ok(conf.trimmed(keys::STATUS_HTTP_ADDRESS)?.is_none_or(|address| address.is_empty()))
+    Ok(non_empty(conf, keys::STATUS_HTTP_ADDRESS)?.is_none())
 }
 
 /// The default interval of fencing tests.

@@ -46,12 +46,8 @@ pub(crate) fn millis(
     default: i32,
 ) -> Result<Duration, ConfError> {
     let millis = conf.int_or(key, default)?;
-    u64::try_from(millis).map(Duration::from_millis).map_err(|_| ConfError::BadValue {
-        key: key.to_owned(),
-        value: millis.to_string(),
-        origin: conf.place(key),
-        expected: "milliseconds, not negative".to_owned(),
-    })
+    let negative = |_| conf.bad_value(key, &millis.to_string(), "milliseconds, not negative");
+    u64::try_from(millis).map(Duration::from_millis).map_err(negative)
 }
 
 /// As [`millis`], but 0 means no limit.

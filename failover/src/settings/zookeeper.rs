@@ -8,7 +8,7 @@ use hadoop_common::host::files;
 use super::acl::{AclEntry, AuthEntry, DIGEST};
 use super::jaas::LoginModule;
 use super::kerberos::kerberos_options;
-use super::{StartFailure, keys, timing};
+use super::{StartFailure, keys, non_empty, required, timing};
 
 const PARENT: &str = "/hadoop-ha";
 
@@ -44,11 +44,8 @@ pub(super) fn settings(
 fn acl(conf: &Configuration) -> Result<Vec<AclEntry>, StartFailure> {
     let text = conf.string(keys::ACL)?.unwrap_or_else(|| ACL.to_owned());
     let text = or_file(keys::ACL, text)?;
-    let bad = |reason| StartFailure::Value {
-        key: keys::ACL,
-        value: if text.contains(DIGEST) { "(not shown)".to_owned() } else { text.clone() },
-        reason,
-    };
+    let shown = if text.contains(DIGEST) { "(not shown)" } else { &text };
+    let bad = |reason| StartFailure::value(keys::ACL, shown, reason);
     let acl = AclEntry::parse_list(&text).map_err(|error| bad(error.to_string()))?;
     match acl.iter().find_map(AclEntry::objection) {
         Some(objection) => Err(bad(objection)),
@@ -63,11 +60,8 @@ fn auth(conf: &Configuration) -> Result<Vec<AuthEntry>, StartFailure> {
         text => text?,
     };
     let text = or_file(keys::AUTH, text.unwrap_or_default())?;
-    AuthEntry::parse_list(&text).map_err(|reason| StartFailure::Value {
-        key: keys::AUTH,
-        value: "(not shown)".to_owned(),
-        reason: reason.to_string(),
-    })
+    AuthEntry::parse_list(&text)
+        .map_err(|reason| StartFailure::value(keys::AUTH, "(not shown)", reason))
 }
 
 /// Returns the value, or the content of the file if it has the form `@file`
@@ -84,7 +78,9 @@ pub(super) fn read_secret(key: &'static str, path: &Path) -> Result<String, Star
     let failure = |reason: String| StartFailure::File {
         key,
         path: path.to_owned(),
-        reason: unreadable(reason),
+        reason: format!(
+            "{reason}; it must be a UTF-8 file that the user of the controller can read"
+        ),
     };
     let unread = |error| failure(files::explain(path, error).to_string());
     let length = fs::metadata(path).map_err(unread)?.len();
@@ -94,18 +90,11 @@ pub(super) fn read_secret(key: &'static str, path: &Path) -> Result<String, Star
     fs::read_to_string(path).map_err(unread)
 }
 
-fn unreadable(reason: String) -> String {
-    format!("{reason}; it must be a UTF-8 file that the user of the controller can read")
-}
-
 fn quorum(conf: &Configuration) -> Result<String, StartFailure> {
     let quorum = conf.required(keys::QUORUM)?;
     if quorum.is_empty() {
-        return Err(StartFailure::Value {
-            key: keys::QUORUM,
-            value: quorum,
-            reason: "must list the servers of ZooKeeper: host:2181,host:2181,host:2181".to_owned(),
-        });
+        let reason = "must list the servers of ZooKeeper: host:2181,host:2181,host:2181";
+        return Err(StartFailure::value(keys::QUORUM, quorum, reason));
     }
     let quorum = without_blanks(&quorum);
     check_servers(&quorum)?;
@@ -121,11 +110,9 @@ fn check_servers(quorum: &str) -> Result<(), StartFailure> {
             Ok(_) => continue,
             Err(error) => error.reason,
         };
-        return Err(StartFailure::Value {
-            key: keys::QUORUM,
-            value: quorum.to_owned(),
-            reason: format!("{server:?} is not a server of ZooKeeper, host or host:port: {reason}"),
-        });
+        let reason =
+            format!("{server:?} is not a server of ZooKeeper, host or host:port: {reason}");
+        return Err(StartFailure::value(keys::QUORUM, quorum, reason));
     }
     Ok(())
 }
@@ -139,28 +126,19 @@ fn without_blanks(quorum: &str) -> String {
 fn session_timeout(conf: &Configuration) -> Result<Duration, StartFailure> {
     let timeout = timing::millis(conf, keys::SESSION_TIMEOUT, SESSION_TIMEOUT_MS)?;
     if timeout.is_zero() {
-        return Err(StartFailure::Value {
-            key: keys::SESSION_TIMEOUT,
-            value: "0".to_owned(),
-            reason: "must be greater than 0".to_owned(),
-        });
+        return Err(StartFailure::value(keys::SESSION_TIMEOUT, 0, "must be greater than 0"));
     }
     Ok(timeout)
 }
 
 fn parent(conf: &Configuration, nameservice: &str) -> Result<String, StartFailure> {
     let value = conf.string(keys::PARENT_ZNODE)?.unwrap_or_else(|| PARENT.to_owned());
-    let bad = |reason: &str| StartFailure::Value {
-        key: keys::PARENT_ZNODE,
-        value: value.clone(),
-        reason: reason.to_owned(),
-    };
+    let bad = |reason| StartFailure::value(keys::PARENT_ZNODE, &value, reason);
     if !value.starts_with('/') {
         return Err(bad("must be an absolute path such as /hadoop-ha"));
     }
     let path = format!("{}/{nameservice}", value.strip_suffix('/').unwrap_or(&value));
-    let components = path.split('/').skip(1);
-    match components.into_iter().any(|name| matches!(name, "" | "." | "..")) {
+    match path.split('/').skip(1).any(|name| matches!(name, "" | "." | "..")) {
         true => Err(bad("a path in ZooKeeper has neither //, /./ nor /../")),
         false => Ok(path),
     }
@@ -175,25 +153,16 @@ fn tls(conf: &Configuration) -> Result<Option<TlsFiles>, StartFailure> {
     if !enabled {
         return Ok(None);
     }
-    let keystore = tls_value(conf, keys::KEYSTORE)?;
-    tls_value(conf, keys::KEYSTORE_PASSWORD)?;
-    let truststore = tls_value(conf, keys::TRUSTSTORE)?;
-    tls_value(conf, keys::TRUSTSTORE_PASSWORD)?;
+    let why = "TLS to ZooKeeper is on, which needs hadoop.zk.ssl.keystore.location, \
+               hadoop.zk.ssl.truststore.location and the password of both";
+    let keystore = required(conf, keys::KEYSTORE, why)?;
+    required(conf, keys::KEYSTORE_PASSWORD, why)?;
+    let truststore = required(conf, keys::TRUSTSTORE, why)?;
+    required(conf, keys::TRUSTSTORE_PASSWORD, why)?;
     Ok(Some(TlsFiles {
         keystore: pem(keys::KEYSTORE, keystore)?,
         truststore: pem(keys::TRUSTSTORE, truststore)?,
     }))
-}
-
-fn tls_value(conf: &Configuration, key: &'static str) -> Result<String, StartFailure> {
-    let value = conf.trimmed(key)?.filter(|value| !value.is_empty());
-    value.ok_or_else(|| StartFailure::Value {
-        key,
-        value: String::new(),
-        reason: "TLS to ZooKeeper is on, which needs hadoop.zk.ssl.keystore.location, \
-                 hadoop.zk.ssl.truststore.location and the password of both"
-            .to_owned(),
-    })
 }
 
 /// Returns the path of a store in PEM format. As in Java, the file name determines the type.
@@ -244,7 +213,7 @@ const SERVERS: &str = "zookeeper/_HOST";
 
 /// Reads the SASL login to ZooKeeper; `None`: no login, as in Java without a login configuration.
 pub(super) fn sasl(conf: &Configuration) -> Result<Option<SaslLogin>, StartFailure> {
-    match conf.trimmed(keys::JAAS_FILE)?.filter(|path| !path.is_empty()) {
+    match non_empty(conf, keys::JAAS_FILE)? {
         Some(path) => of_file(conf, Path::new(&path)).map(Some),
         None if conf.boolean_or(keys::ZOOKEEPER_KERBEROS, false)? => of_namenode(conf).map(Some),
         None => Ok(None),
@@ -252,20 +221,16 @@ pub(super) fn sasl(conf: &Configuration) -> Result<Option<SaslLogin>, StartFailu
 }
 
 fn of_namenode(conf: &Configuration) -> Result<SaslLogin, StartFailure> {
-    match kerberos_options(conf)? {
-        Some(namenode) => kerberos(conf, namenode.principal, namenode.keytab),
-        None => Err(StartFailure::Value {
-            key: keys::ZOOKEEPER_KERBEROS,
-            value: "true".to_owned(),
-            reason: "the NameNode has no principal: hadoop.security.authentication is simple"
-                .to_owned(),
-        }),
-    }
+    let Some(namenode) = kerberos_options(conf)? else {
+        let reason = "the NameNode has no principal: hadoop.security.authentication is simple";
+        return Err(StartFailure::value(keys::ZOOKEEPER_KERBEROS, true, reason));
+    };
+    kerberos(conf, namenode.principal, namenode.keytab)
 }
 
 fn of_file(conf: &Configuration, path: &Path) -> Result<SaslLogin, StartFailure> {
     let text = read_secret(keys::JAAS_FILE, path)?;
-    let section = conf.trimmed(keys::JAAS_SECTION)?.filter(|name| !name.is_empty());
+    let section = non_empty(conf, keys::JAAS_SECTION)?;
     let module = LoginModule::read(&text, section.as_deref().unwrap_or(SECTION));
     let module = module.map_err(|problem| StartFailure::File {
         key: keys::JAAS_FILE,
@@ -283,7 +248,7 @@ fn kerberos(
     principal: String,
     keytab: PathBuf,
 ) -> Result<SaslLogin, StartFailure> {
-    let servers = conf.trimmed(keys::ZOOKEEPER_PRINCIPAL)?.filter(|name| !name.is_empty());
+    let servers = non_empty(conf, keys::ZOOKEEPER_PRINCIPAL)?;
     let servers = servers.unwrap_or_else(|| SERVERS.to_owned());
     Ok(SaslLogin::Kerberos { principal, keytab, servers })
 }
