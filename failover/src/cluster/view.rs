@@ -6,6 +6,7 @@ use crate::coordination::ledger::{Confirmation, FailoverRecord, Pause};
 use crate::coordination::zookeeper::{ElectionPaths, Znode};
 use crate::coordination::{AclEntry, SessionId};
 use crate::namenode::ServiceStatus;
+use crate::settings::ZOOKEEPER_PORT;
 use crate::types::{ActiveNode, NameNodeId, ServiceState};
 
 /// The state of a nameservice.
@@ -217,9 +218,6 @@ impl NodeRecord {
     }
 }
 
-/// The port for clients if the list names none.
-const CLIENT_PORT: u16 = 2181;
-
 /// The servers of an ensemble: those of the configuration, and those with a vote.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
@@ -261,9 +259,9 @@ pub(crate) fn count(config: &str) -> Option<(usize, usize)> {
 /// Returns the servers of `ha.zookeeper.quorum`, without the path behind them.
 pub fn servers_of(quorum: &str) -> Vec<HostPort> {
     let servers = quorum.split('/').next().unwrap_or_default().split(',');
-    let read = |server: &str| match HostPort::parse(server.trim(), CLIENT_PORT) {
+    let read = |server: &str| match HostPort::parse(server.trim(), ZOOKEEPER_PORT) {
         Ok(address) => address,
-        Err(_) => HostPort { host: server.trim().to_owned(), port: CLIENT_PORT },
+        Err(_) => HostPort { host: server.trim().to_owned(), port: ZOOKEEPER_PORT },
     };
     servers.filter(|server| !server.trim().is_empty()).map(read).collect()
 }

@@ -100,7 +100,7 @@ impl fmt::Display for Method {
 }
 
 /// The default port, as in Java.
-const SSH_PORT: u16 = 22;
+pub(super) const SSH_PORT: u16 = 22;
 
 /// The login of `sshfence`, apart from the host.
 #[derive(Clone, Debug, PartialEq, Eq)]

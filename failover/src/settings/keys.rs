@@ -5,7 +5,7 @@ pub(super) const NAMESERVICES: &str = "dfs.nameservices";
 pub(super) const NAMENODES: &str = "dfs.ha.namenodes";
 pub(super) const NAMESERVICE_ID: &str = "dfs.nameservice.id";
 pub(super) const NAMENODE_ID: &str = "dfs.ha.namenode.id";
-pub(super) const AUTOMATIC_FAILOVER: &str = "dfs.ha.automatic-failover.enabled";
+pub(crate) const AUTOMATIC_FAILOVER: &str = "dfs.ha.automatic-failover.enabled";
 pub(super) const DEFAULT_FS: &str = "fs.defaultFS";
 
 pub(super) const RPC_ADDRESS: &str = "dfs.namenode.rpc-address";
@@ -24,7 +24,7 @@ pub(super) const KEYTAB: &str = "dfs.namenode.keytab.file";
 pub const ZKFC_PORT: &str = "dfs.ha.zkfc.port";
 
 pub(super) const QUORUM: &str = "ha.zookeeper.quorum";
-pub(super) const SESSION_TIMEOUT: &str = "ha.zookeeper.session-timeout.ms";
+pub(crate) const SESSION_TIMEOUT: &str = "ha.zookeeper.session-timeout.ms";
 pub(super) const PARENT_ZNODE: &str = "ha.zookeeper.parent-znode";
 /// The permissions of every new znode.
 pub const ACL: &str = "ha.zookeeper.acl";
@@ -35,9 +35,9 @@ pub(super) const OPERATION_RETRIES: &str =
     "ha.failover-controller.active-standby-elector.zk.op.retries";
 pub(super) const TLS_ENABLED: &str = "hadoop.zk.ssl.enabled";
 pub(super) const TLS_ENABLED_FOR_ZKFC: &str = "dfs.ha.zkfc.client.ssl.enabled";
-pub(super) const KEYSTORE: &str = "hadoop.zk.ssl.keystore.location";
+pub(crate) const KEYSTORE: &str = "hadoop.zk.ssl.keystore.location";
 pub(super) const KEYSTORE_PASSWORD: &str = "hadoop.zk.ssl.keystore.password";
-pub(super) const TRUSTSTORE: &str = "hadoop.zk.ssl.truststore.location";
+pub(crate) const TRUSTSTORE: &str = "hadoop.zk.ssl.truststore.location";
 pub(super) const TRUSTSTORE_PASSWORD: &str = "hadoop.zk.ssl.truststore.password";
 
 pub(super) const CHECK_INTERVAL: &str = "ha.health-monitor.check-interval.ms";
@@ -74,7 +74,7 @@ pub(super) const GRACEFUL_CONNECT_TIMEOUT: &str =
     "dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms";
 /// Our own: if every fencing method failed, evidence replaces fencing once the old active's host
 /// has been silent for this long; 0, the default: never.
-pub(super) const EVIDENCE_SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
+pub(crate) const EVIDENCE_SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
 /// Our own: whether this controller stops its active NameNode when both are cut off, so that another
 /// one need not be able to fence it.
 pub(crate) const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";

@@ -8,7 +8,7 @@ mod controller_settings;
 mod host;
 mod jaas;
 mod kerberos;
-mod keys;
+pub(crate) mod keys;
 mod namenodes;
 mod nameservice;
 mod start_failure;
@@ -30,6 +30,7 @@ pub use status_pages::{
     LOCAL_PAGES, OPEN_PAGES, are_pages_local, fencing_test_interval, pages_for_others,
 };
 pub use timing::{HealthSettings, TransitionSettings};
+pub(crate) use zookeeper::ZOOKEEPER_PORT;
 pub use zookeeper::{SaslLogin, TlsFiles, ZooKeeperSettings};
 
 // The names of the first release.

@@ -15,7 +15,7 @@ const PARENT: &str = "/hadoop-ha";
 const ACL: &str = "world:anyone:rwcda";
 
 /// The port of a server that is listed without one.
-const SERVER_PORT: u16 = 2181;
+pub(crate) const ZOOKEEPER_PORT: u16 = 2181;
 
 const SESSION_TIMEOUT_MS: i32 = 10_000;
 
@@ -105,7 +105,7 @@ fn quorum(conf: &Configuration) -> Result<String, StartFailure> {
 fn check_servers(quorum: &str) -> Result<(), StartFailure> {
     let servers = quorum.split('/').next().unwrap_or_default().split(',');
     for server in servers {
-        let reason = match HostPort::parse(server, SERVER_PORT) {
+        let reason = match HostPort::parse(server, ZOOKEEPER_PORT) {
             Ok(HostPort { port: 0, .. }) => "the port is 0",
             Ok(_) => continue,
             Err(error) => error.reason,

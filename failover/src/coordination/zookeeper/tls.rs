@@ -15,10 +15,8 @@ use tokio::task::spawn_blocking;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
+use crate::settings::keys::{KEYSTORE, TRUSTSTORE};
 use crate::settings::{StartFailure, TlsFiles};
-
-const KEYSTORE: &str = "hadoop.zk.ssl.keystore.location";
-const TRUSTSTORE: &str = "hadoop.zk.ssl.truststore.location";
 
 /// The TLS settings for the servers, with the certificates that are on disk when a connection is
 /// made.

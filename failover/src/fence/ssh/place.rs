@@ -3,8 +3,7 @@ use std::time::Duration;
 
 use hadoop_ipc::net::Destination;
 
-/// The port of ssh if none is configured.
-const SSH_PORT: u16 = 22;
+use crate::fence::methods::SSH_PORT;
 
 /// A host for ssh, at the address where it can be reached. ssh itself would look the name up again,
 /// and try one address after the other, each for as long as the whole login may take.

@@ -3,6 +3,7 @@ use hadoop_common::tools::names::Hosts;
 use tokio::task::spawn_blocking;
 
 use super::Finding;
+use crate::settings::keys::AUTOMATIC_FAILOVER;
 use crate::settings::{NameserviceSettings, ZooKeeperSettings};
 use crate::tools::Context;
 use crate::tools::cluster::servers_of;
@@ -35,7 +36,6 @@ fn here(settings: &NameserviceSettings, local: Option<&NameNodeId>) -> Finding {
 }
 
 fn automatic_failover(settings: &NameserviceSettings) -> Finding {
-    const KEY: &str = "dfs.ha.automatic-failover.enabled";
     let off: Vec<_> = settings
         .automatic_failover
         .iter()
@@ -43,10 +43,10 @@ fn automatic_failover(settings: &NameserviceSettings) -> Finding {
         .map(|(id, _)| id.namenode.as_str())
         .collect();
     match off.as_slice() {
-        [] => Finding::good(AREA, KEY, "true"),
+        [] => Finding::good(AREA, AUTOMATIC_FAILOVER, "true"),
         off => Finding::bad(
             AREA,
-            KEY,
+            AUTOMATIC_FAILOVER,
             format!("off for {}", off.join(", ")),
             "set it to true in hdfs-site.xml of all NameNodes and controllers, and restart both",
         ),

@@ -5,6 +5,7 @@ use hadoop_common::overview::{NameNode, NameNodeState, Nameservice};
 use super::Finding;
 use crate::fence::{CheckResult, CheckState};
 use crate::settings::NameserviceSettings;
+use crate::settings::keys::EVIDENCE_SILENCE;
 use crate::tools::check_fence::TargetCheck;
 
 const AREA: &str = "fencing";
@@ -58,8 +59,6 @@ pub(super) fn check_self_fencing(overview: &Nameservice) -> Option<Finding> {
     })
 }
 
-const KEY: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
-
 /// Reports whether and when evidence replaces fencing for a host that no method reaches, and the
 /// risk. `None` if no controller has valid ZooKeeper settings: without a session timeout there is
 /// nothing to compare a silence with, and another check reports that.
@@ -73,7 +72,7 @@ pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> 
                 let remedy = "correct the value; without it the controller does not start";
                 return Some(Finding::bad(
                     AREA,
-                    format!("{KEY} of {}", id.namenode),
+                    format!("{EVIDENCE_SILENCE} of {}", id.namenode),
                     error,
                     remedy,
                 ));
@@ -81,7 +80,7 @@ pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> 
             Ok(policy) => found = Some(described(policy.as_ref().map(|policy| policy.silent_for))),
         }
     }
-    found.map(|found| Finding::good(AREA, KEY, found))
+    found.map(|found| Finding::good(AREA, EVIDENCE_SILENCE, found))
 }
 
 fn described(silence: Option<Duration>) -> String {
@@ -110,7 +109,7 @@ mod tests {
         let off = finding(&[]).unwrap();
         assert_eq!(off.verdict, Verdict::Good);
         assert!(off.found.starts_with("off: ") && off.found.contains("confirm-fenced"));
-        let on = finding(&[(KEY, "90s")]).unwrap();
+        let on = finding(&[(EVIDENCE_SILENCE, "90s")]).unwrap();
         assert_eq!(on.verdict, Verdict::Good);
         assert!(on.found.starts_with("on: ") && on.found.contains("90 s of silence"), "{on:?}");
         assert!(on.found.contains("stale reads"), "{on:?}");
@@ -118,15 +117,19 @@ mod tests {
 
     #[test]
     fn a_policy_that_lets_no_controller_start_is_bad() {
-        let short = finding(&[(KEY, "1s")]).unwrap();
-        assert_eq!((short.verdict, short.subject), (Verdict::Bad, format!("{KEY} of nn1")));
+        let short = finding(&[(EVIDENCE_SILENCE, "1s")]).unwrap();
+        assert_eq!(
+            (short.verdict, short.subject),
+            (Verdict::Bad, format!("{EVIDENCE_SILENCE} of nn1"))
+        );
         assert!(short.found.contains("ha.zookeeper.session-timeout.ms"));
-        let elsewhere = finding(&[(KEY, "90s"), ("dfs.namenode.shared.edits.dir", "file:///mnt")]);
+        let elsewhere =
+            finding(&[(EVIDENCE_SILENCE, "90s"), ("dfs.namenode.shared.edits.dir", "file:///mnt")]);
         assert!(elsewhere.unwrap().found.contains("needs JournalNodes"));
     }
 
     #[test]
     fn without_zookeeper_there_is_nothing_to_compare_with() {
-        assert_eq!(finding(&[(KEY, "1s"), ("ha.zookeeper.quorum", "")]), None);
+        assert_eq!(finding(&[(EVIDENCE_SILENCE, "1s"), ("ha.zookeeper.quorum", "")]), None);
     }
 }

@@ -7,6 +7,7 @@ use super::Finding;
 use crate::coordination::AclEntry;
 use crate::coordination::zookeeper::Ensemble;
 use crate::settings::NameserviceSettings;
+use crate::settings::keys::SESSION_TIMEOUT;
 use crate::tools::cluster::{
     ElectionView, Member, MemberFault, Members, NameserviceView, NodeRecord, Version, data_dir,
 };
@@ -153,13 +154,12 @@ fn majority(members: &Members, has_session: bool) -> Finding {
 }
 
 fn timeout(asked: std::time::Duration, given: std::time::Duration) -> Finding {
-    const KEY: &str = "ha.zookeeper.session-timeout.ms";
     if asked == given {
-        return Finding::good(ENSEMBLE, KEY, format!("{given:?}, as configured"));
+        return Finding::good(ENSEMBLE, SESSION_TIMEOUT, format!("{given:?}, as configured"));
     }
     Finding::doubtful(
         ENSEMBLE,
-        KEY,
+        SESSION_TIMEOUT,
         format!("{asked:?} is configured, and the servers give {given:?}"),
         format!(
             "a lost host is noticed after {given:?}; change tickTime or \

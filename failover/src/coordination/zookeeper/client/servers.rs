@@ -11,9 +11,8 @@ use rand::seq::SliceRandom;
 use tokio::time::{sleep, timeout};
 
 use crate::coordination::LockError;
+use crate::settings::ZOOKEEPER_PORT;
 
-/// The port of ZooKeeper if the list names none.
-const DEFAULT_PORT: u16 = 2181;
 /// The pause after the first round in which no server accepted the session. It grows by this much
 /// with each round.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -64,7 +63,7 @@ impl Servers {
     pub(super) fn parse(quorum: &str) -> Result<(Self, String), LockError> {
         let (list, root) = quorum.split_at(quorum.find('/').unwrap_or(quorum.len()));
         let bad = |what: &str, why: &str| LockError::Other(format!("{what:?} {why}"));
-        let read = |server: &str| match HostPort::parse(server, DEFAULT_PORT) {
+        let read = |server: &str| match HostPort::parse(server, ZOOKEEPER_PORT) {
             Ok(address) if !address.host.is_empty() && address.port > 0 => Ok(address),
             _ => Err(bad(server, "is not a server of ZooKeeper: host or host:port")),
         };
