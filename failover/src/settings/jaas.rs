@@ -1,13 +1,12 @@
 //! Java's login configuration (JAAS), as far as it concerns the login to ZooKeeper.
 //!
 //! Java's controller gets such a file by `-Djava.security.auth.login.config`. Entries that only a
-//! JVM could carry out are refused by name, not ignored.
+//! JVM could carry out are refused by name, not ignored. Errors never show values: one may be a
+//! password.
 
 use std::iter::Peekable;
 use std::path::PathBuf;
 use std::str::Chars;
-
-use thiserror::Error;
 
 /// A piece of a login configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,7 +19,7 @@ enum Token {
 
 /// Returns the tokens of a text, each with the number of its line. In Java an unquoted `/` starts a
 /// comment; here it may start a path.
-fn tokens(text: &str) -> Result<Vec<(usize, Token)>, JaasError> {
+fn tokens(text: &str) -> Result<Vec<(usize, Token)>, String> {
     let mut reader = Reader { rest: text.chars().peekable(), line: 1 };
     let mut found = Vec::new();
     while let Some(token) = reader.next_token()? {
@@ -35,7 +34,7 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn next_token(&mut self) -> Result<Option<Token>, JaasError> {
+    fn next_token(&mut self) -> Result<Option<Token>, String> {
         loop {
             let Some(next) = self.take() else { return Ok(None) };
             match next {
@@ -80,21 +79,31 @@ impl Reader<'_> {
         Token::Text(word)
     }
 
-    fn quoted(&mut self, quote: char) -> Result<Token, JaasError> {
+    fn quoted(&mut self, quote: char) -> Result<Token, String> {
         let line = self.line;
         let mut text = String::new();
         loop {
             match self.take() {
-                None | Some('\n') => return Err(JaasError::OpenQuote { line }),
+                None | Some('\n') => {
+                    return Err(format!("line {line}: a quoted value does not end on it"));
+                }
                 Some('\\') => match self.take() {
                     Some(escaped @ ('\\' | '"' | '\'')) => text.push(escaped),
                     escape => {
                         let escape = escape.unwrap_or('\n');
-                        return Err(JaasError::Escape { line, escape });
+                        return Err(format!(
+                            "line {line}: \\{escape} in a quoted value cannot be read; write the \
+                             character itself"
+                        ));
                     }
                 },
                 Some(end) if end == quote => return Ok(Token::Text(text)),
-                Some('{') if text.ends_with('$') => return Err(JaasError::Variable { line }),
+                Some('{') if text.ends_with('$') => {
+                    return Err(format!(
+                        "line {line}: only a JVM can put something in place of ${{…}}; write the \
+                         value itself"
+                    ));
+                }
                 Some(other) => text.push(other),
             }
         }
@@ -125,7 +134,7 @@ impl Module {
 /// ```text
 /// Client { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true … ; };
 /// ```
-pub(super) fn find(text: &str, wanted: &str) -> Result<Module, JaasError> {
+pub(super) fn find(text: &str, wanted: &str) -> Result<Module, String> {
     let mut parser = Parser { tokens: tokens(text)?.into_iter().peekable(), line: 1 };
     let mut others = Vec::new();
     while parser.tokens.peek().is_some() {
@@ -134,15 +143,13 @@ pub(super) fn find(text: &str, wanted: &str) -> Result<Module, JaasError> {
             others.push(name);
             continue;
         }
-        return match (modules.pop(), modules.len()) {
-            (Some(module), 0) => Ok(module),
-            (last, before) => {
-                let count = before + usize::from(last.is_some());
-                Err(JaasError::ModuleCount { section: name, count })
-            }
+        return match modules.len() {
+            1 => Ok(modules.remove(0)),
+            count => Err(format!("section {name} has {count} login modules, and one is needed")),
         };
     }
-    Err(JaasError::NoSection { wanted: wanted.to_owned(), found: others })
+    let others = if others.is_empty() { "none".to_owned() } else { others.join(", ") };
+    Err(format!("it has no section {wanted}; it has {others}"))
 }
 
 struct Parser {
@@ -151,7 +158,7 @@ struct Parser {
 }
 
 impl Parser {
-    fn section(&mut self) -> Result<(String, Vec<Module>), JaasError> {
+    fn section(&mut self) -> Result<(String, Vec<Module>), String> {
         let name = self.text("the name of a section")?;
         self.mark('{', "{")?;
         let mut modules = Vec::new();
@@ -162,7 +169,7 @@ impl Parser {
         Ok((name, modules))
     }
 
-    fn module(&mut self) -> Result<Module, JaasError> {
+    fn module(&mut self) -> Result<Module, String> {
         let class = self.text("the class of a login module")?;
         self.text("required")?;
         let mut options = Vec::new();
@@ -179,18 +186,23 @@ impl Parser {
         self.tokens.next_if(|(_, next)| next == token).is_some()
     }
 
-    fn mark(&mut self, mark: char, expected: &'static str) -> Result<(), JaasError> {
+    fn mark(&mut self, mark: char, expected: &str) -> Result<(), String> {
         match self.next() {
             Some(Token::Mark(found)) if found == mark => Ok(()),
-            _ => Err(JaasError::Syntax { line: self.line, expected }),
+            _ => Err(self.missing(expected)),
         }
     }
 
-    fn text(&mut self, expected: &'static str) -> Result<String, JaasError> {
+    fn text(&mut self, expected: &str) -> Result<String, String> {
         match self.next() {
             Some(Token::Text(text)) => Ok(text),
-            _ => Err(JaasError::Syntax { line: self.line, expected }),
+            _ => Err(self.missing(expected)),
         }
+    }
+
+    fn missing(&self, expected: &str) -> String {
+        let line = self.line;
+        format!("line {line}: {expected} is missing here; see `man` of Java's JAAS login files")
     }
 
     fn next(&mut self) -> Option<Token> {
@@ -215,7 +227,7 @@ pub(super) enum LoginModule {
 
 impl LoginModule {
     /// Reads one section of a login configuration.
-    pub(super) fn read(text: &str, section: &str) -> Result<Self, JaasError> {
+    pub(super) fn read(text: &str, section: &str) -> Result<Self, String> {
         let module = find(text, section)?;
         match module.class.rsplit('.').next().unwrap_or_default() {
             DIGEST => Ok(Self::Digest {
@@ -226,48 +238,22 @@ impl LoginModule {
                 principal: needed(&module, KERBEROS, "principal")?,
                 keytab: needed(&module, KERBEROS, "keyTab")?.into(),
             }),
-            KERBEROS => Err(JaasError::NoKeytab),
-            _ => Err(JaasError::UnknownModule { module: module.class }),
+            KERBEROS => Err(format!(
+                "{KERBEROS} without useKeyTab=true takes tickets that another program renews; a \
+                 controller logs in itself: set useKeyTab=true, keyTab=\"…\" and principal=\"…\""
+            )),
+            _ => Err(format!(
+                "{} cannot be used: write com.sun.security.auth.module.Krb5LoginModule or \
+                 org.apache.zookeeper.server.auth.DigestLoginModule",
+                module.class
+            )),
         }
     }
 }
 
-fn needed(module: &Module, name: &'static str, option: &'static str) -> Result<String, JaasError> {
+fn needed(module: &Module, name: &str, option: &str) -> Result<String, String> {
     let value = module.option(option).map(str::to_owned);
-    value.ok_or(JaasError::NoOption { module: name, option })
-}
-
-/// An unusable login configuration. Values are never shown: one may be a password.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub(super) enum JaasError {
-    #[error("line {line}: {expected} is missing here; see `man` of Java's JAAS login files")]
-    Syntax { line: usize, expected: &'static str },
-    #[error("line {line}: a quoted value does not end on it")]
-    OpenQuote { line: usize },
-    #[error("line {line}: \\{escape} in a quoted value cannot be read; write the character itself")]
-    Escape { line: usize, escape: char },
-    #[error("line {line}: only a JVM can put something in place of ${{…}}; write the value itself")]
-    Variable { line: usize },
-    #[error("it has no section {wanted}; it has {}", listed(found))]
-    NoSection { wanted: String, found: Vec<String> },
-    #[error("section {section} has {count} login modules, and one is needed")]
-    ModuleCount { section: String, count: usize },
-    #[error(
-        "{module} cannot be used: write com.sun.security.auth.module.Krb5LoginModule or \
-         org.apache.zookeeper.server.auth.DigestLoginModule"
-    )]
-    UnknownModule { module: String },
-    #[error("{module} needs {option}=\"…\"")]
-    NoOption { module: &'static str, option: &'static str },
-    #[error(
-        "Krb5LoginModule without useKeyTab=true takes tickets that another program renews; a \
-         controller logs in itself: set useKeyTab=true, keyTab=\"…\" and principal=\"…\""
-    )]
-    NoKeytab,
-}
-
-fn listed(names: &[String]) -> String {
-    if names.is_empty() { "none".to_owned() } else { names.join(", ") }
+    value.ok_or_else(|| format!("{name} needs {option}=\"…\""))
 }
 
 #[cfg(test)]
@@ -298,7 +284,7 @@ mod tests {
 
     #[test]
     fn what_is_wrong_is_said_with_its_line() {
-        let failure = |text: &str| find(text, "Client").unwrap_err().to_string();
+        let failure = |text: &str| find(text, "Client").unwrap_err();
         assert!(failure("Server { a.B required; };").contains("no section Client; it has Server"));
         assert!(failure("").contains("it has none"));
         assert!(failure("Client {\n a.B required x=\"1\n\";};").starts_with("line 2: a quoted"));
@@ -307,7 +293,7 @@ mod tests {
         assert!(failure("Client {\n a.B required x=1 }").starts_with("line 2: an option, or ;"));
         assert!(failure("Client { a.B required; }").contains("; after }"));
         assert!(failure("Client { };").contains("has 0 login modules"));
-        assert!(find(FILE, "Two").unwrap_err().to_string().contains("has 2 login modules"));
+        assert!(find(FILE, "Two").unwrap_err().contains("has 2 login modules"));
     }
 
     #[test]
@@ -318,7 +304,7 @@ mod tests {
 
     fn read(module: &str) -> Result<LoginModule, String> {
         let text = format!("Client {{ {module} ; }};");
-        LoginModule::read(&text, "Client").map_err(|error| error.to_string())
+        LoginModule::read(&text, "Client")
     }
 
     #[test]

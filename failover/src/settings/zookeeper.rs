@@ -232,10 +232,10 @@ fn of_file(conf: &Configuration, path: &Path) -> Result<SaslLogin, StartFailure>
     let text = read_secret(keys::JAAS_FILE, path)?;
     let section = non_empty(conf, keys::JAAS_SECTION)?;
     let module = LoginModule::read(&text, section.as_deref().unwrap_or(SECTION));
-    let module = module.map_err(|problem| StartFailure::File {
+    let module = module.map_err(|reason| StartFailure::File {
         key: keys::JAAS_FILE,
         path: path.to_owned(),
-        reason: problem.to_string(),
+        reason,
     })?;
     match module {
         LoginModule::Digest { user, password } => Ok(SaslLogin::Password { user, password }),

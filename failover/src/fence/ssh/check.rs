@@ -4,7 +4,7 @@ use std::time::Duration;
 use super::connection::{CommandResult, Connection};
 use super::control_master::ControlDir;
 use super::kill::owners;
-use super::private_key::PrivateKey;
+use super::private_key::public_key;
 use super::probe::{Listening, Probe, SBIN, owners_in_list};
 use crate::fence::CheckResult;
 
@@ -27,15 +27,9 @@ impl Check {
         }
         for file in files {
             let subject = format!("key {}", file.display());
-            match PrivateKey::at(file).read().await {
-                Ok(public) => {
-                    let kind = public.split(' ').next().unwrap_or_default().to_owned();
-                    self.good(&subject, kind);
-                }
-                Err(problem) => {
-                    let found = problem.to_string();
-                    self.bad(&subject, &found, "make ssh able to use it, or name another");
-                }
+            match public_key(file).await {
+                Ok(public) => self.good(&subject, public.split(' ').next().unwrap_or_default()),
+                Err(why) => self.bad(&subject, &why, "make ssh able to use it, or name another"),
             }
         }
     }

@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 use super::SshOptions;
 use super::control_master::{ControlMaster, NO_SUCH_COMMAND, Remarks};
 use super::place::Place;
-use super::private_key::PrivateKey;
+use super::private_key::public_key;
 use crate::fence::methods::SshLogin;
 
 /// The maximum output of a command that is read, in bytes.
@@ -144,7 +144,7 @@ async fn text_of(stream: Option<impl AsyncRead + Unpin>) -> String {
 async fn key_problems(options: &SshOptions) -> String {
     let mut text = String::new();
     for key in &options.key_files {
-        if let Err(problem) = PrivateKey::at(key).read().await {
+        if let Err(problem) = public_key(key).await {
             text.push_str(&format!("; key {}: {problem}", key.display()));
         }
     }
