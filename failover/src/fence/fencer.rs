@@ -5,7 +5,7 @@ use std::time::Instant;
 use hadoop_common::conf::Configuration;
 use tracing::{info, warn};
 
-use super::methods::{Method, Methods};
+use super::methods::{Method, Methods, SshLogin};
 use super::shell::ShellMethod;
 use super::ssh::{ControlDir, Login, SshMethod};
 use super::{
@@ -58,9 +58,10 @@ impl Fencer {
 
     /// Returns the reasons why methods cannot work on this machine at present, whatever the target.
     pub fn obstacles(&self) -> Vec<String> {
-        let is_ssh = |method: &Method| matches!(method, Method::Ssh { .. });
-        let missing = || ControlDir::make(&self.options.ssh.run_dir).err();
-        let missing = self.methods.iter().any(is_ssh).then(missing).flatten();
+        if self.ssh_ports().is_empty() {
+            return Vec::new();
+        }
+        let missing = ControlDir::make(&self.options.ssh.run_dir).err();
         missing.map(|why| format!("sshfence will always fail: {why}")).into_iter().collect()
     }
 
@@ -98,7 +99,7 @@ impl Fencer {
 
     fn first_ssh(&self) -> Option<SshMethod<'_>> {
         let Some(Method::Ssh { login, .. }) = self.methods.first() else { return None };
-        Some(SshMethod { login, options: &self.options.ssh })
+        Some(self.ssh(login))
     }
 
     /// Runs the methods in order until one has proof that the NameNode is gone. If one fails for
@@ -148,10 +149,7 @@ impl Fencer {
             let text = method.to_string();
             rows.extend(match method {
                 Method::Shell { command } => self.shell(command).check(&text, target).await,
-                Method::Ssh { login, .. } => {
-                    let options = &self.options.ssh;
-                    SshMethod { login, options }.check(&text, target).await
-                }
+                Method::Ssh { login, .. } => self.ssh(login).check(&text, target).await,
             });
         }
         rows
@@ -167,7 +165,7 @@ impl Fencer {
         let outcome = match method {
             Method::Shell { command } => self.shell(command).fence(target).await,
             Method::Ssh { login, .. } => {
-                let ssh = SshMethod { login, options: &self.options.ssh };
+                let ssh = self.ssh(login);
                 match logins {
                     None => ssh.fence(target).await,
                     Some((ready, fresh)) => {
@@ -196,6 +194,10 @@ impl Fencer {
 
     fn shell<'a>(&'a self, argument: &'a str) -> ShellMethod<'a> {
         ShellMethod { argument, options: &self.options.shell }
+    }
+
+    fn ssh<'a>(&'a self, login: &'a SshLogin) -> SshMethod<'a> {
+        SshMethod { login, options: &self.options.ssh }
     }
 }
 

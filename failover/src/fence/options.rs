@@ -242,12 +242,12 @@ impl KnownHosts {
     pub(crate) fn ssh_settings(&self, is_new: bool) -> Vec<String> {
         let (check, file) = match self {
             Self::Accept => {
-                let null = ["UserKnownHostsFile=/dev/null", "GlobalKnownHostsFile=/dev/null"];
-                return ["StrictHostKeyChecking=no"]
-                    .iter()
-                    .chain(&null)
-                    .map(|s| s.to_string())
-                    .collect();
+                let settings = [
+                    "StrictHostKeyChecking=no",
+                    "UserKnownHostsFile=/dev/null",
+                    "GlobalKnownHostsFile=/dev/null",
+                ];
+                return settings.map(str::to_owned).into();
             }
             Self::AcceptNew(file) if is_new => ("StrictHostKeyChecking=no", file),
             Self::AcceptNew(file) | Self::Strict(file) => ("StrictHostKeyChecking=yes", file),

@@ -70,7 +70,8 @@ impl OutputLog {
     }
 
     /// Logs `stream` to its end.
-    pub(super) async fn pump(&self, stream: impl AsyncRead + Unpin, level: LogLevel) {
+    pub(super) async fn pump(&self, stream: Option<impl AsyncRead + Unpin>, level: LogLevel) {
+        let Some(stream) = stream else { return };
         let mut stream = BufReader::new(stream);
         loop {
             let mut line = Vec::new();
@@ -136,7 +137,7 @@ mod tests {
     #[tokio::test]
     async fn the_last_line_that_says_something_is_kept() {
         let log = OutputLog::new("x");
-        log.pump(&b"first\nsecond\n\n"[..], LogLevel::Info).await;
+        log.pump(Some(&b"first\nsecond\n\n"[..]), LogLevel::Info).await;
         assert_eq!(log.last_line(), "; its last line: second");
     }
 }

@@ -144,7 +144,8 @@ pub struct CheckResult {
 
 impl CheckResult {
     pub(super) fn good(method: &str, subject: &str, found: impl Into<String>) -> Self {
-        Self::of(method, subject, CheckState::Good, found.into(), None)
+        let (method, subject) = (method.to_owned(), subject.to_owned());
+        Self { method, subject, state: CheckState::Good, found: found.into(), remedy: None }
     }
 
     pub(super) fn doubtful(
@@ -153,7 +154,8 @@ impl CheckResult {
         found: impl Into<String>,
         remedy: impl Into<String>,
     ) -> Self {
-        Self::of(method, subject, CheckState::Doubtful, found.into(), Some(remedy.into()))
+        let remedy = Some(remedy.into());
+        Self { state: CheckState::Doubtful, remedy, ..Self::good(method, subject, found) }
     }
 
     pub(super) fn bad(
@@ -162,17 +164,8 @@ impl CheckResult {
         found: impl Into<String>,
         remedy: impl Into<String>,
     ) -> Self {
-        Self::of(method, subject, CheckState::Bad, found.into(), Some(remedy.into()))
-    }
-
-    fn of(
-        method: &str,
-        subject: &str,
-        state: CheckState,
-        found: String,
-        remedy: Option<String>,
-    ) -> Self {
-        Self { method: method.to_owned(), subject: subject.to_owned(), state, found, remedy }
+        let remedy = Some(remedy.into());
+        Self { state: CheckState::Bad, remedy, ..Self::good(method, subject, found) }
     }
 }
 

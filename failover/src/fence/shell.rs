@@ -36,9 +36,24 @@ impl ShellMethod<'_> {
         }
     }
 
+    /// Checks the command without running it.
     pub(super) async fn check(self, method: &str, target: &FenceTarget) -> Vec<CheckResult> {
+        let command = match self.options.comma.command(self.argument) {
+            Ok(command) => command,
+            Err(why) => {
+                let remedy = "write a script and configure shell(/path/to/script)";
+                let found = format!("nothing would run: {why}");
+                return vec![CheckResult::bad(method, "command", found, remedy)];
+            }
+        };
+        let mut rows = vec![syntax(method, command).await];
+        rows.extend(program(method, command));
         let environment = Environment::of(target, self.options.export_secrets);
-        check(method, self.options.comma.command(self.argument), &environment).await
+        rows.extend(environment.too_large().into_iter().map(|name| {
+            let found = format!("{name} has more than {MAX_STRING_BYTES} bytes; bash cannot start");
+            CheckResult::bad(method, "environment", found, "shorten the property of that name")
+        }));
+        rows
     }
 
     async fn run(self, target: &FenceTarget) -> Result<(), String> {
@@ -83,20 +98,9 @@ impl ShellMethod<'_> {
 
 async fn end_of(group: &mut ProcessGroup, log: &OutputLog) -> Result<ExitStatus, String> {
     let (stdout, stderr) = (group.child().stdout.take(), group.child().stderr.take());
-    let info = async { log_all(log, stdout, LogLevel::Info).await };
-    let warn = async { log_all(log, stderr, LogLevel::Warn).await };
+    let (info, warn) = (log.pump(stdout, LogLevel::Info), log.pump(stderr, LogLevel::Warn));
     let pumps = pin!(async { tokio::join!(info, warn) });
     drive(group.wait(), pumps).await.map_err(|error| format!("lost track of bash: {error}"))
-}
-
-async fn log_all(
-    log: &OutputLog,
-    stream: Option<impl tokio::io::AsyncRead + Unpin>,
-    level: LogLevel,
-) {
-    if let Some(stream) = stream {
-        log.pump(stream, level).await;
-    }
 }
 
 /// Runs both futures. When `main` has ended, `side` has [`DRAIN_LIMIT`] left.
@@ -114,29 +118,6 @@ async fn drive<T>(main: impl Future<Output = T>, mut side: impl Future + Unpin) 
 
 /// The time limit for checking the syntax of a command.
 const SYNTAX_LIMIT: Duration = Duration::from_secs(10);
-
-/// Checks a command without running it.
-async fn check(
-    method: &str,
-    command: Result<&str, String>,
-    environment: &Environment,
-) -> Vec<CheckResult> {
-    let command = match command {
-        Ok(command) => command,
-        Err(why) => {
-            let remedy = "write a script and configure shell(/path/to/script)";
-            let found = format!("nothing would run: {why}");
-            return vec![CheckResult::bad(method, "command", found, remedy)];
-        }
-    };
-    let mut rows = vec![syntax(method, command).await];
-    rows.extend(program(method, command));
-    rows.extend(environment.too_large().into_iter().map(|name| {
-        let found = format!("{name} has more than {MAX_STRING_BYTES} bytes; bash cannot start");
-        CheckResult::bad(method, "environment", found, "shorten the property of that name")
-    }));
-    rows
-}
 
 async fn syntax(method: &str, command: &str) -> CheckResult {
     let mut bash = Command::new("bash");

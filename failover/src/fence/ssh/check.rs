@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -44,20 +45,12 @@ impl Check {
         made.is_ok()
     }
 
-    pub(super) fn no_login(&mut self, why: &str, remedy: &str) {
-        self.bad("login", why, remedy);
-    }
-
-    pub(super) fn login(&mut self, place: &str) {
-        self.good("login", format!("{place} lets this key in"));
-    }
-
     /// Reports a forced command, which is not run: it may kill.
     pub(super) fn forced_command(&mut self) {
         let found =
             "the key has a command of its own in authorized_keys, which is not run for a test";
         let remedy = "make sure that it kills the NameNode and ends with 0, or remove command=";
-        self.rows.push(CheckResult::doubtful(&self.method, "target", found, remedy));
+        self.doubtful("target", found, remedy);
     }
 
     pub(super) fn hangs(&mut self, limit: Duration) {
@@ -81,19 +74,18 @@ impl Check {
     }
 
     /// Checks for `fuser`, and uses it to find the owner of the port.
-    async fn fuser(&mut self, connection: &Connection, port: u16) -> Option<Vec<u32>> {
+    async fn fuser(&mut self, connection: &Connection, port: u16) -> Option<BTreeSet<u32>> {
         let remote = connection.run(&format!("{SBIN} fuser -n tcp {port}")).await;
         match remote {
             CommandResult::Exited { status: 0 | 1, ref stdout, .. } => {
                 self.good("fuser", "is there");
-                owners_in_list(stdout).map(|owners| owners.into_iter().collect())
+                owners_in_list(stdout)
             }
             other => {
                 let remedy = "install psmisc on the target";
                 let found = format!("{}; ss -ltnp or lsof stand in for it", other.summary());
-                self.rows.push(CheckResult::doubtful(&self.method, "fuser", found, remedy));
-                let owners = owners(connection, port).await;
-                owners.map(|(owners, _)| owners.into_iter().collect())
+                self.doubtful("fuser", &found, remedy);
+                owners(connection, port).await.map(|(owners, _)| owners)
             }
         }
     }
@@ -104,7 +96,7 @@ impl Check {
         port: u16,
         user: &str,
         listening: &Listening,
-        seen: Option<Vec<u32>>,
+        seen: Option<BTreeSet<u32>>,
     ) {
         let remedy = "log in as root or as the NameNode's own user: sshfence(USER)";
         match (seen, listening) {
@@ -128,16 +120,20 @@ impl Check {
             (None, _) => {
                 let found = format!("no process seems to listen on port {port}");
                 let remedy = "check again while the NameNode runs";
-                self.rows.push(CheckResult::doubtful(&self.method, "permission", found, remedy));
+                self.doubtful("permission", &found, remedy);
             }
         }
     }
 
-    fn good(&mut self, subject: &str, found: impl Into<String>) {
+    pub(super) fn good(&mut self, subject: &str, found: impl Into<String>) {
         self.rows.push(CheckResult::good(&self.method, subject, found));
     }
 
-    fn bad(&mut self, subject: &str, found: &str, remedy: &str) {
+    fn doubtful(&mut self, subject: &str, found: &str, remedy: &str) {
+        self.rows.push(CheckResult::doubtful(&self.method, subject, found, remedy));
+    }
+
+    pub(super) fn bad(&mut self, subject: &str, found: &str, remedy: &str) {
         self.rows.push(CheckResult::bad(&self.method, subject, found, remedy));
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_ipc::net::Destination;
-use openssh::{Child, ChildStderr, ChildStdin, ChildStdout, Session, Stdio};
+use openssh::{Child, ChildStdin, ChildStdout, Session, Stdio};
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::time::{Instant, timeout};
 
@@ -85,10 +85,7 @@ impl Connection {
     /// Runs a line in the login shell of the user.
     pub(super) async fn run(&self, line: &str) -> CommandResult {
         let mut command = self.session.raw_command(line);
-        command
-            .stdin(openssh::Stdio::null())
-            .stdout(openssh::Stdio::piped())
-            .stderr(openssh::Stdio::piped());
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         match command.spawn().await {
             Ok(mut child) => {
                 let (stdout, stderr) = (child.stdout().take(), child.stderr().take());
@@ -130,13 +127,18 @@ async fn result_of<S>(
     }
 }
 
-async fn text_of(stream: Option<impl AsyncRead + Unpin>) -> String {
+async fn text_of(mut stream: Option<impl AsyncRead + Unpin>) -> String {
     let mut bytes = Vec::new();
+    read_all(&mut stream, &mut bytes).await;
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+/// Reads a stream to its end.
+async fn read_all(stream: &mut Option<impl AsyncRead + Unpin>, into: &mut Vec<u8>) {
     if let Some(stream) = stream {
         // Partial output is still useful; the exit status shows whether it is complete.
-        let _ = stream.take(MAX_OUTPUT_BYTES).read_to_end(&mut bytes).await;
+        let _ = stream.take(MAX_OUTPUT_BYTES).read_to_end(into).await;
     }
-    String::from_utf8_lossy(&bytes).into_owned()
 }
 
 /// Returns the problems of the keys, as an addition to the message of ssh: it reports little or
@@ -300,14 +302,6 @@ impl RemoteClock {
     fn guard(self, limit: Duration) -> String {
         let latest_s = self.uptime_s + (self.read.elapsed() + limit).as_secs_f64();
         format!("{READ_UPTIME}; [ \"${{up%.*}}\" -le {latest_s:.0} ] || exit\n")
-    }
-}
-
-/// Reads a stream to its end.
-async fn read_all(stream: &mut Option<ChildStderr>, into: &mut Vec<u8>) {
-    if let Some(stream) = stream {
-        // Partial output is still useful.
-        let _ = stream.take(MAX_OUTPUT_BYTES).read_to_end(into).await;
     }
 }
 

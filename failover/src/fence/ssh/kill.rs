@@ -52,7 +52,7 @@ impl Kill<'_> {
             CommandResult::Lost(why) if mutant::is("take-a-lost-connection-for-a-death") => {
                 Outcome::Fenced(why)
             }
-            other => not_fenced(format!("fuser on port {port}: {}", other.summary())),
+            other => Outcome::NotFenced(format!("fuser on port {port}: {}", other.summary())),
         }
     }
 
@@ -113,13 +113,13 @@ impl Kill<'_> {
             Listening::No(by) => {
                 Outcome::Fenced(format!("no process listens on port {port} any more, says {by}"))
             }
-            Listening::Yes(by) => not_fenced(format!(
+            Listening::Yes(by) => Outcome::NotFenced(format!(
                 "{by} shows that port {port} is in use, and {} may not see or kill its owner: let \
                  sshfence log in as root or as the NameNode's own user, sshfence(USER), or write \
                  shell(SCRIPT) that uses sudo on the target",
                 self.user
             )),
-            Listening::Unknown(why) => not_fenced(no_proof(port, &why)),
+            Listening::Unknown(why) => Outcome::NotFenced(no_proof(port, &why)),
         }
     }
 
@@ -131,11 +131,11 @@ impl Kill<'_> {
                     "nothing listens on port {port} according to {by}"
                 ));
             }
-            Listening::Unknown(why) => return not_fenced(no_proof(port, &why)),
+            Listening::Unknown(why) => return Outcome::NotFenced(no_proof(port, &why)),
             Listening::Yes(_) => {}
         }
         let Some((owners, by)) = owners(self.connection, port).await else {
-            return not_fenced(format!(
+            return Outcome::NotFenced(format!(
                 "port {port} is in use, the target has no fuser, and neither ss nor lsof shows {} \
                  its owner: install psmisc there, and log in as root or the NameNode's own user",
                 self.user
@@ -147,7 +147,7 @@ impl Kill<'_> {
             CommandResult::Exited { status: 0, .. } => {
                 self.await_gone(&format!("killed {pids}, which {by} showed"), None).await
             }
-            other => not_fenced(format!(
+            other => Outcome::NotFenced(format!(
                 "{by} shows that {pids} listens on port {port}, and kill: {}",
                 other.summary()
             )),
@@ -163,10 +163,10 @@ impl Kill<'_> {
                     return Outcome::Fenced(format!("{done}; port {port} is free, says {by}"));
                 }
                 Listening::Unknown(why) => {
-                    return not_fenced(format!("{done}; {}", no_proof(port, &why)));
+                    return Outcome::NotFenced(format!("{done}; {}", no_proof(port, &why)));
                 }
                 Listening::Yes(by) if started.elapsed() > GONE_LIMIT => {
-                    return not_fenced(format!(
+                    return Outcome::NotFenced(format!(
                         "{done}, and {} s later {by} still shows port {port} in use: check whether \
                          something starts the process again",
                         GONE_LIMIT.as_secs()
@@ -219,10 +219,6 @@ fn no_proof(port: u16, why: &str) -> String {
         "no tool on the target can show whether port {port} is free: install iproute2 (ss) there; \
          tried: {why}"
     )
-}
-
-fn not_fenced(why: String) -> Outcome {
-    Outcome::NotFenced(why)
 }
 
 #[cfg(test)]

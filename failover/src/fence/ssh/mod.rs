@@ -8,6 +8,7 @@ mod place;
 mod private_key;
 mod probe;
 
+use std::iter;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -119,12 +120,9 @@ impl SshMethod<'_> {
             return check.rows;
         }
         match self.connect(target, Remarks::Kept).await {
-            Err(why) => {
-                let remedy = self.login_remedy(target, &why);
-                check.no_login(&why, &remedy);
-            }
+            Err(why) => check.bad("login", &why, &self.login_remedy(target, &why)),
             Ok(connection) => {
-                check.login(&self.place(target));
+                check.good("login", format!("{} lets this key in", self.place(target)));
                 if connection.has_forced_command().await {
                     check.forced_command();
                 } else {
@@ -155,8 +153,9 @@ impl SshMethod<'_> {
     }
 
     fn probe(self, target: &FenceTarget, port: u16) -> Probe {
-        let ip = target.address.map(|address| address.ip().to_string());
-        Probe::of(bare_host(target), ip, port)
+        let host = bare_host(target).to_owned();
+        let ip = target.address.map(|address| address.ip().to_string()).filter(|ip| *ip != host);
+        Probe { hosts: iter::once(host).chain(ip).collect(), port }
     }
 
     fn hung(&self, target: &FenceTarget) -> String {

@@ -42,13 +42,6 @@ pub(super) struct Probe {
 }
 
 impl Probe {
-    /// Returns the probe for a NameNode at `host`, with the address `ip` as this machine resolves
-    /// it.
-    pub(super) fn of(host: &str, ip: Option<String>, port: u16) -> Self {
-        let hosts = iter::once(host.to_owned()).chain(ip.filter(|ip| ip != host));
-        Self { hosts: hosts.collect(), port }
-    }
-
     /// Runs one probe after the other until one gives a valid answer.
     pub(super) async fn check_port(&self, connection: &Connection) -> Listening {
         let mut failed = Vec::new();
@@ -163,7 +156,7 @@ impl Table {
         }
     }
 
-    fn ports(self, table: &str) -> std::collections::BTreeSet<u16> {
+    fn ports(self, table: &str) -> BTreeSet<u16> {
         match self {
             Self::Ss => of_ss(table),
             Self::Kernel => of_proc(table),
@@ -235,8 +228,7 @@ impl Connect {
 
 /// Returns the ports with a listener, from `ss -ltn`.
 pub(super) fn of_ss(table: &str) -> BTreeSet<u16> {
-    let local = |line: &str| line.split_whitespace().nth(3).and_then(port_after_colon);
-    table.lines().filter(|line| line.starts_with("LISTEN")).filter_map(local).collect()
+    table.lines().filter_map(listening_port).collect()
 }
 
 /// As [`of_ss`], from the lines of `/proc/net/tcp` and `tcp6` that listen.
@@ -255,15 +247,12 @@ pub(super) fn of_proc(table: &str) -> BTreeSet<u16> {
 /// owner is visible.
 pub(super) fn owners_in_ss(table: &str, port: u16) -> Option<BTreeSet<u32>> {
     let mut owners = BTreeSet::new();
-    for line in table.lines().filter(|line| line.starts_with("LISTEN")) {
-        let local = line.split_whitespace().nth(3).and_then(port_after_colon);
-        if local == Some(port) {
-            let pids = pids_of(line);
-            if pids.is_empty() {
-                return None;
-            }
-            owners.extend(pids);
+    for line in table.lines().filter(|line| listening_port(line) == Some(port)) {
+        let pids = pids_of(line);
+        if pids.is_empty() {
+            return None;
         }
+        owners.extend(pids);
     }
     (!owners.is_empty()).then_some(owners)
 }
@@ -274,7 +263,9 @@ pub(super) fn owners_in_list(list: &str) -> Option<BTreeSet<u32>> {
     pids.ok().filter(|pids| !pids.is_empty() && !pids.contains(&0))
 }
 
-fn port_after_colon(address: &str) -> Option<u16> {
+/// Returns the local port in a line of `ss`, if that is of a listener.
+fn listening_port(line: &str) -> Option<u16> {
+    let address = line.split_whitespace().nth(3).filter(|_| line.starts_with("LISTEN"))?;
     address.rsplit_once(':')?.1.parse().ok()
 }
 
