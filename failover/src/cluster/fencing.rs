@@ -17,12 +17,17 @@ pub struct TargetCheck {
 impl TargetCheck {
     /// Whether a method would work: one without a bad row.
     pub fn works(&self) -> bool {
-        let Ok(rows) = &self.rows else { return false };
+        self.working_method().is_some()
+    }
+
+    /// Returns the first method that would work.
+    pub(crate) fn working_method(&self) -> Option<&str> {
+        let rows = self.rows.as_ref().ok()?;
         let is_good = |method: &str| {
             let mut of_method = rows.iter().filter(|row| row.method == method);
             of_method.all(|row| row.state != CheckState::Bad)
         };
-        rows.iter().any(|row| is_good(&row.method))
+        rows.iter().map(|row| row.method.as_str()).find(|method| is_good(method))
     }
 }
 

@@ -42,7 +42,7 @@ pub(crate) fn port_in_lock(
     election: &Result<ElectionView, String>,
     namenode: &NameNodeSettings,
 ) -> Option<u16> {
-    let lock = election.as_ref().ok()?.lock.as_ref()?.node.as_ref().ok()?;
+    let lock = election.as_ref().ok()?.holder()?;
     let is_its = lock.id == namenode.id;
     u16::try_from(lock.zkfc_port).ok().filter(|port| is_its && *port > 0)
 }
@@ -128,9 +128,6 @@ async fn ask_by(
 
 /// Checks whether a process accepts connections there.
 pub(crate) async fn probe_port(address: &HostPort, patience: Duration) -> Result<(), String> {
-    if address.port == 0 {
-        return Err("dfs.ha.zkfc.port is 0 and it holds no lock that shows the port".to_owned());
-    }
     match connect_within(patience, &address.host, address.port).await {
         Ok(_) => Ok(()),
         Err(error) if error.kind() == ErrorKind::TimedOut => {

@@ -28,7 +28,7 @@ impl NameserviceView {
     pub fn to_be_fenced(&self) -> Option<String> {
         let election = self.election.as_ref().ok()?;
         let breadcrumb = election.breadcrumb.as_ref()?;
-        let holder = election.lock.as_ref().and_then(|lock| lock.node.as_ref().ok());
+        let holder = election.holder();
         let is_own = matches!((&breadcrumb.node, holder), (Ok(old), Some(new)) if old.id == new.id);
         let someone_answers = self.namenodes.iter().any(|namenode| namenode.status.is_ok());
         let nobody = someone_answers && !self.namenodes.iter().any(NameNodeView::is_active);
@@ -57,11 +57,7 @@ impl NameserviceView {
                 problems.push(format!("the controller of {id}: {why}"));
             }
         }
-        let bad = self.members.seen.iter().filter_map(|member| {
-            let fault = member.role.as_ref().err()?;
-            Some(format!("ZooKeeper {}: {fault}", member.address))
-        });
-        problems.extend(bad);
+        problems.extend(self.members.faults());
         problems
     }
 
@@ -97,7 +93,7 @@ impl NameserviceView {
             let ids: Vec<_> = active.iter().map(|namenode| namenode.id.namenode.as_str()).collect();
             problems.push(format!("{} all say they are active", ids.join(" and ")));
         }
-        let holder = election.lock.as_ref().and_then(|lock| lock.node.as_ref().ok());
+        let holder = election.holder();
         if let (Some(holder), [active]) = (holder, active.as_slice())
             && holder.id != active.id
         {
@@ -186,6 +182,13 @@ pub struct ElectionView {
     pub acls: Vec<(String, Vec<AclEntry>)>,
 }
 
+impl ElectionView {
+    /// Returns the NameNode that the lock names.
+    pub(crate) fn holder(&self) -> Option<&ActiveNode> {
+        self.lock.as_ref()?.node.as_ref().ok()
+    }
+}
+
 /// A znode that names a NameNode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeRecord {
@@ -241,6 +244,14 @@ impl Members {
         let without = |member: &&Member| member.role.as_ref().is_ok_and(|role| !role.has_vote());
         let others = self.seen.len() - self.seen.iter().filter(without).count();
         self.voters_and_observers.map_or(others, |(voters, _)| voters)
+    }
+
+    /// Describes each server whose role is unknown.
+    pub(crate) fn faults(&self) -> impl Iterator<Item = String> {
+        self.seen.iter().filter_map(|member| {
+            let fault = member.role.as_ref().err()?;
+            Some(format!("ZooKeeper {}: {fault}", member.address))
+        })
     }
 
     /// Returns the number of servers that make a majority.

@@ -135,11 +135,8 @@ fn result(check: &TargetCheck, tested_ms: u64) -> FencingTest {
             return FencingTest { found: Some(why.as_str().into()), remedy, ..test };
         }
     };
-    let bad =
-        |method: &str| rows.iter().find(|row| row.method == method && row.state == CheckState::Bad);
-    if check.works() {
-        let works = rows.iter().find(|row| bad(&row.method).is_none());
-        return FencingTest { method: works.map(|row| row.method.as_str().into()), ..test };
+    if let Some(method) = check.working_method() {
+        return FencingTest { method: Some(method.into()), ..test };
     }
     let Some(obstacle) = rows.iter().find(|row| row.state == CheckState::Bad) else {
         return FencingTest { found: Some("no method is configured".into()), ..test };

@@ -26,7 +26,9 @@ use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::kerberos::Login;
 use namenodes::{NameNodeAnswer, NameNodeClient};
 
-use crate::cluster::{ElectionView, Members, NameserviceView, PATIENCE, port_in_lock};
+use crate::cluster::{
+    ElectionView, Members, NameNodeView, NameserviceView, PATIENCE, port_in_lock,
+};
 use crate::controller::ControllerHandle;
 use crate::namenode::{CallOptions, HealthSettings};
 use crate::rpc::Reports;
@@ -188,7 +190,7 @@ impl NameserviceClient {
             let asked = self
                 .namenodes
                 .iter()
-                .map(|namenode| namenode.ask(port_in_lock(&view, namenode.settings()), sources));
+                .map(|namenode| namenode.ask(port_in_lock(&view, &namenode.settings), sources));
             (join_all(asked).await, view, failovers, votes)
         };
         let ((journal, hours), (answers, view, failovers, votes), (seen, servers)) =
@@ -225,9 +227,8 @@ fn taking_over(view: &NameserviceView) -> Option<OngoingFailover> {
     let lock = lock.as_ref()?;
     let next = lock.node.as_ref().ok()?;
     let is_late = now_ms().saturating_sub(lock.written_ms) > TAKEOVER_MS;
-    let is_standby = |one: &crate::cluster::NameNodeView| {
-        one.id == next.id && one.status.is_ok() && !one.is_active()
-    };
+    let is_standby =
+        |one: &NameNodeView| one.id == next.id && one.status.is_ok() && !one.is_active();
     if is_late || view.namenodes.iter().any(|one| one.is_active()) {
         return None;
     }
@@ -248,12 +249,12 @@ fn taking_over(view: &NameserviceView) -> Option<OngoingFailover> {
 const TOO_OLD: Duration = Duration::from_secs(180);
 
 /// The reports of a running controller.
-#[derive(Clone)]
 pub(crate) struct Reporter {
     controller: ControllerHandle,
     fencing: FencingTests,
     guarded: GuardedNameNode,
-    shared: Arc<(Collector, SharedOverview)>,
+    collector: Collector,
+    latest: SharedOverview,
 }
 
 impl Reporter {
@@ -263,17 +264,7 @@ impl Reporter {
         guarded: GuardedNameNode,
         collector: Collector,
     ) -> Self {
-        Self {
-            controller,
-            fencing,
-            guarded,
-            shared: Arc::new((collector, SharedOverview::default())),
-        }
-    }
-
-    async fn read(&self) -> Response {
-        let (collector, latest) = &*self.shared;
-        latest.read(collector.collect()).await
+        Self { controller, fencing, guarded, collector, latest: SharedOverview::default() }
     }
 }
 
@@ -310,11 +301,11 @@ impl Reports for Reporter {
     }
 
     fn overview(&self) -> BoxFuture<'_, Response> {
-        self.read().boxed()
+        self.latest.read(self.collector.collect()).boxed()
     }
 
     fn last_overview(&self) -> Option<Arc<Overview>> {
-        let last = self.shared.1.last_read();
+        let last = self.latest.last_read();
         last.filter(|(_, age)| *age < TOO_OLD).map(|(overview, _)| overview)
     }
 }

@@ -9,19 +9,18 @@ use hadoop_common::overview::{
     ControllerReport, FencingTest, NameNode, NameNodeState, OngoingFailover, Sources, without_code,
 };
 use hadoop_common::tools::time::now_ms;
-use hadoop_proto::JsonProto;
 
 use super::Reader;
 use crate::cluster::{NameNodeView, probe_port};
-use crate::namenode::{self, BoundedClient, CallOptions, Fault, FaultKind, rpc_target};
-use crate::rpc::PROTOCOL;
+use crate::namenode::{self, CallOptions, Fault, FaultKind, rpc_target};
+use crate::rpc::PeerController;
 use crate::settings::NameNodeSettings;
 use crate::types::{NameNodeId, ServiceState, locked};
 
 /// The clients for one NameNode and its controller.
 pub(super) struct NameNodeClient {
     patience: Duration,
-    settings: NameNodeSettings,
+    pub(super) settings: NameNodeSettings,
     service: namenode::NameNode,
     health: namenode::NameNode,
     pages: NameNodePages,
@@ -57,14 +56,10 @@ impl NameNodeClient {
                 reader.patience(),
                 credentials,
             ),
-            controller: ControllerClient::new(calls.clone(), reader),
+            controller: ControllerClient { reader, calls: calls.clone(), memory: Mutex::default() },
             patience: reader.patience(),
             settings: settings.clone(),
         }
-    }
-
-    pub(super) fn settings(&self) -> &NameNodeSettings {
-        &self.settings
     }
 
     /// Queries both, and stores which one is silent.
@@ -173,8 +168,8 @@ struct ControllerClient {
 
 #[derive(Default)]
 struct ControllerMemory {
-    /// The client with its address, kept for its connection.
-    client: Option<(HostPort, Arc<BoundedClient>)>,
+    /// The client, kept for its connection.
+    client: Option<Arc<PeerController>>,
     java_since: Option<Instant>,
     report: Option<ControllerReport>,
 }
@@ -194,10 +189,6 @@ impl ControllerAnswer {
 }
 
 impl ControllerClient {
-    fn new(calls: CallOptions, reader: Reader) -> Self {
-        Self { reader, calls, memory: Mutex::default() }
-    }
-
     async fn ask(&self, address: &HostPort) -> ControllerAnswer {
         if address.port == 0 {
             let why = "dfs.ha.zkfc.port is 0 and it holds no lock that shows the port";
@@ -211,31 +202,19 @@ impl ControllerClient {
         }
         let client = self.client(address);
         let wants_test = self.reader == Reader::Tool && locked(&self.memory).report.is_none();
-        let request = if wants_test { ControllerReport::TEST_FENCING } else { "" };
-        let request = JsonProto { json: request.to_owned() };
-        let answer: Result<JsonProto, Fault> =
-            client.call(self.reader.patience(), ControllerReport::METHOD, &request).await;
-        self.learn(answer)
+        self.learn(client.report(wants_test, self.reader.patience()).await)
     }
 
-    fn client(&self, address: &HostPort) -> Arc<BoundedClient> {
-        let mut memory = locked(&self.memory);
-        match &memory.client {
-            Some((at, client)) if at == address => Arc::clone(client),
-            _ => {
-                let client = BoundedClient::new(PROTOCOL, rpc_target(address), &self.calls);
-                let client = Arc::new(client);
-                memory.client = Some((address.clone(), Arc::clone(&client)));
-                client
-            }
-        }
+    fn client(&self, address: &HostPort) -> Arc<PeerController> {
+        let (target, kept) = (rpc_target(address), &mut locked(&self.memory).client);
+        kept.take_if(|client| *client.address() != target);
+        Arc::clone(kept.get_or_insert_with(|| Arc::new(PeerController::new(target, &self.calls))))
     }
 
-    fn learn(&self, answer: Result<JsonProto, Fault>) -> ControllerAnswer {
+    fn learn(&self, answer: Result<ControllerReport, Fault>) -> ControllerAnswer {
         let mut memory = locked(&self.memory);
         match answer {
-            Ok(JsonProto { json }) => {
-                let report: ControllerReport = serde_json::from_str(&json).unwrap_or_default();
+            Ok(report) => {
                 memory.report = Some(report.clone());
                 let report = Some((report, true));
                 ControllerAnswer { listens: Ok(()), is_java: Some(false), report }
@@ -258,7 +237,7 @@ impl ControllerClient {
 }
 
 /// Whether a server does not know a method that only our daemons have.
-pub(super) fn is_unknown(fault: &Fault) -> bool {
+fn is_unknown(fault: &Fault) -> bool {
     fault.message.starts_with("RpcNoSuchMethodException")
 }
 

@@ -76,23 +76,18 @@ impl Seen {
         let before = self.active.replace((active.id.clone(), now_ms));
         let Some((from, until_ms)) = before.filter(|(id, _)| *id != active.id) else { return };
         let id = |name: &Text| Text::from(format!("{}/{name}", nameservice.nameservice));
-        self.failovers.insert(
-            0,
-            Failover {
-                at_ms: now_ms,
-                from: Some(id(&from)),
-                to: id(&active.id),
-                why: "seen from outside, which tells no reason".into(),
-                outcome: Outcome::Activated,
-                by: by.clone(),
-                phases: Phases {
-                    total_ms: Some(now_ms.saturating_sub(until_ms)),
-                    ..Phases::default()
-                },
-                cause: None,
-                fencing: None,
-            },
-        );
+        let failover = Failover {
+            at_ms: now_ms,
+            from: Some(id(&from)),
+            to: id(&active.id),
+            why: "seen from outside, which tells no reason".into(),
+            outcome: Outcome::Activated,
+            by: by.clone(),
+            phases: Phases { total_ms: Some(now_ms.saturating_sub(until_ms)), ..Phases::default() },
+            cause: None,
+            fencing: None,
+        };
+        self.failovers.insert(0, failover);
         self.failovers.truncate(MAX_FAILOVERS);
     }
 }

@@ -7,6 +7,7 @@ use futures_util::future::BoxFuture;
 use hadoop_common::overview::{ControllerReport, Overview, Response};
 use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::client::{HowClosed, Target};
+use hadoop_proto::JsonProto;
 use hadoop_proto::common::{
     CedeActiveRequestProto, CedeActiveResponseProto, GracefulFailoverRequestProto,
     GracefulFailoverResponseProto,
@@ -15,7 +16,7 @@ use thiserror::Error;
 
 use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind};
 
-pub(crate) const PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
+pub(super) const PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
 
 /// The calls that a controller serves. Both return when they are done; a caller that hangs up does
 /// not stop them.
@@ -138,6 +139,20 @@ impl PeerController {
         let GracefulFailoverResponseProto {} =
             self.client.call(limit, "gracefulFailover", &request).await?;
         Ok(())
+    }
+
+    /// Returns its report, after a new test of fencing if that is wanted. Java's controllers do not
+    /// know this call.
+    pub(crate) async fn report(
+        &self,
+        wants_test: bool,
+        limit: Duration,
+    ) -> Result<ControllerReport, Fault> {
+        let request = if wants_test { ControllerReport::TEST_FENCING } else { "" };
+        let request = JsonProto { json: request.to_owned() };
+        let JsonProto { json } =
+            self.client.call(limit, ControllerReport::METHOD, &request).await?;
+        Ok(serde_json::from_str(&json).unwrap_or_default())
     }
 }
 

@@ -5,20 +5,16 @@ use std::io::Write;
 
 use anyhow::bail;
 use clap::Args;
-use hadoop_common::conf::HostPort;
-use hadoop_common::overview::ControllerReport;
 use hadoop_common::tools::table::Cell;
 use hadoop_common::tools::terminal::{OutputStyle, Tone, line};
 use hadoop_common::tools::{ToolExit, table};
-use hadoop_ipc::client::Target;
-use hadoop_proto::JsonProto;
 use serde_json::{Value, json};
 
 use super::Context;
 use super::context::PATIENCE;
 use crate::fence::{CheckResult, CheckState};
-use crate::namenode::{BoundedClient, Fault};
-use crate::rpc::PROTOCOL;
+use crate::namenode::rpc_target;
+use crate::rpc::PeerController;
 
 pub use crate::cluster::{TargetCheck, check_fencing as check};
 
@@ -58,15 +54,12 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
 /// Has the controller of this host test again: what it said before may not be true any more.
 async fn notify_controller(context: &Context) {
     let Some(local) = context.local() else { return };
-    let namenodes = context.nameservices.iter().flat_map(|settings| settings.good_namenodes());
-    let own = namenodes.into_iter().find(|namenode| namenode.id == local);
+    let mut namenodes = context.nameservices.iter().flat_map(|settings| settings.good_namenodes());
+    let own = namenodes.find(|namenode| namenode.id == local);
     if let (Some(own), Ok(calls)) = (own, context.calls()) {
-        let HostPort { host, port } = own.zkfc_address();
-        let controller = BoundedClient::new(PROTOCOL, Target::new(host, port), &calls);
-        let request = JsonProto { json: ControllerReport::TEST_FENCING.to_owned() };
+        let controller = PeerController::new(rpc_target(&own.zkfc_address()), &calls);
         // Java's does not test, and one that does not run has said nothing.
-        let _: Result<JsonProto, Fault> =
-            controller.call(PATIENCE, ControllerReport::METHOD, &request).await;
+        let _ = controller.report(true, PATIENCE).await;
     }
 }
 

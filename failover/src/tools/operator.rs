@@ -253,8 +253,7 @@ pub fn check_target<'a>(
     if asked.is_some_and(|namenode| namenode.is_active()) {
         return Err(Refusal::Active(namenode.clone()));
     }
-    let holder = election.lock.as_ref().and_then(|lock| lock.node.as_ref().ok());
-    match holder {
+    match election.holder() {
         Some(holder) if holder.id == *namenode => Err(Refusal::HoldsLock(namenode.clone())),
         _ => Ok(breadcrumb),
     }

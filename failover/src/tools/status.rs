@@ -147,16 +147,13 @@ fn errors(view: &NameserviceView) -> Vec<String> {
         let controller = namenode.controller.as_ref().err();
         errors.extend(controller.map(|why| format!("controller of {id}: {why}")));
     }
-    errors.extend(view.members.seen.iter().filter_map(|member| {
-        let fault = member.role.as_ref().err()?;
-        Some(format!("ZooKeeper {}: {fault}", member.address))
-    }));
+    errors.extend(view.members.faults());
     errors
 }
 
 fn namenode_row(view: &NameserviceView, namenode: &NameNodeView, of: &NameNode) -> [Cell; 8] {
-    let lock = view.election.as_ref().ok().and_then(|election| election.lock.as_ref());
-    let holds = lock.is_some_and(|lock| lock.node.as_ref().is_ok_and(|of| of.id == namenode.id));
+    let holder = view.election.as_ref().ok().and_then(ElectionView::holder);
+    let holds = holder.is_some_and(|holder| holder.id == namenode.id);
     let state = match &namenode.status {
         Err(_) => Some(Tone::Bad),
         Ok(_) => namenode.is_active().then_some(Tone::Good),
