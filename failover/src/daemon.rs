@@ -30,7 +30,7 @@ use crate::namenode::{
 };
 use crate::overview::{Collector, FencingTests, Reader, Reporter, credentials};
 use crate::rpc::{Admins, Reports, ZkfcProtocol, server_options};
-use crate::self_fencing::{GuardedNameNode, Keeper};
+use crate::self_fencing::Keeper;
 use crate::settings::{
     ControllerSettings, LOCAL_PAGES, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
     ZooKeeperSettings, are_pages_local, pages_for_others, self_fencing,
@@ -136,7 +136,8 @@ impl Daemon {
             (&options, &pages),
             Reader::Page,
         );
-        let guarded = GuardedNameNode::default();
+        let namenodes = NameNodes::new(Arc::clone(&settings), options.clone());
+        let (guarded, peers) = (namenodes.guarded.clone(), namenodes.peers());
         let reports =
             Reporter::new(handle.clone(), fencing_tests.clone(), guarded.clone(), collector);
         let reports: Arc<dyn Reports> = Arc::new(reports);
@@ -145,7 +146,6 @@ impl Daemon {
         let http = http.map(|http| http.showing(reports).logged_in(login));
         let (monitor, health) = health_monitor(&settings, &options)?;
         let watchdog = Watchdog::of_process();
-        let timeout = settings.zookeeper.session_timeout;
         let paused = session.ledger().paused().await.unwrap_or_else(|problem| {
             warn!("cannot read whether the controllers are paused: {problem}");
             None
@@ -155,19 +155,16 @@ impl Daemon {
         let keeper = journal.map(|journal| {
             let controller = Arc::new(handle.clone());
             let settings = Arc::clone(&settings);
-            Keeper::new(settings, own, controller, &journal, &options, guarded.clone())
+            Keeper::new(settings, own, controller, &journal, &options, guarded)
         });
         if let Some(keeper) = &keeper {
             keeper.recover(session.as_ref()).await;
         }
-        let mut namenodes = NameNodes::new(Arc::clone(&settings), options);
-        namenodes.guarded = guarded;
-        let peers = namenodes.peers();
         let parts = EventLoopParts {
             settings: engine_settings(&settings, rpc.local_addr().port()),
             lock,
             session,
-            session_timeout: timeout,
+            session_timeout: settings.zookeeper.session_timeout,
             longest_turn: watchdog.longest_turn(),
             namenodes,
             health,
@@ -349,13 +346,17 @@ fn bind_local_pages() -> Option<StatusServer> {
 }
 
 async fn resolve(address: &HostPort, key: &'static str) -> Result<SocketAddr, StartFailure> {
-    let looked_up = address.clone();
-    let found = spawn_blocking(move || looked_up.listen_address()).await;
-    found.map_err(io::Error::from).flatten().map_err(|error| {
+    listen_address(address).await.map_err(|error| {
         let host = &address.host;
         let reason = format!("{host} does not resolve: {error}; add it to DNS or /etc/hosts");
         StartFailure::Bind { address: address.to_string(), key, reason }
     })
+}
+
+/// Resolves an address to listen at, without blocking.
+pub(crate) async fn listen_address(address: &HostPort) -> io::Result<SocketAddr> {
+    let address = address.clone();
+    spawn_blocking(move || address.listen_address()).await?
 }
 
 fn unbound(address: SocketAddr, key: &'static str, error: &io::Error) -> StartFailure {

@@ -17,7 +17,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
-use axum::http::{HeaderValue, Response, StatusCode};
+use axum::http::{Response, StatusCode};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Redirect};
 use axum::routing::get;
@@ -121,19 +121,15 @@ impl StatusServer {
         self.serve_pages(Some(source), shutdown).await;
     }
 
-    /// The same where no controller runs, only what was added with [`Self::showing`].
-    pub(crate) async fn serve_reports(self, shutdown: impl Future<Output = ()>) {
-        self.serve_pages(None, shutdown).await;
-    }
-
-    async fn serve_pages(
+    /// The same with an optional controller: without one, only the pages of [`Self::showing`].
+    pub(crate) async fn serve_pages(
         self,
-        status: Option<Arc<dyn StatusSource>>,
+        controller: Option<Arc<dyn StatusSource>>,
         shutdown: impl Future<Output = ()>,
     ) {
         info!("HTTP server listens on {}", self.address);
         let open =
-            router(Source { status, reports: self.reports.clone(), login: self.login.clone() });
+            router(Source { controller, reports: self.reports.clone(), login: self.login.clone() });
         let pages = Arc::new(self.for_others.clone().unwrap_or_default());
         let closed = open.clone().layer(from_fn_with_state(pages, refuse_others));
         let serve = |stream, slot| {
@@ -180,12 +176,16 @@ const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset
 
 #[derive(Clone)]
 struct Source {
-    status: Option<Arc<dyn StatusSource>>,
+    controller: Option<Arc<dyn StatusSource>>,
     reports: Option<Arc<dyn Reports>>,
     login: Option<Login>,
 }
 
 impl Source {
+    fn status(&self) -> Option<ControllerStatus> {
+        self.controller.as_ref().map(|controller| controller.status())
+    }
+
     /// Returns the overview of now; the last one if a server is slow to answer.
     async fn refresh_overview(&self) -> Option<Arc<overview::Overview>> {
         let reports = self.reports.as_ref()?;
@@ -203,7 +203,7 @@ fn router(source: Source) -> Router {
         .route("/live", get(live))
         .route("/ready", get(ready))
         .route("/metrics", get(metrics_page));
-    let pages = match source.status {
+    let pages = match source.controller {
         None => pages,
         Some(_) => ROLE_PATHS.into_iter().fold(
             pages.route("/status", get(status)),
@@ -248,7 +248,7 @@ async fn live() -> Response<Body> {
 
 /// Answers `/ready` with 200, or with 503 and the reasons.
 async fn ready(State(source): State<Source>) -> Response<Body> {
-    let status = source.status.as_ref().map(|status| status.status());
+    let status = source.status();
     // Otherwise the answer is this controller's own, and no server is asked for a probe.
     let overview = match status.as_ref().is_none_or(|status| status.paused) {
         true => source.refresh_overview().await,
@@ -258,29 +258,28 @@ async fn ready(State(source): State<Source>) -> Response<Body> {
         Some(status) => Readiness::of(status, overview.as_deref()),
         None => Readiness::of_observer(overview.as_deref()),
     };
-    let code = if readiness.ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-    json(code, &readiness)
+    json(availability(readiness.ready), &readiness)
 }
 
 async fn has_role(State(source): State<Source>, roles: &[Role]) -> Response<Body> {
-    let role =
-        source.status.map_or(Role::Unavailable, |status| Role::from_status(&status.status()));
-    json(
-        if roles.contains(&role) { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE },
-        &role,
-    )
+    let role = source.status().as_ref().map_or(Role::Unavailable, Role::from_status);
+    json(availability(roles.contains(&role)), &role)
+}
+
+fn availability(is_available: bool) -> StatusCode {
+    if is_available { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }
 }
 
 async fn metrics_page(State(source): State<Source>) -> Response<Body> {
     let ticket_end = ticket_end_seconds(source.login.as_ref()).await;
     source.refresh_overview().await;
-    let status = source.status.as_ref().map(|status| status.status());
+    let status = source.status();
     let text = metrics::render(status.as_ref(), source.reports.as_deref(), ticket_end);
     page(StatusCode::OK, OPEN_METRICS, text)
 }
 
 async fn status(State(source): State<Source>) -> Response<Body> {
-    json(StatusCode::OK, &source.status.map(|status| status.status()))
+    json(StatusCode::OK, &source.status())
 }
 
 /// Returns the data of the overview page, which requests it every 2 s.
@@ -303,13 +302,12 @@ fn json(code: StatusCode, value: &impl Serialize) -> Response<Body> {
 }
 
 fn page(code: StatusCode, content_type: &'static str, body: String) -> Response<Body> {
-    let mut response = Response::new(Body::from(body));
-    *response.status_mut() = code;
-    let headers = response.headers_mut();
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
-    headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-    response
+    let headers = [
+        (CONTENT_TYPE, content_type),
+        (CACHE_CONTROL, "no-cache"),
+        (X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    ];
+    (code, headers, body).into_response()
 }
 
 #[cfg(test)]

@@ -46,14 +46,15 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
         (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
     println!("http://{}/overview shows the cluster; Ctrl-C ends this", server.local_addr());
     let server = server.showing(observer.clone());
+    let stop = async {
+        tokio::select! {
+            _ = terminate.recv() => {}
+            _ = interrupt.recv() => {}
+        }
+    };
     tokio::select! {
         () = observer.run() => {}
-        () = server.serve_reports(async {
-            tokio::select! {
-                _ = terminate.recv() => {}
-                _ = interrupt.recv() => {}
-            }
-        }) => {}
+        () = server.serve_pages(None, stop) => {}
     }
     Ok(ToolExit::Clean)
 }

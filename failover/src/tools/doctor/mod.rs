@@ -10,7 +10,6 @@ mod journals;
 mod zookeeper;
 
 use std::io;
-use std::net::SocketAddr;
 
 use clap::Args;
 use futures_util::future::join_all;
@@ -18,10 +17,10 @@ use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{Kind, PortOwner, ZKFC};
 use hadoop_common::tools::{ToolExit, finding, listening, site_files};
 use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
-use tokio::task::spawn_blocking;
 
 use super::cluster::read_view_and_overview;
 use super::{Context, check_fence};
+use crate::daemon::listen_address;
 use crate::settings::{
     ControllerSettings, NameserviceSettings, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
 };
@@ -114,7 +113,7 @@ async fn check_start(context: &Context) -> Vec<Finding> {
 }
 
 async fn check_port(context: &Context, key: &'static str, address: &HostPort) -> Finding {
-    let address = match resolve(address).await {
+    let address = match listen_address(address).await {
         Ok(address) => address,
         Err(error) => {
             return Finding::bad("ports", key, error, "add it to DNS or to /etc/hosts");
@@ -124,11 +123,6 @@ async fn check_port(context: &Context, key: &'static str, address: &HostPort) ->
     // Java's controller does the same work, so its use of the port is not an error.
     let owner = PortOwner::of(address).and_then(|owner| owner.kind(ZKFC));
     if owner == Some(Kind::Javas) { found.at_most(Verdict::Doubtful) } else { found }
-}
-
-async fn resolve(address: &HostPort) -> io::Result<SocketAddr> {
-    let address = address.clone();
-    spawn_blocking(move || address.listen_address()).await?
 }
 
 /// Checks the login of the controller, whose user may differ from that of this tool.
