@@ -1,8 +1,5 @@
 //! `zkfc-rs check-fence` checks whether fencing would work. It kills nothing.
 
-use std::io;
-use std::io::Write;
-
 use anyhow::bail;
 use clap::Args;
 use hadoop_common::tools::table::Cell;
@@ -11,7 +8,8 @@ use hadoop_common::tools::{ToolExit, table};
 use serde_json::{Value, json};
 
 use super::Context;
-use super::context::PATIENCE;
+use super::context::write_output;
+use crate::cluster::PATIENCE;
 use crate::fence::{CheckResult, CheckState};
 use crate::namenode::rpc_target;
 use crate::rpc::PeerController;
@@ -48,7 +46,11 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
         true => ToolExit::Clean,
         false => ToolExit::Found,
     };
-    Ok(ToolExit::of("zkfc-rs", print(&checks, options.json).map(|()| exit)))
+    let text = match options.json {
+        true => format!("{}\n", to_json(&checks)),
+        false => render(&checks, OutputStyle::of_stdout()),
+    };
+    Ok(ToolExit::of("zkfc-rs", write_output(&text).map(|()| exit)))
 }
 
 /// Has the controller of this host test again: what it said before may not be true any more.
@@ -61,15 +63,6 @@ async fn notify_controller(context: &Context) {
         // Java's does not test, and one that does not run has said nothing.
         let _ = controller.report(true, PATIENCE).await;
     }
-}
-
-fn print(checks: &[TargetCheck], as_json: bool) -> io::Result<()> {
-    let mut out = io::stdout().lock();
-    match as_json {
-        true => writeln!(out, "{}", to_json(checks))?,
-        false => write!(out, "{}", render(checks, OutputStyle::of_stdout()))?,
-    }
-    out.flush()
 }
 
 /// Returns the checks of all targets as text.

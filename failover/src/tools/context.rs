@@ -1,3 +1,6 @@
+use std::io::{self, Write};
+use std::sync::Arc;
+
 use anyhow::bail;
 use hadoop_cluster::web::Credentials;
 use hadoop_common::conf::nameservices::internal_nameservices;
@@ -5,12 +8,13 @@ use hadoop_common::conf::{Configuration, Environment, GenericOptions};
 use hadoop_common::security::Authentication;
 use hadoop_ipc::kerberos::{KerberosError, Login};
 
+use crate::cluster::{PATIENCE, open};
+use crate::coordination::LockSession;
+use crate::coordination::ledger::{Ledger, LedgerError};
 use crate::namenode::CallOptions;
 use crate::overview::{Collector, Reader, credentials};
 use crate::settings::{NameserviceSettings, local_kerberos_options, local_namenode};
 use crate::types::NameNodeId;
-
-pub(super) use crate::cluster::{PATIENCE, open};
 
 /// The context that all tools share.
 #[derive(Debug)]
@@ -57,18 +61,17 @@ impl Context {
     }
 
     /// Returns the collector of the state of these nameservices.
-    pub(super) fn tool_collector(&self, nameservices: Vec<NameserviceSettings>) -> Collector {
-        self.collector(nameservices, Reader::Tool)
-    }
-
-    /// Returns the same for this reader.
     pub(super) fn collector(
         &self,
         nameservices: Vec<NameserviceSettings>,
         reader: Reader,
     ) -> Collector {
-        let (calls, credentials) = (self.calls_if_possible(), self.credentials());
-        Collector::new(&self.conf, nameservices, (&calls, &credentials), reader)
+        // The user may have no ticket: ZooKeeper and web pages answer anyway.
+        let calls = self.calls().unwrap_or_else(|why| {
+            eprintln!("zkfc-rs: NameNodes and JournalNodes will refuse to answer: {why}");
+            self.plain_calls()
+        });
+        Collector::new(&self.conf, nameservices, (&calls, &self.credentials()), reader)
     }
 
     /// Returns the credentials of this user towards web servers. One without a ticket reads those
@@ -78,14 +81,6 @@ impl Context {
         let is_secure = secure.is_ok_and(Authentication::is_secure);
         let login = is_secure.then(|| self.login().ok()).flatten();
         credentials(&self.conf, login)
-    }
-
-    /// Returns the same for a user who may have no ticket: ZooKeeper and web pages answer anyway.
-    pub(super) fn calls_if_possible(&self) -> CallOptions {
-        self.calls().unwrap_or_else(|why| {
-            eprintln!("zkfc-rs: NameNodes and JournalNodes will refuse to answer: {why}");
-            self.plain_calls()
-        })
     }
 
     fn plain_calls(&self) -> CallOptions {
@@ -130,4 +125,22 @@ impl Context {
             },
         }
     }
+}
+
+/// Uses the ledger of a nameservice, in a session that is closed whatever the result.
+pub(super) async fn with_ledger<T>(
+    settings: &NameserviceSettings,
+    request: impl AsyncFnOnce(Arc<dyn Ledger>) -> Result<T, LedgerError>,
+) -> anyhow::Result<T> {
+    let session = open(settings).await.map_err(anyhow::Error::msg)?;
+    let answer = request(session.ledger()).await;
+    session.close().await;
+    Ok(answer?)
+}
+
+/// Writes to standard output. Unlike `print!`, it returns the error of a closed pipe.
+pub(super) fn write_output(text: &str) -> io::Result<()> {
+    let mut out = io::stdout().lock();
+    out.write_all(text.as_bytes())?;
+    out.flush()
 }

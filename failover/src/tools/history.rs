@@ -1,20 +1,15 @@
 //! `zkfc-rs history`: the failovers that controllers of this kind recorded.
 
-use std::io;
-use std::io::Write;
-
 use clap::Args;
 use hadoop_common::tools::table::{Cell, shown};
 use hadoop_common::tools::terminal::{OutputStyle, Tone, line};
 use hadoop_common::tools::time::utc;
 use hadoop_common::tools::{ToolExit, table};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::Context;
-use super::context::open;
-use crate::coordination::LockSession;
+use super::context::{with_ledger, write_output};
 use crate::coordination::ledger::{FailoverRecord, Outcome};
-use crate::settings::NameserviceSettings;
 
 /// Show the recorded failovers, the latest first.
 ///
@@ -41,37 +36,26 @@ type Histories<'a> = Vec<(&'a str, Vec<FailoverRecord>)>;
 pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
     let mut histories = Vec::new();
     for settings in &context.nameservices {
-        let mut history = read(settings).await?;
+        let mut history = with_ledger(settings, async |ledger| ledger.history().await).await?;
         history.truncate(options.limit);
         histories.push((settings.name.as_str(), history));
     }
-    let latest = histories.iter().filter_map(|(_, history)| history.first());
-    let failed = latest.into_iter().any(|record| !record.outcome.is_activated());
+    let mut latest = histories.iter().filter_map(|(_, history)| history.first());
+    let failed = latest.any(|record| !record.outcome.is_activated());
     let exit = if failed { ToolExit::Found } else { ToolExit::Clean };
-    Ok(ToolExit::of("zkfc-rs", print(&histories, options.json).map(|()| exit)))
+    Ok(ToolExit::of("zkfc-rs", write_output(&output(&histories, options.json)).map(|()| exit)))
 }
 
-async fn read(settings: &NameserviceSettings) -> anyhow::Result<Vec<FailoverRecord>> {
-    let session = open(settings).await.map_err(anyhow::Error::msg)?;
-    let history = session.ledger().history().await;
-    session.close().await;
-    Ok(history?)
-}
-
-fn print(histories: &Histories<'_>, as_json: bool) -> io::Result<()> {
-    let mut out = io::stdout().lock();
+fn output(histories: &Histories<'_>, as_json: bool) -> String {
     if as_json {
-        let all: Vec<Value> = histories
+        let all = histories
             .iter()
-            .map(|(name, history)| json!({ "nameservice": name, "failovers": history }))
-            .collect();
-        writeln!(out, "{}", json!({ "nameservices": all }))?;
-        return out.flush();
+            .map(|(name, history)| json!({ "nameservice": name, "failovers": history }));
+        return format!("{}\n", json!({ "nameservices": all.collect::<Vec<_>>() }));
     }
     let style = OutputStyle::of_stdout();
     let tables = histories.iter().map(|(name, history)| render(name, history, style));
-    write!(out, "{}", tables.collect::<Vec<_>>().join("\n"))?;
-    out.flush()
+    tables.collect::<Vec<_>>().join("\n")
 }
 
 const HEAD: [&str; 9] =

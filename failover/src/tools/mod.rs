@@ -28,9 +28,9 @@ pub mod cluster {
     use hadoop_common::overview::Nameservice;
 
     use super::Context;
+    use crate::overview::Reader;
     use crate::settings::NameserviceSettings;
 
-    pub(super) use crate::cluster::data_dir;
     #[cfg(test)]
     pub(super) use crate::cluster::tests;
     pub use crate::cluster::{
@@ -54,7 +54,7 @@ pub mod cluster {
     ) -> (NameserviceView, Nameservice) {
         let mut own = NameserviceSettings::all(&context.conf).unwrap_or_default();
         own.retain(|one| one.name == settings.name);
-        let mut picture = context.tool_collector(own).collect_picture().await;
+        let mut picture = context.collector(own, Reader::Tool).collect_picture().await;
         let seen = picture.views.pop().zip(picture.overview.nameservices.pop());
         seen.unwrap_or_else(|| {
             let view = NameserviceView {

@@ -13,12 +13,11 @@ use thiserror::Error;
 
 use super::Context;
 use super::cluster::{ElectionView, NameserviceView, NodeRecord, read_view};
-use super::context::{PATIENCE, open};
+use super::context::with_ledger;
 use crate::cli::confirm;
-use crate::coordination::LockSession;
-use crate::coordination::ledger::{Confirmation, LedgerError, Pause};
+use crate::cluster::PATIENCE;
+use crate::coordination::ledger::{Confirmation, Pause};
 use crate::namenode::{NameNode, ServiceStatus};
-use crate::settings::NameserviceSettings;
 use crate::types::{NameNodeId, ServiceState};
 
 /// Pause automatic failover until `resume`.
@@ -57,11 +56,12 @@ pub struct ResumeOptions {
 
 pub(super) async fn pause(context: &Context, options: &PauseOptions) -> anyhow::Result<ToolExit> {
     let settings = context.nameservice(options.nameservice.as_deref())?;
-    let session = open(settings).await.map_err(anyhow::Error::msg)?;
-    let paused = Pause { by: context.who(), at_ms: time::now_ms(), why: options.reason.clone() };
-    let done = session.ledger().pause(paused.clone()).await;
-    session.close().await;
-    done?;
+    let paused = with_ledger(settings, async |ledger| {
+        let paused =
+            Pause { by: context.who(), at_ms: time::now_ms(), why: options.reason.clone() };
+        ledger.pause(paused.clone()).await.map(|()| paused)
+    })
+    .await?;
     let text = format!("automatic failover of {} is paused; end it with resume", settings.name);
     print(options.json, json!({ "nameservice": settings.name, "paused": paused }), &text);
     Ok(ToolExit::Clean)
@@ -69,16 +69,11 @@ pub(super) async fn pause(context: &Context, options: &PauseOptions) -> anyhow::
 
 pub(super) async fn resume(context: &Context, options: &ResumeOptions) -> anyhow::Result<ToolExit> {
     let settings = context.nameservice(options.nameservice.as_deref())?;
-    let session = open(settings).await.map_err(anyhow::Error::msg)?;
-    let ledger = session.ledger();
-    let done: Result<_, LedgerError> = async {
+    let was = with_ledger(settings, async |ledger| {
         let paused = ledger.paused().await?;
-        ledger.resume().await?;
-        Ok(paused)
-    }
-    .await;
-    session.close().await;
-    let was = done?;
+        ledger.resume().await.map(|_| paused)
+    })
+    .await?;
     let text = match &was {
         Some(was) => format!(
             "automatic failover of {} is resumed; {} had paused it at {}",
@@ -154,7 +149,7 @@ pub(super) async fn confirm_fenced(
         eprintln!("nothing was changed");
         return Ok(ToolExit::Found);
     }
-    let word = Confirmation {
+    let confirmation = Confirmation {
         by: context.who(),
         at_ms: time::now_ms(),
         why: options.reason.clone(),
@@ -162,25 +157,12 @@ pub(super) async fn confirm_fenced(
         breadcrumb_version: breadcrumb.version,
         breadcrumb_mzxid: breadcrumb.mzxid,
     };
-    leave(settings, word, options.json).await
-}
-
-async fn leave(
-    settings: &NameserviceSettings,
-    word: Confirmation,
-    as_json: bool,
-) -> anyhow::Result<ToolExit> {
-    let session = open(settings).await.map_err(anyhow::Error::msg)?;
-    let done = session.ledger().confirm_fenced(word.clone()).await;
-    session.close().await;
-    done?;
-    if as_json {
-        println!("{}", json!({ "nameservice": settings.name, "confirmed_fenced": word }));
+    with_ledger(settings, async |ledger| ledger.confirm_fenced(confirmation.clone()).await).await?;
+    if options.json {
+        println!("{}", json!({ "nameservice": settings.name, "confirmed_fenced": confirmation }));
     } else {
-        println!(
-            "{} counts as fenced; the next controller that takes the lock uses that",
-            word.namenode
-        );
+        let namenode = confirmation.namenode;
+        println!("{namenode} counts as fenced; the next controller that takes the lock uses that");
     }
     Ok(ToolExit::Clean)
 }

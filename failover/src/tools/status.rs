@@ -15,7 +15,7 @@ use tokio::time::sleep;
 
 use super::Context;
 use super::cluster::{ElectionView, Member, Members, NameNodeView, NameserviceView, NodeRecord};
-use crate::overview::Picture;
+use crate::overview::{Picture, Reader};
 use crate::settings::NameserviceSettings;
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
@@ -44,7 +44,7 @@ pub struct Options {
 }
 
 pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
-    let collector = context.tool_collector(NameserviceSettings::all(&context.conf)?);
+    let collector = context.collector(NameserviceSettings::all(&context.conf)?, Reader::Tool);
     loop {
         let picture = collector.collect_picture().await;
         let printed = options.print(&picture).map(|()| exit(&picture));

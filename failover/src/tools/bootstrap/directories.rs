@@ -40,16 +40,14 @@ impl Directories {
         let mut paths = Vec::new();
         for key in DIRECTORY_KEYS {
             for text in conf.strings(key)? {
-                let path = Url::parse(&text).map_or_else(
-                    |_| Ok(PathBuf::from(&text)),
-                    |url| {
-                        if url.scheme() == "file" { url.to_file_path() } else { Err(()) }
-                    },
-                );
+                let path = match Url::parse(&text) {
+                    Ok(url) if url.scheme() == "file" => url.to_file_path().ok(),
+                    Ok(_) => None,
+                    Err(_) => Some(PathBuf::from(&text)),
+                };
                 // Hadoop decodes or cuts a path at these, and would format another one than was checked.
-                let path = path
-                    .ok()
-                    .filter(|path| path.is_absolute() && !text.contains(['%', '#', '?', '$']));
+                let path =
+                    path.filter(|path| path.is_absolute() && !text.contains(['%', '#', '?', '$']));
                 paths.push(
                     path.with_context(|| format!("{key}: {text} is not a plain, absolute path"))?,
                 );

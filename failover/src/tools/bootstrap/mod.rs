@@ -91,12 +91,11 @@ async fn obtain_namespace(
 ) -> Result<()> {
     let (mut awaited, mut failures) = (String::new(), 0);
     loop {
-        let (lock, journals, peer) = match was_interrupted(directories)? {
-            None => return Ok(()),
-            Some(_) => {
-                tokio::join!(survey.lock(LockChange::None), survey.journals(), survey.peer())
-            }
-        };
+        if was_interrupted(directories)?.is_none() {
+            return Ok(());
+        }
+        let (lock, journals, peer) =
+            tokio::join!(survey.lock(LockChange::None), survey.journals(), survey.peer());
         // The answers may have taken seconds.
         let Some(was_interrupted) = was_interrupted(directories)? else { return Ok(()) };
         let step = match lock {

@@ -7,8 +7,8 @@ use hadoop_common::tools::time;
 use tokio::time::timeout;
 
 use super::Finding;
+use crate::cluster::PATIENCE;
 use crate::settings::NameserviceSettings;
-use crate::tools::context::PATIENCE;
 
 const AREA: &str = "clocks";
 

@@ -3,11 +3,11 @@ use hadoop_common::tools::names::Hosts;
 use tokio::task::spawn_blocking;
 
 use super::Finding;
+use crate::cluster::PATIENCE;
 use crate::settings::keys::AUTOMATIC_FAILOVER;
 use crate::settings::{NameserviceSettings, ZooKeeperSettings};
 use crate::tools::Context;
 use crate::tools::cluster::servers_of;
-use crate::tools::context::PATIENCE;
 use crate::types::NameNodeId;
 
 const AREA: &str = "configuration";

@@ -69,14 +69,9 @@ async fn examine(context: &Context, settings: &NameserviceSettings) -> Vec<Findi
     findings.extend(zookeeper::check_data_dirs(&data_dirs));
     findings.extend(zookeeper::check_znodes(&view));
     findings.extend(zookeeper::check_breadcrumb(settings, &view));
-    let login = context.calls().map(drop);
-    let journal = &overview.journal;
-    findings.extend(journals::check(
-        &context.conf,
-        &settings.name,
-        login.as_ref().copied(),
-        journal,
-    ));
+    let calls = context.calls();
+    let login = calls.as_ref().map(drop);
+    findings.extend(journals::check(&context.conf, &settings.name, login, &overview.journal));
     findings.extend(clocks::check(&clocks));
     findings.extend(fences.iter().map(fencing::check_fencing));
     findings.extend(fencing::check_self_fencing(&overview));
@@ -94,9 +89,8 @@ async fn check_start(context: &Context) -> Vec<Finding> {
             return Vec::new();
         }
         Err(error) => {
-            let key = error.key();
-            let subject = key.clone().unwrap_or_else(|| "start".to_owned());
-            let remedy = key.map(|key| site_files::remedy(conf, &key)).unwrap_or_default();
+            let subject = error.key().unwrap_or_else(|| "start".to_owned());
+            let remedy = remedy(context, &error);
             return vec![Finding::bad(site_files::AREA, subject, error, remedy)];
         }
     };
@@ -141,11 +135,14 @@ async fn check_login(context: &Context, options: KerberosOptions) -> Finding {
         }
         Err(error) => {
             let error = StartFailure::from(error);
-            let remedy = error.key().map(|key| site_files::remedy(&context.conf, &key));
-            let remedy = remedy.unwrap_or_default();
+            let remedy = remedy(context, &error);
             Finding::bad(AREA, keytab, error, remedy)
         }
     }
+}
+
+fn remedy(context: &Context, failure: &StartFailure) -> String {
+    failure.key().map(|key| site_files::remedy(&context.conf, &key)).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -4,13 +4,13 @@ use futures_util::future::join_all;
 use hadoop_common::conf::HostPort;
 
 use super::Finding;
+use crate::cluster::{
+    ElectionView, Member, MemberFault, Members, NameserviceView, NodeRecord, Version, data_dir,
+};
 use crate::coordination::AclEntry;
 use crate::coordination::zookeeper::Ensemble;
 use crate::settings::NameserviceSettings;
 use crate::settings::keys::SESSION_TIMEOUT;
-use crate::tools::cluster::{
-    ElectionView, Member, MemberFault, Members, NameserviceView, NodeRecord, Version, data_dir,
-};
 use crate::types::ActiveNode;
 
 const ENSEMBLE: &str = "zookeeper";
@@ -120,36 +120,24 @@ fn majority(members: &Members, has_session: bool) -> Finding {
     let found = format!("{up} of {voters} voters answer, {needed} needed; observers do not count");
     let are_roles_known =
         members.seen.iter().all(|seen| !matches!(seen.role, Err(MemberFault::Disabled)));
-    match () {
-        // One name may stand for several servers, of which one was asked.
-        () if has_session && (!are_roles_known || up < needed) => {
-            Finding::good(ENSEMBLE, "majority", "a session was opened, so there is one")
-        }
-        () if !has_session && up < needed => Finding::bad(
-            ENSEMBLE,
-            "majority",
-            found,
-            "start a majority of the voters: no NameNode can become active without it",
-        ),
-        () if voters == 1 => Finding::doubtful(
-            ENSEMBLE,
-            "majority",
-            "a single server: no failover works while it is down",
-            "run three voters, on hosts of their own",
-        ),
-        () if voters % 2 == 0 => Finding::doubtful(
-            ENSEMBLE,
-            "majority",
-            format!("{found}; {voters} voters bear no more failures than {}", voters - 1),
-            "make one of them an observer, or add a voter",
-        ),
-        () if up == needed => Finding::doubtful(
-            ENSEMBLE,
-            "majority",
-            format!("{found}: the next voter that fails takes ZooKeeper down"),
-            "start the missing voters",
-        ),
-        () => Finding::good(ENSEMBLE, "majority", found),
+    let doubtful = |found: &str, remedy| Finding::doubtful(ENSEMBLE, "majority", found, remedy);
+    // One name may stand for several servers, of which one was asked.
+    if has_session && (!are_roles_known || up < needed) {
+        Finding::good(ENSEMBLE, "majority", "a session was opened, so there is one")
+    } else if !has_session && up < needed {
+        let remedy = "start a majority of the voters: no NameNode can become active without it";
+        Finding::bad(ENSEMBLE, "majority", found, remedy)
+    } else if voters == 1 {
+        let found = "a single server: no failover works while it is down";
+        doubtful(found, "run three voters, on hosts of their own")
+    } else if voters % 2 == 0 {
+        let found = format!("{found}; {voters} voters bear no more failures than {}", voters - 1);
+        doubtful(&found, "make one of them an observer, or add a voter")
+    } else if up == needed {
+        let found = format!("{found}: the next voter that fails takes ZooKeeper down");
+        doubtful(&found, "start the missing voters")
+    } else {
+        Finding::good(ENSEMBLE, "majority", found)
     }
 }
 
@@ -269,12 +257,7 @@ fn against(settings: &NameserviceSettings, path: &str, named: &NodeRecord) -> Fi
     if node.hostname == configured.host && node.port == i32::from(configured.port) {
         return Finding::good(BREADCRUMB, path, node);
     }
-    elsewhere(path, node, configured)
-}
-
-/// Returns the finding for a NameNode that is configured at another address. Java compares
-/// addresses: names that resolve to the same one are equal.
-fn elsewhere(path: &str, node: &ActiveNode, configured: &HostPort) -> Finding {
+    // Only doubtful: Java compares addresses, so names that resolve to the same one are equal.
     let found = format!("names {node}, and the configuration has it at {configured}");
     Finding::doubtful(BREADCRUMB, path, found, way_out(path, node))
 }
