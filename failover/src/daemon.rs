@@ -1,4 +1,4 @@
-//! The process: start in Java's order, look after the NameNode, hand over at the end.
+//! The process: start in Java's order, control the NameNode, hand over at the end.
 
 use std::io;
 use std::net::SocketAddr;

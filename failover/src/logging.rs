@@ -9,7 +9,7 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::{SubscriberInitExt, TryInitError};
 use tracing_subscriber::{Layer, fmt};
 
-/// Starts logging to stderr: `info`, or what `RUST_LOG` says (`info,failover::fence=debug`).
+/// Starts logging to stderr: `info`, or the levels in `RUST_LOG` (`info,failover::fence=debug`).
 pub fn install(format: LogFormat) -> Result<(), TryInitError> {
     let wanted = std::env::var("RUST_LOG").ok().filter(|wanted| !wanted.is_empty());
     let parsed = wanted.as_deref().map(str::parse::<Targets>);

@@ -47,7 +47,7 @@ pub(crate) fn format_command() -> Command {
 /// The action that the command line requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Look after the local NameNode.
+    /// Control the local NameNode.
     Serve,
     /// Prepare ZooKeeper.
     Format(FormatRequest),

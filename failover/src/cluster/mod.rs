@@ -80,7 +80,7 @@ pub(crate) async fn read(
 
 async fn named(znodes: &Znodes, path: &str) -> Result<Option<NodeRecord>, LedgerError> {
     let read = znodes.read(path).await.map_err(|error| LedgerError::znode("read", path, error))?;
-    Ok(read.as_ref().map(NodeRecord::of))
+    Ok(read.as_ref().map(NodeRecord::from_znode))
 }
 
 /// Asks a server for its role: by `srvr`, and by `stat` where only that is allowed. Also returns
@@ -118,7 +118,7 @@ async fn ask_by(
             Ok(answer) => answer.map_err(|error| error.to_string()),
         },
     };
-    let version = answer.as_deref().ok().and_then(Version::of);
+    let version = answer.as_deref().ok().and_then(Version::from_answer);
     let (role, answer) = match answer {
         Ok(answer) => (role_of(&answer), answer),
         Err(why) => (Err(MemberFault::Unreachable(why)), String::new()),

@@ -30,9 +30,9 @@ impl NameserviceView {
         let breadcrumb = election.breadcrumb.as_ref()?;
         let holder = election.holder();
         let is_own = matches!((&breadcrumb.node, holder), (Ok(old), Some(new)) if old.id == new.id);
-        let someone_answers = self.namenodes.iter().any(|namenode| namenode.status.is_ok());
-        let nobody = someone_answers && !self.namenodes.iter().any(NameNodeView::is_active);
-        (nobody && !is_own).then(|| breadcrumb.text())
+        let any_answers = self.namenodes.iter().any(|namenode| namenode.status.is_ok());
+        let is_none_active = any_answers && !self.namenodes.iter().any(NameNodeView::is_active);
+        (is_none_active && !is_own).then(|| breadcrumb.text())
     }
 
     /// Returns all problems of the nameservice, for programs of the first release. Our own tools have
@@ -205,7 +205,7 @@ pub struct NodeRecord {
 }
 
 impl NodeRecord {
-    pub(super) fn of(znode: &Znode) -> Self {
+    pub(super) fn from_znode(znode: &Znode) -> Self {
         Self {
             node: ActiveNode::decode(&znode.data).map_err(|error| error.to_string()),
             version: znode.version,
@@ -241,9 +241,10 @@ impl Members {
     /// Returns the number of servers with a vote. Observers have none. A server that does not
     /// answer counts as a voter unless the ensemble reports otherwise.
     pub fn voters(&self) -> usize {
-        let without = |member: &&Member| member.role.as_ref().is_ok_and(|role| !role.has_vote());
-        let others = self.seen.len() - self.seen.iter().filter(without).count();
-        self.voters_and_observers.map_or(others, |(voters, _)| voters)
+        let has_no_vote =
+            |member: &&Member| member.role.as_ref().is_ok_and(|role| !role.has_vote());
+        let assumed = self.seen.len() - self.seen.iter().filter(has_no_vote).count();
+        self.voters_and_observers.map_or(assumed, |(voters, _)| voters)
     }
 
     /// Describes each server whose role is unknown.
@@ -353,7 +354,7 @@ impl Role {
 
 impl Version {
     /// Reads the answer to `srvr` or `stat`.
-    pub(super) fn of(answer: &str) -> Option<Self> {
+    pub(super) fn from_answer(answer: &str) -> Option<Self> {
         let line = answer.lines().find_map(|line| line.strip_prefix("Zookeeper version:"))?;
         let release = line.trim().split(['-', ',']).next()?;
         (!release.is_empty()).then(|| Self(release.to_owned()))
@@ -452,14 +453,15 @@ mod tests {
 
     #[test]
     fn the_release_is_read_without_the_build() {
-        let version = |text: &str| Version::of(&format!("Zookeeper version: {text}\nMode: x"));
+        let version =
+            |text: &str| Version::from_answer(&format!("Zookeeper version: {text}\nMode: x"));
         let release = version("3.4.13-2d71af4dbe22, built on 06/29/2018 04:05 GMT").unwrap();
         assert_eq!((release.0.as_str(), release.is_known()), ("3.4.13", true));
         assert!(
             version("3.10.0-SNAPSHOT").unwrap().is_known() && version("4.0").unwrap().is_known()
         );
         assert!(!version("3.3.6-1366786, built on").unwrap().is_known());
-        assert_eq!((version(""), Version::of("Mode: leader")), (None, None));
+        assert_eq!((version(""), Version::from_answer("Mode: leader")), (None, None));
     }
 
     #[test]

@@ -23,7 +23,7 @@ pub struct NameNodes {
     pub(super) options: CallOptions,
     own: NameNode,
     peers: Peers,
-    /// Those that a breadcrumb has named, and the configuration does not.
+    /// The NameNodes that a breadcrumb has named, and the configuration does not.
     former: Mutex<Vec<Arc<Peer>>>,
     /// The local NameNode, as its keeper sees it.
     pub(crate) guarded: GuardedNameNode,
@@ -48,7 +48,7 @@ impl NameNodes {
     /// Creates the clients without calling any NameNode. `options` apply to every call.
     pub fn new(settings: Arc<ControllerSettings>, options: CallOptions) -> Self {
         let local = &settings.local;
-        // A NameNode that refuses connects is not active, and the health monitor looks again.
+        // A NameNode that refuses connects is not active, and the health monitor checks again.
         let once = options.clone().without_retries();
         let own = NameNode::new(local.id.clone(), rpc_target(&local.service_address), &once);
         let peers = settings.peers.iter().map(|peer| Peer::new(&settings, peer.clone(), &options));

@@ -60,7 +60,7 @@ pub trait Ledger: Send + Sync + 'static {
         Box::pin(async { Ok(()) })
     }
 
-    /// Says that the controller of the active NameNode stops it if both are cut off. Say it again
+    /// Promises that the controller of the active NameNode stops it if both are cut off. Renew it
     /// every few seconds.
     /// [`BreadcrumbChanged`](LedgerError::BreadcrumbChanged): another NameNode is in the breadcrumb.
     fn promise_self_fencing(&self, _own: &ActiveNode) -> BoxFuture<'_, Result<(), LedgerError>> {
@@ -72,7 +72,7 @@ pub trait Ledger: Send + Sync + 'static {
         Box::pin(async { Ok(()) })
     }
 
-    /// Whether that was said of a NameNode, even long ago.
+    /// Whether that was promised for a NameNode, even long ago.
     fn is_self_fencing(&self, _node: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
         Box::pin(async { Ok(false) })
     }
@@ -167,7 +167,7 @@ pub struct NameNodeFailure {
     /// The NameNode.
     #[serde(with = "as_text")]
     pub namenode: NameNodeId,
-    /// What failed.
+    /// The description of the failure.
     pub why: String,
     /// The time from its last sign of life to this note, in milliseconds.
     pub noticed_ms: u64,
@@ -183,7 +183,7 @@ pub(crate) struct SelfFencing {
     pub(crate) hostname: String,
     /// The transaction that wrote the breadcrumb.
     pub(crate) breadcrumb_mzxid: i64,
-    /// Whether another controller relies on it. Nobody renews it then.
+    /// Whether another controller relies on it. It is not renewed then.
     #[serde(default)]
     pub(crate) is_relied_on: bool,
 }

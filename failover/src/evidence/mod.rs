@@ -174,7 +174,7 @@ enum ProbeResult {
     Unclear(String),
 }
 
-/// Connects to all `doors` concurrently. One answer shows that the host is alive; one unclear
+/// Connects to all endpoints concurrently. One answer shows that the host is alive; one unclear
 /// result means that the probe proves nothing.
 async fn probe_all(endpoints: &[HostPort], patience: Duration) -> ProbeResult {
     let probes = join_all(endpoints.iter().map(|endpoint| probe(endpoint, patience))).await;

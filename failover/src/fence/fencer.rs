@@ -78,7 +78,7 @@ impl Fencer {
     /// force is needed: it does not affect the target.
     pub async fn begin(&self, target: &FenceTarget) -> PreparedLogin {
         match self.first_ssh() {
-            Some(ssh) => PreparedLogin::of(ssh.log_in(target).await, target),
+            Some(ssh) => PreparedLogin::new(ssh.log_in(target).await, target),
             None => PreparedLogin::default(),
         }
     }
@@ -87,7 +87,7 @@ impl Fencer {
     /// target as far as possible.
     pub async fn begin_ahead(&self, target: &FenceTarget) -> PreparedLogin {
         match self.first_ssh() {
-            Some(ssh) => PreparedLogin::of(ssh.log_in_ahead(target).await, target),
+            Some(ssh) => PreparedLogin::new(ssh.log_in_ahead(target).await, target),
             None => PreparedLogin::default(),
         }
     }
@@ -211,7 +211,7 @@ pub struct PreparedLogin {
 }
 
 impl PreparedLogin {
-    fn of(login: Login, target: &FenceTarget) -> Self {
+    fn new(login: Login, target: &FenceTarget) -> Self {
         Self { login: Some(login), host: target.address.map(|address| address.ip()) }
     }
 

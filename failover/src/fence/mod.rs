@@ -9,7 +9,7 @@
 //! a probe on the target that finds the port free. A probe counts only if it works there: it must
 //! find the port of the sshd that serves this connection in use.
 //!
-//! | order | probe | says "in use" | says "free" |
+//! | order | probe | reports "in use" | reports "free" |
 //! |---|---|---|---|
 //! | 1 | `ss -ltn` | the port is listed | it is not, and sshd's is |
 //! | 2 | `/proc/net/tcp`, `tcp6` | as above | as above |

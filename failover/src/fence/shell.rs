@@ -48,7 +48,7 @@ impl ShellMethod<'_> {
         };
         let mut rows = vec![syntax(method, command).await];
         rows.extend(program(method, command));
-        let environment = Environment::of(target, self.options.export_secrets);
+        let environment = Environment::new(target, self.options.export_secrets);
         rows.extend(environment.too_large().into_iter().map(|name| {
             let found = format!("{name} has more than {MAX_STRING_BYTES} bytes; bash cannot start");
             CheckResult::bad(method, "environment", found, "shorten the property of that name")
@@ -58,7 +58,7 @@ impl ShellMethod<'_> {
 
     async fn run(self, target: &FenceTarget) -> Result<(), String> {
         let text = self.options.comma.command(self.argument)?;
-        let environment = Environment::of(target, self.options.export_secrets);
+        let environment = Environment::new(target, self.options.export_secrets);
         let mut command = Command::new("bash");
         command.args(["-e", "-c", text]).envs(&environment.variables);
         // A command that reads finds the end of its input, as with Java.
@@ -135,7 +135,7 @@ async fn syntax(method: &str, command: &str) -> CheckResult {
             let found = format!("bash does not start: {error}");
             CheckResult::bad(method, "command", found, "install bash on this machine")
         }
-        Err(_) => CheckResult::doubtful(method, "command", "bash does not end", "look at the load"),
+        Err(_) => CheckResult::doubtful(method, "command", "bash does not end", "check the load"),
     }
 }
 
@@ -157,8 +157,8 @@ fn program(method: &str, command: &str) -> Option<CheckResult> {
 /// The meaning of a comma in `shell(…)`.
 ///
 /// For Java's controllers up to 2.9 it is part of the command. Since 2.10 they read `shell(A,B)` as
-/// two commands: A if the node is to become active, B if standby. A controller never says which, so
-/// there every method with a comma fails.
+/// two commands: A if the node is to become active, B if standby. A controller never states which,
+/// so there every method with a comma fails.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum CommaRule {
     /// It is part of the command, unless the argument may be two commands: then the method fails.
@@ -243,7 +243,7 @@ struct Environment {
 impl Environment {
     /// Returns every property under Hadoop 3.4's name (`.` is `_`) and 3.5's (`-` is `_` too), and
     /// the five variables that name the target.
-    fn of(target: &FenceTarget, export_secrets: bool) -> Self {
+    fn new(target: &FenceTarget, export_secrets: bool) -> Self {
         let exported = |(key, value): &&(String, String)| {
             is_portable(key, value) && (export_secrets || !is_secret(key))
         };
@@ -420,7 +420,7 @@ mod tests {
     #[test]
     fn fc_096_properties_are_raw_and_under_both_spellings() {
         let given = target(&[("dfs.namenode.rpc-address", "${host}:8020"), ("plain", "x")]);
-        let environment = Environment::of(&given, true);
+        let environment = Environment::new(&given, true);
         assert_eq!(get(&environment, "dfs_namenode_rpc-address"), Some("${host}:8020"));
         assert_eq!(get(&environment, "dfs_namenode_rpc_address"), Some("${host}:8020"));
         assert_eq!(get(&environment, "plain"), Some("x"));
@@ -429,12 +429,12 @@ mod tests {
     #[test]
     fn fc_096_the_older_spelling_wins_a_shared_name() {
         let both = target(&[("a.b", "dot"), ("a-b", "dash")]);
-        assert_eq!(get(&Environment::of(&both, true), "a_b"), Some("dot"));
+        assert_eq!(get(&Environment::new(&both, true), "a_b"), Some("dot"));
     }
 
     #[test]
     fn fc_097_five_variables_name_the_target() {
-        let environment = Environment::of(&target(&[]), true);
+        let environment = Environment::new(&target(&[]), true);
         let shown: Vec<String> =
             environment.variables.iter().map(|(name, value)| format!("{name}={value}")).collect();
         assert_eq!(
@@ -456,16 +456,16 @@ mod tests {
         for key in secrets {
             let name = key.replace('.', "_");
             let given = target(&[(key, "s")]);
-            assert_eq!(get(&Environment::of(&given, true), &name), Some("s"));
-            assert_eq!(get(&Environment::of(&given, false), &name), None, "{key}");
+            assert_eq!(get(&Environment::new(&given, true), &name), Some("s"));
+            assert_eq!(get(&Environment::new(&given, false), &name), None, "{key}");
         }
         let given = target(&[(plain[0], "simple")]);
-        assert!(get(&Environment::of(&given, false), "hadoop_security_authentication").is_some());
+        assert!(get(&Environment::new(&given, false), "hadoop_security_authentication").is_some());
     }
 
     #[test]
     fn what_no_environment_can_hold_is_left_out() {
         let given = target(&[("a=b", "x"), ("nul", "a\0b"), ("", "x")]);
-        assert_eq!(Environment::of(&given, true).variables.len(), 5);
+        assert_eq!(Environment::new(&given, true).variables.len(), 5);
     }
 }

@@ -209,7 +209,7 @@ fn router(source: Source) -> Router {
             pages.route("/status", get(status)),
             |pages, (path, roles)| {
                 let answer = move |source| has_role(source, roles);
-                // HAProxy checks with OPTIONS unless it is told otherwise.
+                // HAProxy checks with OPTIONS unless it is configured otherwise.
                 pages.route(path, get(answer).options(answer))
             },
         ),
@@ -255,7 +255,7 @@ async fn ready(State(source): State<Source>) -> Response<Body> {
         false => None,
     };
     let readiness = match &status {
-        Some(status) => Readiness::of(status, overview.as_deref()),
+        Some(status) => Readiness::of_controller(status, overview.as_deref()),
         None => Readiness::of_observer(overview.as_deref()),
     };
     json(availability(readiness.ready), &readiness)

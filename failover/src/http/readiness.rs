@@ -16,7 +16,7 @@ impl Readiness {
     /// Returns whether a controller is ready: its session is alive, and it is in the election or
     /// out of it on purpose, as an observer's and a paused one are. A pause is no excuse where no
     /// NameNode is active.
-    pub(super) fn of(status: &ControllerStatus, overview: Option<&Overview>) -> Self {
+    pub(super) fn of_controller(status: &ControllerStatus, overview: Option<&Overview>) -> Self {
         let mut reasons = Vec::new();
         reasons.extend(session_fault(status));
         reasons.extend(absence(status));
@@ -43,7 +43,7 @@ impl Readiness {
     }
 }
 
-/// Returns what the overview says if it is certain that no NameNode is active.
+/// Returns the verdict of the overview if it is certain that no NameNode is active.
 fn outage(overview: &Overview, status: &ControllerStatus) -> Option<String> {
     let mut nameservices = overview.nameservices.iter();
     let own = nameservices.find(|one| *one.nameservice == *status.namenode.nameservice)?;
@@ -122,7 +122,7 @@ pub(super) mod tests {
     }
 
     fn reasons(status: &ControllerStatus) -> Vec<String> {
-        let readiness = Readiness::of(status, None);
+        let readiness = Readiness::of_controller(status, None);
         assert_eq!(readiness.ready, readiness.reasons.is_empty());
         readiness.reasons
     }
@@ -178,9 +178,9 @@ pub(super) mod tests {
         ns.namenodes[0].state = Some(hadoop_common::overview::NameNodeState::Standby);
         let overview = overview.judge();
         let paused = ControllerStatus { paused: true, ..standby() };
-        let readiness = Readiness::of(&paused, Some(&overview));
+        let readiness = Readiness::of_controller(&paused, Some(&overview));
         assert!(readiness.reasons[0].starts_with("No NameNode is active."), "{readiness:?}");
-        assert!(Readiness::of(&standby(), Some(&overview)).ready);
+        assert!(Readiness::of_controller(&standby(), Some(&overview)).ready);
         assert!(!Readiness::of_observer(None).ready);
     }
 

@@ -35,7 +35,8 @@ impl NameNodeProcess {
             None => return Err("its process cannot be seen from here".to_owned()),
         };
         let number = i32::try_from(process.pid).ok().and_then(Pid::from_raw);
-        let found = number.and_then(|pid| Some(Self { pid, started: Stat::of(pid)?.started }));
+        let found =
+            number.and_then(|pid| Some(Self { pid, started: Stat::of_process(pid)?.started }));
         let found = found.ok_or("it has ended")?;
         test_kill_process(found.pid).map_err(|error| format!("it cannot be stopped: {error}"))?;
         Ok(found)
@@ -72,7 +73,7 @@ impl NameNodeProcess {
     }
 
     fn stat(&self) -> Option<Stat> {
-        Stat::of(self.pid).filter(|stat| stat.started == self.started && stat.state != 'Z')
+        Stat::of_process(self.pid).filter(|stat| stat.started == self.started && stat.state != 'Z')
     }
 }
 
@@ -86,7 +87,7 @@ struct Stat {
 }
 
 impl Stat {
-    fn of(pid: Pid) -> Option<Self> {
+    fn of_process(pid: Pid) -> Option<Self> {
         Self::read(&fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_pid())).ok()?)
     }
 
@@ -110,7 +111,7 @@ mod tests {
     fn a_process_is_known_by_its_start_too() {
         let mut child = Command::new("sleep").arg("60").spawn().unwrap();
         let pid = Pid::from_child(&child);
-        let process = NameNodeProcess { pid, started: Stat::of(pid).unwrap().started };
+        let process = NameNodeProcess { pid, started: Stat::of_process(pid).unwrap().started };
         let other = NameNodeProcess { started: process.started + 1, ..process };
         assert!(process.is_running() && !process.is_stopped() && !other.is_running());
         assert!(other.signal(Signal::KILL).is_err());
@@ -128,7 +129,7 @@ mod tests {
     fn one_that_computes_is_seen_to_work() {
         let mut child = Command::new("sh").args(["-c", "while :; do :; done"]).spawn().unwrap();
         let pid = Pid::from_child(&child);
-        let process = NameNodeProcess { pid, started: Stat::of(pid).unwrap().started };
+        let process = NameNodeProcess { pid, started: Stat::of_process(pid).unwrap().started };
         // While it starts, it may wait for the disk.
         let work = || loop {
             assert!(process.is_running());

@@ -27,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The longest wait for a test that a tool asked for: it waits 5 s for a report.
 const TOOL_PATIENCE: Duration = Duration::from_secs(4);
 
-/// The pause between two tests, whoever asks: hosts may lock out those that log in all the time.
+/// The pause between two tests, even on request: hosts may lock out users that log in all the time.
 const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// The last fencing test of each other NameNode. A test does the same as `zkfc-rs check-fence`: it
@@ -38,7 +38,7 @@ pub(crate) struct FencingTests(Arc<Shared>);
 #[derive(Debug, Default)]
 struct Shared {
     latest: Mutex<BTreeMap<Text, FencingTest>>,
-    /// Notified by those who want a new test.
+    /// Notified by callers that want a new test.
     wanted: Notify,
     /// The end of the last test.
     ended: watch::Sender<Option<Instant>>,

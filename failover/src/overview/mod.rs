@@ -38,12 +38,12 @@ use crate::settings::NameserviceSettings;
 pub(crate) use fencing_checks::FencingTests;
 pub(crate) use observer::Observer;
 
-/// Who wants to see the state of a cluster.
+/// The kind of reader of the state of a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reader {
     /// Pages and metrics. They ask all the time, and wait 5 s for all answers together.
     Page,
-    /// A person at a terminal. Fencing is tested before the first look.
+    /// A person at a terminal. Fencing is tested before the first report.
     Tool,
 }
 
@@ -291,7 +291,7 @@ impl Reports for Reporter {
 
     fn tested_report(&self) -> BoxFuture<'_, ControllerReport> {
         async move {
-            // A failover suspends the tests, and nobody must wait for them then.
+            // A failover suspends the tests, and no caller must wait for them then.
             if self.controller.ongoing_failover().is_none() {
                 self.fencing.renew().await;
             }

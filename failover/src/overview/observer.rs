@@ -14,23 +14,23 @@ use super::Collector;
 use crate::rpc::Reports;
 use crate::types::locked;
 
-/// The pause between two looks at the cluster: a failover is seen this much later or longer.
+/// The pause between two polls of the cluster: a failover is seen this much later or longer.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// The number of failovers that are remembered.
 const MAX_FAILOVERS: usize = 10;
 
-/// Looks at a cluster from outside, whatever daemons it has, and changes nothing. It remembers the
-/// failovers that it saw: Java's controllers record none.
+/// A watcher of a cluster from outside, whatever daemons it has. It changes nothing, and remembers
+/// the failovers that it saw: Java's controllers record none.
 pub(crate) struct Observer {
     collector: Collector,
     latest: SharedOverview,
-    seen: Mutex<BTreeMap<Text, Seen>>,
+    seen: Mutex<BTreeMap<Text, Observations>>,
 }
 
-/// What was seen of one nameservice.
+/// The observations of one nameservice.
 #[derive(Debug, Default)]
-struct Seen {
+struct Observations {
     /// The last NameNode that was active alone, and when it was seen last.
     active: Option<(Text, u64)>,
     /// The latest first.
@@ -42,7 +42,7 @@ impl Observer {
         Arc::new(Self { collector, latest: SharedOverview::default(), seen: Mutex::default() })
     }
 
-    /// Looks at the cluster until dropped.
+    /// Polls the cluster until dropped.
     pub(crate) async fn run(&self) {
         loop {
             self.read().await;
@@ -68,7 +68,7 @@ impl Observer {
     }
 }
 
-impl Seen {
+impl Observations {
     fn note(&mut self, nameservice: &Nameservice, now_ms: u64, by: &Text) {
         let is_active = |state| state == Some(NameNodeState::Active);
         let mut actives = nameservice.namenodes.iter().filter(|node| is_active(node.state));
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn a_failover_lasts_from_the_last_sight_of_one_active_to_the_first_of_the_next() {
-        let mut seen = Seen::default();
+        let mut seen = Observations::default();
         let looks: [(u64, &[&str]); 6] = [
             (1_000, &["nn1"]),
             (3_000, &["nn1"]),

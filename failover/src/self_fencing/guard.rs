@@ -28,7 +28,7 @@ pub(super) struct Guard {
     known: Epochs,
 }
 
-/// What the answers of the JournalNodes prove.
+/// The conclusion from the answers of the JournalNodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum GuardDecision {
     /// No majority has promised another epoch.

@@ -51,8 +51,8 @@ pub(crate) trait LockHolder: Send + Sync {
 pub(crate) struct HeldLock {
     /// The session that holds it.
     pub(crate) session: Arc<dyn LockSession>,
-    /// The time at which the NameNode was told to become active. Each time it may have a new epoch, and
-    /// there is a new breadcrumb.
+    /// The time at which the NameNode was ordered to become active. Each time it may have a new
+    /// epoch, and there is a new breadcrumb.
     pub(crate) activated: Option<Instant>,
 }
 
@@ -99,7 +99,7 @@ impl Keeper {
         }
     }
 
-    /// Kills a NameNode that an earlier process has stopped: nobody else would continue it.
+    /// Kills a NameNode that an earlier process has stopped: no other process would continue it.
     pub(crate) async fn recover(&self, session: &dyn LockSession) {
         if session.ledger().is_self_fencing(&self.own).await != Ok(true) {
             return;
@@ -171,8 +171,8 @@ impl Keeper {
         }
     }
 
-    /// Reads the epochs while this controller holds the lock, and says in ZooKeeper that the NameNode
-    /// is guarded.
+    /// Reads the epochs while this controller holds the lock, and notes in ZooKeeper that the
+    /// NameNode is guarded.
     async fn renew(&mut self, lock: &HeldLock) {
         let session = lock.session.as_ref();
         let moved = timeout(PATIENCE, self.journal.moved()).await.ok().and_then(Result::ok);
@@ -245,7 +245,7 @@ impl Keeper {
 
     async fn end(&self) {
         if self.guarded.is_stopped() {
-            // Nobody would continue it.
+            // No process would continue it.
             return self.guarded.kill("this controller ends, and cannot tell whether it may serve");
         }
         if let Some(lock) = self.controller.held_lock() {
@@ -264,7 +264,7 @@ impl Keeper {
     }
 }
 
-/// Whether the NameNode says that it is not active.
+/// Whether the NameNode reports that it is not active.
 async fn stands_by(namenode: &NameNode, limit: Duration) -> bool {
     let status = namenode.get_service_status(limit).await;
     matches!(status.map(|one| one.state), Ok(ServiceState::Standby | ServiceState::Observer))

@@ -13,7 +13,7 @@
 //! other, so no proof is younger than that promise, and the old active has stopped by then. This does
 //! not depend on how long a session with ZooKeeper lives.
 //!
-//! [`Keeper`] watches the local NameNode. It says so in ZooKeeper, since a controller without one,
+//! [`Keeper`] watches the local NameNode. It notes it in ZooKeeper, since a controller without one,
 //! such as Java's, stops nothing. Without proofs it sends SIGSTOP: the NameNode could not write
 //! anyway, and answers no reader with old data. If a proof comes again, it continues. If a majority
 //! has promised another epoch, its place is taken, and it is killed.

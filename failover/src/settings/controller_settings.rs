@@ -17,7 +17,7 @@ use crate::types::{ActiveNode, NameNodeId};
 /// Everything the controller takes from its configuration.
 #[derive(Clone, Debug)]
 pub struct ControllerSettings {
-    /// The NameNode that this controller looks after.
+    /// The NameNode of this controller.
     pub local: NameNodeSettings,
     /// The name of the local NameNode's host, for lock and breadcrumb.
     pub local_host_name: String,

@@ -30,7 +30,7 @@ impl NameserviceSettings {
         for name in internal_nameservices(conf)? {
             let ids = namenode_ids(conf, &name)?;
             if ids.len() > 1 {
-                found.push(Self::of(conf, name, ids));
+                found.push(Self::read(conf, name, ids));
             }
         }
         Ok(found)
@@ -54,7 +54,7 @@ impl NameserviceSettings {
         Err(failure)
     }
 
-    fn of(conf: &Configuration, name: String, ids: Vec<String>) -> Self {
+    fn read(conf: &Configuration, name: String, ids: Vec<String>) -> Self {
         let ids: Vec<_> = ids.into_iter().map(|id| NameNodeId::new(&name, id)).collect();
         Self {
             namenodes: each(&ids, |id| namenodes::settings_of(conf, id)),

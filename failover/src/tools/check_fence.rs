@@ -18,7 +18,7 @@ pub use crate::cluster::{TargetCheck, check_fencing as check};
 
 /// Check whether fencing would work against every other NameNode.
 ///
-/// Looks at keys, login, tools and permission. Nothing is killed, and no script is run. Run it on
+/// Checks keys, login, tools and permission. Nothing is killed, and no script is run. Run it on
 /// each host of a controller, as the user of the controller.
 ///
 /// Exit status: 0 if every one can be fenced, 1 if not, 2 if there is no NameNode to check.
@@ -53,14 +53,14 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
     Ok(ToolExit::of("zkfc-rs", write_output(&text).map(|()| exit)))
 }
 
-/// Has the controller of this host test again: what it said before may not be true any more.
+/// Has the controller of this host test again: its last report may not be true any more.
 async fn notify_controller(context: &Context) {
     let Some(local) = context.local() else { return };
     let mut namenodes = context.nameservices.iter().flat_map(|settings| settings.good_namenodes());
     let own = namenodes.find(|namenode| namenode.id == local);
     if let (Some(own), Ok(calls)) = (own, context.calls()) {
         let controller = PeerController::new(rpc_target(&own.zkfc_address()), &calls);
-        // Java's does not test, and one that does not run has said nothing.
+        // Java's does not test, and one that does not run has reported nothing.
         let _ = controller.report(true, PATIENCE).await;
     }
 }

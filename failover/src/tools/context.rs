@@ -40,7 +40,7 @@ impl Context {
             };
             bail!(
                 "no nameservice of dfs.nameservices has two NameNodes in dfs.ha.namenodes.<it>: \
-                 there is nothing to look at; {}",
+                 there is nothing to check; {}",
                 conf.advice_on(&missing)
             );
         }
@@ -104,7 +104,7 @@ impl Context {
     }
 
     /// Returns `user@host`, for the requests of operators in ZooKeeper.
-    pub(super) fn who(&self) -> String {
+    pub(super) fn operator(&self) -> String {
         let user = self.conf.environment().property("user.name").unwrap_or("somebody");
         let uname = rustix::system::uname();
         format!("{user}@{}", uname.nodename().to_string_lossy())

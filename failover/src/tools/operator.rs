@@ -58,7 +58,7 @@ pub(super) async fn pause(context: &Context, options: &PauseOptions) -> anyhow::
     let settings = context.nameservice(options.nameservice.as_deref())?;
     let paused = with_ledger(settings, async |ledger| {
         let paused =
-            Pause { by: context.who(), at_ms: time::now_ms(), why: options.reason.clone() };
+            Pause { by: context.operator(), at_ms: time::now_ms(), why: options.reason.clone() };
         ledger.pause(paused.clone()).await.map(|()| paused)
     })
     .await?;
@@ -145,12 +145,12 @@ pub(super) async fn confirm_fenced(
         return Ok(ToolExit::Found);
     }
     eprintln!("{}", risk(breadcrumb, &answer));
-    if !options.yes && !asked(&namenode) {
+    if !options.yes && !is_confirmed(&namenode) {
         eprintln!("nothing was changed");
         return Ok(ToolExit::Found);
     }
     let confirmation = Confirmation {
-        by: context.who(),
+        by: context.operator(),
         at_ms: time::now_ms(),
         why: options.reason.clone(),
         namenode,
@@ -192,7 +192,7 @@ fn risk(breadcrumb: &NodeRecord, answer: &Result<ServiceStatus, String>) -> Stri
     )
 }
 
-fn asked(namenode: &NameNodeId) -> bool {
+fn is_confirmed(namenode: &NameNodeId) -> bool {
     let question = format!("Is {namenode} certainly gone?");
     confirm(&question, stdin().lock(), stderr()).unwrap_or(false)
 }

@@ -56,10 +56,10 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
 }
 
 fn exit(picture: &Picture) -> ToolExit {
-    let nobody_answers = |view: &NameserviceView| {
+    let is_unreachable = |view: &NameserviceView| {
         view.election.is_err() && view.namenodes.iter().all(|namenode| namenode.status.is_err())
     };
-    if picture.views.iter().all(nobody_answers) {
+    if picture.views.iter().all(is_unreachable) {
         ToolExit::Failed
     } else if picture.overview.nameservices.iter().any(asks_for_action) {
         ToolExit::Found
@@ -132,7 +132,7 @@ fn headline(overview: &Nameservice, style: OutputStyle) -> String {
     format!("{}: {headline}; {}\n", overview.nameservice, style.paint(Some(tone), word))
 }
 
-/// Returns what the servers say for themselves where something is missing.
+/// Returns the servers' own messages where something is missing.
 fn errors(view: &NameserviceView) -> Vec<String> {
     let mut errors: Vec<String> = view.election.as_ref().err().cloned().into_iter().collect();
     for namenode in &view.namenodes {
@@ -151,7 +151,7 @@ fn errors(view: &NameserviceView) -> Vec<String> {
     errors
 }
 
-fn namenode_row(view: &NameserviceView, namenode: &NameNodeView, of: &NameNode) -> [Cell; 8] {
+fn namenode_row(view: &NameserviceView, namenode: &NameNodeView, overview: &NameNode) -> [Cell; 8] {
     let holder = view.election.as_ref().ok().and_then(ElectionView::holder);
     let holds = holder.is_some_and(|holder| holder.id == namenode.id);
     let state = match &namenode.status {
@@ -169,7 +169,7 @@ fn namenode_row(view: &NameserviceView, namenode: &NameNodeView, of: &NameNode) 
         Cell::state(namenode.state_word(), state),
         either(namenode.health.is_ok(), "healthy", "UNHEALTHY"),
         Cell::state(shown(namenode.ready_word()), (!is_ready).then_some(Tone::Warning)),
-        shown(of.lag_txns).into(),
+        shown(overview.lag_txns).into(),
         either(namenode.controller.is_ok(), "listens", "UNREACHABLE"),
         if holds { "holds it" } else { "" }.into(),
     ]

@@ -63,7 +63,7 @@ impl PeerLogin {
             let mut login = log_in(conf, peer).await;
             let is_open = login.is_open();
             debug!(peer = %peer.id, is_open, "logged in ahead of a failover");
-            // If it failed, the fencing test says why, and a failover tries again.
+            // If it failed, the fencing test reports why, and a failover tries again.
             let has_failed = !is_open || {
                 *locked(&self.open) = Some(login);
                 while self.is_open() && is_needed() && began.elapsed() < LONGEST_AGE {
@@ -150,8 +150,8 @@ impl Peer {
     }
 }
 
-/// Logs in beside another attempt. `None` if that fails, unless nobody can log in: some hosts allow
-/// one login at a time.
+/// Logs in beside another attempt. `None` if that fails, unless the host is unreachable: some hosts
+/// allow one login at a time.
 async fn begin_again(fencer: &Fencer, target: &FenceTarget) -> Option<PreparedLogin> {
     let mut login = fencer.begin(target).await;
     (login.is_open() || login.is_unreachable()).then_some(login)

@@ -349,8 +349,8 @@ impl Ledger for ZooKeeperLedger {
 }
 
 /// Whether the confirmation belongs to the node that has deleted it with this result. If the answer
-/// was lost, nobody else may know of it any more. It is no danger if it exists still: it holds for
-/// one breadcrumb, and whoever uses it replaces that.
+/// was lost, no other may know of it any more. It is no danger if it exists still: it holds for
+/// one breadcrumb, and the node that uses it replaces that.
 fn is_taken(deleted: Result<(), LockError>) -> Result<bool, LockError> {
     match deleted {
         Ok(()) | Err(LockError::ConnectionLoss | LockError::SessionExpired) => Ok(true),

@@ -7,7 +7,7 @@ use crate::types::{NameNodeId, ServiceState};
 /// The time between two questions whether the other NameNode is still active.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// What follows an outage of ZooKeeper. The lock may be free although its NameNode is active and well:
+/// The end of an outage of ZooKeeper. The lock may be free although its NameNode is active and well:
 /// that one's controller comes back a moment later. So this one leaves it the lock for as long as a
 /// session lives.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

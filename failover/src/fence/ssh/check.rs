@@ -55,7 +55,7 @@ impl Check {
 
     pub(super) fn hangs(&mut self, limit: Duration) {
         let found = format!("commands do not end within {} ms", limit.as_millis());
-        self.bad("target", &found, "look at the load and the login scripts of the target");
+        self.bad("target", &found, "check the load and the login scripts of the target");
     }
 
     /// Checks the tools, and the permission to kill the owner of the port.

@@ -275,8 +275,8 @@ impl ControlDir {
         Ok(made)
     }
 
-    /// Deletes what killed processes of this user have left: folders with a socket at which nobody
-    /// listens.
+    /// Deletes what killed processes of this user have left: folders with a socket at which no
+    /// process listens.
     pub(in crate::fence) async fn delete_abandoned(run_dir: &Path) {
         let Ok(entries) = fs::read_dir(run_dir) else { return };
         for entry in entries.flatten() {

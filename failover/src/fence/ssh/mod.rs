@@ -27,9 +27,9 @@ pub(super) use control_master::ControlDir;
 
 /// The time for an open login to fence a host that new ones cannot reach. It is dead then, unless a
 /// firewall lets only open connections through.
-const LAST_WORD: Duration = Duration::from_secs(3);
+const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
-/// What ssh says if nothing comes back from the host.
+/// The messages of ssh if nothing comes back from the host.
 const UNREACHABLE: [&str; 3] = ["No route to host", "Network is unreachable", "Host is down"];
 
 /// The method `sshfence`.
@@ -103,7 +103,7 @@ impl SshMethod<'_> {
                 // A host can refuse new logins and still serve an old one.
                 refused @ Outcome::NotFenced(_) => {
                     let patience =
-                        if is_unreachable { LAST_WORD } else { self.options.connect_timeout };
+                        if is_unreachable { GRACE_PERIOD } else { self.options.connect_timeout };
                     match timeout_at(begun + patience, by_ready).await {
                         Ok(fenced @ Outcome::Fenced(_)) => fenced,
                         _ => refused,

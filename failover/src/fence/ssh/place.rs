@@ -62,7 +62,7 @@ impl<'a> Place<'a> {
     }
 }
 
-/// Whether the address says more than the host. That of a link (`fe80::1%eth0`) says less.
+/// Whether the address is more exact than the host. That of a link (`fe80::1%eth0`) is less so.
 fn is_other(host: &str, address: SocketAddr) -> bool {
     let is_of_link = matches!(address, SocketAddr::V6(address) if address.scope_id() != 0);
     !is_of_link && host != address.ip().to_string()

@@ -20,8 +20,8 @@ use super::{Fault, FaultKind, NameNode, ServiceStatus};
 use crate::settings::timing;
 use crate::types::{Health, ServiceState};
 
-/// A NameNode is asked for its state this often between two looks. One that hangs does so at any time:
-/// the limit of the call that shows it must begin soon after.
+/// A NameNode is asked for its state this often between two checks. One that hangs does so at any
+/// time: the limit of the call that shows it must begin soon after.
 const PARTS_OF_PAUSE: u32 = 10;
 
 /// The maximum number of reports that wait for the controller. It reads them at once; if it ever
@@ -72,7 +72,7 @@ impl HealthMonitor {
         (monitor, receiver)
     }
 
-    /// Also looks at the process that listens at this address of this host: a NameNode that answers
+    /// Also watches the process that listens at this address of this host: a NameNode that answers
     /// nothing and does nothing is not waited for.
     #[must_use]
     pub fn beside(self, process: HostPort) -> Self {
@@ -115,11 +115,11 @@ impl HealthMonitor {
             if let Some(ended) = self.wait(left.min(pause / PARTS_OF_PAUSE)).await {
                 return Some(ended);
             }
-            // The look that follows asks for the state itself.
+            // The check that follows asks for the state itself.
             if Instant::now() >= until || self.reports.is_closed() {
                 return None;
             }
-            // A NameNode without a connection failed the last look; the next one may come later.
+            // A NameNode without a connection failed the last check; the next one may come later.
             if self.namenode.peer().await.is_some()
                 && let Err(fault) = self.sign_of_life().await
             {

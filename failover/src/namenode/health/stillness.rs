@@ -9,8 +9,8 @@ use crate::namenode::NameNodeProcess;
 /// The time after which a NameNode that does nothing at all is dead.
 const STILL_FOR: Duration = Duration::from_secs(8);
 
-/// The time between two looks at its process. A longer one proves nothing: this process may have stood
-/// still, too.
+/// The time between two samples of its process. A longer one proves nothing: this process may have
+/// stood still, too.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Completes if the local NameNode has done nothing for some time: no thread used a processor or

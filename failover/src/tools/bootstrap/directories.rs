@@ -12,7 +12,7 @@ use url::Url;
 
 pub(super) const DIRECTORY_KEYS: [&str; 2] = ["dfs.namenode.name.dir", "dfs.namenode.edits.dir"];
 
-/// What an upgrade, a rollback or an import leaves beside `current`. The NameNode sorts that out.
+/// The folders that an upgrade, a rollback or an import leaves. The NameNode handles them.
 const TRANSITIONS: [&str; 6] = [
     "previous",
     "previous.tmp",
@@ -26,7 +26,7 @@ const TRANSITIONS: [&str; 6] = [
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Content {
     Nothing,
-    /// What an interrupted `-format` or `-bootstrapStandby` leaves.
+    /// The files of an interrupted `-format` or `-bootstrapStandby`.
     Beginning,
     /// This file, which may be data, and nothing that a NameNode starts from.
     Remains(PathBuf),

@@ -12,23 +12,21 @@ const AREA: &str = "fencing";
 
 /// Returns one finding for a NameNode that may have to be fenced from here; `check-fence` has the
 /// details.
-pub(super) fn check_fencing(check_fencing: &TargetCheck) -> Finding {
-    let rows = match &check_fencing.rows {
+pub(super) fn check_fencing(check: &TargetCheck) -> Finding {
+    let rows = match &check.rows {
         Ok(rows) => rows,
         Err(why) => {
-            return Finding::bad(AREA, &check_fencing.id, why, "correct dfs.ha.fencing.methods");
+            return Finding::bad(AREA, &check.id, why, "correct dfs.ha.fencing.methods");
         }
     };
     // The first of the worst rows: later ones follow from it.
     let worst = rows.iter().map(|row| row.state).max();
     match rows.iter().find(|row| Some(row.state) == worst) {
-        Some(row) if !check_fencing.works() => {
-            Finding::bad(AREA, &check_fencing.id, found(row), remedy(row))
-        }
+        Some(row) if !check.works() => Finding::bad(AREA, &check.id, found(row), remedy(row)),
         Some(row) if row.state != CheckState::Good => {
-            Finding::doubtful(AREA, &check_fencing.id, found(row), remedy(row))
+            Finding::doubtful(AREA, &check.id, found(row), remedy(row))
         }
-        _ => Finding::good(AREA, &check_fencing.id, "login, tools and permission are there"),
+        _ => Finding::good(AREA, &check.id, "login, tools and permission are there"),
     }
 }
 
@@ -55,7 +53,7 @@ pub(super) fn check_self_fencing(overview: &Nameservice) -> Option<Finding> {
             format!("its controller cannot stop it: {why}"),
             "run both as the same user, in the same process namespace; else an operator has to act",
         ),
-        _ => Finding::unknown(AREA, subject, "its controller does not say that it stops it"),
+        _ => Finding::unknown(AREA, subject, "its controller does not report that it stops it"),
     })
 }
 

@@ -44,7 +44,7 @@ fn check_nodes(name: &str, login: Result<(), &String>, nodes: &[JournalNode]) ->
 }
 
 fn check_node(node: &JournalNode, newest: Option<u64>) -> Finding {
-    let why = || node.reason.as_deref().unwrap_or("it does not say why").to_owned();
+    let why = || node.reason.as_deref().unwrap_or("it reports no reason").to_owned();
     let doubtful = |found: String, remedy| Finding::doubtful(AREA, &node.address, found, remedy);
     match (node.state, node.promised_epoch) {
         (None | Some(JournalNodeState::Unreachable), _) => {

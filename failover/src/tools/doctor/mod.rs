@@ -33,7 +33,7 @@ pub use hadoop_common::tools::finding::{Finding, Verdict};
 /// Run it on each host of a controller, as the user of the controller. Nothing is changed.
 ///
 /// Exit status: 0 if nothing is bad, 1 if something is, 2 if the configuration names nothing to
-/// look at.
+/// check.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Example:

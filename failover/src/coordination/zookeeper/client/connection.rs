@@ -58,7 +58,7 @@ pub(in crate::coordination::zookeeper) struct Connection {
 pub(super) struct ServerMessage {
     /// The number of the request.
     pub(super) xid: i32,
-    /// The last transaction that the server had seen; 0 or less if it does not say.
+    /// The last transaction that the server had seen; 0 or less if it is not reported.
     pub(super) zxid: i64,
     pub(super) error: i32,
     pub(super) fields: Fields,

@@ -326,11 +326,12 @@ impl Watches {
     /// `zxid`.
     pub(super) fn request(&mut self, zxid: i64) -> Option<Record> {
         self.0.retain(|_, watched| watched.waiting.iter().any(|waiting| !waiting.is_closed()));
-        let of = |exists| {
-            let some = self.0.iter().filter(move |(_, watched)| watched.exists == exists);
-            some.map(|(path, _)| path.as_str()).collect::<Vec<_>>()
+        let paths = |exists| {
+            let selected = self.0.iter().filter(move |(_, watched)| watched.exists == exists);
+            selected.map(|(path, _)| path.as_str()).collect::<Vec<_>>()
         };
-        let record = Record::default().long(zxid).texts(&of(true)).texts(&of(false)).texts(&[]);
+        let record =
+            Record::default().long(zxid).texts(&paths(true)).texts(&paths(false)).texts(&[]);
         (!self.0.is_empty()).then_some(record)
     }
 }
