@@ -20,6 +20,8 @@ pub(super) struct Recorder {
     pub(super) timelines: Vec<Timeline>,
     /// The first sign of a possible failover.
     sign: Option<(Time, String)>,
+    /// The NameNode that stepped down for a planned failover. It leaves no breadcrumb.
+    ceded: Option<NameNodeId>,
     running: Option<Running>,
     /// Whether it has left the election since the last failover began.
     has_left: bool,
@@ -46,6 +48,7 @@ impl Recorder {
             counters,
             timelines: Vec::new(),
             sign: None,
+            ceded: None,
             running: None,
             has_left: false,
         }
@@ -102,7 +105,11 @@ impl Recorder {
                 self.has_left = true;
             }
             // A request that was refused explains nothing that happens later.
-            Reason::FailoverEnded(Err(_)) if self.running.is_none() => self.sign = None,
+            Reason::FailoverEnded(Err(_)) if self.running.is_none() => {
+                (self.sign, self.ceded) = (None, None);
+            }
+            Reason::ActiveCeded(active) => self.ceded = Some(active.clone()),
+            Reason::FailoverEnded(_) => self.ceded = None,
             Reason::LockTaken | Reason::LockOurs => self.begin(now, reason),
             // It found its own lock again, and no activation follows.
             Reason::IdleWhilePaused => {
@@ -169,7 +176,7 @@ impl Recorder {
         let part = |from: Option<Time>, to: Option<Time>| Some(millis(from?, to.unwrap_or(now)));
         let record = FailoverRecord {
             at_ms: unix_time_ms,
-            from: running.from,
+            from: running.from.or(self.ceded.take()),
             to: self.own.clone(),
             why: running.why,
             outcome,
@@ -387,6 +394,21 @@ mod tests {
         let activated = Reason::Activated { took: Duration::ZERO };
         let planned = [(0, Reason::LockTaken), (5, Reason::IdleWhilePaused), (9, activated)];
         assert_eq!(timelines_of(&planned).len(), 1);
+    }
+
+    #[test]
+    fn a_planned_failover_names_the_namenode_that_stepped_down() {
+        let activated = Reason::Activated { took: Duration::ZERO };
+        let timelines = timelines_of(&[
+            (0, Reason::ActiveCeded(nn2().id)),
+            (5, Reason::LockTaken),
+            (9, activated.clone()),
+            (9, Reason::FailoverEnded(Ok(()))),
+            (100, Reason::LockTaken),
+            (109, activated),
+        ]);
+        let from: Vec<_> = timelines.into_iter().map(|timeline| timeline.record.from).collect();
+        assert_eq!(from, [Some(nn2().id), None]);
     }
 
     #[test]
