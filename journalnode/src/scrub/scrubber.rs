@@ -420,12 +420,12 @@ impl Scrubber {
                 let _ = events.send(totals.progress(of)).await;
                 next_report = Instant::now() + REPORT_INTERVAL;
             }
-            let before = journal.scrub_metrics().bytes_checked();
             let mut known = self.known_of(journal).await;
+            // No other check adds to this counter while `known` is held.
+            let before = journal.scrub_metrics().bytes_checked();
             let finding = self.scrub_segment(journal, &mut known, segment, pace).await;
-            drop(known);
-            // No other check adds to this counter while the segment is held.
             totals.add(&finding, journal.scrub_metrics().bytes_checked() - before);
+            drop(known);
             if matches!(finding, Finding::Damaged { .. } | Finding::Unknown(_)) {
                 let found = ScrubEvent::Found(journal.id().clone(), segment, finding);
                 let _ = events.send(found).await;
