@@ -66,7 +66,7 @@ impl SegmentStream {
                 continue;
             }
             let piece = timeout(self.read_timeout, body.frame()).await;
-            match piece.map_err(|_| self.silent())? {
+            match piece.map_err(|_| timed_out(self.read_timeout))? {
                 None => return taken.at_end(&decoder),
                 Some(Err(error)) => return Err(SegmentReadError::Http(error.to_string())),
                 Some(Ok(frame)) => decoder.feed(&frame.into_data().unwrap_or_default()),
@@ -79,7 +79,7 @@ impl SegmentStream {
         let uri: Uri = url.parse().map_err(|_| SegmentReadError::Http(format!("bad url {url}")))?;
         let answer = timeout(self.open_timeout, self.client.get(uri)).await;
         let response = answer
-            .map_err(|_| self.silent())?
+            .map_err(|_| timed_out(self.open_timeout))?
             .map_err(|error| SegmentReadError::Http(error.to_string()))?;
         if response.status() != StatusCode::OK {
             return Err(SegmentReadError::Status(response.status().as_u16()));
@@ -95,10 +95,10 @@ impl SegmentStream {
             || taken.ops.len() >= self.max_txns
             || taken.bytes > self.max_bytes
     }
+}
 
-    fn silent(&self) -> SegmentReadError {
-        SegmentReadError::Http(format!("no answer within {:?}", self.read_timeout))
-    }
+fn timed_out(limit: Duration) -> SegmentReadError {
+    SegmentReadError::Http(format!("no answer within {limit:?}"))
 }
 
 impl Taken {
