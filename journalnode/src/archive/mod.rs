@@ -30,5 +30,6 @@ mod tests;
 mod timeline;
 
 pub(crate) use archiver::{Archiver, ArchiverOptions, Progress};
+pub(crate) use operation::Change;
 pub(crate) use restorer::{Disappearance, Restored, Restorer, Target};
 pub(crate) use store::Store;

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use hadoop_common::conf::{Configuration, Environment, GenericOptions, TimeUnit};
+use hadoop_common::conf::{Configuration, TimeUnit};
 use hadoop_common::logging::LogFormat;
 use hadoop_common::prometheus::Exposition;
 use hadoop_common::tools::time::{ago, now_ms};
@@ -20,8 +20,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep_until, timeout};
 use tracing::{info, warn};
 
-use super::block_on;
 use super::status::{Quorum, quorums};
+use super::{block_on, failed, load_conf};
 use crate::archive::{Archiver, ArchiverOptions, Progress, Restorer, Store};
 use crate::logging::LogLevels;
 
@@ -94,7 +94,7 @@ pub fn run(options: &Options) -> ToolExit {
         }
         Ok(ToolExit::Clean)
     });
-    ended.unwrap_or_else(|error| ToolExit::failed("journalnode", format_args!("{error:#}")))
+    ended.unwrap_or_else(failed)
 }
 
 impl Options {
@@ -103,7 +103,7 @@ impl Options {
         if self.verify {
             return verify(&store).await;
         }
-        let conf = self.conf()?;
+        let conf = load_conf(&self.generic, "archive")?;
         let keep = self.keep.as_ref().map(|keep| keep_time(&conf, keep)).transpose()?;
         let quorum = chosen(quorums(&conf)?, self.journal.as_deref())?;
         let options = ArchiverOptions { keep, is_once: self.once };
@@ -169,16 +169,6 @@ impl Options {
             })?;
         }
         done
-    }
-
-    fn conf(&self) -> Result<Configuration> {
-        let generic = GenericOptions::parse(self.generic.iter().cloned())?;
-        if let Some(argument) = generic.remaining.first() {
-            bail!("unknown argument {argument:?}; see journalnode archive --help");
-        }
-        let conf = generic.load(Environment::of_process())?;
-        conf.warnings().iter().for_each(|warning| eprintln!("journalnode: {warning}"));
-        Ok(conf)
     }
 }
 

@@ -8,8 +8,8 @@ use hadoop_common::tools::terminal::line;
 use hadoop_common::tools::time::{parse_utc, utc};
 use hadoop_common::tools::{ToolExit, report};
 
-use super::block_on;
-use crate::archive::{Disappearance, Restored, Restorer, Store, Target};
+use super::{block_on, failed};
+use crate::archive::{Change, Disappearance, Restored, Restorer, Store, Target};
 use crate::types::TxId;
 
 /// Make a NameNode's directory of any moment from an archive.
@@ -59,8 +59,7 @@ pub struct Options {
 
 /// Does what was asked and prints to standard output.
 pub fn run(options: &Options) -> ToolExit {
-    let done = block_on(options.run());
-    done.unwrap_or_else(|error| ToolExit::failed("journalnode", format_args!("{error:#}")))
+    block_on(options.run()).unwrap_or_else(failed)
 }
 
 impl Options {
@@ -128,7 +127,7 @@ async fn show_changes(restorer: &Restorer, path: &str) -> Result<ToolExit> {
         print!("{}", line(format_args!("timeline {timeline}, transaction {txid}, {at}: {change}")));
     }
     let is_content = plain.ends_with("/*");
-    let Some(Disappearance { timeline, txid, .. }) = changes.last() else {
+    let Some(Disappearance { timeline, txid, change, .. }) = changes.last() else {
         println!("nothing in the archive made {path} disappear");
         if !is_content {
             println!("--deleted '{plain}/*' shows what was deleted in it");
@@ -145,9 +144,9 @@ async fn show_changes(restorer: &Restorer, path: &str) -> Result<ToolExit> {
         "--to-txid {} --timeline {timeline} restores the moment before the last one",
         txid.previous()
     );
-    println!(
-        "--without {txid} --timeline {timeline} keeps what was done later, if it is a deletion"
-    );
+    if matches!(change, Change::Deleted(_)) {
+        println!("--without {txid} --timeline {timeline} keeps what was done later");
+    }
     Ok(ToolExit::Clean)
 }
 
