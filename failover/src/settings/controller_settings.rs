@@ -45,8 +45,6 @@ pub struct ControllerSettings {
     pub format_ancestor_acls: bool,
     /// The configuration as the local NameNode sees it.
     pub conf: Configuration,
-    /// The configuration in the files.
-    files: Configuration,
 }
 
 impl ControllerSettings {
@@ -81,7 +79,6 @@ impl ControllerSettings {
             exit_without_zookeeper: promoted.boolean_or(keys::EXIT_WITHOUT_ZOOKEEPER, false)?,
             format_ancestor_acls: promoted.boolean_or(keys::FORMAT_ANCESTOR_ACLS, false)?,
             conf: promoted,
-            files: conf.clone(),
             local,
         })
     }
@@ -164,7 +161,7 @@ impl ControllerSettings {
         // The methods get the port as it is written; a call to port 0 fails.
         let port = u16::try_from(node.port).unwrap_or(0);
         let address = HostPort { host: node.hostname.clone(), port };
-        namenodes::settings_at(&self.files, &node.id, address)
+        namenodes::settings_at(self.conf.base(), &node.id, address)
     }
 
     /// Whether a name belongs to the host of the local NameNode. Resolving blocks.

@@ -228,7 +228,7 @@ const OF_CONTROLLERS: [&str; 5] =
 /// Returns the configuration of one NameNode: its own values under the plain keys
 /// (`NameNode.initializeGenericKeys`).
 pub(super) fn promoted(conf: &Configuration, id: &NameNodeId) -> Result<Configuration, ConfError> {
-    let mut own = conf.clone();
+    let mut own = conf.derive();
     own.set(keys::NAMESERVICE_ID, &id.nameservice, SOURCE);
     own.set(keys::NAMENODE_ID, &id.namenode, SOURCE);
     for key in OF_NAMENODES {

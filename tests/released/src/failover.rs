@@ -213,3 +213,8 @@ mod types {
     methods!(ActiveNode: decode, encode);
     methods!(ServiceState: from_wire);
 }
+
+/// A private field would forbid this.
+fn change(settings: ::failover::settings::ControllerSettings) -> impl Sized {
+    ::failover::settings::ControllerSettings { exit_without_zookeeper: true, ..settings }
+}

@@ -28,6 +28,7 @@ pub struct Configuration {
     warnings: Vec<Warning>,
     /// Shared with all copies.
     pub(super) noted: Arc<Mutex<Noted>>,
+    base: Option<Arc<Configuration>>,
 }
 
 #[derive(Debug, Clone)]
@@ -57,6 +58,16 @@ impl Configuration {
     /// A configuration without even the built-in defaults.
     pub fn empty(environment: Environment) -> Configuration {
         Configuration { environment, ..Configuration::default() }
+    }
+
+    /// A copy to be changed, which keeps this one as its [`Configuration::base`].
+    pub fn derive(&self) -> Configuration {
+        Configuration { base: Some(Arc::new(self.clone())), ..self.clone() }
+    }
+
+    /// The configuration from which this one was derived; else this one.
+    pub fn base(&self) -> &Configuration {
+        self.base.as_deref().unwrap_or(self)
     }
 
     /// Names the directory in which [`Configuration::add_resource`] and includes are looked for.
