@@ -2,8 +2,8 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hadoop_common::conf::{HostPort, QuorumJournalUri};
-use hadoop_common::journal_nodes;
+use hadoop_common::conf::HostPort;
+use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_proto::Required;
 use hadoop_proto::hdfs::{NamespaceInfoProto, VersionRequestProto, VersionResponseProto};
 use hadoop_proto::qjournal::{
@@ -27,7 +27,7 @@ const ROUNDS: usize = 3;
 
 /// The JournalNodes of a shared journal, used to cut off its writer.
 pub(crate) struct JournalQuorum {
-    uri: QuorumJournalUri,
+    uri: SharedJournal,
     options: CallOptions,
     clients: Vec<BoundedClient>,
     journal: JournalIdProto,
@@ -36,19 +36,19 @@ pub(crate) struct JournalQuorum {
 
 impl JournalQuorum {
     /// Creates the clients without sending anything.
-    pub(crate) fn new(uri: &QuorumJournalUri, nameservice: &str, options: &CallOptions) -> Self {
+    pub(crate) fn new(uri: &SharedJournal, nameservice: &str, options: &CallOptions) -> Self {
         Self {
             uri: uri.clone(),
             options: options.clone().without_retries().for_journalnodes(),
             clients: Vec::new(),
-            journal: JournalIdProto { identifier: uri.journal_id.clone() },
+            journal: JournalIdProto { identifier: uri.written.journal_id.clone() },
             nameservice: nameservice.to_owned(),
         }
     }
 
     /// Returns the journal with clients for its present nodes; `None` if they are those that it has.
     pub(crate) async fn moved(&self) -> Result<Option<Self>, String> {
-        let uri = journal_nodes::resolve_apart(&self.uri).await.map_err(|why| why.to_string())?;
+        let uri = self.uri.resolve_apart().await.map_err(|why| why.to_string())?;
         let targets: Vec<_> = uri.journal_nodes.iter().map(rpc_target).collect();
         if self.clients.iter().map(BoundedClient::target).eq(&targets) {
             return Ok(None);

@@ -18,6 +18,7 @@ use hadoop_cluster::journal::{Caller, JournalReader};
 use hadoop_cluster::web::{Credentials, KerberosLogin};
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::shared_journal;
+use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::overview::{
     ControllerReport, Nameservice, OngoingFailover, Overview, Phases, Response, SharedOverview,
     Sources, Text, ZooKeeper,
@@ -123,7 +124,8 @@ impl Collector {
             let journal = shared_journal(conf, Some(&settings.name)).ok().flatten();
             let caller = (Caller::NameNode, calls.to_journalnodes.clone());
             let journal = journal
-                .map(|uri| JournalReader::new(&uri, &settings.name, caller, credentials, patience));
+                .map(|uri| SharedJournal::new(conf, uri))
+                .map(|it| JournalReader::new(it, &settings.name, caller, credentials, patience));
             let namenodes = settings.good_namenodes();
             let namenodes =
                 namenodes.map(|one| NameNodeClient::new(one, (&calls, credentials), reader));

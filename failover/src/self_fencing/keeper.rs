@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use hadoop_common::conf::QuorumJournalUri;
+use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::client::Target;
 use rustix::process::Signal;
 use tokio::sync::watch;
@@ -88,9 +89,10 @@ impl Keeper {
         let options = CallOptions { max_idle: RENEWAL * 6, ..options.clone().without_retries() };
         let address = &settings.local.service_address;
         let target = Target::new(address.host.clone(), address.port);
+        let journal = SharedJournal::new(&settings.conf, journal.clone());
         Self {
             namenode: Arc::new(NameNode::new(own.id.clone(), target, &options)),
-            journal: JournalQuorum::new(journal, &own.id.nameservice, &options),
+            journal: JournalQuorum::new(&journal, &own.id.nameservice, &options),
             settings,
             own,
             controller,

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::nameservices::{internal_nameservices, namenode_ids, shared_journal};
 use hadoop_common::conf::{ConfError, Configuration, QuorumJournalUri, TimeUnit};
-use hadoop_common::journal_nodes;
+use hadoop_common::journal_nodes::SharedJournal;
 
 use super::{NameNodeSettings, StartFailure, ZooKeeperSettings, keys, namenodes, zookeeper};
 use crate::types::NameNodeId;
@@ -125,7 +125,7 @@ pub(super) fn settings(
     match shared_journal(conf, Some(nameservice)) {
         Ok(Some(journal)) => {
             // If one name stands for all JournalNodes, their number is learned while all are there.
-            let _ = journal_nodes::resolve(&journal);
+            let _ = SharedJournal::new(conf, journal.clone()).resolve();
             Ok(Some(EvidenceSettings { silent_for, journal }))
         }
         Ok(None) => {

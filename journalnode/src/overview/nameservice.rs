@@ -11,6 +11,7 @@ use hadoop_common::conf::nameservices::{
     namenode_web_servers, shared_journal,
 };
 use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::overview::{NameNode, NameNodeState, Nameservice, Overview, Sources};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::JsonProto;
@@ -58,7 +59,8 @@ impl NameserviceClient {
             Self {
                 namenodes: of_name.map(namenode).collect(),
                 journal: journal
-                    .map(|uri| JournalReader::new(&uri, &name, caller, credentials, PATIENCE)),
+                    .map(|uri| SharedJournal::new(conf, uri))
+                    .map(|it| JournalReader::new(it, &name, caller, credentials, PATIENCE)),
                 name,
             }
         };

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::{SharedEditsError, shared_journal};
+use hadoop_common::journal_nodes::SharedJournal;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
@@ -54,7 +55,8 @@ impl Membership {
     /// Whether another lookup may find other nodes.
     pub(super) fn can_change(&self) -> bool {
         let written = shared_journal(&self.conf, self.nameservice.as_deref()).ok().flatten();
-        written.is_some_and(|uri| uri.has_group_names() && uri.journal_id == self.id.as_str())
+        let own = written.filter(|uri| uri.journal_id == self.id.as_str());
+        own.is_some_and(|uri| SharedJournal::new(&self.conf, uri).has_group_names)
     }
 
     /// Whether the nodes are others than those that were found last.

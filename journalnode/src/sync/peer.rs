@@ -5,7 +5,7 @@ use std::time::Duration;
 use hadoop_cluster::journal::{Caller, JournalNodeClient};
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::{SharedEditsError, shared_journal};
-use hadoop_common::journal_nodes;
+use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use hadoop_ipc::net::resolve;
 use tracing::{info, warn};
@@ -169,7 +169,8 @@ impl QuorumMembers {
         if written.journal_id != journal {
             return Ok(None);
         }
-        let uri = journal_nodes::resolve_apart(&written).await?;
+        let written = SharedJournal::new(conf, written);
+        let uri = written.resolve_apart().await?;
         let mut others = Vec::new();
         for node in &uri.journal_nodes {
             let target = Target::new(node.host.clone(), node.port);
@@ -178,7 +179,7 @@ impl QuorumMembers {
             }
         }
         // A name server may leave this node out while it starts.
-        let least = if written.has_group_names() { others.len() + 1 } else { 0 };
+        let least = if written.has_group_names { others.len() + 1 } else { 0 };
         Ok(Some(Self { nodes: uri.journal_nodes.len().max(least), others }))
     }
 }

@@ -13,36 +13,51 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use tokio::task::spawn_blocking;
 use tracing::warn;
 
-use crate::conf::nameservices::SharedEditsError;
-use crate::conf::{HostPort, QuorumJournalUri};
+use crate::conf::nameservices::{GROUP_NAMES, SharedEditsError};
+use crate::conf::{Configuration, HostPort, QuorumJournalUri};
 use crate::security::{HostNames, SystemHostNames};
 
-/// Returns the address with every JournalNode by its own name. Looks them up each time if one name
-/// stands for all; fails if that name has no address and never had one. Blocks.
-pub fn resolve(journal: &QuorumJournalUri) -> Result<QuorumJournalUri, SharedEditsError> {
-    static NAMES: LazyLock<SystemHostNames> = LazyLock::new(SystemHostNames::new);
-    static KNOWN: Mutex<Known> = Mutex::new(Known(BTreeMap::new()));
-    resolve_with(journal, &*NAMES, &KNOWN)
+/// The address of a journal, with the meaning of its names.
+#[derive(Clone, Debug)]
+pub struct SharedJournal {
+    /// The address in the configuration.
+    pub written: QuorumJournalUri,
+    /// Whether each name may stand for several JournalNodes.
+    pub has_group_names: bool,
 }
 
-/// The same for a caller that must not block.
-pub async fn resolve_apart(
-    journal: &QuorumJournalUri,
-) -> Result<QuorumJournalUri, SharedEditsError> {
-    if !journal.has_group_names {
-        return Ok(journal.clone());
+impl SharedJournal {
+    /// Takes an address that [`shared_journal`](crate::conf::nameservices::shared_journal) returned.
+    pub fn new(conf: &Configuration, written: QuorumJournalUri) -> Self {
+        Self { written, has_group_names: conf.boolean(GROUP_NAMES).unwrap_or_default() }
     }
-    let owned = journal.clone();
-    let resolved = spawn_blocking(move || resolve(&owned)).await;
-    resolved.unwrap_or_else(|_| Err(SharedEditsError::NoAddress { name: journal.to_string() }))
+
+    /// Returns the address with every JournalNode by its own name. Looks them up each time if one
+    /// name stands for all; fails if that name has no address and never had one. Blocks.
+    pub fn resolve(&self) -> Result<QuorumJournalUri, SharedEditsError> {
+        static NAMES: LazyLock<SystemHostNames> = LazyLock::new(SystemHostNames::new);
+        static KNOWN: Mutex<Known> = Mutex::new(Known(BTreeMap::new()));
+        resolve_with(self, &*NAMES, &KNOWN)
+    }
+
+    /// The same for a caller that must not block.
+    pub async fn resolve_apart(&self) -> Result<QuorumJournalUri, SharedEditsError> {
+        if !self.has_group_names {
+            return Ok(self.written.clone());
+        }
+        let owned = self.clone();
+        let resolved = spawn_blocking(move || owned.resolve()).await;
+        resolved
+            .unwrap_or_else(|_| Err(SharedEditsError::NoAddress { name: self.written.to_string() }))
+    }
 }
 
 fn resolve_with(
-    journal: &QuorumJournalUri,
+    SharedJournal { written: journal, has_group_names }: &SharedJournal,
     names: &dyn HostNames,
     known: &Mutex<Known>,
 ) -> Result<QuorumJournalUri, SharedEditsError> {
-    if !journal.has_group_names {
+    if !has_group_names {
         return Ok(journal.clone());
     }
     let mut nodes = BTreeMap::new();
@@ -56,7 +71,7 @@ fn resolve_with(
         nodes.extend(members.into_iter().map(|node| (node.to_string(), node)));
     }
     let journal_nodes = nodes.into_values().collect();
-    Ok(QuorumJournalUri { journal_nodes, has_group_names: false, ..journal.clone() })
+    Ok(QuorumJournalUri { journal_nodes, ..journal.clone() })
 }
 
 /// Returns the nodes behind a name, each by the name of its address: tickets and certificates are
@@ -137,11 +152,11 @@ mod tests {
     const THREE: [(&str, &str); 3] =
         [("10.0.0.3", "jn3"), ("10.0.0.1", "jn1"), ("10.0.0.2", "jn2")];
 
-    fn written(is_on: &str) -> QuorumJournalUri {
+    fn written(is_on: &str) -> SharedJournal {
         let mut conf = Configuration::empty(Environment::empty());
         conf.set("dfs.namenode.shared.edits.dir", "qjournal://all:18485/j", "test");
         conf.set("dfs.namenode.edits.qjournals.resolution-enabled", is_on, "test");
-        shared_journal(&conf, None).unwrap().unwrap()
+        SharedJournal::new(&conf, shared_journal(&conf, None).unwrap().unwrap())
     }
 
     fn found(names: &[(&'static str, &'static str)], known: &Mutex<Known>) -> String {

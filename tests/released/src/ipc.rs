@@ -203,3 +203,8 @@ mod tools {
 
     methods!(ToolExit: of, status);
 }
+
+/// A further field would forbid this.
+fn make_address() -> impl Sized {
+    hadoop_ipc::conf::QuorumJournalUri { journal_nodes: Vec::new(), journal_id: String::new() }
+}

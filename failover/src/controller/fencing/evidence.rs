@@ -2,6 +2,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_common::conf::QuorumJournalUri;
+use hadoop_common::journal_nodes::SharedJournal;
 
 use super::super::namenodes::NameNodes;
 use super::super::peer::Peer;
@@ -64,7 +65,8 @@ pub(super) async fn cut_off(
     let namespace = namespace_info(&local.service_address, options, limit).await;
     let namespace = namespace
         .map_err(|fault| format!("cannot read the namespace of the local NameNode: {fault}"))?;
-    let quorum = JournalQuorum::new(journal, &local.id.nameservice, options);
+    let journal = SharedJournal::new(&namenodes.settings.conf, journal.clone());
+    let quorum = JournalQuorum::new(&journal, &local.id.nameservice, options);
     let holds_lock = || match session {
         Some(session) if !session.lease_left().is_zero() => Ok(()),
         _ => Err("ZooKeeper has not confirmed the session for too long".to_owned()),

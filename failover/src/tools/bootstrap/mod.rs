@@ -15,6 +15,7 @@ use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use clap::Args;
 use directories::{Content, DIRECTORY_KEYS, Directories};
 use hadoop_common::conf::nameservices::{shared_journal, suffixed_key};
+use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::{ToolExit, report};
 use plan::{Facts, Step, next_step};
 use survey::{LockChange, Survey};
@@ -62,10 +63,11 @@ pub(super) async fn run(
     let explain = |failure: StartFailure| anyhow!("{}", failure.explain(&context.conf));
     let settings = ControllerSettings::from_conf(&context.conf).map_err(explain)?;
     let journal = shared_journal(&settings.conf, Some(&settings.local.id.nameservice))?;
+    let journal = journal.with_context(|| format!("{SHARED_EDITS} names no JournalNodes"))?;
     let survey = Survey {
         settings: &settings,
         zookeeper: ZooKeeperLock::new(&settings.zookeeper).map_err(explain)?,
-        journal: journal.with_context(|| format!("{SHARED_EDITS} names no JournalNodes"))?,
+        journal: SharedJournal::new(&settings.conf, journal),
         calls: context.calls().map_err(|why| anyhow!(why))?,
     };
     let directories = Directories::from_conf(&settings.conf)?;

@@ -4,8 +4,7 @@ use anyhow::{Context, Result};
 use futures_util::future::join_all;
 use hadoop_cluster::journal::{Caller, JournalNodeClient};
 use hadoop_cluster::reason;
-use hadoop_common::conf::QuorumJournalUri;
-use hadoop_common::journal_nodes::resolve_apart;
+use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::client::ClientError;
 
 use super::plan::{FormatLock, Journals};
@@ -29,7 +28,7 @@ pub(super) enum LockChange {
 pub(super) struct Survey<'a> {
     pub(super) settings: &'a ControllerSettings,
     pub(super) zookeeper: ZooKeeperLock,
-    pub(super) journal: QuorumJournalUri,
+    pub(super) journal: SharedJournal,
     pub(super) calls: CallOptions,
 }
 
@@ -81,7 +80,7 @@ impl Survey<'_> {
     }
 
     pub(super) async fn journals(&self) -> Journals {
-        let uri = match resolve_apart(&self.journal).await {
+        let uri = match self.journal.resolve_apart().await {
             Ok(uri) => uri,
             Err(error) => return Journals::Unknown(error.to_string()),
         };

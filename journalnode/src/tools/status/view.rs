@@ -2,7 +2,7 @@ use std::fmt;
 
 use hadoop_common::conf::nameservices::{SharedEditsError, internal_nameservices, shared_journal};
 use hadoop_common::conf::{Configuration, HostPort, QuorumJournalUri};
-use hadoop_common::journal_nodes;
+use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::overview::{Journal, JournalNode, JournalNodeState, JournalReport};
 use hadoop_common::tools::ToolExit;
 
@@ -296,7 +296,7 @@ pub fn quorums(conf: &Configuration) -> Result<Vec<Quorum>, SharedEditsError> {
     let mut found: Vec<Quorum> = Vec::new();
     for nameservice in nameservices {
         let Some(written) = shared_journal(conf, nameservice.as_deref())? else { continue };
-        let uri = journal_nodes::resolve(&written)?;
+        let uri = SharedJournal::new(conf, written).resolve()?;
         // By convention the journal has the name of its nameservice.
         let is_own = nameservice.as_deref() == Some(uri.journal_id.as_str());
         match found.iter_mut().find(|quorum| quorum.uri == uri) {

@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use hadoop_common::conf::{HostPort, QuorumJournalUri};
-use hadoop_common::journal_nodes;
+use hadoop_common::conf::HostPort;
+use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::overview::{
     Hours, Journal, JournalNode, JournalNodeState, JournalReport, Sources, Text,
 };
@@ -29,7 +29,7 @@ const RECHECK_DELAY: Duration = Duration::from_millis(300);
 /// The clients for the JournalNodes of a journal. They keep their connections, and the last reports
 /// of silent nodes.
 pub struct JournalReader {
-    uri: QuorumJournalUri,
+    journal: SharedJournal,
     nameservice: String,
     caller: (Caller, Identity),
     http: Arc<HttpClient>,
@@ -40,14 +40,14 @@ pub struct JournalReader {
 impl JournalReader {
     /// Creates the clients without sending anything. Each waits this long for one answer.
     pub fn new(
-        journal: &QuorumJournalUri,
+        journal: SharedJournal,
         nameservice: &str,
         caller: (Caller, Identity),
         credentials: &Credentials,
         patience: Duration,
     ) -> Self {
         Self {
-            uri: journal.clone(),
+            journal,
             nameservice: nameservice.to_owned(),
             caller,
             http: Arc::new(HttpClient::new(patience / 2, credentials)),
@@ -58,9 +58,9 @@ impl JournalReader {
 
     /// Returns the clients of the nodes: new ones only if the nodes are others than before.
     async fn nodes(&self) -> Arc<Vec<Node>> {
-        let resolved = journal_nodes::resolve_apart(&self.uri).await;
+        let resolved = self.journal.resolve_apart().await;
         // A name without an address is shown as a node that does not answer.
-        let nodes = resolved.unwrap_or_else(|_| self.uri.clone()).journal_nodes;
+        let nodes = resolved.unwrap_or_else(|_| self.journal.written.clone()).journal_nodes;
         let mut known = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
         if !known.iter().map(|node| &node.address).eq(&nodes) {
             *known = Arc::new(nodes.into_iter().map(|address| self.node(address)).collect());
@@ -71,7 +71,7 @@ impl JournalReader {
     fn node(&self, address: HostPort) -> Node {
         let client = JournalNodeClient::new(
             Target::new(address.host.clone(), address.port),
-            &self.uri.journal_id,
+            &self.journal.written.journal_id,
             Some(self.nameservice.clone()),
             self.caller.clone(),
             self.patience,

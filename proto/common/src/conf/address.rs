@@ -131,7 +131,6 @@ pub struct QuorumJournalUri {
     pub journal_nodes: Vec<HostPort>,
     /// The journal: by convention the nameservice.
     pub journal_id: String,
-    pub(crate) has_group_names: bool,
 }
 
 /// The reason why a text is not a `qjournal://` address.
@@ -178,12 +177,6 @@ pub enum QuorumJournalUriError {
 }
 
 impl QuorumJournalUri {
-    /// Whether each name may stand for several JournalNodes, and
-    /// [`journal_nodes::resolve`](crate::journal_nodes::resolve) finds them.
-    pub fn has_group_names(&self) -> bool {
-        self.has_group_names
-    }
-
     /// Reads the value of `dfs.namenode.shared.edits.dir`.
     pub fn parse(text: &str) -> Result<QuorumJournalUri, QuorumJournalUriError> {
         let text = java_trim(text);
@@ -198,7 +191,7 @@ impl QuorumJournalUri {
             return Err(QuorumJournalUriError::NoJournalNodes { text: owned() });
         }
         let journal_id = check_journal_id(path, text)?;
-        Ok(QuorumJournalUri { journal_nodes, journal_id, has_group_names: false })
+        Ok(QuorumJournalUri { journal_nodes, journal_id })
     }
 }
 

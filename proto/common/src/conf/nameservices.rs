@@ -12,7 +12,7 @@ use super::{
 const NAMESERVICES: &str = "dfs.nameservices";
 const INTERNAL_NAMESERVICES: &str = "dfs.internal.nameservices";
 const SHARED_EDITS_DIR: &str = "dfs.namenode.shared.edits.dir";
-const GROUP_NAMES: &str = "dfs.namenode.edits.qjournals.resolution-enabled";
+pub(crate) const GROUP_NAMES: &str = "dfs.namenode.edits.qjournals.resolution-enabled";
 const NAMENODE_RPC_ADDRESS: &str = "dfs.namenode.rpc-address";
 
 /// Port of a NameNode's RPC address that names none. Java: `DFS_NAMENODE_RPC_PORT_DEFAULT`.
@@ -166,15 +166,16 @@ pub fn shared_edits_dir(
 }
 
 /// [`shared_edits_dir`] read as a `qjournal://` address. To reach the JournalNodes or to count them,
-/// [`resolve`](crate::journal_nodes::resolve) it: one name may stand for all.
+/// use [`SharedJournal`](crate::journal_nodes::SharedJournal): one name may stand for all.
 pub fn shared_journal(
     conf: &Configuration,
     nameservice: Option<&str>,
 ) -> Result<Option<QuorumJournalUri>, SharedEditsError> {
     let dir = shared_edits_dir(conf, nameservice)?;
     let Some(dir) = dir else { return Ok(None) };
-    let has_group_names = conf.boolean(GROUP_NAMES)?;
-    Ok(Some(QuorumJournalUri { has_group_names, ..QuorumJournalUri::parse(&dir)? }))
+    // It decides what the names mean, so the address is unusable with a wrong value.
+    conf.boolean(GROUP_NAMES)?;
+    Ok(Some(QuorumJournalUri::parse(&dir)?))
 }
 
 /// Checks the addresses of the JournalNodes, as Java's JournalNode does when it starts.
