@@ -32,7 +32,10 @@ fn options_of(
             add_azures_names(&mut variables);
             "AZURE_"
         }
-        ObjectStoreScheme::GoogleCloudStorage => "GOOGLE_",
+        ObjectStoreScheme::GoogleCloudStorage => {
+            add_googles_key(&mut variables);
+            "GOOGLE_"
+        }
         _ => return None,
     };
     // The library would also take TOKEN, REGION or TIMEOUT, which are other programs'.
@@ -60,10 +63,7 @@ fn add_amazons_files(variables: &mut Variables) {
         let path =
             variables.get(variable).cloned().unwrap_or_else(|| format!("{home}/.aws/{file}"));
         let has_credentials = variables.contains_key(AWS_CREDENTIALS[0]);
-        let content = fs::read(path).unwrap_or_default();
-        // A byte order mark chooses another encoding.
-        let (text, ..) = encoding_rs::UTF_8.decode(&content);
-        for (key, value) in of_profile(&text, &profile) {
+        for (key, value) in of_profile(&read_text(&path), &profile) {
             let name = format!("AWS_{}", key.to_ascii_uppercase().trim_start_matches("AWS_"));
             if !(has_credentials && AWS_CREDENTIALS.contains(&name.as_str())) {
                 variables.entry(name).or_insert(value);
@@ -77,16 +77,38 @@ fn add_azures_names(variables: &mut Variables) {
     rename(variables, "AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_ACCOUNT_NAME");
     rename(variables, "AZURE_STORAGE_KEY", "AZURE_STORAGE_ACCOUNT_KEY");
     let connection = variables.remove("AZURE_STORAGE_CONNECTION_STRING").unwrap_or_default();
-    for (key, value) in connection.split(';').filter_map(|part| part.trim().split_once('=')) {
-        let name = match key {
-            "AccountName" => "AZURE_STORAGE_ACCOUNT_NAME",
-            "AccountKey" => "AZURE_STORAGE_ACCOUNT_KEY",
-            "BlobEndpoint" => "AZURE_STORAGE_ENDPOINT",
-            "SharedAccessSignature" => "AZURE_STORAGE_SAS_TOKEN",
-            _ => continue,
-        };
-        variables.insert(name.to_owned(), value.to_owned());
+    let part = |name: &str| {
+        let mut parts = connection.split(';').filter_map(|part| part.trim().split_once('='));
+        parts.find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.to_owned())
+    };
+    let protocol = part("DefaultEndpointsProtocol").unwrap_or("https".to_owned());
+    let of_suffix = |(name, suffix)| format!("{protocol}://{name}.blob.{suffix}");
+    let endpoint = part("AccountName").zip(part("EndpointSuffix")).map(of_suffix);
+    // A signature comes with an address alone. The library needs a name then, and does not use it.
+    let account = part("AccountName").or(part("BlobEndpoint").map(|_| "unused".to_owned()));
+    let found = [
+        ("ACCOUNT_NAME", account),
+        ("ACCOUNT_KEY", part("AccountKey")),
+        ("ENDPOINT", part("BlobEndpoint").or(endpoint)),
+        ("SAS_TOKEN", part("SharedAccessSignature")),
+        ("USE_EMULATOR", part("UseDevelopmentStorage")),
+    ];
+    for (name, value) in found {
+        variables.extend(value.map(|value| (format!("AZURE_STORAGE_{name}"), value)));
     }
+}
+
+/// The library reads the file of a key only as UTF-8 without a byte order mark.
+fn add_googles_key(variables: &mut Variables) {
+    let key = variables.get("GOOGLE_APPLICATION_CREDENTIALS").map(|path| read_text(path));
+    let has_other = variables.keys().any(|name| name.starts_with("GOOGLE_SERVICE_ACCOUNT"));
+    let key = key.filter(|key| key.contains("\"service_account\"") && !has_other);
+    variables.extend(key.map(|key| ("GOOGLE_SERVICE_ACCOUNT_KEY".to_owned(), key)));
+}
+
+/// A byte order mark chooses another encoding than UTF-8. A missing file is empty.
+fn read_text(path: &str) -> String {
+    encoding_rs::UTF_8.decode(&fs::read(path).unwrap_or_default()).0.into_owned()
 }
 
 fn rename(variables: &mut Variables, alias: &str, name: &str) {
@@ -155,6 +177,34 @@ mod tests {
                 "AZURE_STORAGE_ENDPOINT=http://h/a"
             ]
         );
+    }
+
+    #[test]
+    fn every_kind_of_connection_string_leads_to_its_server() {
+        let read = |text| {
+            chosen(&ObjectStoreScheme::MicrosoftAzure, &[("AZURE_STORAGE_CONNECTION_STRING", text)])
+        };
+        let china = read("AccountName=a;AccountKey=k;endpointsuffix=core.chinacloudapi.cn");
+        assert_eq!(china[2], "AZURE_STORAGE_ENDPOINT=https://a.blob.core.chinacloudapi.cn");
+        assert_eq!(
+            read("BlobEndpoint=https://h/;SharedAccessSignature=sv=1&sig=s"),
+            [
+                "AZURE_STORAGE_ACCOUNT_NAME=unused",
+                "AZURE_STORAGE_ENDPOINT=https://h/",
+                "AZURE_STORAGE_SAS_TOKEN=sv=1&sig=s"
+            ]
+        );
+        assert_eq!(read("UseDevelopmentStorage=true"), ["AZURE_STORAGE_USE_EMULATOR=true"]);
+    }
+
+    #[test]
+    fn a_key_of_google_is_read_behind_a_byte_order_mark() {
+        let (file, key) =
+            (tempfile::NamedTempFile::new().unwrap(), r#"{"type": "service_account"}"#);
+        fs::write(&file, format!("\u{feff}{key}")).unwrap();
+        let variables = [("GOOGLE_APPLICATION_CREDENTIALS", file.path().to_str().unwrap())];
+        let options = chosen(&ObjectStoreScheme::GoogleCloudStorage, &variables);
+        assert_eq!(options[1], format!("GOOGLE_SERVICE_ACCOUNT_KEY={key}"));
     }
 
     #[test]

@@ -58,10 +58,12 @@ impl Store {
             let scheme = ObjectStoreScheme::parse(&url).ok();
             let options =
                 scheme.and_then(|(scheme, _)| cloud::options(&scheme)).with_context(invalid)?;
+            let unusable =
+                format!("the credentials for {target} cannot be used (see docs/restore.md)");
             // One for the whole process; another part of it may have chosen the same before.
             let _ = rustls::crypto::ring::default_provider().install_default();
             let (objects, folder) =
-                parse_url_opts(&url, options).map_err(|error| explained(target, &error))?;
+                parse_url_opts(&url, options).map_err(|error| explained(&unusable, &error))?;
             (objects.into(), folder)
         } else {
             let is_there = fs::metadata(path).with_context(|| {
