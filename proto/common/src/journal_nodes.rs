@@ -13,8 +13,8 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use tokio::task::spawn_blocking;
 use tracing::warn;
 
-use crate::conf::nameservices::{GROUP_NAMES, SharedEditsError};
-use crate::conf::{Configuration, HostPort, QuorumJournalUri};
+use crate::conf::nameservices::{GROUP_NAMES, SHARED_EDITS_DIR, SharedEditsError};
+use crate::conf::{ConfError, Configuration, HostPort, QuorumJournalUri};
 use crate::security::{HostNames, SystemHostNames};
 
 /// The address of a journal, with the meaning of its names.
@@ -26,6 +26,23 @@ pub struct SharedJournal {
     pub has_group_names: bool,
 }
 
+/// A name that stands for all JournalNodes and cannot be resolved.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "{0} has no address, and stands for all JournalNodes ({GROUP_NAMES}): check the name server, and \
+     {SHARED_EDITS_DIR}"
+)]
+pub struct NoAddress(String);
+
+/// For released functions, whose error has no variant for it.
+impl From<NoAddress> for SharedEditsError {
+    fn from(error: NoAddress) -> Self {
+        let (key, origin) = (SHARED_EDITS_DIR.to_owned(), "the site files".to_owned());
+        let expected = format!("a name that resolves, but {error}");
+        ConfError::BadValue { key, value: error.0, origin, expected }.into()
+    }
+}
+
 impl SharedJournal {
     /// Takes an address that [`shared_journal`](crate::conf::nameservices::shared_journal) returned.
     pub fn new(conf: &Configuration, written: QuorumJournalUri) -> Self {
@@ -34,21 +51,20 @@ impl SharedJournal {
 
     /// Returns the address with every JournalNode by its own name. Looks them up each time if one
     /// name stands for all; fails if that name has no address and never had one. Blocks.
-    pub fn resolve(&self) -> Result<QuorumJournalUri, SharedEditsError> {
+    pub fn resolve(&self) -> Result<QuorumJournalUri, NoAddress> {
         static NAMES: LazyLock<SystemHostNames> = LazyLock::new(SystemHostNames::new);
         static KNOWN: Mutex<Known> = Mutex::new(Known(BTreeMap::new()));
         resolve_with(self, &*NAMES, &KNOWN)
     }
 
     /// The same for a caller that must not block.
-    pub async fn resolve_apart(&self) -> Result<QuorumJournalUri, SharedEditsError> {
+    pub async fn resolve_apart(&self) -> Result<QuorumJournalUri, NoAddress> {
         if !self.has_group_names {
             return Ok(self.written.clone());
         }
         let owned = self.clone();
         let resolved = spawn_blocking(move || owned.resolve()).await;
-        resolved
-            .unwrap_or_else(|_| Err(SharedEditsError::NoAddress { name: self.written.to_string() }))
+        resolved.unwrap_or_else(|_| Err(NoAddress(self.written.to_string())))
     }
 }
 
@@ -56,7 +72,7 @@ fn resolve_with(
     SharedJournal { written: journal, has_group_names }: &SharedJournal,
     names: &dyn HostNames,
     known: &Mutex<Known>,
-) -> Result<QuorumJournalUri, SharedEditsError> {
+) -> Result<QuorumJournalUri, NoAddress> {
     if !has_group_names {
         return Ok(journal.clone());
     }
@@ -66,7 +82,7 @@ fn resolve_with(
         let mut known = known.lock().unwrap_or_else(PoisonError::into_inner);
         let members = known.update(group, found);
         if members.is_empty() {
-            return Err(SharedEditsError::NoAddress { name: group.host.clone() });
+            return Err(NoAddress(group.host.clone()));
         }
         nodes.extend(members.into_iter().map(|node| (node.to_string(), node)));
     }

@@ -1,12 +1,13 @@
+use std::io;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fmt, io};
 
 use hadoop_common::security::{HostNames, SystemHostNames};
 use hadoop_common::tls::{
-    HostCheck, IdentitySource, Names, Renewed, TrustSource, client_config, explain as certificate,
+    HostCheck, IdentitySource, Names, Renewed, TrustSource, Wildcard, client_config,
+    explain as certificate,
 };
 use hadoop_ipc::net::TcpStream;
 use rustls::pki_types::ServerName;
@@ -20,7 +21,8 @@ use crate::settings::{StartFailure, TlsFiles};
 
 /// The TLS settings for the servers, with the certificates that are on disk when a connection is
 /// made.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Tls")]
 pub(super) struct Tls(Arc<Renewed<ClientConfig>>);
 
 impl Tls {
@@ -35,7 +37,9 @@ impl Tls {
             let trust = trust.clone();
             move || trust.read().is_ok()
         };
-        let load = move || client_config(trust.read()?, Some(&identity), HostCheck::Anybody);
+        let load = move || {
+            client_config(trust.read()?, Some(&identity), (HostCheck::Anybody, Wildcard::AnyDepth))
+        };
         let files = vec![keystore.clone(), truststore.clone()];
         let renewed = Renewed::new(files, Some(Duration::ZERO), load);
         match renewed.refresh() {
@@ -89,12 +93,6 @@ async fn check_name(
         host => host.to_str().into_owned(),
     };
     if names.fit_zookeeper(&name) { Ok(()) } else { Err(refused(names.do_not_fit(host))) }
-}
-
-impl fmt::Debug for Tls {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Tls")
-    }
 }
 
 /// Adds the remedy to a TLS error. With TLS 1.3, a server may reject our certificate only after the

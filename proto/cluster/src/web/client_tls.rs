@@ -1,9 +1,10 @@
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fmt, io};
 
 use hadoop_common::tls::{
-    HostCheck, IdentitySource, Renewed, TlsError, Trust, TrustSource, client_config, explain,
+    HostCheck, IdentitySource, Renewed, TlsError, Trust, TrustSource, Wildcard, client_config,
+    explain,
 };
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
@@ -27,11 +28,12 @@ pub struct ClientTlsOptions {
 }
 
 /// The client's side of TLS. Reads its files when a connection first needs them.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("ClientTls({:?})", _0.opened.get())]
 pub struct ClientTls(Arc<Source>);
 
 struct Source {
-    options: Box<dyn Fn() -> Result<ClientTlsOptions, TlsError> + Send + Sync>,
+    options: Box<dyn Fn() -> Result<(ClientTlsOptions, Wildcard), TlsError> + Send + Sync>,
     opened: OnceCell<Arc<Renewed<ClientConfig>>>,
 }
 
@@ -39,6 +41,13 @@ impl ClientTls {
     /// `options` is called when they are first needed.
     pub fn new(
         options: impl Fn() -> Result<ClientTlsOptions, TlsError> + Send + Sync + 'static,
+    ) -> Self {
+        Self::with_wildcard(move || Ok((options()?, Wildcard::AnyDepth)))
+    }
+
+    /// The same with the rule that the released options have no field for.
+    pub(super) fn with_wildcard(
+        options: impl Fn() -> Result<(ClientTlsOptions, Wildcard), TlsError> + Send + Sync + 'static,
     ) -> Self {
         Self(Arc::new(Source { options: Box::new(options), opened: OnceCell::new() }))
     }
@@ -75,26 +84,15 @@ impl Default for ClientTls {
     }
 }
 
-impl fmt::Debug for ClientTls {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("ClientTls").field(&self.0.opened.get()).finish()
-    }
-}
-
-fn renewed(options: ClientTlsOptions) -> Arc<Renewed<ClientConfig>> {
+fn renewed((options, wildcard): (ClientTlsOptions, Wildcard)) -> Arc<Renewed<ClientConfig>> {
     let trust = options.trust.as_ref().map(|trust| trust.path.clone());
     let identity = options.identity.as_ref().map(IdentitySource::files);
     let files = trust.into_iter().chain(identity.into_iter().flatten()).collect();
     let interval = options.reload_interval;
-    Arc::new(Renewed::new(files, interval, move || config(&options)))
-}
-
-fn config(options: &ClientTlsOptions) -> Result<ClientConfig, TlsError> {
-    let trust = match &options.trust {
-        Some(trust) => trust.read()?,
-        None => Trust::of_system()?,
-    };
-    client_config(trust, options.identity.as_ref(), options.host_check)
+    Arc::new(Renewed::new(files, interval, move || {
+        let trust = options.trust.as_ref().map_or_else(Trust::of_system, TrustSource::read)?;
+        client_config(trust, options.identity.as_ref(), (options.host_check, wildcard))
+    }))
 }
 
 /// Adds the remedy, if the peer's certificate is the reason.

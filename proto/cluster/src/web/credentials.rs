@@ -6,8 +6,8 @@ use hadoop_common::security::{
     AuthToLocal, HostNames, SecurityError, SystemHostNames, default_realm,
 };
 use hadoop_common::tls::{
-    HostCheck, IdentitySource, SslResource, TlsError, TrustSource, is_own_key, pem_authorities,
-    pem_identity, reload_interval,
+    HostCheck, IdentitySource, SslResource, TlsError, TrustSource, Wildcard, is_own_key,
+    pem_authorities, pem_identity, reload_interval,
 };
 use hadoop_ipc::kerberos::{Login, Mech};
 
@@ -28,7 +28,7 @@ impl Credentials {
     pub fn from_conf(conf: &Configuration) -> Self {
         let conf = excerpt(conf);
         let options = move || options(&conf).map_err(|error| TlsError::Unusable(error.to_string()));
-        Self { tls: ClientTls::new(options), introduction: None }
+        Self { tls: ClientTls::with_wildcard(options), introduction: None }
     }
 
     /// Returns the same with a login that proves the identity of this process.
@@ -112,7 +112,7 @@ fn excerpt(conf: &Configuration) -> Configuration {
 
 /// Returns the options for connections to others: our own PEM keys, or else the contents of
 /// `ssl-client.xml`.
-fn options(conf: &Configuration) -> Result<ClientTlsOptions, ConfError> {
+fn options(conf: &Configuration) -> Result<(ClientTlsOptions, Wildcard), ConfError> {
     let resource = match SslResource::read(conf, RESOURCE, PREFIX)? {
         Some(resource) => resource,
         None => SslResource::within(conf, "the site files".to_owned(), PREFIX),
@@ -129,17 +129,17 @@ fn options(conf: &Configuration) -> Result<ClientTlsOptions, ConfError> {
             .store("keystore")?
             .map(|(path, passwords)| IdentitySource::KeyStore { path, passwords }),
     };
-    let (host_check, reload_interval) = (host_check(conf)?, reload_interval(conf)?);
-    Ok(ClientTlsOptions { trust, identity, host_check, reload_interval })
+    let ((host_check, wildcard), reload_interval) = (host_check(conf)?, reload_interval(conf)?);
+    Ok((ClientTlsOptions { trust, identity, host_check, reload_interval }, wildcard))
 }
 
-fn host_check(conf: &Configuration) -> Result<HostCheck, ConfError> {
+fn host_check(conf: &Configuration) -> Result<(HostCheck, Wildcard), ConfError> {
     let name = conf.trimmed(HOST_CHECK)?.unwrap_or_default();
     match name.to_ascii_uppercase().as_str() {
-        "" | "DEFAULT" => Ok(HostCheck::Named),
-        "STRICT" | "STRICT_IE6" => Ok(HostCheck::Strict),
-        "DEFAULT_AND_LOCALHOST" => Ok(HostCheck::NamedOrLocal),
-        "ALLOW_ALL" => Ok(HostCheck::Anybody),
+        "" | "DEFAULT" => Ok((HostCheck::Named, Wildcard::AnyDepth)),
+        "STRICT" | "STRICT_IE6" => Ok((HostCheck::Named, Wildcard::OneLevel)),
+        "DEFAULT_AND_LOCALHOST" => Ok((HostCheck::NamedOrLocal, Wildcard::AnyDepth)),
+        "ALLOW_ALL" => Ok((HostCheck::Anybody, Wildcard::AnyDepth)),
         _ => Err(conf.bad_value(
             HOST_CHECK,
             &name,

@@ -4,6 +4,8 @@ use std::{
     str::FromStr,
 };
 
+use itertools::Itertools;
+
 use super::advice::look_alike;
 use super::values::java_trim;
 
@@ -125,7 +127,8 @@ const DEFAULT_PORT: u16 = 8485;
 
 /// An address of a shared edit log: `qjournal://node1:8485;node2:8485;node3:8485/journal`. Names
 /// are not resolved here. Java: `Util.getAddressesList`, `QuorumJournalManager.parseJournalId`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
+#[display("qjournal://{}/{journal_id}", journal_nodes.iter().join(";"))]
 pub struct QuorumJournalUri {
     /// The JournalNodes in the order written. Java warns, and no more, if their number is even.
     pub journal_nodes: Vec<HostPort>,
@@ -214,13 +217,6 @@ fn check_journal_id(path: &str, text: &str) -> Result<String, QuorumJournalUriEr
     match path.starts_with('.') || path.contains(['/', '%']) {
         true => Err(QuorumJournalUriError::BadJournalId { text, journal_id }),
         false => Ok(journal_id),
-    }
-}
-
-impl fmt::Display for QuorumJournalUri {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let nodes: Vec<String> = self.journal_nodes.iter().map(HostPort::to_string).collect();
-        write!(f, "qjournal://{}/{}", nodes.join(";"), self.journal_id)
     }
 }
 

@@ -1,10 +1,8 @@
 mod look_alikes;
 
-use std::{
-    collections::BTreeSet,
-    fmt::{self, Display},
-    sync::{MutexGuard, PoisonError},
-};
+use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::sync::{MutexGuard, PoisonError};
 
 pub(super) use look_alikes::look_alike;
 use strsim::osa_distance;
@@ -14,7 +12,12 @@ use super::generic_options::{BY_DEFAULT, COMMAND_LINE};
 use super::values::{java_trim, trimmed_strings};
 
 /// A key that nothing reads, and the one that was probably meant.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
+// A letter that is not visible may be the one too many.
+#[display(
+    "{place} has {}, which is not a known key; if {meant} is meant, correct the name",
+    found.escape_debug()
+)]
 pub struct Misspelling {
     /// The key as it is written.
     pub found: String,
@@ -22,18 +25,6 @@ pub struct Misspelling {
     pub meant: String,
     /// The file or option that has it.
     pub place: String,
-}
-
-impl fmt::Display for Misspelling {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { found, meant, place } = self;
-        // A letter that is not visible may be the one too many.
-        let found = found.escape_debug();
-        write!(
-            f,
-            "{place} has {found}, which is not a known key; if {meant} is meant, correct the name"
-        )
-    }
 }
 
 impl Configuration {

@@ -87,14 +87,8 @@ impl Configuration {
 
     pub(super) fn add_defaults(&mut self, defaults: &Defaults) {
         for (key, value) in defaults.values {
-            let property = ParsedProperty {
-                key: (*key).to_owned(),
-                value: Some((*value).to_owned()),
-                is_final: false,
-                sources: Vec::new(),
-                file: None,
-            };
-            self.load(property, defaults.resource);
+            let (key, value) = ((*key).to_owned(), Some((*value).to_owned()));
+            self.load(ParsedProperty { key, value, ..Default::default() }, defaults.resource);
         }
     }
 

@@ -1,7 +1,7 @@
 use std::{collections::BTreeMap, ops::Range};
 
 use super::error::MAX_SUBSTITUTIONS;
-use crate::process::{LOOKUP_LIMIT, run_with_timeout};
+use crate::host::account;
 
 /// The values outside the configuration that `${…}` may refer to: environment variables
 /// (`${env.X}`) and Java's system properties (`user.name`, `user.home`, `java.io.tmpdir`,
@@ -37,8 +37,7 @@ impl Environment {
         let variables: BTreeMap<String, String> = std::env::vars_os()
             .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
             .collect();
-        let passwd = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
-        let user = passwd_entry(&passwd, rustix::process::geteuid().as_raw());
+        let user = account(rustix::process::geteuid().as_raw());
         let mut environment = Environment { variables, properties: BTreeMap::new() };
         environment.fill_properties(user);
         environment
@@ -46,7 +45,7 @@ impl Environment {
 
     fn fill_properties(&mut self, user: Option<(String, String)>) {
         let (name, home) = user.unzip();
-        let name = name.or_else(name_of_directory_user).or_else(|| self.owned("USER"));
+        let name = name.or_else(|| self.owned("USER"));
         let home = home.or_else(|| self.owned("HOME"));
         let directory =
             std::env::current_dir().ok().and_then(|dir| dir.into_os_string().into_string().ok());
@@ -94,21 +93,6 @@ impl Environment {
     fn owned(&self, variable: &str) -> Option<String> {
         self.variable(variable).map(str::to_owned)
     }
-}
-
-/// Name and home directory of the user with this id, from the text of `/etc/passwd`.
-fn passwd_entry(passwd: &str, uid: u32) -> Option<(String, String)> {
-    passwd.lines().find_map(|line| {
-        let fields: Vec<&str> = line.split(':').collect();
-        let (name, id, home) = (fields.first()?, fields.get(2)?, fields.get(5)?);
-        (id.parse() == Ok(uid)).then(|| ((*name).to_owned(), (*home).to_owned()))
-    })
-}
-
-/// A user that only a directory service knows is in no file; `id` asks the name service switch.
-fn name_of_directory_user() -> Option<String> {
-    let name = run_with_timeout("id", &["-un"], LOOKUP_LIMIT)?;
-    Some(name.trim().to_owned()).filter(|name| !name.is_empty())
 }
 
 /// The value holds variables that lead to each other without end.
@@ -182,17 +166,6 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-
-    #[test]
-    fn a_user_is_found_by_id() {
-        let passwd =
-            "root:x:0:0:root:/root:/bin/sh\nbroken\nhdfs:x:993:990::/var/lib/hdfs:/bin/sh\n";
-        assert_eq!(
-            passwd_entry(passwd, 993),
-            Some(("hdfs".to_owned(), "/var/lib/hdfs".to_owned()))
-        );
-        assert_eq!(passwd_entry(passwd, 7), None);
-    }
 
     #[test]
     fn the_process_has_the_properties_that_hadoop_files_refer_to() {

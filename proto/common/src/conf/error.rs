@@ -1,4 +1,4 @@
-use std::{fmt, io, path::PathBuf};
+use std::{io, path::PathBuf};
 
 use crate::keystore::KeyStoreError;
 
@@ -194,9 +194,10 @@ impl ConfError {
 }
 
 /// Something an operator should know about a configuration that was nevertheless loaded.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
 pub enum Warning {
     /// A key that has a newer name; reported once per key.
+    #[display("{key} (set by {origin}) is deprecated: use {replacement}")]
     Deprecated {
         /// The old name, as found.
         key: String,
@@ -206,6 +207,7 @@ pub enum Warning {
         origin: String,
     },
     /// A value ignored because an earlier file marked the key `<final>`.
+    #[display("{key} is final: the value from {ignored} is ignored")]
     FinalKept {
         /// The key.
         key: String,
@@ -213,6 +215,10 @@ pub enum Warning {
         ignored: String,
     },
     /// A name with space around it, which no reader asks for. Only as an attribute is it kept.
+    #[display(
+        "{key:?} in {origin} has space around its name, so that nothing finds it, in Java's daemons \
+         either: remove the space"
+    )]
     Unreachable {
         /// The key.
         key: String,
@@ -220,51 +226,27 @@ pub enum Warning {
         origin: String,
     },
     /// The configuration directory is missing: built-in defaults only.
+    #[display(
+        "no configuration directory (HADOOP_CONF_DIR, $HADOOP_HOME/etc/hadoop, /etc/hadoop/conf): \
+         running on built-in defaults"
+    )]
     NoDirectory,
     /// The configuration directory holds neither core-site.xml nor hdfs-site.xml.
+    #[display("{} holds neither core-site.xml nor hdfs-site.xml: running on built-in defaults", directory.display())]
     NoSiteFile {
         /// The directory.
         directory: PathBuf,
     },
     /// A generic option that means nothing to a daemon.
+    #[display("option {option} is ignored")]
     OptionIgnored {
         /// The option as it was written.
         option: String,
     },
     /// `-D something` without `=`.
+    #[display("-D {argument} is ignored: it has no '='")]
     NotAnAssignment {
         /// The argument of `-D`.
         argument: String,
     },
-}
-
-impl fmt::Display for Warning {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Warning::Deprecated { key, replacement, origin } => {
-                write!(f, "{key} (set by {origin}) is deprecated: use {replacement}")
-            }
-            Warning::FinalKept { key, ignored } => {
-                write!(f, "{key} is final: the value from {ignored} is ignored")
-            }
-            Warning::Unreachable { key, origin } => write!(
-                f,
-                "{key:?} in {origin} has space around its name, so that nothing finds it, in Java's \
-                 daemons either: remove the space"
-            ),
-            Warning::NoDirectory => f.write_str(
-                "no configuration directory (HADOOP_CONF_DIR, $HADOOP_HOME/etc/hadoop, \
-                 /etc/hadoop/conf): running on built-in defaults",
-            ),
-            Warning::NoSiteFile { directory } => write!(
-                f,
-                "{} holds neither core-site.xml nor hdfs-site.xml: running on built-in defaults",
-                directory.display()
-            ),
-            Warning::OptionIgnored { option } => write!(f, "option {option} is ignored"),
-            Warning::NotAnAssignment { argument } => {
-                write!(f, "-D {argument} is ignored: it has no '='")
-            }
-        }
-    }
 }

@@ -11,7 +11,7 @@ use super::{
 
 const NAMESERVICES: &str = "dfs.nameservices";
 const INTERNAL_NAMESERVICES: &str = "dfs.internal.nameservices";
-const SHARED_EDITS_DIR: &str = "dfs.namenode.shared.edits.dir";
+pub(crate) const SHARED_EDITS_DIR: &str = "dfs.namenode.shared.edits.dir";
 pub(crate) const GROUP_NAMES: &str = "dfs.namenode.edits.qjournals.resolution-enabled";
 const NAMENODE_RPC_ADDRESS: &str = "dfs.namenode.rpc-address";
 
@@ -48,15 +48,6 @@ pub enum SharedEditsError {
     /// The value is not a `qjournal://` address.
     #[error("{SHARED_EDITS_DIR}: {0}")]
     Uri(#[from] QuorumJournalUriError),
-    /// The name that stands for all JournalNodes cannot be resolved.
-    #[error(
-        "{name} has no address, and stands for all JournalNodes ({GROUP_NAMES}): check the name \
-         server, and {SHARED_EDITS_DIR}"
-    )]
-    NoAddress {
-        /// The name.
-        name: String,
-    },
 }
 
 /// All configured nameservices.

@@ -1,3 +1,5 @@
+use itertools::Itertools;
+
 /// Java's `Configuration.getInt`: trimmed, `0x` hex after an optional `-`, no wrapping.
 pub(super) fn parse_int(text: &str) -> Option<i32> {
     parse_long(text)?.try_into().ok()
@@ -121,13 +123,8 @@ pub fn java_trim(text: &str) -> &str {
 /// The items of a comma- or newline-separated list, trimmed, without empty ones or duplicates,
 /// in order of first appearance. Java: `StringUtils.getTrimmedStringCollection`.
 pub fn trimmed_strings(text: &str) -> Vec<String> {
-    let mut items: Vec<String> = Vec::new();
-    for item in text.split([',', '\n']).map(java_trim) {
-        if !item.is_empty() && !items.iter().any(|known| known == item) {
-            items.push(item.to_owned());
-        }
-    }
-    items
+    let items = text.split([',', '\n']).map(java_trim).filter(|item| !item.is_empty());
+    items.unique().map(str::to_owned).collect()
 }
 
 // Every row below was printed by Hadoop 3.4.3's own Configuration.

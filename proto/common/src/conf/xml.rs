@@ -12,7 +12,7 @@ use super::values::java_trim;
 use crate::host::files;
 
 /// One `<property>`, in the order of the file. No value: the property only carries `is_final`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct ParsedProperty {
     pub(super) key: String,
     pub(super) value: Option<String>,
@@ -54,34 +54,18 @@ pub(super) fn parse_properties(
         entity_resolver: Some(&external),
     };
     let document = Document::parse_with_options(text, options).map_err(|e| malformed(path, &e))?;
-    let mut parser = PropertyParser::new(path, includes);
-    walk(document.root_element(), &mut parser)?;
-    Ok(parser.found)
-}
-
-/// Opens and closes every node in document order. Not recursive: a file may nest deeper than the
-/// stack is.
-fn walk(root: Node<'_, '_>, parser: &mut PropertyParser<'_>) -> Result<(), ConfError> {
-    let mut node = root;
-    loop {
-        parser.open(node)?;
-        if let Some(child) = node.first_child() {
-            node = child;
-            continue;
+    let mut parser = PropertyParser { path: path.to_owned(), ..PropertyParser::default() };
+    // Not recursive: a file may nest deeper than the stack is.
+    let mut open: Vec<Node<'_, '_>> = Vec::new();
+    for node in document.root_element().descendants() {
+        while let Some(ended) = open.pop_if(|last| Some(*last) != node.parent()) {
+            parser.close(ended)?;
         }
-        loop {
-            parser.close(node)?;
-            if node == root {
-                return Ok(());
-            }
-            if let Some(next) = node.next_sibling() {
-                node = next;
-                break;
-            }
-            let Some(parent) = node.parent() else { return Ok(()) };
-            node = parent;
-        }
+        parser.open(node, includes)?;
+        open.push(node);
     }
+    open.into_iter().rev().try_for_each(|ended| parser.close(ended))?;
+    Ok(parser.found)
 }
 
 fn malformed(path: &Path, error: &roxmltree::Error) -> ConfError {
@@ -92,9 +76,9 @@ fn malformed(path: &Path, error: &roxmltree::Error) -> ConfError {
 
 /// Java's parser state, kept the same so that odd files mean the same: a `<value>` outside its
 /// place, a name given twice, elements within a value.
-struct PropertyParser<'a> {
-    path: &'a Path,
-    includes: &'a mut dyn Includes,
+#[derive(Default)]
+struct PropertyParser {
+    path: PathBuf,
     in_token: bool,
     token: String,
     name: Option<String>,
@@ -107,25 +91,8 @@ struct PropertyParser<'a> {
     found: Vec<ParsedProperty>,
 }
 
-impl<'a> PropertyParser<'a> {
-    fn new(path: &'a Path, includes: &'a mut dyn Includes) -> Self {
-        PropertyParser {
-            path,
-            includes,
-            in_token: false,
-            token: String::new(),
-            name: None,
-            value: None,
-            is_final: false,
-            sources: Vec::new(),
-            href: String::new(),
-            fallback_allowed: false,
-            fallback_entered: false,
-            found: Vec::new(),
-        }
-    }
-
-    fn open(&mut self, node: Node<'_, '_>) -> Result<(), ConfError> {
+impl PropertyParser {
+    fn open(&mut self, node: Node<'_, '_>, includes: &mut dyn Includes) -> Result<(), ConfError> {
         if node.is_text() && self.in_token {
             self.token.push_str(node.text().unwrap_or_default());
         }
@@ -138,7 +105,7 @@ impl<'a> PropertyParser<'a> {
                 self.in_token = true;
                 self.token.clear();
             }
-            "include" => self.open_include(node)?,
+            "include" => self.open_include(node, includes)?,
             "fallback" => self.fallback_entered = true,
             _ => {}
         }
@@ -160,12 +127,16 @@ impl<'a> PropertyParser<'a> {
         }
     }
 
-    fn open_include(&mut self, node: Node<'_, '_>) -> Result<(), ConfError> {
+    fn open_include(
+        &mut self,
+        node: Node<'_, '_>,
+        includes: &mut dyn Includes,
+    ) -> Result<(), ConfError> {
         let Some(href) = node.attributes().find(|attribute| attribute.name() == "href") else {
             return Ok(());
         };
         href.value().clone_into(&mut self.href);
-        match self.includes.include(&self.href)? {
+        match includes.include(&self.href)? {
             Some(properties) => self.found.extend(properties),
             None => self.fallback_allowed = true,
         }
@@ -190,7 +161,7 @@ impl<'a> PropertyParser<'a> {
 
     fn close_include(&mut self) -> Result<(), ConfError> {
         if self.fallback_allowed && !self.fallback_entered {
-            let (path, href) = (self.path.to_owned(), self.href.clone());
+            let (path, href) = (self.path.clone(), self.href.clone());
             return Err(ConfError::IncludeMissing { path, href });
         }
         (self.fallback_allowed, self.fallback_entered) = (false, false);
@@ -204,7 +175,7 @@ impl<'a> PropertyParser<'a> {
         }
         if let Some(key) = self.name.clone() {
             let (value, sources) = (self.value.clone(), self.sources.clone());
-            let file = Some(self.path.to_owned());
+            let file = Some(self.path.clone());
             self.found.push(ParsedProperty { key, value, is_final: self.is_final, sources, file });
         }
     }

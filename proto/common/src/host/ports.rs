@@ -1,11 +1,9 @@
 //! Ports that this process may not listen on, and their owners.
 
-use std::{
-    fs, io,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
-    path::Path,
-};
+use std::{io, net::SocketAddr, path::Path};
 
+use procfs::net::{TcpState, tcp, tcp6};
+use procfs::process::{FDTarget, all_processes};
 use rustix::net::{AddressFamily, SocketFlags, SocketType, bind, socket_with, sockopt};
 
 use super::user_name;
@@ -62,7 +60,7 @@ pub enum Kind {
 impl Process {
     /// The process of this number, if it runs.
     pub fn of(pid: u32) -> Option<Self> {
-        let line = fs::read(format!("/proc/{pid}/cmdline")).ok()?;
+        let line = std::fs::read(format!("/proc/{pid}/cmdline")).ok()?;
         let line = String::from_utf8_lossy(&line);
         let command = line.split('\0').filter(|word| !word.is_empty()).map(str::to_owned).collect();
         Some(Self { pid, command })
@@ -103,11 +101,11 @@ pub enum PortOwner {
 impl PortOwner {
     /// Finds the owner of the socket that listens on an address, if it can be seen from here.
     pub fn of(address: SocketAddr) -> Option<Self> {
-        let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(fs::read_to_string);
-        let listeners = tables.iter().flatten().flat_map(|table| table.lines());
-        let mut listeners = listeners.filter_map(Listener::read);
-        let found = listeners.find(|listener| overlap(listener.address, address))?;
-        let owner = process_with(&format!("socket:[{}]", found.inode)).and_then(Process::of);
+        let mut sockets = [tcp(), tcp6()].into_iter().flatten().flatten();
+        let found = sockets.find(|socket| {
+            socket.state == TcpState::Listen && overlap(socket.local_address, address)
+        })?;
+        let owner = process_with(found.inode).and_then(Process::of);
         Some(owner.map_or_else(|| Self::User(user_name(found.uid)), Self::Process))
     }
 
@@ -128,26 +126,6 @@ impl PortOwner {
     }
 }
 
-/// A line of `/proc/net/tcp` about a socket that listens.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Listener {
-    address: SocketAddr,
-    uid: u32,
-    inode: u64,
-}
-
-impl Listener {
-    fn read(line: &str) -> Option<Self> {
-        const LISTENS: &str = "0A";
-        let words: Vec<_> = line.split_whitespace().collect();
-        let [_, local, _, LISTENS, _, _, _, uid, _, inode, ..] = words[..] else { return None };
-        let (host, port) = local.split_once(':')?;
-        let port = u16::from_str_radix(port, 16).ok()?;
-        let address = SocketAddr::new(ip_of(host)?, port);
-        Some(Self { address, uid: uid.parse().ok()?, inode: inode.parse().ok()? })
-    }
-}
-
 /// Whether only one socket can listen on both. The address of all interfaces includes each.
 pub fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
     let (ip, other_ip) = (one.ip().to_canonical(), other.ip().to_canonical());
@@ -155,27 +133,12 @@ pub fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
     one.port() == other.port() && same_host
 }
 
-/// The kernel prints each four bytes as a number of this machine.
-fn ip_of(text: &str) -> Option<IpAddr> {
-    let word = |at| u32::from_str_radix(text.get(at..at + 8)?, 16).ok().map(u32::to_ne_bytes);
-    match text.len() {
-        8 => Some(Ipv4Addr::from(word(0)?).into()),
-        32 => {
-            let words = [word(0)?, word(8)?, word(16)?, word(24)?];
-            Some(Ipv6Addr::from(<[u8; 16]>::try_from(words.concat()).ok()?).into())
-        }
-        _ => None,
-    }
-}
-
-/// The process that has this file open, among those whose files this one may see.
-fn process_with(file: &str) -> Option<u32> {
-    let processes = fs::read_dir("/proc").ok()?.flatten();
-    let mut numbers = processes.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    numbers.find(|pid: &u32| {
-        let files = fs::read_dir(format!("/proc/{pid}/fd"));
-        let mut files = files.into_iter().flatten().flatten();
-        files.any(|entry| fs::read_link(entry.path()).is_ok_and(|link| link == Path::new(file)))
+/// The process that has this socket open, among those whose files this one may see.
+fn process_with(inode: u64) -> Option<u32> {
+    all_processes().ok()?.flatten().find_map(|process| {
+        let mut files = process.fd().ok()?.flatten();
+        let has_it = files.any(|file| matches!(file.target, FDTarget::Socket(own) if own == inode));
+        has_it.then_some(process.pid.cast_unsigned())
     })
 }
 
@@ -244,27 +207,12 @@ mod tests {
 
     use super::*;
 
-    const TABLE: &str = "\
-  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
-   0: 0100007F:2125 00000000:0000 0A 00000000:00000000 00:00000000 00000000   993        0 31337 1 0
-   1: 0100007F:2125 0100007F:D431 01 00000000:00000000 00:00000000 00000000   993        0 31338 1 0
-   2: 00000000000000000000000000000000:2120 00000000000000000000000000000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 7 1 0
-   3: 0000000000000000FFFF00000100007F:0050 00000000000000000000000000000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 8 1 0";
-
     #[test]
-    fn listeners_are_read_from_the_kernels_table() {
-        let listeners: Vec<_> = TABLE.lines().filter_map(Listener::read).collect();
-        let addresses: Vec<_> = listeners.iter().map(|one| one.address.to_string()).collect();
-        assert_eq!(addresses, ["127.0.0.1:8485", "[::]:8480", "[::ffff:127.0.0.1]:80"]);
-        assert_eq!((listeners[0].uid, listeners[0].inode), (993, 31337));
-        let in_the_way = |wanted: &str| {
-            let wanted = wanted.parse().unwrap();
-            listeners.iter().position(|one| overlap(one.address, wanted))
-        };
-        assert_eq!(in_the_way("0.0.0.0:8485"), Some(0));
-        assert_eq!(in_the_way("127.0.0.2:8485"), None);
-        assert_eq!(in_the_way("127.0.0.2:8480"), Some(1));
-        assert_eq!(in_the_way("127.0.0.1:80"), Some(2));
+    fn the_address_of_all_interfaces_overlaps_with_each() {
+        let both = |one: &str, other: &str| overlap(one.parse().unwrap(), other.parse().unwrap());
+        assert!(both("127.0.0.1:8485", "0.0.0.0:8485") && both("[::]:8480", "127.0.0.2:8480"));
+        assert!(both("[::ffff:127.0.0.1]:80", "127.0.0.1:80"));
+        assert!(!both("127.0.0.1:8485", "127.0.0.2:8485") && !both("[::]:8480", "[::]:8485"));
     }
 
     #[test]

@@ -4,10 +4,8 @@
 
 mod java;
 
-use std::{
-    fmt, fs, io,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use java::completed;
 use p12_keystore::{
@@ -44,7 +42,8 @@ pub struct KeyStore {
 }
 
 /// The passwords of a keystore.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, derive_more::Debug)]
+#[debug("Passwords {{ .. }}")]
 pub struct Passwords {
     /// Of the whole.
     pub store: Option<String>,
@@ -102,13 +101,9 @@ impl Passwords {
     }
 }
 
-impl fmt::Debug for Passwords {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Passwords").finish_non_exhaustive()
-    }
-}
-
 /// A private key with its certificates.
+#[derive(derive_more::Debug)]
+#[debug("Identity {{ certificates: {}, .. }}", chain.len())]
 pub struct Identity {
     /// The certificate, and those between it and an authority.
     pub chain: Vec<CertificateDer<'static>>,
@@ -119,12 +114,6 @@ pub struct Identity {
 impl Clone for Identity {
     fn clone(&self) -> Self {
         Self { chain: self.chain.clone(), key: self.key.clone_key() }
-    }
-}
-
-impl fmt::Debug for Identity {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Identity").field("certificates", &self.chain.len()).finish_non_exhaustive()
     }
 }
 

@@ -23,7 +23,20 @@ pub struct Verdict {
 }
 
 /// The urgency of a verdict.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    derive_more::Display,
+)]
+#[display(rename_all = "lowercase")]
 #[serde(rename_all = "lowercase")]
 pub enum Level {
     /// The service survives one more failure of any kind, and there is nothing to do.
@@ -73,16 +86,6 @@ pub struct Step {
     pub command: Option<Text>,
     /// The host to run it on; `None` if any will do.
     pub host: Option<Text>,
-}
-
-impl fmt::Display for Level {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Ok => "ok",
-            Self::Warning => "warning",
-            Self::Trouble => "trouble",
-        })
-    }
 }
 
 impl Verdict {

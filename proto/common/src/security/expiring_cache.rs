@@ -1,11 +1,12 @@
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Answers kept for a while. At most `limit` of them: when it is full, what has expired goes,
 /// and if that is not enough, everything does.
+#[derive(derive_more::Debug)]
 pub(super) struct ExpiringCache<K, V> {
+    #[debug(skip)]
     entries: Mutex<BTreeMap<K, (Instant, V)>>,
     limit: usize,
 }
@@ -42,12 +43,6 @@ impl<K: Ord + Clone, V: Clone> ExpiringCache<K, V> {
 
     fn kept(&self, key: &K) -> Option<(Instant, V)> {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner).get(key).cloned()
-    }
-}
-
-impl<K, V> fmt::Debug for ExpiringCache<K, V> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ExpiringCache").field("limit", &self.limit).finish_non_exhaustive()
     }
 }
 

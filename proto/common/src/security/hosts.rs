@@ -3,6 +3,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use ipnet::IpNet;
+
 use super::{error::SecurityError, expiring_cache::ExpiringCache};
 use crate::{
     conf::trimmed_strings,
@@ -93,14 +95,7 @@ fn name_in_hosts_line(line: &str) -> Option<String> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MachineList {
     all: bool,
-    addresses: Vec<IpAddr>,
-    ranges: Vec<AddressRange>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct AddressRange {
-    network: IpAddr,
-    prefix_bits: u8,
+    ranges: Vec<IpNet>,
 }
 
 impl MachineList {
@@ -111,64 +106,26 @@ impl MachineList {
         names: &dyn HostNames,
     ) -> Result<MachineList, SecurityError> {
         let entries = trimmed_strings(text);
-        let mut list = MachineList { all: false, addresses: Vec::new(), ranges: Vec::new() };
-        if entries == ["*"] {
-            list.all = true;
-            return Ok(list);
-        }
-        for entry in entries {
+        let mut list = MachineList { all: entries == ["*"], ranges: Vec::new() };
+        for entry in entries.into_iter().filter(|_| !list.all) {
             if entry.contains('/') {
-                list.ranges.push(AddressRange::parse(key, &entry)?);
-            } else {
-                list.add_host(key, &entry, names);
+                let bad =
+                    || SecurityError::BadAddressRange { key: key.to_owned(), entry: entry.clone() };
+                list.ranges.push(entry.parse().map_err(|_| bad())?);
+                continue;
+            }
+            // Java takes the first address of a name and no other.
+            match entry.parse().ok().or_else(|| names.addresses_of(&entry).first().copied()) {
+                Some(address) => list.ranges.push(IpAddr::to_canonical(&address).into()),
+                None => tracing::warn!("{key}: host {entry:?} is unknown and left out"),
             }
         }
         Ok(list)
     }
 
-    fn add_host(&mut self, key: &str, host: &str, names: &dyn HostNames) {
-        match host.parse::<IpAddr>() {
-            Ok(address) => self.addresses.push(address.to_canonical()),
-            // Java takes the first address of a name and no other.
-            Err(_) => match names.addresses_of(host).first() {
-                Some(address) => self.addresses.push(address.to_canonical()),
-                None => tracing::warn!("{key}: host {host:?} is unknown and left out"),
-            },
-        }
-    }
-
     /// Whether the host of this address is in the list.
     pub fn includes(&self, address: IpAddr) -> bool {
-        let address = address.to_canonical();
-        self.all
-            || self.addresses.contains(&address)
-            || self.ranges.iter().any(|range| range.includes(address))
-    }
-}
-
-impl AddressRange {
-    fn parse(key: &str, entry: &str) -> Result<AddressRange, SecurityError> {
-        let bad =
-            || SecurityError::BadAddressRange { key: key.to_owned(), entry: entry.to_owned() };
-        let (network, bits) = entry.split_once('/').ok_or_else(bad)?;
-        let network: IpAddr = network.parse().map_err(|_| bad())?;
-        let prefix_bits: u8 = bits.parse().map_err(|_| bad())?;
-        let width = if network.is_ipv4() { 32 } else { 128 };
-        if prefix_bits > width { Err(bad()) } else { Ok(AddressRange { network, prefix_bits }) }
-    }
-
-    fn includes(&self, address: IpAddr) -> bool {
-        match (self.network, address) {
-            (IpAddr::V4(network), IpAddr::V4(address)) => {
-                let differing = u32::from(network) ^ u32::from(address);
-                differing.leading_zeros() >= u32::from(self.prefix_bits)
-            }
-            (IpAddr::V6(network), IpAddr::V6(address)) => {
-                let differing = u128::from(network) ^ u128::from(address);
-                differing.leading_zeros() >= u32::from(self.prefix_bits)
-            }
-            _ => false,
-        }
+        self.all || self.ranges.iter().any(|range| range.contains(&address.to_canonical()))
     }
 }
 

@@ -1,6 +1,6 @@
 use std::{fmt, fs, net::IpAddr};
 
-use regex::Regex;
+use globset::{GlobBuilder, GlobMatcher};
 
 use super::{SecurityError, error::NameError, hosts::HostNames};
 use crate::conf::{Configuration, Environment};
@@ -142,14 +142,8 @@ fn realm_in(text: &str) -> Option<String> {
 pub struct ServerPrincipal {
     key: String,
     configured: Option<PrincipalPattern>,
-    pattern: Option<Pattern>,
+    pattern: Option<GlobMatcher>,
     default_realm: Option<String>,
-}
-
-#[derive(Debug, Clone)]
-struct Pattern {
-    text: String,
-    regex: Regex,
 }
 
 impl ServerPrincipal {
@@ -161,9 +155,8 @@ impl ServerPrincipal {
     ) -> Result<Self, SecurityError> {
         let pattern_key = format!("{key}.pattern");
         let pattern = conf.string(&pattern_key)?.filter(|text| !text.is_empty());
-        let pattern = pattern.map(|text| match regex_of_glob(&text) {
-            Some(regex) => Ok(Pattern { text, regex }),
-            None => Err(SecurityError::BadPattern { key: pattern_key, pattern: text }),
+        let pattern = pattern.map(|text| {
+            matcher(&text).ok_or(SecurityError::BadPattern { key: pattern_key, pattern: text })
         });
         let configured = conf.string(key)?.filter(|text| !text.is_empty());
         Ok(Self {
@@ -209,59 +202,27 @@ impl ServerPrincipal {
     }
 
     /// The server does not send its realm: it is that of the pattern, if that names one.
-    fn check_pattern(&self, pattern: &Pattern, advertised: &str) -> Result<String, String> {
-        let named = pattern.text.rsplit_once('@').map(|(_, realm)| realm.to_owned());
+    fn check_pattern(&self, pattern: &GlobMatcher, advertised: &str) -> Result<String, String> {
+        let text = pattern.glob().glob();
+        let named = text.rsplit_once('@').map(|(_, realm)| realm.to_owned());
         let named = named.filter(|realm| !realm.contains(['*', '?', '[', '{']));
         let realm = named.or(self.default_realm.clone());
         let principal = match realm {
             Some(realm) => format!("{advertised}@{realm}"),
             None => advertised.to_owned(),
         };
-        if pattern.regex.is_match(&principal) {
+        if pattern.is_match(&principal) {
             return Ok(principal);
         }
         Err(format!(
-            "Server has invalid Kerberos principal: {principal}, doesn't match the pattern: {}",
-            pattern.text
+            "Server has invalid Kerberos principal: {principal}, doesn't match the pattern: {text}"
         ))
     }
 }
 
 /// Java: `GlobPattern`, whose sets and groups are those of a shell.
-fn regex_of_glob(glob: &str) -> Option<Regex> {
-    let mut regex = String::from("(?s)^(?:");
-    let (mut groups, mut in_set, mut last) = (0, false, '\0');
-    let mut letters = glob.chars();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '\\' => regex.push_str(&regex::escape(&letters.next()?.to_string())),
-            '!' if in_set && last == '[' => regex.push('^'),
-            ']' if in_set => {
-                in_set = false;
-                regex.push(']');
-            }
-            _ if in_set => regex.push(letter),
-            '[' => {
-                in_set = true;
-                regex.push('[');
-            }
-            '*' => regex.push_str(".*"),
-            '?' => regex.push('.'),
-            '{' => {
-                groups += 1;
-                regex.push_str("(?:");
-            }
-            ',' if groups > 0 => regex.push('|'),
-            '}' if groups > 0 => {
-                groups -= 1;
-                regex.push(')');
-            }
-            _ => regex.push_str(&regex::escape(&letter.to_string())),
-        }
-        last = letter;
-    }
-    regex.push_str(")$");
-    Regex::new(&regex).ok()
+fn matcher(glob: &str) -> Option<GlobMatcher> {
+    Some(GlobBuilder::new(glob).empty_alternates(true).build().ok()?.compile_matcher())
 }
 
 #[cfg(test)]
@@ -371,7 +332,9 @@ mod tests {
     #[test]
     fn globs_are_those_of_java() {
         let rows = [
+            ("*", "jn/h1@R", true),
             ("jn/h?@R", "jn/h1@R", true),
+            ("jn/h{,1}@R", "jn/h@R", true),
             ("jn/{a,b}@R", "jn/b@R", true),
             ("jn/{a,b}@R", "jn/c@R", false),
             ("jn/[!a]@R", "jn/b@R", true),
@@ -380,9 +343,9 @@ mod tests {
             ("jn/a\\*@R", "jn/a*@R", true),
         ];
         for (glob, text, matches) in rows {
-            assert_eq!(regex_of_glob(glob).unwrap().is_match(text), matches, "{glob} {text}");
+            assert_eq!(matcher(glob).unwrap().is_match(text), matches, "{glob} {text}");
         }
-        assert!(regex_of_glob("[").is_none());
-        assert!(regex_of_glob("\\").is_none());
+        assert!(matcher("[").is_none());
+        assert!(matcher("\\").is_none());
     }
 }

@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 use rustls::{ClientConfig, Error, crypto::ring::default_provider, sign::SingleCertAndKey};
 
-pub use names::{HostCheck, Names};
+pub use names::{HostCheck, Names, Wildcard};
 pub use refusal::explain;
 pub use renewed::Renewed;
 pub use resource::{SslResource, is_own_key, pem_authorities, pem_identity, reload_interval};
@@ -32,7 +32,7 @@ pub use weakness::Weakness;
 pub fn client_config(
     trust: Trust,
     identity: Option<&IdentitySource>,
-    host_check: HostCheck,
+    host_check: (HostCheck, Wildcard),
 ) -> Result<ClientConfig, TlsError> {
     let mut provider = default_provider();
     provider.kx_groups.push(&exchange::P521);

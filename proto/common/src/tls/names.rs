@@ -16,12 +16,19 @@ pub enum HostCheck {
     /// It must (`DEFAULT`).
     #[default]
     Named,
-    /// It must, and `*` stands for one level of a domain (`STRICT`, `STRICT_IE6`).
-    Strict,
     /// It must, unless the host is this one (`DEFAULT_AND_LOCALHOST`).
     NamedOrLocal,
     /// It need not (`ALLOW_ALL`).
     Anybody,
+}
+
+/// The levels of a domain that `*` in a certificate stands for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Wildcard {
+    /// Any number: `*.example.com` is for `a.b.example.com` too.
+    AnyDepth,
+    /// One (`STRICT`, `STRICT_IE6`).
+    OneLevel,
 }
 
 /// The names in a certificate.
@@ -40,13 +47,15 @@ impl HostCheck {
         self,
         names: &Names,
         host: &ServerName<'_>,
+        wildcard: Wildcard,
     ) -> Result<(), CertificateError> {
         let text = host.to_str();
         let is_accepted = match self {
             Self::Anybody => true,
             Self::NamedOrLocal if is_local(&text) => true,
-            Self::Named | Self::NamedOrLocal => names.fit_hadoop(&text, true),
-            Self::Strict => names.fit_hadoop(&text, false),
+            Self::Named | Self::NamedOrLocal => {
+                names.fit_hadoop(&text, wildcard == Wildcard::AnyDepth)
+            }
         };
         if is_accepted { Ok(()) } else { Err(names.do_not_fit(host)) }
     }
@@ -79,7 +88,7 @@ impl Names {
     }
 
     /// The rule of HTTPS in Java (`HostnameChecker`) or else Hadoop's (`SSLHostnameVerifier`), as
-    /// `HttpsURLConnection` asks both. `any_depth`: `*.example.com` is for `a.b.example.com` too.
+    /// `HttpsURLConnection` asks both.
     fn fit_hadoop(&self, host: &str, any_depth: bool) -> bool {
         let host = host.strip_suffix('.').unwrap_or(host);
         if host.parse().is_ok_and(|address| self.addresses.contains(&address)) {

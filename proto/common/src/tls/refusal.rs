@@ -1,22 +1,15 @@
 //! The reason why a certificate is refused, in words for an operator.
 
-use std::fmt;
 use std::sync::Arc;
 
 use rustls::{CertificateError, Error, OtherError};
 use x509_parser::time::ASN1Time;
 
-/// A reason that `rustls` has no name for.
-#[derive(thiserror::Error)]
+/// A reason that `rustls` has no name for. It shows it by `Debug`.
+#[derive(derive_more::Debug, thiserror::Error)]
+#[debug("{_0}")]
 #[error("{0}")]
 struct Reason(String);
-
-/// `rustls` shows it in this way.
-impl fmt::Debug for Reason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
 
 pub(super) fn refused(reason: impl Into<String>) -> CertificateError {
     CertificateError::Other(OtherError(Arc::new(Reason(reason.into()))))

@@ -1,7 +1,7 @@
 //! Files that are read again when they change.
 
 use std::{
-    fmt, fs,
+    fs,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError, TryLockError},
@@ -17,6 +17,8 @@ type Load<T> = dyn Fn() -> Result<T, TlsError> + Send + Sync;
 
 /// A value made from files, and made again when they change. The files are checked only when the
 /// value is needed, and at most once per `interval`.
+#[derive(derive_more::Debug)]
+#[debug("Renewed({files:?})")]
 pub struct Renewed<T> {
     load: Box<Load<T>>,
     files: Vec<PathBuf>,
@@ -100,12 +102,6 @@ impl<T: Send + Sync + 'static> Renewed<T> {
         let state = state.as_ref()?;
         let is_fresh = self.interval.is_none_or(|interval| state.checked.elapsed() < interval);
         is_fresh.then(|| Arc::clone(&state.value))
-    }
-}
-
-impl<T> fmt::Debug for Renewed<T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Renewed").field("files", &self.files).finish_non_exhaustive()
     }
 }
 

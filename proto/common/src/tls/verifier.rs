@@ -9,13 +9,13 @@ use super::names::parse;
 use super::path::{Side, check};
 use super::signature::{check_handshake, offered};
 use super::sources::Trust;
-use super::{HostCheck, Names};
+use super::{HostCheck, Names, Wildcard};
 
 /// A verifier of servers.
 #[derive(Debug)]
 pub(super) struct PeerVerifier {
     pub(super) trust: Trust,
-    pub(super) host_check: HostCheck,
+    pub(super) host_check: (HostCheck, Wildcard),
 }
 
 /// A verifier of clients, which have no name to check.
@@ -43,7 +43,8 @@ impl ServerCertVerifier for PeerVerifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         check(&self.trust, certificate, others, Side::Server, now)?;
-        self.host_check.check(&Names::in_certificate(&parse(certificate)?), host)?;
+        let (host_check, wildcard) = self.host_check;
+        host_check.check(&Names::in_certificate(&parse(certificate)?), host, wildcard)?;
         Ok(ServerCertVerified::assertion())
     }
 

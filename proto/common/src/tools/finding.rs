@@ -5,6 +5,7 @@ use std::{
     io::{self, Write as _},
 };
 
+use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::table::Cell;
@@ -134,16 +135,12 @@ fn render(findings: &[Finding], style: OutputStyle) -> String {
 
 /// The remedies, each with everything that it is for.
 fn remedies(findings: &[Finding]) -> Vec<(&str, Vec<String>)> {
-    let mut grouped: Vec<(&str, Vec<String>)> = Vec::new();
-    for Finding { area, subject, remedy, .. } in findings {
-        let Some(remedy) = remedy.as_deref() else { continue };
-        let subject = format!("{area}, {subject}");
-        match grouped.iter_mut().find(|(known, _)| *known == remedy) {
-            Some((_, subjects)) => subjects.push(subject),
-            None => grouped.push((remedy, vec![subject])),
-        }
-    }
-    grouped
+    let subjects = |remedy| {
+        let meant = findings.iter().filter(|finding| finding.remedy.as_deref() == Some(remedy));
+        meant.map(|Finding { area, subject, .. }| format!("{area}, {subject}")).collect()
+    };
+    let remedies = findings.iter().filter_map(|finding| finding.remedy.as_deref());
+    remedies.unique().map(|remedy| (remedy, subjects(remedy))).collect()
 }
 
 fn summary(findings: &[Finding]) -> String {
