@@ -3,8 +3,6 @@
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
-use std::fmt;
-
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use hadoop_proto::{
     Required,
@@ -97,7 +95,7 @@ impl RequestHeader {
 
 /// The number that pairs a reply with its request. Negative ones are not calls.
 /// Source: `RpcConstants`, `Server.AuthProtocol`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, derive_more::Display)]
 pub struct CallId(pub i32);
 
 impl CallId {
@@ -109,12 +107,6 @@ impl CallId {
     pub const PING: Self = Self(-4);
     /// SASL messages, wrapped packets among them.
     pub const SASL: Self = Self(-33);
-}
-
-impl fmt::Display for CallId {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}", self.0)
-    }
 }
 
 /// Decodes the request of a call. Bytes fields share the packet's buffer.

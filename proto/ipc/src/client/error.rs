@@ -1,4 +1,4 @@
-use std::{fmt, io, sync::Arc, time::Duration};
+use std::{io, sync::Arc, time::Duration};
 
 use hadoop_proto::{DecodeError, common::rpc_response_header_proto::RpcErrorCodeProto};
 use thiserror::Error;
@@ -81,7 +81,8 @@ impl From<io::Error> for ClientError {
 }
 
 /// The reason why a connection was closed.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
+#[display("{reason}")]
 pub struct Closed {
     /// The way in which it ended.
     pub how: HowClosed,
@@ -121,11 +122,5 @@ impl From<io::Error> for Closed {
             _ => HowClosed::Broken,
         };
         Self { how, reason: error.to_string().into() }
-    }
-}
-
-impl fmt::Display for Closed {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.reason)
     }
 }

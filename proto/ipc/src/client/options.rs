@@ -1,4 +1,4 @@
-use std::{fmt, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use hadoop_common::{
     conf::Configuration,
@@ -11,7 +11,8 @@ use hadoop_common::{
 use crate::{kerberos::Login, sasl::QopMask};
 
 /// The address of a server. The name is resolved at every connect.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, derive_more::Display)]
+#[display("{host}:{port}")]
 pub struct Target {
     /// Host name or address.
     pub host: String,
@@ -73,16 +74,11 @@ impl Target {
     }
 }
 
-impl fmt::Display for Target {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}:{}", self.host, self.port)
-    }
-}
-
 /// The identity that a client presents to its servers.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, derive_more::From)]
 pub enum Identity {
     /// A claimed user name, without proof; `None` for anonymous.
+    #[from]
     Claimed(Option<String>),
     /// An authenticated principal.
     Proved(Arc<SecureClient>),
@@ -111,12 +107,6 @@ impl Identity {
         let names = Arc::new(SystemHostNames::new());
         let secure = SecureClient::from_configuration(conf, login, server_key, names)?;
         Ok(Self::Proved(Arc::new(secure)))
-    }
-}
-
-impl From<Option<String>> for Identity {
-    fn from(user: Option<String>) -> Self {
-        Self::Claimed(user)
     }
 }
 

@@ -15,11 +15,8 @@ mod gss;
 mod gss;
 mod service;
 
-use std::{
-    fmt,
-    sync::Arc,
-    time::{Duration, SystemTime, UNIX_EPOCH},
-};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 use tokio::{task::spawn_blocking, time::timeout};
@@ -31,6 +28,8 @@ pub use hadoop_common::security::{KerberosCause, KerberosError};
 pub use service::{KerberosMechanism, KerberosOptions, Service};
 
 /// A client's context, with its first token.
+#[derive(derive_more::Debug)]
+#[debug("StartedContext {{ token: {} bytes, complete: {complete} }}", token.len())]
 pub struct StartedContext {
     /// Takes the server's answers, if any are to come. No step waits for the KDC.
     pub context: Arc<dyn GssContext>,
@@ -38,13 +37,6 @@ pub struct StartedContext {
     pub token: Bytes,
     /// The context expects nothing from the server.
     pub complete: bool,
-}
-
-impl fmt::Debug for StartedContext {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let bytes = self.token.len();
-        write!(out, "Initiated {{ token: {bytes} bytes, complete: {} }}", self.complete)
-    }
 }
 
 /// The encoding of Kerberos tokens.

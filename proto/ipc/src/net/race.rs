@@ -5,6 +5,7 @@ use std::{
 };
 
 use futures_util::{FutureExt, StreamExt, stream::FuturesUnordered};
+use itertools::Itertools;
 use tokio::time::{Instant, sleep_until};
 
 /// The time after which the next address is tried beside those before it (RFC 8305, section 5).
@@ -74,13 +75,7 @@ pub(super) fn interleave(addresses: Vec<SocketAddr>) -> Vec<SocketAddr> {
     let Some(first) = addresses.first().map(SocketAddr::is_ipv4) else { return addresses };
     let (same, other): (Vec<_>, Vec<_>) =
         addresses.into_iter().partition(|address| address.is_ipv4() == first);
-    let (mut same, mut other) = (same.into_iter(), other.into_iter());
-    let mut all = Vec::new();
-    while same.len() + other.len() > 0 {
-        all.extend(same.next());
-        all.extend(other.next());
-    }
-    all
+    same.into_iter().interleave(other).collect()
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::{
     time::Duration,
 };
 
+use itertools::Itertools;
 use tokio::{
     sync::watch,
     time::{Instant, timeout_at},
@@ -208,7 +209,8 @@ impl Resolution {
     pub(super) fn give(self, found: io::Result<Vec<SocketAddr>>) {
         let found = match found {
             Ok(addresses) if addresses.is_empty() => Err("the name has none".into()),
-            Ok(addresses) => Ok(once_each(addresses)),
+            // `/etc/hosts` may have an address twice.
+            Ok(addresses) => Ok(addresses.into_iter().unique().collect()),
             Err(error) => Err(error.to_string().into()),
         };
         if let Some(name) = self.resolver.names().get_mut(&self.name) {
@@ -217,17 +219,6 @@ impl Resolution {
         // Its callers may have stopped waiting.
         let _ = self.found.send(Some(found));
     }
-}
-
-/// `/etc/hosts` may have an address twice.
-fn once_each(addresses: Vec<SocketAddr>) -> Vec<SocketAddr> {
-    let mut once = Vec::new();
-    for address in addresses {
-        if !once.contains(&address) {
-            once.push(address);
-        }
-    }
-    once
 }
 
 fn unresolved(name: &str, why: &str) -> io::Error {

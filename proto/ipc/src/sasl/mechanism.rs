@@ -1,4 +1,4 @@
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use hadoop_proto::common::rpc_sasl_proto::SaslAuth;
@@ -72,22 +72,13 @@ pub trait Wrapper: Send + Sync {
 }
 
 /// The protection of a connection's packets, exported for another process.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, derive_more::Debug)]
 pub struct ExportedContext {
     /// The library's own form, with the keys.
+    #[debug(skip)]
     pub token: Bytes,
     /// Whether packets are encrypted too.
     pub confidential: bool,
-}
-
-impl fmt::Debug for ExportedContext {
-    /// Without the keys.
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let confidential = &self.confidential;
-        out.debug_struct("ExportedContext")
-            .field("confidential", confidential)
-            .finish_non_exhaustive()
-    }
 }
 
 impl Offer {

@@ -18,14 +18,17 @@ pub(super) struct CountedUser {
 
 impl CountedUser {
     pub(super) fn new(metrics: Arc<RpcMetrics>, user: String) -> Self {
-        metrics.add_user(&user);
+        *metrics.lock_users().entry(user.clone()).or_default() += 1;
         Self { metrics, user }
     }
 }
 
 impl Drop for CountedUser {
     fn drop(&mut self) {
-        self.metrics.remove_user(&self.user);
+        self.metrics.lock_users().retain(|user, count| {
+            *count -= u64::from(*user == self.user);
+            *count > 0
+        });
     }
 }
 
@@ -180,22 +183,6 @@ impl RpcMetrics {
         self.detailed.add(name, times.processing, overall);
     }
 
-    /// A user's connection was established.
-    pub(super) fn add_user(&self, user: &str) {
-        *self.lock_users().entry(user.to_owned()).or_default() += 1;
-    }
-
-    /// A user's connection is gone.
-    pub(super) fn remove_user(&self, user: &str) {
-        let mut users = self.lock_users();
-        if let Some(count) = users.get_mut(user) {
-            *count -= 1;
-            if *count == 0 {
-                users.remove(user);
-            }
-        }
-    }
-
     fn lock_users(&self) -> std::sync::MutexGuard<'_, BTreeMap<String, u64>> {
         self.users.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -273,12 +260,11 @@ mod tests {
 
     #[test]
     fn users_are_forgotten_with_their_last_connection() {
-        let metrics = RpcMetrics::default();
-        metrics.add_user("hdfs");
-        metrics.add_user("hdfs");
-        metrics.remove_user("hdfs");
+        let metrics = Arc::new(RpcMetrics::default());
+        let [first, second] = [(); 2].map(|()| CountedUser::new(metrics.clone(), "hdfs".into()));
+        drop(first);
         assert_eq!(metrics.snapshot().open_connections_per_user["hdfs"], 1);
-        metrics.remove_user("hdfs");
+        drop(second);
         assert!(metrics.snapshot().open_connections_per_user.is_empty());
     }
 }
