@@ -1,6 +1,5 @@
 //! The names and states that all parts of the controller share.
 
-use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hadoop_proto::common::HaServiceStateProto;
@@ -9,7 +8,8 @@ use hadoop_proto::{DecodeError, Message, decode};
 use thiserror::Error;
 
 /// The NameNode in lock and breadcrumb (`ActiveNodeInfo`), byte for byte as Java writes it.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, derive_more::Display)]
+#[display("{id} at {hostname}:{port}")]
 pub struct ActiveNode {
     /// The id of the NameNode.
     pub id: NameNodeId,
@@ -60,38 +60,26 @@ impl ActiveNode {
     }
 }
 
-impl fmt::Display for ActiveNode {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} at {}:{}", self.id, self.hostname, self.port)
-    }
-}
-
 /// The health of a NameNode, as its controller sees it (`HealthMonitor.State`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, derive_more::Display)]
 pub enum Health {
     /// Not checked yet.
+    #[display("INITIALIZING")]
     Initializing,
     /// It reports that it is healthy.
+    #[display("SERVICE_HEALTHY")]
     Healthy,
     /// It reports that it is unhealthy.
+    #[display("SERVICE_UNHEALTHY")]
     Unhealthy,
     /// It does not answer, or not with a valid answer.
+    #[display("SERVICE_NOT_RESPONDING")]
     NotResponding,
 }
 
-impl fmt::Display for Health {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Initializing => "INITIALIZING",
-            Self::Healthy => "SERVICE_HEALTHY",
-            Self::Unhealthy => "SERVICE_UNHEALTHY",
-            Self::NotResponding => "SERVICE_NOT_RESPONDING",
-        })
-    }
-}
-
 /// The id of a NameNode: its nameservice and its name in it.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, derive_more::Display)]
+#[display("{nameservice}/{namenode}")]
 pub struct NameNodeId {
     /// One of `dfs.nameservices`.
     pub nameservice: String,
@@ -106,14 +94,9 @@ impl NameNodeId {
     }
 }
 
-impl fmt::Display for NameNodeId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.nameservice, self.namenode)
-    }
-}
-
 /// The HA state that a NameNode reports (`HAServiceState`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, derive_more::Display)]
+#[display(rename_all = "lowercase")]
 pub enum ServiceState {
     /// It is starting or stopping, or has a state that this program does not know.
     Initializing,
@@ -134,17 +117,6 @@ impl ServiceState {
             Ok(HaServiceStateProto::Observer) => Self::Observer,
             Ok(HaServiceStateProto::Initializing) | Err(_) => Self::Initializing,
         }
-    }
-}
-
-impl fmt::Display for ServiceState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Initializing => "initializing",
-            Self::Active => "active",
-            Self::Standby => "standby",
-            Self::Observer => "observer",
-        })
     }
 }
 

@@ -1,7 +1,6 @@
 //! The failover history of a nameservice in ZooKeeper.
 
 use std::collections::VecDeque;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -148,12 +147,14 @@ pub struct Phases {
 }
 
 /// The outcome of a failover.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
     /// The NameNode is active.
+    #[display("active")]
     Activated,
     /// The NameNode is not active, for this reason.
+    #[display("failed: {_0}")]
     Failed(String),
 }
 
@@ -161,15 +162,6 @@ impl Outcome {
     /// Whether the NameNode is active.
     pub fn is_activated(&self) -> bool {
         *self == Self::Activated
-    }
-}
-
-impl fmt::Display for Outcome {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Activated => f.write_str("active"),
-            Self::Failed(why) => write!(f, "failed: {why}"),
-        }
     }
 }
 

@@ -8,7 +8,6 @@ pub mod ledger;
 pub mod memory;
 pub mod zookeeper;
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -130,22 +129,29 @@ impl LockOwner {
 }
 
 /// An event of a session.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum SessionEvent {
     /// The ensemble is unreachable. The session may still be alive: only the ensemble knows.
+    #[display("disconnected")]
     Disconnected,
     /// The ensemble can be reached again and the session is alive. Changes in the meantime must be
     /// queried.
+    #[display("connected")]
     Connected,
     /// The ensemble has ended the session and deleted its lock.
+    #[display("session expired")]
     Expired,
     /// The ensemble refuses our credentials. The session is over.
+    #[display("authentication failed")]
     AuthFailed,
     /// The lock is gone.
+    #[display("lock deleted")]
     LockDeleted,
     /// The lock was written, or the watch on it was lost: query it again.
+    #[display("lock changed")]
     LockChanged,
     /// The lock was taken.
+    #[display("lock created")]
     LockCreated,
 }
 
@@ -153,19 +159,5 @@ impl SessionEvent {
     /// Whether no other event will follow.
     pub fn is_final(self) -> bool {
         matches!(self, Self::Expired | Self::AuthFailed)
-    }
-}
-
-impl fmt::Display for SessionEvent {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Disconnected => "disconnected",
-            Self::Connected => "connected",
-            Self::Expired => "session expired",
-            Self::AuthFailed => "authentication failed",
-            Self::LockDeleted => "lock deleted",
-            Self::LockChanged => "lock changed",
-            Self::LockCreated => "lock created",
-        })
     }
 }

@@ -1,7 +1,5 @@
 //! The numbers by which the engine tells calls, requests and sessions apart.
 
-use std::fmt;
-
 /// The number of a call. An answer is dropped if its call is no longer pending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct CallId(pub u64);
@@ -21,11 +19,6 @@ impl SessionSeq {
 }
 
 /// The session id that ZooKeeper assigned, as shown in `ephemeralOwner`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, derive_more::Display)]
+#[display("0x{_0:x}")]
 pub struct SessionId(pub i64);
-
-impl fmt::Display for SessionId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "0x{:x}", self.0)
-    }
-}

@@ -1,4 +1,3 @@
-use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -303,7 +302,8 @@ pub struct Stuck {
 }
 
 /// The state of a node in the election (`ActiveStandbyElector.State`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
+#[display(rename_all = "UPPERCASE")]
 pub enum ElectorState {
     /// It is not in the election.
     Init,
@@ -313,15 +313,4 @@ pub enum ElectorState {
     Standby,
     /// The holder of the lock is unknown. The NameNode is left as it is.
     Neutral,
-}
-
-impl fmt::Display for ElectorState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Init => "INIT",
-            Self::Active => "ACTIVE",
-            Self::Standby => "STANDBY",
-            Self::Neutral => "NEUTRAL",
-        })
-    }
 }

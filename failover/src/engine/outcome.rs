@@ -137,18 +137,13 @@ impl Refusal {
 }
 
 /// The failure of a request to another controller.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, derive_more::Display)]
+#[display("{message}")]
 pub struct Fault {
     /// The Java exception class for the caller.
     pub java_class: String,
     /// The text of the exception.
     pub message: String,
-}
-
-impl fmt::Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
-    }
 }
 
 /// The failure of a request to the ensemble.

@@ -1,8 +1,10 @@
-use std::fmt;
 use std::time::Duration;
 
 /// A moment on the monotonic clock of this host, counted from any fixed start.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord, derive_more::Display,
+)]
+#[display("{:.3} s", _0.as_secs_f64())]
 pub struct Time(Duration);
 
 impl Time {
@@ -19,12 +21,6 @@ impl Time {
     /// Returns the time since `earlier`; zero if that is in the future.
     pub fn since(self, earlier: Self) -> Duration {
         self.0.saturating_sub(earlier.0)
-    }
-}
-
-impl fmt::Display for Time {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:.3} s", self.0.as_secs_f64())
     }
 }
 

@@ -1,6 +1,7 @@
-use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
+
+use itertools::Itertools;
 
 use hadoop_common::conf::HostPort;
 use hadoop_ipc::net::resolve;
@@ -9,7 +10,8 @@ use crate::settings::NameNodeSettings;
 use crate::types::ActiveNode;
 
 /// The result of fencing one NameNode.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{}", attempts.iter().format("; "))]
 pub struct FenceReport {
     /// The method that succeeded.
     pub fenced_by: Option<String>,
@@ -18,7 +20,8 @@ pub struct FenceReport {
 }
 
 /// One attempt of a method.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{method} ({} ms): {outcome}", took.as_millis())]
 pub struct MethodAttempt {
     /// The method, as it is configured.
     pub method: String,
@@ -35,28 +38,14 @@ impl FenceReport {
     }
 }
 
-impl fmt::Display for MethodAttempt {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} ({} ms): {}", self.method, self.took.as_millis(), self.outcome)
-    }
-}
-
-impl fmt::Display for FenceReport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, attempt) in self.attempts.iter().enumerate() {
-            let separator = if index == 0 { "" } else { "; " };
-            write!(f, "{separator}{attempt}")?;
-        }
-        Ok(())
-    }
-}
-
 /// The outcome of a fencing attempt.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum Outcome {
     /// The old NameNode is gone; the text is the proof.
+    #[display("fenced: {_0}")]
     Fenced(String),
     /// The old NameNode may still be alive; the text has the reason and the remedy.
+    #[display("not fenced: {_0}")]
     NotFenced(String),
 }
 
@@ -64,15 +53,6 @@ impl Outcome {
     /// Whether the old NameNode is gone.
     pub fn is_fenced(&self) -> bool {
         matches!(self, Self::Fenced(_))
-    }
-}
-
-impl fmt::Display for Outcome {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Fenced(proof) => write!(f, "fenced: {proof}"),
-            Self::NotFenced(why) => write!(f, "not fenced: {why}"),
-        }
     }
 }
 
@@ -170,24 +150,17 @@ impl CheckResult {
 }
 
 /// The state of one prerequisite of fencing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 pub enum CheckState {
     /// The prerequisite is met.
+    #[display("ok")]
     Good,
     /// The check had no clear result, or fencing would need a detour.
+    #[display("doubtful")]
     Doubtful,
     /// Fencing by this method would fail.
+    #[display("BAD")]
     Bad,
-}
-
-impl fmt::Display for CheckState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Good => "ok",
-            Self::Doubtful => "doubtful",
-            Self::Bad => "BAD",
-        })
-    }
 }
 
 #[cfg(test)]

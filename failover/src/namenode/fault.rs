@@ -1,4 +1,3 @@
-use std::fmt;
 use std::io::ErrorKind;
 
 use hadoop_ipc::call::class_name;
@@ -19,34 +18,47 @@ pub struct Fault {
 }
 
 /// The kind of a failure. Answers of the server come first, then failures on the way.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum FaultKind {
     /// It reports that it is unhealthy (`HealthCheckFailedException`).
+    #[display("unhealthy")]
     HealthCheckFailed,
     /// It could not do what was requested (`ServiceFailedException`).
+    #[display("could not do it")]
     ServiceFailed,
     /// It refuses the call from this user, or in its state (`AccessControlException`,
     /// `AuthorizationException`).
+    #[display("access denied")]
     AccessDenied,
     /// It is still starting (`RetriableException`).
+    #[display("not started yet")]
     NotStartedYet,
     /// It refuses the call because it is standby (`StandbyException`).
+    #[display("standby")]
     Standby,
     /// It answers with another exception.
+    #[display("exception")]
     Remote,
     /// No process listens at its address.
+    #[display("connection refused")]
     Refused,
     /// Its address does not answer a connect.
+    #[display("connect timed out")]
     ConnectTimedOut,
     /// Its name has no address.
+    #[display("name without address")]
     Unresolved,
     /// There is no route to its address.
+    #[display("unreachable")]
     Unreachable,
     /// It accepted the call, or at least the connection, but did not answer in time.
+    #[display("timed out")]
     TimedOut,
     /// The connection broke during the call.
+    #[display("connection broken")]
     Broken(HowClosed),
     /// Its answer is invalid.
+    #[display("malformed answer")]
     Malformed,
 }
 
@@ -121,26 +133,6 @@ fn first_line(remote: &RemoteException) -> String {
     let exception = &remote.exception;
     let line = exception.message.lines().next().unwrap_or_default();
     format!("{}: {line}", exception.simple_name())
-}
-
-impl fmt::Display for FaultKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::HealthCheckFailed => "unhealthy",
-            Self::ServiceFailed => "could not do it",
-            Self::AccessDenied => "access denied",
-            Self::NotStartedYet => "not started yet",
-            Self::Standby => "standby",
-            Self::Remote => "exception",
-            Self::Refused => "connection refused",
-            Self::ConnectTimedOut => "connect timed out",
-            Self::Unresolved => "name without address",
-            Self::Unreachable => "unreachable",
-            Self::TimedOut => "timed out",
-            Self::Broken(_) => "connection broken",
-            Self::Malformed => "malformed answer",
-        })
-    }
 }
 
 #[cfg(test)]

@@ -1,4 +1,3 @@
-use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +33,8 @@ pub trait ControllerCalls: Send + Sync + 'static {
 }
 
 /// The caller, with its address. Displays as in Java's log lines.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{} (auth:{authentication}) at {address}", user.as_deref().unwrap_or("null"))]
 pub struct Requester {
     /// The user name, as claimed or proved; `None` for anonymous.
     pub user: Option<String>,
@@ -42,13 +42,6 @@ pub struct Requester {
     pub authentication: &'static str,
     /// The address of the caller.
     pub address: IpAddr,
-}
-
-impl fmt::Display for Requester {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let user = self.user.as_deref().unwrap_or("null");
-        write!(f, "{user} (auth:{}) at {}", self.authentication, self.address)
-    }
 }
 
 /// A call that failed or was refused. Each variant is a Java exception; the first line of its text
