@@ -41,7 +41,6 @@ fn level(reason: &Reason) -> Level {
         | Reason::Leaving { fence: true, .. }
         | Reason::BreadcrumbKept(_)
         | Reason::Flapping { .. }
-        | Reason::LeavingLock { .. }
         | Reason::StillStarting { .. }
         | Reason::NotFenced { .. }
         | Reason::FencingAborted(_)

@@ -125,7 +125,9 @@ impl NameNodes {
             let status = peer.state(&peer.client_at(service_address), limit).await.ok()?;
             (status.state == ServiceState::Active).then(|| id.clone())
         });
-        join_all(asked).await.into_iter().flatten().next()
+        let active = join_all(asked).await.into_iter().flatten().next()?;
+        tracing::info!("{active} says that it is active: the lock is left to its controller");
+        Some(active)
     }
 
     /// Asks another controller to leave the election, or to come back.

@@ -48,7 +48,7 @@ pub enum Reason {
     Joining,
     /// This node is in the election already.
     AlreadyJoined,
-    /// The NameNode is healthy, but this node must not join yet.
+    /// The NameNode is healthy, but this node must not try for the lock yet.
     JoinDelayed {
         /// The remaining time.
         left: Duration,
@@ -96,13 +96,6 @@ pub enum Reason {
         node: NameNodeId,
         /// The time until the next attempt.
         again_in: Duration,
-    },
-    /// The lock is free after an outage of ZooKeeper, and another NameNode is active.
-    LeavingLock {
-        /// The NameNode.
-        node: NameNodeId,
-        /// The time that its controller has left.
-        left: Duration,
     },
     /// This node has won too often and lets others go first.
     Flapping {
@@ -335,12 +328,6 @@ impl fmt::Display for Reason {
             Self::LockUnknown { fault, again_in } => {
                 write!(f, "cannot see who holds the lock ({fault}); next try in {}", ms(*again_in))
             }
-            Self::LeavingLock { node, left } => write!(
-                f,
-                "the lock is free after an outage of ZooKeeper, and {node} is active: leaving it to \
-                 its controller for {}",
-                ms(*left)
-            ),
             Self::Flapping { recent, wait } => write!(
                 f,
                 "became active {recent} times of late: lets others go first for {}; find out \
@@ -503,28 +490,21 @@ fn ms(duration: Duration) -> String {
 }
 
 /// The reason why a node leaves the election.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum LeaveReason {
     /// Its NameNode is not healthy.
+    #[display("the NameNode is {_0}")]
     Health(Health),
     /// Its NameNode is an observer.
+    #[display("the NameNode is an observer")]
     Observer,
     /// Its NameNode is not in the expected state.
+    #[display("the NameNode is not in the expected state")]
     Mismatch,
     /// It was asked to cede.
+    #[display("asked to leave the election")]
     Ceding,
     /// The process ends.
+    #[display("the controller stops")]
     Stopping,
-}
-
-impl fmt::Display for LeaveReason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Health(health) => write!(f, "the NameNode is {health}"),
-            Self::Observer => f.write_str("the NameNode is an observer"),
-            Self::Mismatch => f.write_str("the NameNode is not in the expected state"),
-            Self::Ceding => f.write_str("asked to leave the election"),
-            Self::Stopping => f.write_str("the controller stops"),
-        }
-    }
 }

@@ -34,6 +34,17 @@ mod engine {
         Timer,
     };
 
+    variants!(Reason: SessionOpened, SessionNotOpened, Disconnected, Reconnected, Expired,
+        StaleSession, StaleAnswer, HealthChanged, Joining, AlreadyJoined, JoinDelayed,
+        ObserverStaysOut, StateUnknown, Leaving, BreadcrumbKept, BreadcrumbDeleted, LockTaken,
+        LockOurs, LockElsewhere, LockFree, LockUnknown, RestoringLock, ParentMissing, OtherActive,
+        Flapping, NoBreadcrumb, OwnBreadcrumb, Namesake, ForeignBreadcrumb, BadBreadcrumb,
+        UnreadableBreadcrumb, Fenced, Harmless, StillStarting, NotFenced, Stuck, FencingAborted,
+        Confirmed, Evident, WritingBreadcrumb, BreadcrumbFailed, Activating, Activated,
+        ActivationFailed, LeaseOut, LostWhileActivating, Demoting, Demoted, NotDemoted, Rejoining,
+        Stalled, Mismatch, CedeAsked, FailoverAsked, FailoverNotNeeded, AskingToCede, PeerNotCeded,
+        ActiveCeded, FailoverEnded, Paused, Resumed, IdleWhilePaused, Stopping, StopTimedOut,
+        Detached, Fatal);
     methods!(Controller: new, status, step);
     methods!(FlapGuard: wait);
     methods!(Refusal: java_class);

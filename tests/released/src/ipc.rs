@@ -66,6 +66,8 @@ mod conf_nameservices {
         namenode_ids, namenode_rpc_addresses, nameservices, shared_edits_dir, shared_journal,
         suffixed_key,
     };
+
+    variants!(SharedEditsError: Conf, Differing, Uri);
 }
 
 mod frame {

@@ -302,6 +302,7 @@ mod tls {
         ServerTlsOptions, TlsError, TrustSource,
     };
 
+    variants!(HostCheck: Named, NamedOrLocal, Anybody);
     methods!(ClientTls: check);
     methods!(ServerTls: open);
 }

@@ -10,6 +10,13 @@ macro_rules! methods {
     };
 }
 
+/// Matches all variants of an enum: one more would break a program that does so.
+macro_rules! variants {
+    ($type:ident: $($variant:ident),+ $(,)?) => {
+        const _: fn($type) = |value| match value { $($type::$variant { .. } => {})+ };
+    };
+}
+
 mod client;
 mod failover;
 mod ipc;

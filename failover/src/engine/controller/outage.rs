@@ -64,9 +64,8 @@ impl Controller {
         self.elector.outage.question = None;
         let until = self.elector.outage.waits_until.unwrap_or(self.out.now);
         match found {
-            Some(node) => {
-                let left = until.since(self.out.now);
-                self.out.explain(Reason::LeavingLock { node, left });
+            Some(_) => {
+                self.out.explain(Reason::JoinDelayed { left: until.since(self.out.now) });
                 self.out.set_timer(Timer::FlapGuard, self.out.now.after(PAUSE));
             }
             None => {

@@ -250,7 +250,7 @@ fn after_an_outage_the_lock_is_left_to_the_controller_of_an_active_namenode() {
     sim.knows_active = true;
     sim.session(SessionEvent::Connected).does(["stat"]);
     sim.owner(Ok(None)).does(["find active"]);
-    sim.found(Some("nn2")).does(["FlapGuard in 1000 ms"]).logs("leaving it to its controller");
+    sim.found(Some("nn2")).does(["FlapGuard in 1000 ms"]).logs("for another 10000 ms");
     sim.rings(Timer::FlapGuard, seconds(1)).does(["stat"]);
     sim.owner(Ok(Some(OTHER))).does(["to standby"]).is(ElectorState::Standby);
 
