@@ -25,31 +25,19 @@ pub(super) async fn conf(
     let query = Query::parse(uri.query());
     let conf = &shared.site.conf;
     let listing = Listing { conf, redactor: &Redactor::new(conf) };
-    let properties: Vec<Property> = conf.properties().collect();
-    let json = wants_json(&headers);
-    let Some(name) = query.value("name").filter(|name| !name.is_empty()) else {
-        return if json {
-            page(JSON, listing.json(&properties))
-        } else {
-            page(XML, listing.xml(&properties))
-        };
-    };
-    match properties.iter().find(|property| property.key == name) {
-        Some(property) if json => page(JSON, listing.json_one(property)),
-        Some(property) => page(XML, listing.xml(std::slice::from_ref(property))),
-        None => not_found(&uri, name),
-    }
-}
-
-fn wants_json(headers: &HeaderMap) -> bool {
+    let name = query.value("name").filter(|name| !name.is_empty());
+    let is_meant = |property: &Property| name.is_none_or(|name| property.key == name);
+    let properties: Vec<Property> = conf.properties().filter(is_meant).collect();
     let accept = headers.get(ACCEPT).and_then(|accept| accept.to_str().ok());
-    accept.is_some_and(|accept| accept.contains("json"))
-}
-
-fn not_found(uri: &Uri, name: &str) -> Response<Body> {
-    let message = format!("Property {name} not found");
-    let (path, status) = (uri.path(), StatusCode::NOT_FOUND);
-    ErrorPage { status, message: &message, path, servlet: "conf" }.response()
+    match (name, properties.first()) {
+        (Some(name), None) => {
+            let (status, message) = (StatusCode::NOT_FOUND, &format!("Property {name} not found"));
+            ErrorPage { status, message, path: uri.path(), servlet: "conf" }.response()
+        }
+        _ if !accept.unwrap_or_default().contains("json") => page(XML, listing.xml(&properties)),
+        (Some(_), Some(property)) => page(JSON, listing.json_one(property)),
+        (None, _) => page(JSON, listing.json(&properties)),
+    }
 }
 
 const KEY: &str = "hadoop.security.sensitive-config-keys";
@@ -82,10 +70,7 @@ impl Redactor {
 
     /// Whether the value of this key must not be shown.
     fn hides(&self, key: &str) -> bool {
-        match &self.patterns {
-            Some(patterns) => patterns.iter().any(|pattern| pattern.is_match(key)),
-            None => true,
-        }
+        self.patterns.as_ref().is_none_or(|all| all.iter().any(|pattern| pattern.is_match(key)))
     }
 }
 
@@ -98,15 +83,9 @@ struct Listing<'a> {
 impl Listing<'_> {
     /// Returns the properties in the XML format of Java: raw values, variables not expanded.
     fn xml(&self, properties: &[Property]) -> String {
-        let mut out =
-            "<?xml version=\"1.0\" encoding=\"UTF-8\" standalone=\"no\"?><configuration>\n"
-                .to_owned();
-        for property in properties {
-            out.push_str(&self.xml_property(property));
-            out.push('\n');
-        }
-        out.push_str("</configuration>");
-        out
+        const HEAD: &str = r#"<?xml version="1.0" encoding="UTF-8" standalone="no"?>"#;
+        let lines: String = properties.iter().map(|one| self.xml_property(one) + "\n").collect();
+        format!("{HEAD}<configuration>\n{lines}</configuration>")
     }
 
     fn xml_property(&self, property: &Property) -> String {

@@ -3,23 +3,14 @@ use std::time::SystemTime;
 
 use axum::body::Body;
 use axum::http::header::{CACHE_CONTROL, CONNECTION, CONTENT_TYPE, EXPIRES, PRAGMA};
-use axum::http::{HeaderMap, HeaderValue, Response, StatusCode};
+use axum::http::{Response, StatusCode, Uri};
+use axum::response::IntoResponse;
 
 /// Returns an answer with status 200 that must not be cached, as all of Hadoop's.
 pub(super) fn page(content_type: &'static str, body: impl Into<Body>) -> Response<Body> {
-    let mut response = Response::new(body.into());
-    let headers = response.headers_mut();
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
-    forbid_caching(headers, SystemTime::now());
-    response
-}
-
-fn forbid_caching(headers: &mut HeaderMap, now: SystemTime) {
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
-    headers.insert(PRAGMA, HeaderValue::from_static("no-cache"));
-    if let Ok(now) = httpdate::fmt_http_date(now).parse() {
-        headers.insert(EXPIRES, now);
-    }
+    let now = httpdate::fmt_http_date(SystemTime::now());
+    let headers = [(CONTENT_TYPE, content_type), (CACHE_CONTROL, "no-cache"), (PRAGMA, "no-cache")];
+    (headers, [(EXPIRES, now)], body.into()).into_response()
 }
 
 /// Plain text, as Java calls it.
@@ -62,23 +53,24 @@ impl ErrorPage<'_> {
     }
 
     pub(super) fn response(&self) -> Response<Body> {
-        let mut response = Response::new(Body::from(latin1(&self.html())));
-        *response.status_mut() = self.status;
-        let headers = response.headers_mut();
-        headers.insert(PRAGMA, HeaderValue::from_static("no-cache"));
-        headers
-            .insert(CACHE_CONTROL, HeaderValue::from_static("must-revalidate,no-cache,no-store"));
-        headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/html;charset=iso-8859-1"));
-        if self.status.is_server_error() {
-            headers.insert(CONNECTION, HeaderValue::from_static("close"));
-        }
-        response
+        let headers = [
+            (PRAGMA, "no-cache"),
+            (CACHE_CONTROL, "must-revalidate,no-cache,no-store"),
+            (CONTENT_TYPE, "text/html;charset=iso-8859-1"),
+        ];
+        let close = self.status.is_server_error().then_some([(CONNECTION, "close")]);
+        (self.status, headers, close, Body::from(latin1(&self.html()))).into_response()
     }
 }
 
 /// Returns the error page of a request that reached no servlet of its own.
 pub(super) fn error_page(status: StatusCode, message: &str, path: &str) -> Response<Body> {
     ErrorPage { status, message, path, servlet: "default" }.response()
+}
+
+/// Returns the error page that has only the phrase of its status.
+pub(super) fn plain_error(status: StatusCode, uri: &Uri) -> Response<Body> {
+    error_page(status, status.canonical_reason().unwrap_or_default(), uri.path())
 }
 
 fn cut(text: &str) -> &str {
@@ -92,18 +84,8 @@ fn latin1(text: &str) -> Vec<u8> {
 /// Makes text safe inside an element and inside a quoted attribute, with the entities that
 /// Jetty uses.
 pub(super) fn escape(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '"' => escaped.push_str("&quot;"),
-            '\'' => escaped.push_str("&apos;"),
-            _ => escaped.push(c),
-        }
-    }
-    escaped
+    let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
+    text.replace('"', "&quot;").replace('\'', "&apos;")
 }
 
 /// The parameters of a request's query, decoded as a servlet container does: `+` is a space,

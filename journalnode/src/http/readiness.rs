@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::{Response, StatusCode};
+use axum::response::IntoResponse;
 use rustix::fs::{Access, access};
 use serde::Serialize;
 use tokio::task::spawn_blocking;
@@ -176,11 +177,10 @@ pub(super) async fn ready(State(shared): State<Arc<Shared>>) -> Response<Body> {
     });
     let readiness = reading.await.unwrap_or_default();
     // Texts and lists always have a JSON form.
-    let mut response = page(JSON, serde_json::to_string(&readiness).unwrap_or_default());
-    if !readiness.is_ready() {
-        *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
-    }
-    response
+    let page = page(JSON, serde_json::to_string(&readiness).unwrap_or_default());
+    let status =
+        if readiness.is_ready() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    (status, page).into_response()
 }
 
 #[cfg(test)]

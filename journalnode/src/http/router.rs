@@ -15,12 +15,12 @@ use hadoop_common::security::{AccessControlList, GroupMapping};
 use tokio::task::spawn_blocking;
 
 use super::activity::Activity;
-use super::authentication::{Admission, Caller, RequestParts};
+use super::authentication::{Admission, Caller};
 use super::conf_page::conf;
 use super::diagnostics::{log_level, stacks};
 use super::get_journal::get_journal;
 use super::jmx::jmx;
-use super::page::{Query, TEXT, error_page, page};
+use super::page::{Query, TEXT, error_page, page, plain_error};
 use super::prometheus::{metrics, prom};
 use super::readiness::{live, ready};
 use super::site::Shared;
@@ -56,7 +56,9 @@ async fn around(State(shared): State<Arc<Shared>>, request: Request, next: Next)
     let ongoing = Activity::begin(&shared.activity);
     let mut response = match *request.method() {
         Method::TRACE => method_not_allowed(request).await,
-        _ if head_bytes(&request) > shared.options.max_header_bytes => head_too_large(&request),
+        _ if head_bytes(&request) > shared.options.max_header_bytes => {
+            plain_error(StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE, request.uri())
+        }
         _ => admitted(&shared, request, next).await,
     };
     let headers = response.headers_mut();
@@ -71,15 +73,16 @@ async fn around(State(shared): State<Arc<Shared>>, request: Request, next: Next)
 }
 
 /// Authenticates and authorizes a request, then answers it.
-async fn admitted(shared: &Arc<Shared>, mut request: Request, next: Next) -> Response<Body> {
+async fn admitted(shared: &Arc<Shared>, request: Request, next: Next) -> Response<Body> {
+    let (head, body) = request.into_parts();
     let admission = match &shared.site.access.filter {
-        Some(filter) => match filter.admit(RequestParts::new(&request)).await {
+        Some(filter) => match filter.admit(&head).await {
             Ok(admission) => admission,
             Err(refusal) => return *refusal,
         },
         None => Admission::default(),
     };
-    let Admission { caller, headers } = admission;
+    let (Admission { caller, headers }, mut request) = (admission, Request::from_parts(head, body));
     let mut response = match *request.method() {
         Method::OPTIONS => options(),
         _ if is_forbidden(shared, request.uri().clone(), caller.clone()).await => {
@@ -104,15 +107,10 @@ fn head_bytes(request: &Request) -> usize {
     target + request.headers().iter().map(header).sum::<usize>()
 }
 
-fn head_too_large(request: &Request) -> Response<Body> {
-    let status = StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE;
-    error_page(status, "Request Header Fields Too Large", request.uri().path())
-}
-
 /// Serves every path that is not listed: a file, or nothing.
 async fn file(request: Request) -> Response<Body> {
     let Some(response) = asset(request.uri()) else {
-        return error_page(StatusCode::NOT_FOUND, "Not Found", request.uri().path());
+        return plain_error(StatusCode::NOT_FOUND, request.uri());
     };
     match *request.method() {
         Method::GET | Method::HEAD => response,
@@ -178,12 +176,9 @@ fn is_refused(
 
 /// Whether only administrators may see the page of this path.
 fn is_guarded(conf: &Configuration, path: &str) -> bool {
-    is_on(conf, "hadoop.security.authorization") && is_administrative(conf, path)
-}
-
-fn is_administrative(conf: &Configuration, path: &str) -> bool {
     let is_closed = || is_on(conf, "hadoop.security.instrumentation.requires.admin");
     match path {
+        _ if !is_on(conf, "hadoop.security.authorization") => false,
         "/logLevel" => true,
         "/jmx" | "/conf" | "/stacks" => is_closed(),
         // They show the same data as `/jmx`. Scrapers have no name, so they can be admitted by

@@ -1,11 +1,13 @@
+use std::collections::HashMap;
+use std::fs;
 use std::path::Path;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use std::{fmt, fs};
+use std::time::{Duration, UNIX_EPOCH};
 
 use axum::http::HeaderMap;
 use axum::http::header::COOKIE;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use hadoop_common::tools::time::now_ms;
 use ring::hmac::{HMAC_SHA256, Key, sign, verify};
 use ring::rand::SystemRandom;
 use tracing::{info, warn};
@@ -35,23 +37,16 @@ impl CookieRules {
     /// Returns the header that sets it; an empty value deletes it
     /// (`AuthenticationFilter.createAuthCookie`).
     pub(super) fn header(&self, value: &str, expires: i64, is_https: bool) -> String {
-        let mut header = format!("{NAME}=");
-        if !value.is_empty() {
-            header.push_str(&format!("\"{value}\""));
-        }
-        header.push_str("; Path=/");
-        if let Some(domain) = &self.domain {
-            header.push_str(&format!("; Domain={domain}"));
-        }
-        if self.is_persistent && expires >= 0 {
-            let at = std::time::UNIX_EPOCH + std::time::Duration::from_millis(expires as u64);
-            header.push_str(&format!("; Expires={}", httpdate::fmt_http_date(at)));
-        }
-        if is_https {
-            header.push_str("; Secure");
-        }
-        header.push_str("; HttpOnly");
-        header
+        let quote = if value.is_empty() { "" } else { "\"" };
+        let end = u64::try_from(expires).ok().filter(|_| self.is_persistent);
+        let end = end.map(|end| httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_millis(end)));
+        let attributes = [
+            self.domain.as_ref().map(|domain| format!("; Domain={domain}")),
+            end.map(|end| format!("; Expires={end}")),
+            is_https.then(|| "; Secure".to_owned()),
+        ];
+        let attributes: String = attributes.into_iter().flatten().collect();
+        format!("{NAME}={quote}{value}{quote}; Path=/{attributes}; HttpOnly")
     }
 }
 
@@ -79,39 +74,20 @@ impl AuthToken {
             Caller::Claimed(user) => (user, user, SIMPLE),
             Caller::Proven { user, principal } => (user, principal, KERBEROS),
         };
-        let fits_in_cookie = |text: &str| !text.is_empty() && !text.contains('&');
-        let (user, principal, kind) = (user.clone(), principal.clone(), kind.to_owned());
-        (fits_in_cookie(&user) && fits_in_cookie(&principal)).then_some(Self {
-            user,
-            principal,
-            kind,
-            max_inactive,
-            expires,
-        })
+        let fits_in_cookie = |text: &&String| !text.is_empty() && !text.contains('&');
+        let kept = |text| Some(text).filter(fits_in_cookie).cloned();
+        let (user, principal) = (kept(user)?, kept(principal)?);
+        Some(Self { user, principal, kind: kind.to_owned(), max_inactive, expires })
     }
 
     pub(super) fn parse(text: &str) -> Option<Self> {
-        let (mut user, mut principal, mut kind) = (None, None, None);
-        let (mut max_inactive, mut expires) = (None, None);
-        for part in text.split('&').filter(|part| !part.is_empty()) {
-            let (name, value) = part.split_once('=')?;
-            match name {
-                "u" => user = Some(value.to_owned()),
-                "p" => principal = Some(value.to_owned()),
-                "t" => kind = Some(value.to_owned()),
-                "i" => max_inactive = Some(value.parse().ok()?),
-                "e" => expires = Some(value.parse().ok()?),
-                _ => {}
-            }
-        }
-        let filled = |text: Option<String>| text.filter(|text| !text.is_empty());
-        Some(Self {
-            user: filled(user)?,
-            principal: filled(principal)?,
-            kind: filled(kind)?,
-            max_inactive,
-            expires: expires?,
-        })
+        let parts = text.split('&').filter(|part| !part.is_empty());
+        let parts: HashMap<_, _> = parts.map(|part| part.split_once('=')).collect::<Option<_>>()?;
+        let filled =
+            |name| parts.get(name).filter(|text| !text.is_empty()).map(ToString::to_string);
+        let (user, principal, kind) = (filled("u")?, filled("p")?, filled("t")?);
+        let max_inactive = parts.get("i").map(|millis| millis.parse()).transpose().ok()?;
+        Some(Self { user, principal, kind, max_inactive, expires: filled("e")?.parse().ok()? })
     }
 
     pub(super) fn text(&self) -> String {
@@ -147,13 +123,13 @@ impl AuthToken {
 
 /// Returns the time after `later` from now, in milliseconds since 1970.
 pub(super) fn millis_in(later: Duration) -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from((since + later).as_millis()).unwrap_or(i64::MAX)
+    i64::try_from(u128::from(now_ms()) + later.as_millis()).unwrap_or(i64::MAX)
 }
 
 const SIGNATURE: &str = "&s=";
 
 /// Signs cookies like Java's `Signer`. Servers that share the secret accept each other's cookies.
+#[derive(Debug)]
 pub(super) struct Signer(Key);
 
 impl Signer {
@@ -161,7 +137,7 @@ impl Signer {
     pub(super) fn new(file: Option<&Path>) -> Self {
         match file.map(|path| (path, fs::read(path))) {
             Some((_, Ok(secret))) if !secret.is_empty() => {
-                return Self::with(&secret);
+                return Self(Key::new(HMAC_SHA256, &as_java_reads(&secret)));
             }
             Some((path, Ok(_))) => {
                 warn!("{} is empty: cookies of other hosts will not be taken", path.display());
@@ -172,14 +148,6 @@ impl Signer {
             ),
             None => {}
         }
-        Self::random()
-    }
-
-    fn with(secret: &[u8]) -> Self {
-        Self(Key::new(HMAC_SHA256, &as_java_reads(secret)))
-    }
-
-    fn random() -> Self {
         // Without randomness TLS and Kerberos fail too, so no caller can be authenticated.
         let secret = ring::rand::generate::<[u8; 32]>(&SystemRandom::new());
         let secret = secret.map(ring::rand::Random::expose).unwrap_or_default();
@@ -213,12 +181,6 @@ fn as_java_reads(secret: &[u8]) -> Vec<u8> {
     }
     text.extend(String::from_utf8_lossy(rest).as_bytes());
     text
-}
-
-impl fmt::Debug for Signer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Signer")
-    }
 }
 
 #[cfg(test)]

@@ -2,8 +2,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::body::Body;
-use axum::extract::Request;
 use axum::http::header::{AUTHORIZATION, SET_COOKIE, WWW_AUTHENTICATE};
+use axum::http::request::Parts;
 use axum::http::uri::Scheme;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode};
 use base64::Engine;
@@ -15,8 +15,6 @@ use super::cookie::{AuthToken, KERBEROS, SIMPLE, Signer, millis_in};
 use super::options::{FilterOptions, Kind};
 use super::{Caller, KnownCallers, Negotiator, cookie};
 use crate::http::page::{Query, error_page};
-
-static HTTP: Scheme = Scheme::HTTP;
 
 const NEGOTIATE: &str = "Negotiate";
 
@@ -39,17 +37,6 @@ pub struct Filter {
 #[derive(Clone, Copy, Debug)]
 pub(in crate::http) struct PeerAddress(pub(in crate::http) IpAddr);
 
-/// The parts of a request that matter for authentication.
-#[derive(Clone, Copy)]
-pub(in crate::http) struct RequestParts<'a> {
-    pub(in crate::http) path: &'a str,
-    pub(in crate::http) query: Option<&'a str>,
-    pub(in crate::http) headers: &'a HeaderMap,
-    pub(in crate::http) scheme: &'a Scheme,
-    /// The peer address.
-    pub(in crate::http) address: Option<IpAddr>,
-}
-
 /// An admitted caller, with headers for the answer.
 #[derive(Debug, Default)]
 pub(in crate::http) struct Admission {
@@ -62,16 +49,6 @@ struct Denial {
     status: StatusCode,
     challenge: Option<HeaderValue>,
     reason: String,
-}
-
-impl<'a> RequestParts<'a> {
-    pub(in crate::http) fn new(request: &'a Request) -> Self {
-        let uri = request.uri();
-        let scheme = request.extensions().get::<Scheme>().unwrap_or(&HTTP);
-        let address =
-            request.extensions().get::<PeerAddress>().map(|PeerAddress(address)| *address);
-        Self { path: uri.path(), query: uri.query(), headers: request.headers(), scheme, address }
-    }
 }
 
 impl Filter {
@@ -100,16 +77,16 @@ impl Filter {
 
     pub(in crate::http) async fn admit(
         &self,
-        request: RequestParts<'_>,
+        request: &Parts,
     ) -> Result<Admission, Box<Response<Body>>> {
-        let kind = self.kind(request.path);
-        let (token, ignored) = match self.token(request.headers, kind) {
+        let kind = self.kind(request.uri.path());
+        let (token, ignored) = match self.token(&request.headers, kind) {
             Ok(token) => (token, None),
             // The caller may still authenticate without the cookie.
             Err(reason) => (None, Some(reason)),
         };
         let admitted = match token {
-            Some(token) => Ok(self.renew_cookie(token, kind, request.scheme)),
+            Some(token) => Ok(self.renew_cookie(token, kind, request)),
             None => self.authenticate(request, kind).await,
         };
         admitted.map_err(|denial| {
@@ -139,42 +116,42 @@ impl Filter {
     }
 
     /// Renews the cookie: with a limit on inactivity, each request gets a new one.
-    fn renew_cookie(&self, token: AuthToken, kind: Kind, scheme: &Scheme) -> Admission {
+    fn renew_cookie(&self, token: AuthToken, kind: Kind, request: &Parts) -> Admission {
         let interval = self.options.max_inactive.filter(|_| !self.options.cookie.is_persistent);
         let renewed = interval.map(|interval| token.clone().renewed(millis_in(interval)));
-        let headers = renewed.and_then(|token| self.set_cookie(&token, scheme));
+        let headers = renewed.and_then(|token| self.set_cookie(&token, request));
         let caller = token.caller(name(kind)).unwrap_or(Caller::Anonymous);
         Admission { caller, headers: headers.into_iter().collect() }
     }
 
-    async fn authenticate(
-        &self,
-        request: RequestParts<'_>,
-        kind: Kind,
-    ) -> Result<Admission, Denial> {
+    async fn authenticate(&self, request: &Parts, kind: Kind) -> Result<Admission, Denial> {
         let (caller, answer) = match kind {
-            Kind::Simple { anonymous } => (claimed(request.query, anonymous)?, None),
-            Kind::Kerberos if self.options.open_paths.iter().any(|path| path == request.path) => {
+            Kind::Simple { anonymous } => (claimed(request.uri.query(), anonymous)?, None),
+            Kind::Kerberos
+                if self.options.open_paths.iter().any(|path| path == request.uri.path()) =>
+            {
                 (Caller::Anonymous, None)
             }
             Kind::Kerberos => match self.known(request).await {
                 Some(caller) => return Ok(Admission { caller, headers: Vec::new() }),
-                None => self.negotiate(request.headers).await?,
+                None => self.negotiate(&request.headers).await?,
             },
         };
         let expires = millis_in(self.options.validity);
         let inactive = self.options.max_inactive.map(millis_in);
         let token = AuthToken::issue(&caller, expires, inactive);
-        let cookie = token.and_then(|token| self.set_cookie(&token, request.scheme));
+        let cookie = token.and_then(|token| self.set_cookie(&token, request));
         let answer = answer.map(|answer| (WWW_AUTHENTICATE, answer));
         Ok(Admission { caller, headers: cookie.into_iter().chain(answer).collect() })
     }
 
-    async fn known(&self, request: RequestParts<'_>) -> Option<Caller> {
-        if !self.guarded.contains(&request.path) || request.headers.contains_key(AUTHORIZATION) {
+    async fn known(&self, request: &Parts) -> Option<Caller> {
+        if !self.guarded.contains(&request.uri.path())
+            || request.headers.contains_key(AUTHORIZATION)
+        {
             return None;
         }
-        self.known.as_ref()?.without_ticket(request.address?).await
+        self.known.as_ref()?.without_ticket(request.extensions.get::<PeerAddress>()?.0).await
     }
 
     async fn negotiate(
@@ -201,17 +178,15 @@ impl Filter {
         Ok((Caller::Proven { user, principal }, answer))
     }
 
-    fn set_cookie(&self, token: &AuthToken, scheme: &Scheme) -> Option<(HeaderName, HeaderValue)> {
+    fn set_cookie(&self, token: &AuthToken, request: &Parts) -> Option<(HeaderName, HeaderValue)> {
         let signed = self.signer.sign(&token.text());
-        let is_https = *scheme == Scheme::HTTPS;
-        let value = self.options.cookie.header(&signed, token.expires(), is_https);
+        let value = self.options.cookie.header(&signed, token.expires(), is_https(request));
         Some((SET_COOKIE, value.parse().ok()?))
     }
 
-    fn refuse(&self, request: RequestParts<'_>, denial: &Denial) -> Response<Body> {
-        let mut response = error_page(denial.status, &denial.reason, request.path);
-        let is_https = *request.scheme == Scheme::HTTPS;
-        if let Ok(cookie) = self.options.cookie.header("", 0, is_https).parse() {
+    fn refuse(&self, request: &Parts, denial: &Denial) -> Response<Body> {
+        let mut response = error_page(denial.status, &denial.reason, request.uri.path());
+        if let Ok(cookie) = self.options.cookie.header("", 0, is_https(request)).parse() {
             response.headers_mut().insert(SET_COOKIE, cookie);
         }
         if let Some(challenge) = &denial.challenge {
@@ -233,6 +208,10 @@ impl Denial {
     fn forbid(reason: &str) -> Self {
         Self { status: StatusCode::FORBIDDEN, challenge: None, reason: reason.to_owned() }
     }
+}
+
+fn is_https(request: &Parts) -> bool {
+    request.extensions.get() == Some(&Scheme::HTTPS)
 }
 
 fn name(kind: Kind) -> &'static str {

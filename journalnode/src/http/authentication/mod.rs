@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use tracing::warn;
 
 pub use filter::Filter;
-pub(super) use filter::{Admission, PeerAddress, RequestParts};
+pub(super) use filter::{Admission, PeerAddress};
 pub use options::{FilterOptions, Kind};
 
 /// The server's side of SPNEGO.

@@ -10,7 +10,9 @@ use axum::Extension;
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_RANGE, HeaderName, RANGE};
-use axum::http::{HeaderMap, HeaderValue, Response, StatusCode, Uri};
+use axum::http::{HeaderMap, Response, StatusCode, Uri};
+use axum::response::IntoResponse;
+use hadoop_ipc::class_name::{ILLEGAL_ARGUMENT, IO};
 use tracing::{debug, warn};
 use transfer::Transfer;
 
@@ -41,7 +43,7 @@ pub(super) async fn get_journal(
             send(&shared, segment, first_byte(&headers), files.map(|Extension(files)| files))
         }
         Err(refusal) => {
-            let (status, message) = (refusal.status(), &refusal.message());
+            let (status, message) = (refusal.status(), &refusal.to_string());
             match refusal {
                 DownloadRefusal::NoSegment(_) => debug!("{message}"),
                 // The message may contain line breaks sent by the client.
@@ -89,45 +91,31 @@ fn send(
 ) -> Response<Body> {
     let first_byte = first_byte.filter(|first| *first < segment.len);
     let range =
-        first_byte.map(|first| format!("bytes {first}-{}/{}", segment.len - 1, segment.len));
-    let offset = first_byte.unwrap_or(0);
-    let name = HeaderValue::try_from(&segment.name).ok();
-    let disposition = HeaderValue::try_from(format!("attachment; filename={}", segment.name)).ok();
-    let length = HeaderValue::from(segment.len - offset);
+        |first| [(CONTENT_RANGE, format!("bytes {first}-{}/{}", segment.len - 1, segment.len))];
+    let (range, offset) = (first_byte.map(range), first_byte.unwrap_or(0));
+    let headers = [
+        (CONTENT_LENGTH, (segment.len - offset).to_string()),
+        (NAME_HEADER, segment.name.clone()),
+        (CONTENT_DISPOSITION, format!("attachment; filename={}", segment.name)),
+    ];
     let turns = Arc::clone(&shared.transfers);
     let blocking = shared.site.node.blocking();
     let transfer = Transfer::new(segment, offset, files, shared.site.bandwidth, turns, blocking);
-    let mut response = page(TEXT, transfer.into_body());
-    if let Some(range) = range.and_then(|range| HeaderValue::try_from(range).ok()) {
-        *response.status_mut() = StatusCode::PARTIAL_CONTENT;
-        response.headers_mut().insert(CONTENT_RANGE, range);
-    }
-    let headers = response.headers_mut();
-    headers.insert(CONTENT_LENGTH, length);
-    // Segment names are always valid header values: letters and digits.
-    headers.extend(name.map(|name| (NAME_HEADER, name)));
-    headers.extend(disposition.map(|disposition| (CONTENT_DISPOSITION, disposition)));
-    response
+    let status = if range.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK };
+    (status, range, headers, page(TEXT, transfer.into_body())).into_response()
 }
 
-const IO: &str = "java.io.IOException";
-
-const ILLEGAL_ARGUMENT: &str = "java.lang.IllegalArgumentException";
-
 /// The reason for not sending a segment.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq, derive_more::Display)]
 enum DownloadRefusal {
     /// This caller is not allowed to fetch segments.
     Forbidden(String),
     /// No segment starts there, or only one in progress.
+    #[display("No edit log found starting at txid {_0}")]
     NoSegment(TxId),
     /// Any other error: Java handles all exceptions in the same way.
-    Failed {
-        /// Its Java class.
-        class: &'static str,
-        /// Its text.
-        message: String,
-    },
+    #[display("getedit failed. {class}: {message}")]
+    Failed { class: &'static str, message: String },
 }
 
 impl DownloadRefusal {
@@ -140,14 +128,6 @@ impl DownloadRefusal {
             Self::Forbidden(_) => StatusCode::FORBIDDEN,
             Self::NoSegment(_) => StatusCode::NOT_FOUND,
             Self::Failed { .. } => StatusCode::INTERNAL_SERVER_ERROR,
-        }
-    }
-
-    fn message(&self) -> String {
-        match self {
-            Self::Forbidden(reason) => reason.clone(),
-            Self::NoSegment(first) => format!("No edit log found starting at txid {first}"),
-            Self::Failed { class, message } => format!("getedit failed. {class}: {message}"),
         }
     }
 }

@@ -1,4 +1,6 @@
 use hadoop_ipc::server::metrics::RateSnapshot;
+use itertools::Itertools;
+use serde_json::json;
 
 use super::ObjectName;
 
@@ -47,11 +49,10 @@ impl Bean {
         modeler_type: &str,
         record: Option<&'static str>,
     ) -> Self {
-        let list: Vec<String> =
-            properties.iter().map(|(key, value)| format!("{key}={value}")).collect();
+        let list = properties.iter().map(|(key, value)| format!("{key}={value}")).join(",");
         Self {
             name: ObjectName::new(domain, properties),
-            text: format!("{domain}:{}", list.join(",")),
+            text: format!("{domain}:{list}"),
             modeler_type: modeler_type.to_owned(),
             record,
             attributes: Vec::new(),
@@ -99,28 +100,20 @@ impl Attribute {
 }
 
 /// The value of an attribute, as JSON can show it.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, derive_more::From)]
 pub(in crate::http) enum Value {
     Null,
+    #[from]
     Boolean(bool),
+    #[from]
     Integer(i64),
+    #[from]
     Number(f64),
+    #[from(String, &str)]
     Text(String),
     List(Vec<Value>),
     /// Keys in the order in which they are shown.
     Record(Vec<(String, Value)>),
-}
-
-impl From<bool> for Value {
-    fn from(value: bool) -> Self {
-        Self::Boolean(value)
-    }
-}
-
-impl From<i64> for Value {
-    fn from(value: i64) -> Self {
-        Self::Integer(value)
-    }
 }
 
 /// Java has no unsigned numbers, so larger values are shown as the largest signed one.
@@ -136,24 +129,6 @@ impl From<usize> for Value {
     }
 }
 
-impl From<f64> for Value {
-    fn from(value: f64) -> Self {
-        Self::Number(value)
-    }
-}
-
-impl From<&str> for Value {
-    fn from(value: &str) -> Self {
-        Self::Text(value.to_owned())
-    }
-}
-
-impl From<String> for Value {
-    fn from(value: String) -> Self {
-        Self::Text(value)
-    }
-}
-
 impl From<Vec<String>> for Value {
     fn from(values: Vec<String>) -> Self {
         Self::List(values.into_iter().map(Self::Text).collect())
@@ -163,58 +138,31 @@ impl From<Vec<String>> for Value {
 /// Writes JSON in the layout of Jackson's default pretty printer, because some scripts read it line
 /// by line.
 pub(super) fn to_json(value: &Value) -> String {
-    let mut out = String::new();
-    write(&mut out, value, 0);
-    out
+    indented(value, "")
 }
 
-fn write(out: &mut String, value: &Value, depth: usize) {
+fn indented(value: &Value, indent: &str) -> String {
     match value {
-        Value::Boolean(value) => out.push_str(&value.to_string()),
-        Value::Integer(value) => out.push_str(&value.to_string()),
+        Value::Boolean(value) => value.to_string(),
+        Value::Integer(value) => value.to_string(),
         // Debug keeps the ".0", which shows that the value is a float.
-        Value::Number(value) if value.is_finite() => out.push_str(&format!("{value:?}")),
-        Value::Null | Value::Number(_) => out.push_str("null"),
-        Value::Text(text) => quote(out, text),
-        Value::List(values) => write_list(out, values, depth),
-        Value::Record(fields) => write_record(out, fields, depth),
+        Value::Number(value) if value.is_finite() => format!("{value:?}"),
+        Value::Null | Value::Number(_) => "null".to_owned(),
+        Value::Text(text) => json!(text).to_string(),
+        // A list stays on its line, and does not indent its content.
+        Value::List(values) => {
+            let values = values.iter().map(|value| format!(" {}", indented(value, indent)));
+            format!("[{} ]", values.format(","))
+        }
+        Value::Record(fields) if fields.is_empty() => "{ }".to_owned(),
+        Value::Record(fields) => {
+            let inner = format!("{indent}  ");
+            let field = |(name, value): &(String, Value)| {
+                format!("{inner}{} : {}", json!(name), indented(value, &inner))
+            };
+            format!("{{\n{}\n{indent}}}", fields.iter().map(field).format(",\n"))
+        }
     }
-}
-
-/// Writes a list on one line; it does not increase the indentation of its content.
-fn write_list(out: &mut String, values: &[Value], depth: usize) {
-    out.push('[');
-    for (index, value) in values.iter().enumerate() {
-        out.push_str(if index == 0 { " " } else { ", " });
-        write(out, value, depth);
-    }
-    out.push_str(" ]");
-}
-
-fn write_record(out: &mut String, fields: &[(String, Value)], depth: usize) {
-    if fields.is_empty() {
-        return out.push_str("{ }");
-    }
-    out.push('{');
-    for (index, (name, value)) in fields.iter().enumerate() {
-        out.push_str(if index == 0 { "\n" } else { ",\n" });
-        indent(out, depth + 1);
-        quote(out, name);
-        out.push_str(" : ");
-        write(out, value, depth + 1);
-    }
-    out.push('\n');
-    indent(out, depth);
-    out.push('}');
-}
-
-fn indent(out: &mut String, depth: usize) {
-    out.extend(std::iter::repeat_n("  ", depth));
-}
-
-fn quote(out: &mut String, text: &str) {
-    // A string always has a JSON form.
-    out.push_str(&serde_json::to_string(text).unwrap_or_default());
 }
 
 #[cfg(test)]

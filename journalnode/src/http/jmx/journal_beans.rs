@@ -5,6 +5,7 @@ use std::fs;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
+use itertools::Itertools;
 use serde_json::json;
 use tokio::task::spawn_blocking;
 
@@ -133,13 +134,8 @@ fn directories(site: &Site) -> impl Iterator<Item = String> {
 }
 
 fn cluster_ids(site: &Site) -> Vec<String> {
-    let mut ids: Vec<String> = Vec::new();
-    for info in site.node.loaded().iter().filter_map(|journal| journal.status().info) {
-        if !info.cluster_id.is_empty() && !ids.contains(&info.cluster_id) {
-            ids.push(info.cluster_id);
-        }
-    }
-    ids
+    let infos = site.node.loaded().into_iter().filter_map(|journal| journal.status().info);
+    infos.map(|info| info.cluster_id).filter(|id| !id.is_empty()).unique().collect()
 }
 
 fn storage_infos(site: &Site) -> Vec<String> {

@@ -11,8 +11,10 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::header::{ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN};
-use axum::http::{HeaderValue, Response, Uri};
+use axum::http::{Response, Uri};
+use axum::response::IntoResponse;
 use bean::to_json;
+use wildmatch::WildMatch;
 
 use super::page::{Query, page};
 use super::site::Shared;
@@ -25,11 +27,8 @@ const JSON: &str = "application/json; charset=utf8";
 pub(super) async fn jmx(State(shared): State<Arc<Shared>>, uri: Uri) -> Response<Body> {
     let query = Query::parse(uri.query());
     let answer = answer(&query, &journal_beans::all(shared).await);
-    let mut response = page(JSON, to_json(&answer));
-    let headers = response.headers_mut();
-    headers.insert(ACCESS_CONTROL_ALLOW_METHODS, HeaderValue::from_static("GET"));
-    headers.insert(ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
-    response
+    let headers = [(ACCESS_CONTROL_ALLOW_METHODS, "GET"), (ACCESS_CONTROL_ALLOW_ORIGIN, "*")];
+    (headers, page(JSON, to_json(&answer))).into_response()
 }
 
 /// Answers a query. The status is always 200: Java sets an error status only after it has sent the
@@ -144,9 +143,9 @@ impl ObjectName {
     /// Whether a bean's name fits this pattern.
     fn matches(&self, name: &Self) -> bool {
         let fits = |(key, pattern): (&String, &String)| {
-            name.properties.get(key).is_some_and(|value| is_match(pattern, value))
+            name.properties.get(key).is_some_and(|value| WildMatch::new(pattern).matches(value))
         };
-        is_match(&self.domain, &name.domain)
+        WildMatch::new(&self.domain).matches(&name.domain)
             && (self.open || self.properties.len() == name.properties.len())
             && self.properties.iter().all(fits)
     }
@@ -201,31 +200,6 @@ fn value_length(list: &str) -> Result<usize, MalformedName> {
         }
     }
     Err(MalformedName)
-}
-
-/// Whether a text matches a pattern: `*` is any text and `?` any character. Linear memory, and time
-/// of at most the product of the lengths: the pattern comes from the network.
-fn is_match(pattern: &str, text: &str) -> bool {
-    let (pattern, text): (Vec<char>, Vec<char>) =
-        (pattern.chars().collect(), text.chars().collect());
-    let (mut p, mut t) = (0, 0);
-    let mut star: Option<(usize, usize)> = None;
-    while t < text.len() {
-        match pattern.get(p) {
-            Some('*') => {
-                star = Some((p, t));
-                p += 1;
-            }
-            Some(c) if *c == '?' || *c == text[t] => (p, t) = (p + 1, t + 1),
-            _ => {
-                // Let the last star take one character more.
-                let Some((star_p, star_t)) = star else { return false };
-                star = Some((star_p, star_t + 1));
-                (p, t) = (star_p + 1, star_t + 1);
-            }
-        }
-    }
-    pattern[p..].iter().all(|c| *c == '*')
 }
 
 #[cfg(test)]
@@ -325,8 +299,8 @@ mod tests {
         #[test]
         fn a_text_matches_itself_with_any_part_replaced(a in "[a-z]{0,8}", b in "[a-z]{0,8}", c in "[a-z]{0,8}") {
             let text = format!("{a}{b}{c}");
-            let pattern = format!("{a}*{c}");
-            prop_assert!(is_match(&pattern, &text));
+                        let pattern = format!("*:name={a}*{c},*");
+            prop_assert!(fits(&pattern, &text));
         }
     }
 }

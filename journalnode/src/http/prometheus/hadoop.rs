@@ -1,4 +1,5 @@
 use hadoop_common::prometheus::Exposition;
+use heck::ToSnakeCase;
 
 use crate::http::jmx::{Attribute, Bean, Kind, Value};
 
@@ -54,37 +55,7 @@ fn number(value: &Value) -> Option<f64> {
 /// Returns the name of a metric in Prometheus: words of the record's and the metric's name, in
 /// lower case, joined by underscores (`PrometheusMetricsSink.prometheusName`).
 fn prometheus_name(record: &str, metric: &str) -> String {
-    let name: Vec<char> = capitalized(record).chain(capitalized(metric)).collect();
-    let mut out = String::new();
-    for (index, c) in name.iter().enumerate() {
-        if index > 0 && starts_word(name[index - 1], *c, name.get(index + 1)) {
-            push_underscore(&mut out);
-        }
-        match c.is_ascii_alphanumeric() {
-            true => out.push(c.to_ascii_lowercase()),
-            false => push_underscore(&mut out),
-        }
-    }
-    out
-}
-
-/// Whether a character starts a word. An upper-case letter does if none or a lower-case letter is
-/// next to it.
-fn starts_word(previous: char, c: char, next: Option<&char>) -> bool {
-    let after_word = !previous.is_ascii_uppercase() && previous != '_';
-    c.is_ascii_uppercase() && (after_word || next.is_some_and(char::is_ascii_lowercase))
-}
-
-/// Appends an underscore. Several separators in a row become one.
-fn push_underscore(out: &mut String) {
-    if !out.ends_with('_') {
-        out.push('_');
-    }
-}
-
-fn capitalized(name: &str) -> impl Iterator<Item = char> + '_ {
-    let first = name.chars().next().map(|first| first.to_ascii_uppercase());
-    first.into_iter().chain(name.chars().skip(1))
+    format!("{record} {metric}").to_snake_case()
 }
 
 #[cfg(test)]
@@ -109,6 +80,8 @@ mod tests {
             ),
             ("JvmMetrics", "MemHeapUsedM", "jvm_metrics_mem_heap_used_m"),
             ("rpcdetailed", "GetJournalCTimeAvgTime", "rpcdetailed_get_journal_c_time_avg_time"),
+            ("HttpServer2", "Responses1xx", "http_server2_responses1xx"),
+            ("rpcdetailed", "OverallIOExceptionNumOps", "rpcdetailed_overall_io_exception_num_ops"),
             ("ugi-metrics", "a.b", "ugi_metrics_a_b"),
         ] {
             assert_eq!(prometheus_name(record, metric), expected);

@@ -14,7 +14,7 @@ use hadoop_ipc::kerberos::ticket_end_seconds;
 use tokio::task::spawn_blocking;
 
 use super::jmx::journal_beans;
-use super::page::{TEXT, error_page, page};
+use super::page::{TEXT, page, plain_error};
 use super::site::Shared;
 
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -27,7 +27,7 @@ const BUILT_IN: &str = "core-default.xml";
 /// Serves `/prom`.
 pub(super) async fn prom(State(shared): State<Arc<Shared>>, uri: Uri) -> Response<Body> {
     if is_refused(&shared.site.conf) {
-        return error_page(StatusCode::NOT_FOUND, "Not Found", uri.path());
+        return plain_error(StatusCode::NOT_FOUND, &uri);
     }
     page(TEXT, hadoop::render(&journal_beans::all(shared).await))
 }
