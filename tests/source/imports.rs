@@ -20,8 +20,8 @@ const ORDER: [(&str, &str); 5] = [
     ("proto/cluster/src", "web journal namenode"),
     (
         "journalnode/src",
-        "types editlog throttle engine storage tls fetch metrics journal index sync node logging \
-         overview http scrub wire quorum inspect rpc settings slow_disk archive daemon tools",
+        "types editlog throttle engine wire storage tls fetch metrics journal index sync node logging \
+         overview http scrub quorum inspect rpc settings slow_disk archive daemon tools",
     ),
     (
         "failover/src",

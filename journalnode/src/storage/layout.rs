@@ -107,7 +107,7 @@ const EDITS: &str = "edits_";
 const IN_PROGRESS: &str = "edits_inprogress_";
 
 /// `edits_<first>-<last>` or `edits_inprogress_<first>`, and nothing behind.
-pub(super) fn segment(name: &str) -> Option<SegmentFile> {
+pub(crate) fn segment(name: &str) -> Option<SegmentFile> {
     if let Some(first) = name.strip_prefix(IN_PROGRESS) {
         return txid(first).map(SegmentFile::in_progress);
     }
@@ -133,7 +133,8 @@ pub(super) fn paxos(name: &str) -> Option<TxId> {
     txid(name)
 }
 
-fn txid(digits: &str) -> Option<TxId> {
+/// Digits only, any number of them, as Java's patterns have it.
+pub(crate) fn txid(digits: &str) -> Option<TxId> {
     let numeric = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
     numeric.then(|| digits.parse().ok().map(TxId)).flatten()
 }

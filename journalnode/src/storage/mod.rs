@@ -12,7 +12,7 @@ mod finished_segments;
 mod format;
 mod journal_files;
 mod journal_storage;
-mod layout;
+pub(crate) mod layout;
 pub(crate) mod paced_file;
 mod paxos_file;
 mod properties;

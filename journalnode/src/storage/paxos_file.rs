@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use hadoop_proto::qjournal::{PersistedRecoveryPaxosData, SegmentStateProto};
+use hadoop_proto::qjournal::PersistedRecoveryPaxosData;
 use hadoop_proto::{Bytes, Message, decode};
 
 use super::disk::Disk;
 use super::error::StorageError;
 use super::layout::Layout;
 use super::{layout, small_files};
-use crate::types::{Epoch, PaxosRecord, SegmentState, TxId};
+use crate::types::{PaxosRecord, SegmentState, TxId};
+use crate::wire;
 
 /// Longest file that is read, in bytes. Those that Hadoop writes have about a hundred.
 const PAXOS_LIMIT_BYTES: usize = 64 * 1024;
@@ -77,11 +78,7 @@ fn bad_record(first: TxId) -> StorageError {
 pub(super) fn encode(record: &PaxosRecord) -> Vec<u8> {
     let PaxosRecord { segment: SegmentState { start, end, in_progress }, accepted_in } = *record;
     let message = PersistedRecoveryPaxosData {
-        segment_state: SegmentStateProto {
-            start_tx_id: start.0 as u64,
-            end_tx_id: end.0 as u64,
-            is_in_progress: in_progress,
-        },
+        segment_state: wire::segment_state_proto(record.segment),
         accepted_in_epoch: accepted_in.0 as u64,
     };
     let text = format!(
@@ -102,13 +99,8 @@ pub(super) fn parse(mut content: Bytes) -> Result<PaxosRecord, String> {
     }
     let message: PersistedRecoveryPaxosData =
         decode(content.split_to(len)).map_err(|error| error.to_string())?;
-    let state = message.segment_state;
-    let segment = SegmentState {
-        start: TxId(state.start_tx_id as i64),
-        end: TxId(state.end_tx_id as i64),
-        in_progress: state.is_in_progress,
-    };
-    Ok(PaxosRecord { segment, accepted_in: Epoch(message.accepted_in_epoch as i64) })
+    let segment = wire::segment_state(&message.segment_state);
+    Ok(PaxosRecord { segment, accepted_in: wire::epoch(message.accepted_in_epoch) })
 }
 
 #[cfg(test)]
@@ -116,6 +108,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::types::Epoch;
 
     /// The content that a JournalNode of Hadoop 3.4.3 wrote into `paxos/4`.
     const GOLDEN: &[u8] = b"\n\n\x06\x08\x04\x10\x06\x18\x01\x10\x02\nsegmentState {\n  \

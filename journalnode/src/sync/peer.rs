@@ -10,10 +10,11 @@ use hadoop_ipc::client::{ClientError, Identity, Target};
 use hadoop_ipc::net::resolve;
 use tracing::{info, warn};
 
-use crate::engine::{Manifest, ManifestEntry};
+use crate::engine::Manifest;
 use crate::fetch::SegmentFetcher;
 use crate::fetch::segment_url::peer_segment_url;
-use crate::types::{Epoch, JournalId, LayoutVersion, StorageInfo, TxId};
+use crate::types::{Epoch, JournalId, StorageInfo, TxId};
+use crate::wire;
 
 /// Longest a peer may take to answer. Only the syncer waits for it.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -94,12 +95,7 @@ impl Peer {
         in_progress_ok: bool,
     ) -> Result<(Manifest, Option<String>), ClientError> {
         let answer = self.client.manifest(since.0 as u64, in_progress_ok).await?;
-        let logs = answer.manifest.logs.iter().map(|log| ManifestEntry {
-            start: TxId(log.start_tx_id as i64),
-            end: TxId::from_wire(log.end_tx_id),
-            in_progress: log.is_in_progress.unwrap_or(false),
-        });
-        let logs: Vec<ManifestEntry> = logs.collect();
+        let logs: Vec<_> = answer.manifest.logs.iter().map(wire::manifest_entry).collect();
         let committed_txid = match answer.manifest.committed_txn_id {
             Some(txid) => TxId::from_wire(txid),
             // Hadoop 2.7 does not report it. A segment is finalized when a majority has all of it.
@@ -110,18 +106,12 @@ impl Peer {
 
     /// Returns the peer's namespace; `None` for Hadoop 3.4 or older, which does not report it.
     pub(super) async fn namespace(&self) -> Result<Option<StorageInfo>, ClientError> {
-        let info = self.client.storage_info().await?;
-        Ok(info.map(|info| StorageInfo {
-            layout_version: LayoutVersion(info.layout_version as i32),
-            namespace_id: info.namespce_id as i32,
-            cluster_id: info.cluster_id,
-            c_time: info.c_time as i64,
-        }))
+        Ok(self.client.storage_info().await?.as_ref().map(wire::storage_info_from))
     }
 
     /// Returns the highest epoch that the peer promised.
     pub(super) async fn promised(&self) -> Result<Epoch, ClientError> {
-        Ok(Epoch(self.client.state().await?.last_promised_epoch as i64))
+        Ok(wire::epoch(self.client.state().await?.last_promised_epoch))
     }
 
     /// Returns the time at which the peer's namespace was made or upgraded.

@@ -9,6 +9,7 @@ use nix::libc;
 use super::journal::newest_in_progress;
 use super::{Finding, JournalFacts, Problem, Progress, check_journal, check_segment};
 use crate::storage::disk::{Disk, DiskError, Entry, EntryKind, OpenMode, RealDisk};
+use crate::storage::layout::{segment, txid};
 use crate::storage::{JournalFiles, StorageError};
 use crate::tools::progress_bar::ProgressReader;
 use crate::types::{Epoch, SegmentFile, TxId};
@@ -255,20 +256,6 @@ impl FileName {
             name.starts_with("edits_") && PUT_ASIDE.iter().any(|end| name.ends_with(end));
         if is_aside { Self::PutAside } else { Self::Unknown }
     }
-}
-
-fn segment(name: &str) -> Option<SegmentFile> {
-    if let Some(first) = name.strip_prefix("edits_inprogress_") {
-        return txid(first).map(SegmentFile::in_progress);
-    }
-    let (first, last) = name.strip_prefix("edits_")?.split_once('-')?;
-    Some(SegmentFile::finalized(txid(first)?, txid(last)?))
-}
-
-/// Digits only, any number of them, as Java's patterns have it.
-pub(super) fn txid(digits: &str) -> Option<TxId> {
-    let numeric = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
-    numeric.then(|| digits.parse().ok().map(TxId)).flatten()
 }
 
 /// Reads an epoch file, as strictly as it is written (`PersistentLongFile`).
