@@ -129,7 +129,8 @@ impl Levels {
 }
 
 /// A level as log4j names it, which is how `hadoop daemonlog` sends and shows it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{}", _0.to_string().to_ascii_uppercase())]
 pub struct LevelName(pub LevelFilter);
 
 impl LevelName {
@@ -145,12 +146,6 @@ impl LevelName {
             _ => return None,
         };
         Some(Self(level))
-    }
-}
-
-impl std::fmt::Display for LevelName {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0.to_string().to_ascii_uppercase())
     }
 }
 

@@ -2,7 +2,6 @@
 //! `dfs.qjournal.write-txns.timeout.ms`).
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -162,7 +161,8 @@ impl Alarm {
 }
 
 /// The file system that a directory is on, as an operator knows it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{source} mounted at {}", point.display())]
 struct Mount {
     point: PathBuf,
     source: String,
@@ -186,12 +186,6 @@ impl Mount {
         let (place, device) = line.split_once(" - ")?;
         let point = unescape(place.split(' ').nth(4)?);
         Some(Self { point: point.into(), source: unescape(device.split(' ').nth(1)?) })
-    }
-}
-
-impl fmt::Display for Mount {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} mounted at {}", self.source, self.point.display())
     }
 }
 

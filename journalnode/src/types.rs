@@ -2,19 +2,14 @@
 
 use std::fmt;
 
+use derive_more::Display;
 use thiserror::Error;
 
 /// The epoch of a writer. A higher one fences every lower one permanently.
 ///
 /// Signed as in Java; the first writer has epoch 1, a fresh journal has promised 0.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct Epoch(pub i64);
-
-impl fmt::Display for Epoch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
 
 /// Java's value for a missing transaction (`HdfsServerConstants.INVALID_TXID`).
 const NONE_ON_THE_WIRE: i64 = -12345;
@@ -23,7 +18,7 @@ const NONE_ON_THE_WIRE: i64 = -12345;
 ///
 /// Signed as in Java, whose comparisons decide what a peer gets to see. "No transaction" is
 /// `Option::None` in here and -12345 only at the wire and on disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct TxId(pub i64);
 
 impl TxId {
@@ -61,14 +56,8 @@ impl TxId {
     }
 }
 
-impl fmt::Display for TxId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
 /// The name of a journal, which is also the name of its directory: `nsd1907`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct JournalId(String);
 
 /// Java answers such an id with `IllegalArgumentException`.
@@ -96,14 +85,8 @@ impl JournalId {
     }
 }
 
-impl fmt::Display for JournalId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
 /// The version of the edit-log format, negative and counting down: -67 is Hadoop 3.4's.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct LayoutVersion(pub i32);
 
 impl LayoutVersion {
@@ -124,12 +107,6 @@ impl LayoutVersion {
     /// Whether Java reads it: it is neither a future one nor too old.
     pub(crate) fn is_readable(self) -> bool {
         (Self::CURRENT..=Self::OLDEST_READABLE).contains(&self)
-    }
-}
-
-impl fmt::Display for LayoutVersion {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
     }
 }
 
@@ -179,7 +156,9 @@ impl fmt::Display for SegmentFile {
 }
 
 /// The state of a node's segment during recovery (`SegmentStateProto`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Display)]
+// As Java prints the protobuf on one line: log lines and exception texts carry it.
+#[display("startTxId: {start} endTxId: {end} isInProgress: {in_progress}")]
 pub struct SegmentState {
     /// The transaction it starts with.
     pub start: TxId,
@@ -187,14 +166,6 @@ pub struct SegmentState {
     pub end: TxId,
     /// Whether it is in progress there.
     pub in_progress: bool,
-}
-
-/// As Java prints the protobuf on one line: log lines and exception texts carry it.
-impl fmt::Display for SegmentState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { start, end, in_progress } = self;
-        write!(f, "startTxId: {start} endTxId: {end} isInProgress: {in_progress}")
-    }
 }
 
 /// The recovery that a node accepted, kept in `current/paxos/<start>`

@@ -12,12 +12,14 @@ use tokio::io::AsyncWriteExt;
 use url::Url;
 
 use super::cloud;
+use crate::fetch::root_cause;
 
 /// An object that is larger is sent in parts of this size.
 const PART_BYTES: usize = 8 << 20;
 
 /// A folder for objects: in a directory, or in a bucket of S3 and what speaks it, GCS or Azure.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, derive_more::Display)]
+#[display("{shown}")]
 pub(crate) struct Store {
     objects: Arc<dyn ObjectStore>,
     folder: Path,
@@ -173,12 +175,6 @@ impl Store {
     }
 }
 
-impl std::fmt::Display for Store {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.shown)
-    }
-}
-
 /// Returns a part of a path as it was before characters were replaced that a store does not take.
 fn decoded(part: &str) -> String {
     percent_encoding::percent_decode_str(part).decode_utf8_lossy().into_owned()
@@ -186,11 +182,7 @@ fn decoded(part: &str) -> String {
 
 /// The place and the innermost cause: what the libraries say around it names their own types.
 fn explained(place: &str, error: &(dyn std::error::Error + 'static)) -> anyhow::Error {
-    let mut cause = error;
-    while let Some(inner) = cause.source() {
-        cause = inner;
-    }
-    StoreError(format!("{place}: {}", plain(&cause.to_string()))).into()
+    StoreError(format!("{place}: {}", plain(&root_cause(error).to_string()))).into()
 }
 
 /// Returns what a store says, without the XML around it.

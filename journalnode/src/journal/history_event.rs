@@ -1,6 +1,5 @@
 //! The events in the history of a journal.
 
-use std::fmt;
 use std::time::SystemTime;
 
 use crate::types::{Epoch, JournalId, TxId};
@@ -20,35 +19,41 @@ pub struct HistoryEvent {
     pub peer: Option<String>,
 }
 
-/// The kind of an event, with its details.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The kind of an event, with its details. Its text is for operators.
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum HistoryKind {
     /// It was formatted.
+    #[display("formatted for cluster {cluster_id}")]
     Formatted {
         /// The id of the cluster.
         cluster_id: String,
     },
     /// It promised to serve no lower epoch.
+    #[display("promised epoch {epoch}")]
     Promised {
         /// The epoch.
         epoch: Epoch,
     },
     /// A writer of this epoch started its first segment.
+    #[display("writer epoch {epoch}")]
     WriterEpoch {
         /// The epoch.
         epoch: Epoch,
     },
     /// A segment was started.
+    #[display("segment {first} started")]
     SegmentStarted {
         /// Its first transaction.
         first: TxId,
     },
     /// A segment was left in progress.
+    #[display("segment {first} left in progress")]
     SegmentLeft {
         /// Its first transaction.
         first: TxId,
     },
     /// A segment was finalized.
+    #[display("segment {first}-{last} finalized")]
     SegmentFinalized {
         /// Its first transaction.
         first: TxId,
@@ -56,6 +61,7 @@ pub enum HistoryKind {
         last: TxId,
     },
     /// A recovery was accepted.
+    #[display("recovery of segment {first} to txid {last} accepted in epoch {epoch}")]
     RecoveryAccepted {
         /// The epoch of the recovery.
         epoch: Epoch,
@@ -65,6 +71,7 @@ pub enum HistoryKind {
         last: TxId,
     },
     /// A missing segment was fetched from a peer.
+    #[display("segment {first}-{last} fetched from a peer")]
     SegmentFetched {
         /// Its first transaction.
         first: TxId,
@@ -72,6 +79,7 @@ pub enum HistoryKind {
         last: TxId,
     },
     /// A finalized segment was found damaged.
+    #[display("segment {first}-{last} damaged: {what}")]
     SegmentDamaged {
         /// Its first transaction.
         first: TxId,
@@ -81,6 +89,7 @@ pub enum HistoryKind {
         what: String,
     },
     /// A damaged segment was replaced.
+    #[display("segment {first}-{last} replaced by the copy of {from}")]
     SegmentReplaced {
         /// Its first transaction.
         first: TxId,
@@ -90,6 +99,7 @@ pub enum HistoryKind {
         from: String,
     },
     /// A wiped node came back.
+    #[display("rejoined in epoch {epoch} with {segments} segments")]
     Rejoined {
         /// The promised epoch.
         epoch: Epoch,
@@ -97,64 +107,35 @@ pub enum HistoryKind {
         segments: u64,
     },
     /// Old edits were purged.
+    #[display("purged before txid {min_to_keep}")]
     Purged {
         /// The oldest transaction that had to stay.
         min_to_keep: TxId,
     },
     /// Segments were thrown away.
+    #[display("discarded from txid {from} on")]
     Discarded {
         /// The first transaction that was thrown away.
         from: TxId,
     },
     /// A step of an upgrade was taken.
+    #[display("upgrade: {step}")]
     Upgrade {
         /// The step.
         step: String,
     },
     /// A writer continues without this node.
+    #[display("out of step")]
     OutOfStep,
     /// A writer writes to this node again.
+    #[display("in step again")]
     InStep,
     /// The index was built from the files; earlier events were derived from their times.
+    #[display("index built from {segments} segments")]
     IndexRebuilt {
         /// The number of finished segments that it was built from.
         segments: u64,
     },
-}
-
-/// The text for operators: `segment 1-7 finalized`.
-impl fmt::Display for HistoryKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Formatted { cluster_id } => write!(f, "formatted for cluster {cluster_id}"),
-            Self::Promised { epoch } => write!(f, "promised epoch {epoch}"),
-            Self::WriterEpoch { epoch } => write!(f, "writer epoch {epoch}"),
-            Self::SegmentStarted { first } => write!(f, "segment {first} started"),
-            Self::SegmentLeft { first } => write!(f, "segment {first} left in progress"),
-            Self::SegmentFinalized { first, last } => write!(f, "segment {first}-{last} finalized"),
-            Self::RecoveryAccepted { epoch, first, last } => {
-                write!(f, "recovery of segment {first} to txid {last} accepted in epoch {epoch}")
-            }
-            Self::SegmentFetched { first, last } => {
-                write!(f, "segment {first}-{last} fetched from a peer")
-            }
-            Self::SegmentDamaged { first, last, what } => {
-                write!(f, "segment {first}-{last} damaged: {what}")
-            }
-            Self::SegmentReplaced { first, last, from } => {
-                write!(f, "segment {first}-{last} replaced by the copy of {from}")
-            }
-            Self::Rejoined { epoch, segments } => {
-                write!(f, "rejoined in epoch {epoch} with {segments} segments")
-            }
-            Self::Purged { min_to_keep } => write!(f, "purged before txid {min_to_keep}"),
-            Self::Discarded { from } => write!(f, "discarded from txid {from} on"),
-            Self::Upgrade { step } => write!(f, "upgrade: {step}"),
-            Self::OutOfStep => f.write_str("out of step"),
-            Self::InStep => f.write_str("in step again"),
-            Self::IndexRebuilt { segments } => write!(f, "index built from {segments} segments"),
-        }
-    }
 }
 
 /// The part of a history to return.

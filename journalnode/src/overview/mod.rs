@@ -5,7 +5,6 @@
 
 mod nameservice;
 
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
@@ -29,6 +28,8 @@ use crate::types::TxId;
 
 /// The overview, from the controller that answers. Controllers see ZooKeeper, and this node does
 /// not. Without one it shows the NameNodes and JournalNodes as it sees them itself.
+#[derive(derive_more::Debug)]
+#[debug("OverviewRelay({latest:?})")]
 pub struct OverviewRelay {
     node: Arc<node::JournalNode>,
     nameservices: Vec<NameserviceClient>,
@@ -36,12 +37,6 @@ pub struct OverviewRelay {
     /// The controller that answered last, counted over all nameservices.
     preferred: AtomicUsize,
     latest: SharedOverview,
-}
-
-impl fmt::Debug for OverviewRelay {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("OverviewRelay").field("latest", &self.latest).finish_non_exhaustive()
-    }
 }
 
 impl OverviewRelay {

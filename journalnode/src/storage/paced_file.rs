@@ -1,5 +1,4 @@
 use std::cell::RefCell;
-use std::fmt;
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -198,20 +197,10 @@ pub struct SegmentRecord {
 
 /// The MD5 of a file, as `md5sum` prints it, so that operators can compare too. It guards against
 /// bad disks, not against attackers.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, derive_more::Display, derive_more::Debug)]
+#[display("{}", hex::encode(_0))]
+#[debug("Digest({self})")]
 pub struct Digest(pub [u8; 16]);
-
-impl fmt::Display for Digest {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
-    }
-}
-
-impl fmt::Debug for Digest {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Digest({self})")
-    }
-}
 
 #[cfg(test)]
 mod tests {

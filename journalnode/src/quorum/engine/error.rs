@@ -115,15 +115,19 @@ impl fmt::Display for NodeVote {
 }
 
 /// An operation of the quorum. Its text is the name in errors and logs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum Operation {
     /// `getJournalState`.
+    #[display("getJournalState()")]
     JournalState,
     /// `newEpoch`.
+    #[display("newEpoch({_0})")]
     NewEpoch(Epoch),
     /// `prepareRecovery` of the segment that starts here.
+    #[display("prepareRecovery({_0})")]
     PrepareRecovery(TxId),
     /// `acceptRecovery`.
+    #[display("acceptRecovery({first}-{last})")]
     AcceptRecovery {
         /// First transaction of the segment.
         first: TxId,
@@ -131,8 +135,10 @@ pub enum Operation {
         last: TxId,
     },
     /// `startLogSegment`.
+    #[display("startLogSegment({_0})")]
     StartSegment(TxId),
     /// `journal`.
+    #[display("journal({first}-{last})")]
     Write {
         /// First transaction of the batch.
         first: TxId,
@@ -140,6 +146,7 @@ pub enum Operation {
         last: TxId,
     },
     /// `finalizeLogSegment`.
+    #[display("finalizeLogSegment({first}-{last})")]
     Finalize {
         /// First transaction of the segment.
         first: TxId,
@@ -147,34 +154,20 @@ pub enum Operation {
         last: TxId,
     },
     /// `purgeLogs`.
+    #[display("purgeLogs({_0})")]
     Purge(TxId),
     /// `format`.
+    #[display("format()")]
     Format,
     /// `isFormatted`.
+    #[display("isFormatted()")]
     IsFormatted,
     /// `getEditLogManifest`.
+    #[display("getEditLogManifest({_0})")]
     Manifest(TxId),
     /// `getJournaledEdits`.
+    #[display("getJournaledEdits({_0})")]
     JournaledEdits(TxId),
-}
-
-impl fmt::Display for Operation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::JournalState => write!(f, "getJournalState()"),
-            Self::NewEpoch(epoch) => write!(f, "newEpoch({epoch})"),
-            Self::PrepareRecovery(first) => write!(f, "prepareRecovery({first})"),
-            Self::AcceptRecovery { first, last } => write!(f, "acceptRecovery({first}-{last})"),
-            Self::StartSegment(first) => write!(f, "startLogSegment({first})"),
-            Self::Write { first, last } => write!(f, "journal({first}-{last})"),
-            Self::Finalize { first, last } => write!(f, "finalizeLogSegment({first}-{last})"),
-            Self::Purge(keep_from) => write!(f, "purgeLogs({keep_from})"),
-            Self::Format => write!(f, "format()"),
-            Self::IsFormatted => write!(f, "isFormatted()"),
-            Self::Manifest(since) => write!(f, "getEditLogManifest({since})"),
-            Self::JournaledEdits(since) => write!(f, "getJournaledEdits({since})"),
-        }
-    }
 }
 
 #[cfg(test)]

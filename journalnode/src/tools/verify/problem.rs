@@ -1,5 +1,3 @@
-use std::fmt;
-
 use thiserror::Error;
 
 use crate::editlog::{Damage, HeaderFault};
@@ -380,7 +378,8 @@ impl Problem {
 }
 
 /// The severity of a finding. Every level except a note makes the exit status 1 or 2.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
+#[display(rename_all = "lowercase")]
 pub enum Severity {
     /// Good to know.
     Note,
@@ -390,17 +389,6 @@ pub enum Severity {
     Damage,
     /// Not known, since it could not be read.
     Unreadable,
-}
-
-impl fmt::Display for Severity {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Note => "note",
-            Self::Attention => "attention",
-            Self::Damage => "damage",
-            Self::Unreadable => "unreadable",
-        })
-    }
 }
 
 /// A problem, and where it is.
