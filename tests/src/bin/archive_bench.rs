@@ -5,10 +5,11 @@
 
 use std::fs;
 use std::io::Write;
+use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
 use hadoop_ipc::client::Target;
@@ -25,9 +26,13 @@ const FILES: [u64; 2] = [100_000, 1_000_000];
 const FILES_PER_DIRECTORY: u64 = 1000;
 const TURN: Duration = Duration::from_secs(6);
 const REST: Duration = Duration::from_secs(20);
+/// The time after which a standby has the edits rolled, by default.
+const SEGMENT: Duration = Duration::from_secs(120);
+/// The time on each side of a pass that gives the pace without it.
+const AROUND: Duration = Duration::from_millis(400);
 
 fn main() -> Result<()> {
-    let rounds = std::env::args().nth(1).map_or(Ok(6), |word| word.parse::<usize>());
+    let rounds = std::env::args().nth(1).map_or(Ok(1), |word| word.parse::<usize>());
     let rounds = rounds
         .ok()
         .filter(|rounds| *rounds > 0)
@@ -95,28 +100,34 @@ fn copy_time(directory: &Path) -> Result<Duration> {
 
 fn measure_cost(root: &Path, kind: JournalNodeKind, rounds: usize) -> Result<()> {
     let (mut cluster, mut writer) = start(root, kind)?;
-    let log = root.join("archiver.log");
+    let (log, metrics) = (root.join("archiver.log"), root.join("archiver.prom"));
     // Java compiles its code meanwhile.
-    writer.write_for(2 * TURN)?;
-    let mut ratios = Vec::new();
-    for round in 0..rounds {
-        let mut batches = [0.0; 2];
-        for is_archived in [round % 2 == 0, round % 2 == 1] {
-            writer.roll()?;
-            writer.create(1)?;
-            archive_once(&cluster, root)?;
-            let archiver =
-                is_archived.then(|| Daemon::spawn("archiver", cluster.archiver()?, &log));
-            let _archiver = archiver.transpose()?;
-            batches[usize::from(is_archived)] = writer.write_for(TURN)? as f64;
-        }
-        ratios.push(batches[1] / batches[0]);
-    }
-    ratios.sort_by(f64::total_cmp);
-    let [least, median, most] = [0, rounds / 2, rounds - 1].map(|at| ratios[at]);
-    println!("{kind}: batches with an archiver ÷ without: {median:.3} ({least:.3} to {most:.3})");
-
+    writer.write_for(2 * TURN, &mut Vec::new())?;
     writer.roll()?;
+    archive_once(&cluster, root)?;
+    let mut command = cluster.archiver()?;
+    command.arg("--metrics-file").arg(&metrics);
+    let archiver = Daemon::spawn("archiver", command, &log)?;
+    let (mut acknowledged, mut passes) = (Vec::new(), Vec::new());
+    for length in std::iter::repeat_n(SEGMENT, rounds).chain([TURN]) {
+        for _ in 0..length.as_secs() {
+            writer.write_for(Duration::from_secs(1), &mut acknowledged)?;
+            passes.extend(last_pass(&metrics));
+        }
+        writer.roll()?;
+    }
+    drop(archiver);
+    passes.dedup();
+    passes.pop().context("the archiver has not ended a pass")?;
+    let cost = percent_lost(&acknowledged, passes.iter().cloned());
+    let pauses = passes.iter().map(|pass| pass.start + 2 * AROUND..pass.end + 2 * AROUND);
+    let noise = percent_lost(&acknowledged, pauses);
+    println!(
+        "{kind}: {} passes of the archiver cost the writer {cost:.2} % of {} batches; as many pauses {noise:.2} %",
+        passes.len(),
+        acknowledged.len()
+    );
+
     (0..FILES[0] / FILES_PER_DIRECTORY).try_for_each(|_| writer.create(FILES_PER_DIRECTORY))?;
     archive_once(&cluster, root)?;
     let alone = share_of_a_core(&mut cluster)?;
@@ -127,6 +138,30 @@ fn measure_cost(root: &Path, kind: JournalNodeKind, rounds: usize) -> Result<()>
         "{kind}: following an open segment of {megabytes:.0} MB costs a JournalNode {share:.2} % of a core"
     );
     Ok(())
+}
+
+/// Returns the time of the archiver's last pass: its file has the beginning, and is written at the end.
+fn last_pass(metrics: &Path) -> Option<Range<SystemTime>> {
+    let file = fs::File::open(metrics).ok()?;
+    let begun = std::io::read_to_string(&file).ok()?.split_whitespace().last()?.parse().ok()?;
+    // The clock of files is coarse.
+    let ended = file.metadata().ok()?.modified().ok()? + Duration::from_millis(10);
+    Some(UNIX_EPOCH + Duration::from_secs_f64(begun)..ended)
+}
+
+/// Returns the batches that are missing in these times, at the pace just before and after each. Whole
+/// turns with and without an archiver differ by more than it costs: the pace of a disk drifts.
+fn percent_lost(
+    acknowledged: &[SystemTime],
+    times: impl Iterator<Item = Range<SystemTime>>,
+) -> f64 {
+    let until = |time| acknowledged.partition_point(|at| *at < time) as f64;
+    let lost = times.map(|Range { start, end }| {
+        let during = until(end) - until(start);
+        let around = until(end + AROUND) - until(start - AROUND) - during;
+        around * end.duration_since(start).unwrap_or_default().div_duration_f64(2 * AROUND) - during
+    });
+    100.0 * lost.sum::<f64>() / acknowledged.len() as f64
 }
 
 fn share_of_a_core(cluster: &mut Cluster) -> Result<f64> {
@@ -210,13 +245,14 @@ impl Writer {
         Ok(self.runtime.block_on(self.quorum.write(first, count, records.into()))?)
     }
 
-    /// Returns the number of batches.
-    fn write_for(&mut self, length: Duration) -> Result<u64> {
-        let (begun, before) = (Instant::now(), self.files);
+    /// Writes as fast as it can, and notes when each batch was acknowledged.
+    fn write_for(&mut self, length: Duration, acknowledged: &mut Vec<SystemTime>) -> Result<()> {
+        let begun = Instant::now();
         while begun.elapsed() < length {
             self.create(1)?;
+            acknowledged.push(SystemTime::now());
         }
-        Ok(self.files - before)
+        Ok(())
     }
 
     /// Returns the last transaction of the finished segment.
