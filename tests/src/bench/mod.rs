@@ -17,6 +17,7 @@ mod samples;
 use std::time::Duration;
 
 pub use figures::{Cost, Figures, Marks, json, table};
+pub use journal::cpu_of;
 pub use journal_writer::JournalWriter;
 pub use long_log::{IndexStatus, LongLog};
 pub use rounds::{Fault, Fencing, Selection, measure};
@@ -24,8 +25,3 @@ pub use samples::{Samples, Verdict};
 
 /// Time limit for a JournalNode with many segments to answer.
 const START_LIMIT: Duration = Duration::from_secs(120);
-
-/// Returns the processor time that a daemon has used so far.
-pub fn cpu_of(daemon: &crate::process::Daemon) -> anyhow::Result<Duration> {
-    journal::cpu(&std::fs::read_to_string(format!("/proc/{}/stat", daemon.pid()))?)
-}

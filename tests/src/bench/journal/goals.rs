@@ -126,6 +126,7 @@ pub const LINES: &[Line] = &[
     line(Memory, "resident-loaded", "resident memory after load", MIB, &[AtMost(0.1, Java)]),
     line(Memory, "threads-idle", "threads when idle", "", &[Limit(8.0)]),
     line(Memory, "threads-loaded", "threads after load", "", SHOWN),
+    line(Memory, "cpu-idle", "CPU with 16 idle journals", "ms/s", &[AtMost(1.0, Java)]),
     line(
         Recovery,
         "recovery-restarted",

@@ -27,6 +27,6 @@ use stream::{OP_BYTES, Stream, Window, turns, warm_up};
 pub use bench::{Bench, Extent, Section};
 pub use figures::{Comparison, Figures, Series, Who};
 pub use goals::{Goal, LINES, Line, Verdict};
-pub use machine::{Awake, cpu};
+pub use machine::{Awake, cpu_of};
 pub use plot::plot;
 pub use report::{circumstances, json, table};

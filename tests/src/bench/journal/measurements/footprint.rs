@@ -14,6 +14,9 @@ use crate::process::built_binary;
 /// Java continues to compile and collect for some seconds.
 const SETTLE: Duration = Duration::from_secs(5);
 
+/// Two turns of the slowest timer of an idle node.
+const IDLE: Duration = Duration::from_secs(10);
+
 /// Number of journals in the load.
 const JOURNALS: usize = 16;
 
@@ -24,7 +27,7 @@ const LARGE_BATCHES: usize = 5;
 const LARGE_BATCH_BYTES: usize = 1_000_000;
 
 /// Resident memory and threads of a server that has answered once, and of one that 16 writers
-/// have written to at the same time.
+/// have written to at the same time; then its processor time, without writers.
 pub fn measure_memory(bench: &mut Bench) -> Result<()> {
     // Most of a round is waiting.
     for round in 0..bench.extent.starts.div_ceil(2).max(2) {
@@ -38,6 +41,7 @@ pub fn measure_memory(bench: &mut Bench) -> Result<()> {
             bench.runtime.block_on(load(server, bench.extent.batches))?;
         }
         record(bench, &mut servers, "resident-loaded", "threads-loaded")?;
+        record_idle_cpu(bench, &mut servers)?;
         Server::end_all(servers)?;
     }
     Ok(())
@@ -54,6 +58,16 @@ fn record(
         let usage = Usage::of(server)?;
         bench.figures.add(resident, server.who, usage.resident_mib);
         bench.figures.add(threads, server.who, usage.threads);
+    }
+    Ok(())
+}
+
+fn record_idle_cpu(bench: &mut Bench, servers: &mut [Server]) -> Result<()> {
+    let before = servers.iter_mut().map(Usage::of).collect::<Result<Vec<_>>>()?;
+    sleep(IDLE);
+    for (server, before) in servers.iter_mut().zip(before) {
+        let used = Usage::of(server)?.cpu.saturating_sub(before.cpu);
+        bench.figures.add("cpu-idle", server.who, used.div_duration_f64(IDLE) * 1e3);
     }
     Ok(())
 }
