@@ -16,7 +16,6 @@ use hadoop_ipc::client::Target;
 use journalnode::editlog::encode_op;
 use journalnode::quorum::{NamespaceInfo, QuorumOptions, QuorumWriter};
 use journalnode::types::{JournalId, LayoutVersion, StorageInfo, TxId};
-use system_tests::bench::cpu_of;
 use system_tests::cluster::{Cluster, NAMESERVICE};
 use system_tests::hadoop::{JournalNodeKind, Jvm, NameNode, jmx_bean};
 use system_tests::process::{Daemon, WorkDir, built_binary};
@@ -25,7 +24,6 @@ use tokio::runtime::Runtime;
 const FILES: [u64; 2] = [100_000, 1_000_000];
 const FILES_PER_DIRECTORY: u64 = 1000;
 const TURN: Duration = Duration::from_secs(6);
-const REST: Duration = Duration::from_secs(20);
 /// The time after which a standby has the edits rolled, by default.
 const SEGMENT: Duration = Duration::from_secs(120);
 /// The time on each side of a pass that gives the pace without it.
@@ -99,7 +97,7 @@ fn copy_time(directory: &Path) -> Result<Duration> {
 }
 
 fn measure_cost(root: &Path, kind: JournalNodeKind, rounds: usize) -> Result<()> {
-    let (mut cluster, mut writer) = start(root, kind)?;
+    let (cluster, mut writer) = start(root, kind)?;
     let (log, metrics) = (root.join("archiver.log"), root.join("archiver.prom"));
     // Java compiles its code meanwhile.
     writer.write_for(2 * TURN, &mut Vec::new())?;
@@ -128,15 +126,6 @@ fn measure_cost(root: &Path, kind: JournalNodeKind, rounds: usize) -> Result<()>
         acknowledged.len()
     );
 
-    (0..FILES[0] / FILES_PER_DIRECTORY).try_for_each(|_| writer.create(FILES_PER_DIRECTORY))?;
-    archive_once(&cluster, root)?;
-    let alone = share_of_a_core(&mut cluster)?;
-    let _archiver = Daemon::spawn("archiver", cluster.archiver()?, &log)?;
-    sleep(TURN);
-    let (share, megabytes) = (share_of_a_core(&mut cluster)? - alone, writer.bytes as f64 / 1e6);
-    println!(
-        "{kind}: following an open segment of {megabytes:.0} MB costs a JournalNode {share:.2} % of a core"
-    );
     Ok(())
 }
 
@@ -162,13 +151,6 @@ fn percent_lost(
         around * end.duration_since(start).unwrap_or_default().div_duration_f64(2 * AROUND) - during
     });
     100.0 * lost.sum::<f64>() / acknowledged.len() as f64
-}
-
-fn share_of_a_core(cluster: &mut Cluster) -> Result<f64> {
-    let node = cluster.journalnodes[0].daemon()?;
-    let before = cpu_of(node)?;
-    sleep(REST);
-    Ok(100.0 * (cpu_of(node)? - before).div_duration_f64(REST))
 }
 
 /// Returns the most memory that it took, in MiB.
