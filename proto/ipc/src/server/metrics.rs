@@ -25,10 +25,13 @@ impl CountedUser {
 
 impl Drop for CountedUser {
     fn drop(&mut self) {
-        self.metrics.lock_users().retain(|user, count| {
-            *count -= u64::from(*user == self.user);
-            *count > 0
-        });
+        let mut users = self.metrics.lock_users();
+        if let Some(count) = users.get_mut(&self.user) {
+            *count -= 1;
+            if *count == 0 {
+                users.remove(&self.user);
+            }
+        }
     }
 }
 
