@@ -107,7 +107,10 @@ impl MachineList {
     ) -> Result<MachineList, SecurityError> {
         let entries = trimmed_strings(text);
         let mut list = MachineList { all: entries == ["*"], ranges: Vec::new() };
-        for entry in entries.into_iter().filter(|_| !list.all) {
+        if list.all {
+            return Ok(list);
+        }
+        for entry in entries {
             if entry.contains('/') {
                 let bad =
                     || SecurityError::BadAddressRange { key: key.to_owned(), entry: entry.clone() };
