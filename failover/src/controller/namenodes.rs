@@ -126,7 +126,7 @@ impl NameNodes {
             (status.state == ServiceState::Active).then(|| id.clone())
         });
         let active = join_all(asked).await.into_iter().flatten().next()?;
-        tracing::info!("{active} says that it is active: the lock is left to its controller");
+        tracing::info!("{active} reports that it is active");
         Some(active)
     }
 
