@@ -93,20 +93,25 @@ fn every_source_file_is_a_module() {
         "proto/cluster/src",
     ];
     for folder in folders {
-        let testing = Some(root().join(folder).with_file_name("testing")).filter(|it| it.exists());
-        let mut files = files_below(&root().join(folder), ".rs");
-        files.extend(testing.iter().flat_map(|testing| files_below(testing, ".rs")));
+        let files = files_below(&root().join(folder), ".rs");
         let sources: String = files.iter().map(|file| fs::read_to_string(file).unwrap()).collect();
         for file in files {
             let named = if file.ends_with("mod.rs") { file.parent().unwrap() } else { &file };
             let name = named.file_stem().unwrap().to_str().unwrap();
-            let by_path =
-                format!("{}\"]", file.strip_prefix(named.parent().unwrap()).unwrap().display());
-            let is_named = sources.contains(&format!("mod {name};")) || sources.contains(&by_path);
+            let is_named = sources.contains(&format!("mod {name};"));
             if !is_named && !["lib", "main"].contains(&name) {
                 orphans.push(shown(&file));
             }
         }
     }
     assert!(orphans.is_empty(), "no module: {orphans:?}");
+}
+
+/// The `path` attribute puts a module where no reader looks for it.
+#[test]
+fn every_library_module_is_in_the_file_of_its_name() {
+    let folders = ["journalnode/src", "failover/src", "proto"];
+    let files = folders.iter().flat_map(|folder| files_below(&root().join(folder), ".rs"));
+    let redirecting = files.filter(|file| fs::read_to_string(file).unwrap().contains("#[path"));
+    assert_eq!(redirecting.map(|file| shown(&file)).collect::<Vec<_>>(), [""; 0]);
 }

@@ -4,7 +4,6 @@
 
 pub(crate) mod history;
 pub mod ledger;
-#[path = "../../testing/memory_ensemble/mod.rs"]
 pub mod memory;
 pub mod zookeeper;
 

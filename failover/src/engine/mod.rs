@@ -30,7 +30,6 @@ mod controller;
 mod ids;
 mod interface;
 #[cfg(test)]
-#[path = "../../testing/election_model/mod.rs"]
 mod model_tests;
 mod outcome;
 mod reason;

@@ -24,7 +24,6 @@ mod guard;
 mod guarded;
 mod keeper;
 #[cfg(test)]
-#[path = "../../testing/self_fencing_model.rs"]
 mod model_tests;
 
 pub(crate) use guard::stopped_after;

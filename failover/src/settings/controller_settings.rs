@@ -276,5 +276,4 @@ pub enum UnknownNode {
 }
 
 #[cfg(test)]
-#[path = "controller_settings_tests.rs"]
 mod tests;

@@ -12,7 +12,6 @@ mod decision;
 mod edits;
 mod effect;
 #[cfg(test)]
-#[path = "../../testing/engine_fixture/mod.rs"]
 pub(crate) mod fixture;
 mod refusal;
 mod requests;

@@ -428,5 +428,4 @@ impl Refusal {
 }
 
 #[cfg(test)]
-#[path = "tests/refusal.rs"]
 mod tests;

@@ -4,17 +4,14 @@
 //! [`engine`] decides, without I/O. [`QuorumWriter`] becomes the journal's only writer,
 //! [`QuorumReader`] reads what is committed and changes nothing, [`QuorumAdmin`] formats.
 
-#[path = "../../testing/quorum/admin.rs"]
 mod admin;
 pub mod engine;
 
 #[cfg(test)]
-#[path = "../../testing/quorum/model_tests/mod.rs"]
 mod model_tests;
 mod node_client;
 mod options;
 mod reader;
-#[path = "../../testing/quorum/writer.rs"]
 mod writer;
 
 pub use admin::QuorumAdmin;

@@ -1,4 +1,3 @@
-#[path = "../../testing/quorum/write_calls.rs"]
 mod write_calls;
 
 use std::sync::Arc;

@@ -4,7 +4,6 @@
 //! [`JournalStorage`] is the one writer of a journal directory; [`JournalFiles`] reads beside
 //! it. Renames are followed by a sync of their directory, which Java leaves out.
 
-#[path = "../../testing/file_content.rs"]
 pub mod content;
 pub mod disk;
 mod error;

@@ -123,5 +123,4 @@ fn failure(key: &'static str, path: &Path, reason: &impl ToString) -> StartFailu
 }
 
 #[cfg(test)]
-#[path = "tls_tests.rs"]
 mod tests;

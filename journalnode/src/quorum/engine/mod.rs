@@ -6,23 +6,16 @@
 //! each event.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
-#[path = "../../../testing/quorum/engine/call.rs"]
 mod call;
-#[path = "../../../testing/quorum/engine/channel.rs"]
 mod channel;
-#[path = "../../../testing/quorum/engine/deadline.rs"]
 mod deadline;
 mod error;
-#[path = "../../../testing/quorum/engine/error_details.rs"]
 mod error_details;
 mod op_decoder;
-#[path = "../../../testing/quorum/engine/recover.rs"]
 mod recover;
 mod tally;
-#[path = "../../../testing/quorum/engine/writer.rs"]
 mod writer;
 #[cfg(test)]
-#[path = "../../../testing/quorum/engine/writer_tests.rs"]
 mod writer_tests;
 
 pub use call::{Answer, Batch, Call, Command, Event, Order, Outgoing, RoundId};

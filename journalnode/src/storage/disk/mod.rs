@@ -2,7 +2,6 @@
 //! real implementation. Calls block; every error names the operation and the path.
 
 #[cfg(any(test, feature = "testing"))]
-#[path = "../../../testing/faulty_disk/mod.rs"]
 pub mod faulty;
 mod lock;
 mod system;

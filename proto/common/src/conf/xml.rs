@@ -269,7 +269,6 @@ fn read_text(path: &Path) -> Result<Option<String>, ConfError> {
 }
 
 #[cfg(test)]
-#[path = "xml_tests.rs"]
 mod xml_tests;
 
 #[cfg(test)]

@@ -326,7 +326,6 @@ impl AccessControlList {
 }
 
 #[cfg(test)]
-#[path = "service_authorization_tests.rs"]
 mod service_authorization_tests;
 
 #[cfg(test)]

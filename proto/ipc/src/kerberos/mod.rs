@@ -9,11 +9,13 @@
 //! [`KerberosError::NotBuiltIn`].
 
 #[cfg(not(feature = "kerberos"))]
-#[path = "absent/mod.rs"]
-mod gss;
+mod absent;
 #[cfg(feature = "kerberos")]
 mod gss;
 mod service;
+
+#[cfg(not(feature = "kerberos"))]
+use absent as gss;
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

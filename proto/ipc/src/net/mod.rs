@@ -8,7 +8,6 @@ mod destination;
 mod race;
 mod resolver;
 #[cfg(feature = "simulation")]
-#[path = "../../testing/simulated_network.rs"]
 mod simulated;
 #[cfg_attr(feature = "simulation", allow(unreachable_pub, reason = "inside of others then"))]
 mod system;

@@ -2,7 +2,7 @@
 
 use std::{convert::Infallible, path::Path, sync::Arc};
 
-use super::{Initiated, KerberosError, Mech};
+use super::{KerberosError, Mech, StartedContext};
 use crate::sasl::{GssContext, SaslError};
 
 /// The principal of this process as a client.
@@ -45,7 +45,7 @@ impl Login {
     }
 
     /// Begins a context with a server.
-    pub fn initiate(&self, _target: &str, _mech: Mech) -> Result<Initiated, KerberosError> {
+    pub fn initiate(&self, _target: &str, _mech: Mech) -> Result<StartedContext, KerberosError> {
         match self.0 {}
     }
 }

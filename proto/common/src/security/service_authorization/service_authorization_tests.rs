@@ -157,7 +157,7 @@ fn defaults_apply_where_a_protocol_has_no_key_of_its_own() {
 #[test]
 fn the_policy_file_beside_the_site_files_is_read() {
     let dir = TempDir::new().unwrap();
-    fs::write(dir.path().join("hadoop-policy.xml"), include_str!("testdata/hadoop-policy.xml"))
+    fs::write(dir.path().join("hadoop-policy.xml"), include_str!("../testdata/hadoop-policy.xml"))
         .unwrap();
     fs::write(dir.path().join("strict.xml"), "<configuration/>").unwrap();
     let load = |extra: &[&str]| {
