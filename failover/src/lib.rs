@@ -13,6 +13,7 @@
 
 pub mod cli;
 mod cluster;
+mod compat;
 pub mod controller;
 pub mod coordination;
 pub mod daemon;
@@ -29,6 +30,4 @@ pub mod settings;
 pub mod tools;
 pub mod types;
 
-// The names of the first release.
-pub use coordination as lock;
-pub use coordination::ledger;
+pub use crate::compat::root::{ledger, lock};

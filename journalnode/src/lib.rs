@@ -54,6 +54,7 @@
 //! four responses per call; then HTTP/2's flow control holds the call.
 
 pub(crate) mod archive;
+mod compat;
 pub mod daemon;
 pub mod editlog;
 pub mod engine;

@@ -14,19 +14,19 @@ const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
         "process host mutant keystore conf tls security journal_nodes logging supervisor \
-         prometheus tools command_line overview",
+         prometheus tools command_line overview compat",
     ),
-    ("proto/ipc/src", "class_name exception frame call sasl kerberos net client server"),
+    ("proto/ipc/src", "class_name exception frame call sasl kerberos net client server compat"),
     ("proto/cluster/src", "web journal namenode"),
     (
         "journalnode/src",
         "types editlog throttle engine wire storage tls fetch metrics journal index sync node logging \
-         overview http scrub quorum inspect rpc settings slow_disk archive daemon tools",
+         overview http scrub quorum inspect rpc settings slow_disk archive daemon tools compat",
     ),
     (
         "failover/src",
         "types engine settings coordination namenode rpc fence http evidence self_fencing cluster \
-         controller overview logging daemon cli tools",
+         controller overview logging daemon cli tools compat",
     ),
 ];
 
@@ -87,7 +87,7 @@ impl<'ast> Visit<'ast> for Paths {
     }
 
     fn visit_item_use(&mut self, item: &'ast ItemUse) {
-        if !is_for_tests(&item.attrs) {
+        if !is_for_tests(&item.attrs) && !is_compat_re_export(item) {
             self.import(Vec::new(), &item.tree);
         }
     }
@@ -97,6 +97,13 @@ impl<'ast> Visit<'ast> for Paths {
         self.in_code.push(self.unnest(names));
         visit::visit_path(self, path);
     }
+}
+
+/// Whether an item is `pub use crate::compat::…`, which only puts a deprecated name at its old path.
+fn is_compat_re_export(item: &ItemUse) -> bool {
+    let UseTree::Path(root) = &item.tree else { return false };
+    let from_compat = matches!(&*root.tree, UseTree::Path(module) if module.ident == "compat");
+    matches!(item.vis, syn::Visibility::Public(_)) && root.ident == "crate" && from_compat
 }
 
 fn is_for_tests(attributes: &[Attribute]) -> bool {
@@ -117,9 +124,6 @@ fn module(source: &Path, file: &Path) -> Option<Vec<String>> {
     let is_root = names.len() == 1 && ["lib", "main"].contains(&names[0].as_str());
     (!is_root && !names.iter().any(|name| name.ends_with("tests"))).then_some(names)
 }
-
-/// A name that its module does not use, and exports only because a release did.
-const RELEASED_PATH: (&str, &str) = ("coordination/ledger", "ZooKeeperLedger");
 
 /// The files of a crate, by their module.
 struct Crate(BTreeMap<Names, Paths>);
@@ -154,10 +158,7 @@ impl Crate {
     fn needs(&self, module: &[String]) -> BTreeSet<Names> {
         let paths = &self.0[module];
         // Names inside of macros are seen only where they are imported. A `mod.rs` imports to export.
-        let imported = paths.imported.iter();
-        let imported = imported
-            .filter(|(name, _)| (module.join("/").as_str(), name.as_str()) != RELEASED_PATH);
-        let imported = imported.map(|(_, path)| self.resolve(module, path));
+        let imported = paths.imported.values().map(|path| self.resolve(module, path));
         let imported = imported.filter(|other| !other.starts_with(module));
         let in_code = paths.in_code.iter().map(|path| self.resolve(module, path));
         in_code.chain(imported).filter(|other| !module.starts_with(other)).collect()

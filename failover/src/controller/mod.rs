@@ -18,11 +18,10 @@ mod sessions;
 mod snapshot;
 mod timers;
 
-pub use event_loop::{ControllerExit, EventLoop, EventLoopParts, EventLoopParts as Parts};
+pub use event_loop::{ControllerExit, EventLoop, EventLoopParts};
 pub use handle::{ControllerHandle, Mailbox};
 pub use namenodes::NameNodes;
 pub(crate) use namenodes::Peers;
 pub use recorder::Timeline;
 
-// The names of the first release.
-pub use event_loop::ControllerExit as Ended;
+pub use crate::compat::controller::{Ended, Parts};

@@ -14,7 +14,6 @@ use super::LockError;
 use crate::types::{ActiveNode, NameNodeId, as_text};
 
 pub use super::history::{FailoverRecord, History, Outcome, Phases};
-pub use super::zookeeper::ledger::ZooKeeperLedger;
 
 /// The data that is kept beside the lock of a nameservice.
 ///
@@ -221,9 +220,7 @@ impl Pause {
     }
 }
 
-// The names of the first release.
-pub use self::OperatorRequests as Standing;
-pub use self::Pause as Paused;
+pub use crate::compat::coordination_ledger::{Paused, Standing, ZooKeeperLedger};
 
 #[cfg(test)]
 mod tests {

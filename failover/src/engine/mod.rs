@@ -52,10 +52,4 @@ pub(crate) use settings::Mutant;
 pub use settings::{EvidencePolicy, FlapGuard, Settings};
 pub use time::Time;
 
-// The names of the first release.
-pub use ids::CallId as CallNo;
-pub use ids::RequestId as RequestNo;
-pub use ids::SessionId as OwnerId;
-pub use ids::SessionSeq as SessionNo;
-pub use outcome::LockError as LockFault;
-pub use reason::LeaveReason as Leaving;
+pub use crate::compat::engine::{CallNo, Leaving, LockFault, OwnerId, RequestNo, SessionNo};

@@ -47,5 +47,4 @@ pub use shell::{CommaRule, ShellOptions};
 pub(crate) use ssh::is_plain_host;
 pub use ssh::{KnownHosts, SshOptions};
 
-// The names of the first release.
-pub use fencer::PreparedLogin as HeadStart;
+pub use crate::compat::fence::HeadStart;

@@ -93,12 +93,6 @@ impl StatusServer {
         Self { for_others: Some(pages), ..self }
     }
 
-    /// The name of an earlier release.
-    #[deprecated(note = "it is now `open_to_others`")]
-    pub fn telling_others(self, pages: Vec<String>) -> Self {
-        self.open_to_others(pages)
-    }
-
     /// Adds the overview page, and the metrics of fencing tests.
     #[must_use]
     pub fn showing(self, reports: Arc<dyn Reports>) -> Self {

@@ -33,8 +33,7 @@ pub use timing::{HealthSettings, TransitionSettings};
 pub(crate) use zookeeper::ZOOKEEPER_PORT;
 pub use zookeeper::{SaslLogin, TlsFiles, ZooKeeperSettings};
 
-// The names of the first release.
-pub use controller_settings::UnknownNode as StrangeNode;
+pub use crate::compat::settings::StrangeNode;
 
 /// Returns the trimmed value of a key. An empty one counts as not set.
 pub(crate) fn non_empty(conf: &Configuration, key: &str) -> Result<Option<String>, ConfError> {

@@ -38,9 +38,7 @@ pub mod cluster {
         Role, Version, servers_of,
     };
 
-    // The names of the first release.
-    pub use self::read_view as look;
-    pub use crate::cluster::NodeRecord as Named;
+    pub use crate::compat::tools_cluster::{Named, look};
 
     /// Queries all parts of a nameservice at the same time, each with a limit of a few seconds.
     pub async fn read_view(context: &Context, settings: &NameserviceSettings) -> NameserviceView {
@@ -210,12 +208,6 @@ impl Tools {
         own.first().is_some_and(|first| NAMES.contains(&first.as_str()))
     }
 
-    /// The name of the first release.
-    #[deprecated(note = "it is now `is_tool_command`")]
-    pub fn are_meant(arguments: &[String]) -> bool {
-        Self::is_tool_command(arguments)
-    }
-
     /// Runs the requested tool. `arguments` do not include the program's name.
     pub fn run(arguments: Vec<String>) -> ToolExit {
         let (generic, own) = GenericOptions::split(arguments);
@@ -254,8 +246,7 @@ fn run(tool: Tool, generic: Vec<String>) -> anyhow::Result<ToolExit> {
     })
 }
 
-/// Its name in the first release.
-pub use operator as wishes;
+pub use crate::compat::tools::wishes;
 
 #[cfg(test)]
 mod tests {

@@ -11,5 +11,4 @@ pub use daemon::Daemon;
 pub use end::{Exit, HandOverRequests, stop_signal};
 pub use handover::{HandOverError, Predecessor, Program};
 
-// The names of the first release.
-pub use end::HandOverRequests as Requests;
+pub use crate::compat::daemon::Requests;

@@ -18,6 +18,4 @@ pub use records::{Damage, HeaderFault, Record, Records};
 pub use scan::{Checkpoint, Scan, ScanError, Tail, scan, scan_from};
 pub use verify::{Extent, SegmentError, verify};
 
-// The names of the first release.
-pub use edits_reader::EditsError as EditsFlaw;
-pub use verify::SegmentError as SegmentFlaw;
+pub use crate::compat::editlog::{EditsFlaw, SegmentFlaw};

@@ -19,9 +19,7 @@ mod segment_files;
 mod segments;
 mod state;
 
-// The names of the first release.
-pub use edits::TailPeriod as Pace;
-pub use requests::load::ResumeState as Memory;
+pub use crate::compat::engine::{Memory, Pace};
 
 #[cfg(test)]
 mod tests;

@@ -9,5 +9,4 @@ pub(crate) use hadoop_cluster::web::{HttpClient, root_cause};
 pub(crate) use segment_fetcher::content_length;
 pub use segment_fetcher::{FetchError, SegmentFetcher};
 
-// The names of the first release.
-pub use hadoop_cluster::web::{ClientLogin as Introduction, KerberosLogin as Ticket};
+pub use crate::compat::fetch::{Introduction, Ticket};

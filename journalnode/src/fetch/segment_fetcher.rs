@@ -57,20 +57,6 @@ impl SegmentFetcher {
         Self { client: HttpClient::new(self.patience, credentials), ..self }
     }
 
-    /// The name of the first release.
-    #[deprecated(note = "it is now `with_credentials`")]
-    #[must_use]
-    pub fn showing(self, credentials: &Credentials) -> Self {
-        self.with_credentials(credentials)
-    }
-
-    /// The name of the first release.
-    #[deprecated(note = "it is now `with_reserve`")]
-    #[must_use]
-    pub fn reserving(self, reserve_bytes: u64) -> Self {
-        self.with_reserve(reserve_bytes)
-    }
-
     /// Fetches nothing that would leave less than this free.
     #[must_use]
     pub fn with_reserve(self, reserve_bytes: u64) -> Self {

@@ -23,5 +23,4 @@ pub use get_journal::requestors::Requestors;
 pub use server::{HttpListener, HttpServer};
 pub use site::{Access, HttpOptions, Site};
 
-// The names of the first release.
-pub use server::HttpListener as Entrance;
+pub use crate::compat::http::Entrance;

@@ -70,21 +70,9 @@ impl HttpServer {
         [&self.first].into_iter().chain(&self.second)
     }
 
-    /// The name of an earlier release.
-    #[deprecated(note = "it is now `listeners`")]
-    pub fn entrances(&self) -> impl Iterator<Item = &HttpListener> {
-        self.listeners()
-    }
-
     /// Returns the listener announced to peers.
     pub fn main_listener(&self) -> &HttpListener {
         &self.first
-    }
-
-    /// The name of an earlier release.
-    #[deprecated(note = "it is now `main_listener`")]
-    pub fn main_entrance(&self) -> &HttpListener {
-        self.main_listener()
     }
 
     /// Returns the address of that listener.

@@ -19,7 +19,4 @@ pub use options::{InspectAddress, InspectError, InspectOptions, TlsFiles};
 pub use server::InspectServer;
 pub use tail::TransactionDescriber;
 
-// The names of the first release.
-pub use crate::http::site::InspectState as Reachable;
-pub use context::InspectContext as Inspected;
-pub use tail::TransactionDescriber as Describer;
+pub use crate::compat::inspect::{Describer, Inspected, Reachable};

@@ -84,18 +84,6 @@ impl Journal {
         Ok(journal)
     }
 
-    /// The name of the first release.
-    #[deprecated(note = "it is now `freeze`")]
-    pub async fn hold_still(&self) -> FrozenJournal<'_> {
-        self.freeze().await
-    }
-
-    /// The name of the first release.
-    #[deprecated(note = "it is now `take_ownership`")]
-    pub async fn take_up(&self) {
-        self.take_ownership().await;
-    }
-
     /// Takes over the lock, which the previous process has released.
     pub async fn take_ownership(&self) {
         if let Owner::Serving(storage) = &mut *self.owner.lock().await

@@ -494,9 +494,4 @@ impl Journal {
     }
 }
 
-// The names of the first release.
-pub use hand_over::ExportError as PassError;
-pub use hand_over::ExportedJournal as PassedJournal;
-pub use hand_over::FrozenJournal as Still;
-pub use writer::WriterRelation as Standing;
-pub use writer::WriterSigns as Signs;
+pub use crate::compat::journal::{PassError, PassedJournal, Signs, Standing, Still};

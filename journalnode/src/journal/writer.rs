@@ -158,12 +158,6 @@ impl Journal {
         WriterRelation::of(signs, self.options.idle_after)
     }
 
-    /// The name of an earlier release.
-    #[deprecated(note = "it is now `writer_relation`")]
-    pub fn standing(&self) -> WriterRelation {
-        self.writer_relation()
-    }
-
     /// Notes the turn of a request, and how long it waited for it. A late batch means nothing: a
     /// writer without edits sends none. A long wait in the queue does.
     pub(super) fn note_turn(&self, by: Option<SocketAddr>, waited: Duration, asked: Instant) {

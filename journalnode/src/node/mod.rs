@@ -230,24 +230,6 @@ impl JournalNode {
         self.left.store(left, Relaxed);
     }
 
-    /// The name of the first release.
-    #[deprecated(note = "it is now `set_handed_over`")]
-    pub fn set_left(&self, left: bool) {
-        self.set_handed_over(left);
-    }
-
-    /// The name of the first release.
-    #[deprecated(note = "it is now `find_journal`")]
-    pub async fn journal_anywhere(&self, name: &str) -> Result<Arc<Journal>, NodeError> {
-        self.find_journal(name).await
-    }
-
-    /// The name of the first release.
-    #[deprecated(note = "it is now `relation_of_unloaded`")]
-    pub fn standing_of_untouched(&self) -> WriterRelation {
-        self.relation_of_unloaded()
-    }
-
     /// Selects the thread that runs blocking disk calls.
     pub fn blocking(&self) -> Blocking {
         self.options.blocking

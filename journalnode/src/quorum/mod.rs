@@ -21,5 +21,4 @@ pub use options::{QuorumOptions, Timeouts};
 pub use reader::{CommittedEdits, QuorumReader, ReadError, SegmentReadError};
 pub use writer::QuorumWriter;
 
-// The names of the first release.
-pub use engine::QuorumLost as Lost;
+pub use crate::compat::quorum::Lost;

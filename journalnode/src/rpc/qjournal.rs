@@ -84,12 +84,6 @@ impl QJournalProtocol {
         Self { known_callers: callers, ..self }
     }
 
-    /// The name of an earlier release.
-    #[deprecated(note = "it is now `with_known_callers`")]
-    pub fn telling(self, callers: Option<Arc<KnownCallers>>) -> Self {
-        self.with_known_callers(callers)
-    }
-
     async fn dispatch(
         &self,
         method: &str,

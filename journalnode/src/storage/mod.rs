@@ -28,5 +28,4 @@ pub use journal_files::{DownloadFile, EditsRead, JournalFiles, OpenedSegment};
 pub use journal_storage::JournalStorage;
 pub use segment_writer::ExportedSegment;
 
-// The names of the first release.
-pub use segment_writer::ExportedSegment as PassedSegment;
+pub use crate::compat::storage::PassedSegment;

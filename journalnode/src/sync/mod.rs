@@ -18,7 +18,4 @@ pub(crate) use peer::{Peer, Peers};
 pub use rejoin::namespace_of_node;
 pub use syncer::{SyncOptions, SyncTrigger, Syncers, missing};
 
-// The names of the first release.
-pub use goal::PeerReport as Testimony;
-pub use goal::RejoinBlocked as NotYet;
-pub use peer::QuorumMembers as Member;
+pub use crate::compat::sync::{Member, NotYet, Testimony};

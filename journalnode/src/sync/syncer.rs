@@ -192,13 +192,6 @@ impl Syncers {
         Self { fetcher: Arc::new(fetcher), ..self }
     }
 
-    /// The name of the first release.
-    #[deprecated(note = "it is now `with_credentials`")]
-    #[must_use]
-    pub fn showing(self, credentials: &Credentials) -> Self {
-        self.with_credentials(credentials)
-    }
-
     /// Sets the address at which this node serves: from now on requests start syncers.
     pub fn serve_at(&self, own: SocketAddr) {
         let _ = self.own.set(own);
@@ -327,12 +320,6 @@ impl SyncTrigger {
         let now = self.0.load(Relaxed);
         let next = if names_nameservice { DONE } else { TRIED };
         next > now && self.0.compare_exchange(now, next, Relaxed, Relaxed).is_ok()
-    }
-
-    /// The name of the first release.
-    #[deprecated(note = "it is now `should_start`")]
-    pub fn fires(&self, names_nameservice: bool) -> bool {
-        self.should_start(names_nameservice)
     }
 
     /// Notes that the syncer runs: no request starts another.

@@ -163,12 +163,6 @@ impl Tools {
         first_argument.is_some_and(|first| NAMES.iter().any(|name| first == *name))
     }
 
-    /// The name of the first release.
-    #[deprecated(note = "it is now `is_tool_command`")]
-    pub fn are_meant(first_argument: Option<&OsStr>) -> bool {
-        Self::is_tool_command(first_argument)
-    }
-
     /// Parses a command line. Prints an error and exits if it is invalid.
     pub fn of(arguments: impl IntoIterator<Item = OsString>) -> Self {
         Self::parsed(arguments).unwrap_or_else(|problem| problem.exit())

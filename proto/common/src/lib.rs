@@ -2,6 +2,7 @@
 //! authorization, and the output for operators and scripts, a page among it.
 
 pub mod command_line;
+mod compat;
 pub mod conf;
 pub mod host;
 pub mod journal_nodes;

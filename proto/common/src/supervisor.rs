@@ -127,12 +127,6 @@ impl Watchdog {
             self.last = Some(Instant::now());
         }
     }
-
-    /// The name of the first release.
-    #[deprecated(note = "it is now `tick`")]
-    pub fn turned(&mut self) {
-        self.tick();
-    }
 }
 
 #[cfg(test)]

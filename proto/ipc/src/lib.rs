@@ -6,6 +6,7 @@
 pub mod call;
 pub mod class_name;
 pub mod client;
+mod compat;
 mod exception;
 pub mod frame;
 pub mod kerberos;
@@ -13,5 +14,4 @@ pub mod net;
 pub mod sasl;
 pub mod server;
 
-// The paths of the first release.
-pub use hadoop_common::{conf, keystore, logging, prometheus, security, supervisor, tools};
+pub use crate::compat::root::{conf, keystore, logging, prometheus, security, supervisor, tools};

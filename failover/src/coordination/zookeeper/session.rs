@@ -9,7 +9,8 @@ use tracing::debug;
 
 use super::client::Change;
 use super::{Client, CreateMode, ElectionPaths, Ensemble, Operation, Znodes};
-use crate::coordination::ledger::{Ledger, ZooKeeperLedger};
+use crate::coordination::ledger::Ledger;
+use crate::coordination::zookeeper::ledger::ZooKeeperLedger;
 use crate::coordination::{
     AclEntry, Breadcrumb, LockError, LockOwner, LockSession, SessionEvent, SessionId,
 };

@@ -28,6 +28,4 @@ pub use recover::{Choice, choose, newest_segment, next_epoch};
 pub use tally::{NodeFailure, NodeIndex, Tally, Verdict, Vote};
 pub use writer::{Writer, WriterStatus};
 
-// The names of the first release.
-pub use error::QuorumLost as Lost;
-pub use error_details::RecoveryContradiction as RecoveryFault;
+pub use crate::compat::quorum_engine::{Lost, RecoveryFault};

@@ -247,12 +247,6 @@ impl Problem {
         matches!(self, Self::NothingWritten | Self::TornTail { .. } | Self::StrayPadding { .. })
     }
 
-    /// The name of the first release.
-    #[deprecated(note = "it is now `is_explained_by_writer`")]
-    pub fn is_of_the_tail(&self) -> bool {
-        self.is_explained_by_writer()
-    }
-
     /// Returns the advice for the operator.
     #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     pub fn advice(&self) -> &'static str {

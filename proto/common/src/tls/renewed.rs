@@ -86,12 +86,6 @@ impl<T: Send + Sync + 'static> Renewed<T> {
         Ok(value)
     }
 
-    /// The name of an earlier release.
-    #[deprecated(note = "it is now `refresh`")]
-    pub fn look(&self) -> Result<Arc<T>, TlsError> {
-        self.refresh()
-    }
-
     fn fresh(&self) -> Option<Arc<T>> {
         let state = match self.state.try_lock() {
             Ok(state) => state,

@@ -50,9 +50,7 @@ pub enum Mech {
     Spnego,
 }
 
-// The names of the first release.
-pub use self::StartedContext as Initiated;
-pub use hadoop_common::security::KerberosCause as Trouble;
+pub use crate::compat::kerberos::{Initiated, Trouble};
 
 /// A KDC that does not answer must not hold up those that ask for metrics.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -104,12 +104,6 @@ impl Server {
         HandOverControl { shared: self.shared.clone() }
     }
 
-    /// The name of an earlier release.
-    #[deprecated(note = "it is now `hand_over_control`")]
-    pub fn passage(&self) -> HandOverControl {
-        self.hand_over_control()
-    }
-
     /// Continues a connection of another process, once this one serves. The client's authentication
     /// by that process is trusted: the caller must ensure that it is one of its own.
     pub fn resume_connection(&self, passed: ExportedConnection) -> io::Result<()> {
@@ -141,17 +135,6 @@ impl Server {
     ) -> Self {
         self.heartbeat = Some(Heartbeat { every, due: None, send: Box::new(turned) });
         self
-    }
-
-    /// The name of the first release.
-    #[deprecated(note = "it is now `with_heartbeat`")]
-    #[must_use]
-    pub fn telling_turns(
-        self,
-        every: Duration,
-        turned: impl FnMut() + Send + Sync + 'static,
-    ) -> Self {
-        self.with_heartbeat(every, turned)
     }
 
     /// Serves until `shutdown`, or until it is [left](HandOverControl::leave). Then accepts and

@@ -28,8 +28,4 @@ pub use metrics::{MetricsSnapshot, RpcMetrics};
 pub use options::{IdleRules, ServerOptions};
 pub use router::{Call, Caller, Protocol, ProtocolDescriptor, Router};
 
-// The names of the first release.
-pub use connection::CallerState as CarriedCaller;
-pub use connection::ConnectionState as Carried;
-pub use gate::ExportedConnection as PassedConnection;
-pub use hand_over::HandOverControl as Passage;
+pub use crate::compat::server::{Carried, CarriedCaller, Passage, PassedConnection};

@@ -14,10 +14,16 @@ pub fn limit_malloc_arenas() {
     let _ = unsafe { libc::mallopt(libc::M_ARENA_MAX, 2) };
 }
 
-/// The name of the first release.
-#[deprecated(note = "it is now `limit_malloc_arenas`")]
-pub fn share_heaps() {
-    limit_malloc_arenas();
+#[allow(deprecated, reason = "the old path of a deprecated name")]
+pub use compat::share_heaps;
+
+/// Deprecated names that a release offered.
+mod compat {
+    /// The former name of [`limit_malloc_arenas`](crate::limit_malloc_arenas).
+    #[deprecated(note = "renamed to `limit_malloc_arenas`")]
+    pub fn share_heaps() {
+        crate::limit_malloc_arenas();
+    }
 }
 
 #[cfg(all(test, target_os = "linux", target_env = "gnu"))]

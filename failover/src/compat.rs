@@ -1,0 +1,63 @@
+//! Deprecated names that a release offered. They are kept so that programs written against that
+//! release still compile. Each name is reachable at its old path. New code must not use them.
+
+use crate::http::StatusServer;
+use crate::tools::Tools;
+
+pub(crate) mod controller {
+    pub use crate::controller::ControllerExit as Ended;
+    pub use crate::controller::EventLoopParts as Parts;
+}
+
+pub(crate) mod coordination_ledger {
+    pub use crate::coordination::ledger::OperatorRequests as Standing;
+    pub use crate::coordination::ledger::Pause as Paused;
+    pub use crate::coordination::zookeeper::ledger::ZooKeeperLedger;
+}
+
+pub(crate) mod engine {
+    pub use crate::engine::CallId as CallNo;
+    pub use crate::engine::LeaveReason as Leaving;
+    pub use crate::engine::LockError as LockFault;
+    pub use crate::engine::RequestId as RequestNo;
+    pub use crate::engine::SessionId as OwnerId;
+    pub use crate::engine::SessionSeq as SessionNo;
+}
+
+pub(crate) mod fence {
+    pub use crate::fence::PreparedLogin as HeadStart;
+}
+
+pub(crate) mod root {
+    pub use crate::coordination as lock;
+    pub use crate::coordination::ledger;
+}
+
+pub(crate) mod settings {
+    pub use crate::settings::UnknownNode as StrangeNode;
+}
+
+pub(crate) mod tools_cluster {
+    pub use crate::tools::cluster::NodeRecord as Named;
+    pub use crate::tools::cluster::read_view as look;
+}
+
+pub(crate) mod tools {
+    pub use crate::tools::operator as wishes;
+}
+
+impl StatusServer {
+    /// The former name of [`Self::open_to_others`].
+    #[deprecated(note = "renamed to `open_to_others`")]
+    pub fn telling_others(self, pages: Vec<String>) -> Self {
+        self.open_to_others(pages)
+    }
+}
+
+impl Tools {
+    /// The former name of [`Self::is_tool_command`].
+    #[deprecated(note = "renamed to `is_tool_command`")]
+    pub fn are_meant(arguments: &[String]) -> bool {
+        Self::is_tool_command(arguments)
+    }
+}

@@ -1,0 +1,26 @@
+//! Deprecated names that a release offered. They are kept so that programs written against that
+//! release still compile. Each name is reachable at its old path. New code must not use them.
+
+#[cfg(feature = "tls")]
+use std::sync::Arc;
+
+use crate::supervisor::Watchdog;
+#[cfg(feature = "tls")]
+use crate::tls::{Renewed, TlsError};
+
+impl Watchdog {
+    /// The former name of [`Self::tick`].
+    #[deprecated(note = "renamed to `tick`")]
+    pub fn turned(&mut self) {
+        self.tick();
+    }
+}
+
+#[cfg(feature = "tls")]
+impl<T: Send + Sync + 'static> Renewed<T> {
+    /// The former name of [`Self::refresh`].
+    #[deprecated(note = "renamed to `refresh`")]
+    pub fn look(&self) -> Result<Arc<T>, TlsError> {
+        self.refresh()
+    }
+}
