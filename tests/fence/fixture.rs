@@ -28,6 +28,12 @@ impl Case {
         Sshd::start(self.path(), &[&self.key]).unwrap()
     }
 
+    /// Returns a shell command that hangs until this test ends. sshd starts each command in a new
+    /// session, so killing sshd's process group would leave a plain `sleep` running.
+    pub(crate) fn hanging_command(&self) -> String {
+        format!("while [ -e {} ]; do sleep 0.1; done", self.path().display())
+    }
+
     pub(crate) fn options(&self) -> FenceOptions {
         options(&[&self.key])
     }

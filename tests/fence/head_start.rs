@@ -74,8 +74,9 @@ async fn a_login_that_answers_no_more_leaves_it_to_a_fresh_one() {
     let case = Case::new();
     // The first command hangs.
     let script = format!(
-        "mkdir {} 2>/dev/null && exec sleep 600; exec sh -c \"$SSH_ORIGINAL_COMMAND\"",
-        case.path().join("first").display()
+        "mkdir {} 2>/dev/null && {{ {}; exit; }}; exec sh -c \"$SSH_ORIGINAL_COMMAND\"",
+        case.path().join("first").display(),
+        case.hanging_command()
     );
     let sshd = Sshd::forcing(case.path(), &[&case.key], &script).unwrap();
     let mut victim = Victim::start().unwrap();
@@ -107,7 +108,7 @@ async fn a_host_that_refuses_new_logins_is_fenced_through_the_open_one() {
 #[tokio::test]
 async fn a_host_that_no_packet_reaches_leaves_the_next_method_its_turn_at_once() {
     let case = Case::new();
-    let sshd = Sshd::forcing(case.path(), &[&case.key], "exec sleep 600").unwrap();
+    let sshd = Sshd::forcing(case.path(), &[&case.key], &case.hanging_command()).unwrap();
     let mut options = case.options();
     options.ssh.connect_timeout = Duration::from_secs(600);
     options.ssh.command_deadline = Duration::from_secs(600);

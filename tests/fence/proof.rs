@@ -182,7 +182,7 @@ async fn fc_103_other_ends_of_fuser_do_not_fence() {
 async fn fc_103_a_command_that_hangs_costs_the_deadline() {
     let case = Case::new();
     // It ends when the folder of this test goes.
-    let script = format!("while [ -e {} ]; do sleep 0.1; done", case.path().display());
+    let script = case.hanging_command();
     let sshd = Sshd::forcing(case.path(), &[&case.key], &script).unwrap();
     let mut options = case.options();
     options.ssh.command_deadline = Duration::from_millis(300);
