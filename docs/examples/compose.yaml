@@ -5,7 +5,7 @@ name: hdfs-ha
 x-conf: &conf "./conf:/etc/hadoop/conf:ro"
 
 x-journalnode: &journalnode
-  image: journalnode:0.1.0
+  image: journalnode:0.1.1
   restart: unless-stopped
 
 x-hadoop: &hadoop
@@ -16,7 +16,7 @@ x-hadoop: &hadoop
   restart: unless-stopped
 
 x-controller: &controller
-  image: zkfc-rs:0.1.0
+  image: zkfc-rs:0.1.1
   # It ends as long as no NameNode has created the znodes.
   restart: unless-stopped
 
@@ -26,7 +26,7 @@ services:
     restart: unless-stopped
   # For `zkfc-rs bootstrap` in the NameNodes' containers.
   copy-tools:
-    image: zkfc-rs:0.1.0
+    image: zkfc-rs:0.1.1
     user: root
     entrypoint: [cp, --remove-destination, /usr/bin/zkfc-rs, /mnt/tools/]
     volumes: ["tools:/mnt/tools"]

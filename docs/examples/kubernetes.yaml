@@ -47,7 +47,7 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch}
       containers:
         - name: journalnode
-          image: journalnode:0.1.0
+          image: journalnode:0.1.1
           ports:
             - {name: rpc, containerPort: 8485}
             - {name: http, containerPort: 8480}
@@ -123,7 +123,7 @@ spec:
       initContainers:
         # For `zkfc-rs bootstrap` in the NameNode's container.
         - name: copy-tools
-          image: zkfc-rs:0.1.0
+          image: zkfc-rs:0.1.1
           command: [cp, --remove-destination, /usr/bin/zkfc-rs, /mnt/tools/]
           volumeMounts:
             - {name: tools, mountPath: /mnt/tools}
@@ -149,7 +149,7 @@ spec:
             - {name: tools, mountPath: /mnt/tools}
             - {name: image, mountPath: /var/hadoop}
         - name: zkfc
-          image: zkfc-rs:0.1.0
+          image: zkfc-rs:0.1.1
           args: [-D, dfs.ha.namenode.id=$(POD_NAME)]
           env:
             - name: POD_NAME
