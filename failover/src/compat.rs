@@ -1,6 +1,8 @@
 //! Deprecated names that a release offered. They are kept so that programs written against that
 //! release still compile. Each name is reachable at its old path. New code must not use them.
 
+use std::panic::{RefUnwindSafe, UnwindSafe};
+
 use crate::http::StatusServer;
 use crate::tools::Tools;
 
@@ -45,6 +47,11 @@ pub(crate) mod tools_cluster {
 pub(crate) mod tools {
     pub use crate::tools::operator as wishes;
 }
+
+// The first release had both traits automatically. They still hold, because the server never changes
+// the state that it shares through its trait objects.
+impl UnwindSafe for StatusServer {}
+impl RefUnwindSafe for StatusServer {}
 
 impl StatusServer {
     /// The former name of [`Self::open_to_others`].

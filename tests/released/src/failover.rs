@@ -72,6 +72,12 @@ mod http {
     };
 
     methods!(StatusServer: bind, local_addr);
+
+    fn is_unwind_safe(
+        server: StatusServer,
+    ) -> impl std::panic::UnwindSafe + std::panic::RefUnwindSafe {
+        server
+    }
 }
 
 mod ledger {

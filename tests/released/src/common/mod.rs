@@ -1,0 +1,6 @@
+//! The items of `hadoop-common`, with the types of their parameters and fields.
+
+mod conf;
+mod host;
+mod overview;
+mod security;
