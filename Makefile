@@ -1,5 +1,5 @@
 # `make verify` changes nothing. `make fix` rewrites.
-.PHONY: verify format lint documentation crates parts packages models simulator seeds fix test fuzz model sim mutants footprint benches rocksdb
+.PHONY: verify format lint dependencies advisories workflows documentation crates parts packages models simulator seeds fix test fuzz model sim mutants footprint benches rocksdb
 
 # Links this machine's RocksDB, if there is one: see `make rocksdb`.
 CARGO = . scripts/env; cargo
@@ -15,6 +15,18 @@ format:
 lint:
 	$(CARGO) clippy --workspace --all-targets --all-features -- -D warnings
 	$(CARGO) clippy --workspace --test '*' --all-features -- -D warnings
+	scripts/lint-scripts
+
+# Licences, sources and duplicate versions of the dependencies: see deny.toml.
+dependencies:
+	deny="$$(scripts/tool cargo-deny)" && "$$deny" --locked check licenses sources bans
+
+# Known vulnerabilities of the dependencies. Needs the internet, so only the GitHub workflow runs it.
+advisories:
+	deny="$$(scripts/tool cargo-deny)" && "$$deny" --locked check advisories
+
+workflows:
+	actionlint="$$(scripts/tool actionlint)" && "$$actionlint"
 
 documentation:
 	export RUSTDOCFLAGS="-D warnings"; $(CARGO) doc --workspace --no-deps --quiet

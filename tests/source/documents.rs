@@ -29,7 +29,8 @@ const HOSTS: [&str; 6] = ["client", "node1", "node2", "node3", "nn01", "nn02"];
 
 pub(crate) fn documents() -> Vec<PathBuf> {
     let mut found = files_below(&root().join("docs"), ".md");
-    let others = ["README.md", "CONTRIBUTING.md", "DEVELOPERS.md", "tests/behaviours.md"];
+    let others =
+        ["README.md", "CONTRIBUTING.md", "DEVELOPERS.md", "proto/README.md", "tests/behaviours.md"];
     found.extend(others.map(|name| root().join(name)));
     found.retain(|document| document.exists());
     found
