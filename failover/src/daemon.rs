@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Context;
 use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::host::ports::{self, ZKFC};
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
@@ -30,7 +31,7 @@ use crate::namenode::{
 };
 use crate::overview::{Collector, FencingTests, Reader, Reporter, credentials};
 use crate::rpc::{Admins, Reports, ZkfcProtocol, server_options};
-use crate::self_fencing::Keeper;
+use crate::self_fencing::{LeaseEnforcer, LeaseKeeper, RunningKeeper, watchdog};
 use crate::settings::{
     ControllerSettings, LOCAL_PAGES, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
     ZooKeeperSettings, are_pages_local, pages_for_others, self_fencing,
@@ -107,7 +108,8 @@ pub struct Daemon {
     http: Option<StatusServer>,
     fencing_tests: FencingTests,
     peers: Peers,
-    keeper: Option<Keeper>,
+    keeper: Option<LeaseKeeper>,
+    enforcer: LeaseEnforcer,
 }
 
 impl Daemon {
@@ -136,15 +138,20 @@ impl Daemon {
             (&options, &pages),
             Reader::Page,
         );
-        let namenodes = NameNodes::new(Arc::clone(&settings), options.clone());
-        let (guarded, peers) = (namenodes.guarded.clone(), namenodes.peers());
-        let reports =
-            Reporter::new(handle.clone(), fencing_tests.clone(), guarded.clone(), collector);
-        let reports: Arc<dyn Reports> = Arc::new(reports);
+        let namenodes = NameNodes::new(Arc::clone(&settings), options.clone()).with_surveys();
+        let (enforcer, peers) = (namenodes.enforcer.clone(), namenodes.peers());
+        let reports = Arc::new(Reporter::new(
+            handle.clone(),
+            fencing_tests.clone(),
+            enforcer.clone(),
+            collector,
+        ));
         let rpc = bind_rpc(&settings, secure.as_ref(), &handle, &reports).await?;
         let http = bind_http(&settings).await?;
         let http = http.map(|http| http.showing(reports).logged_in(login));
         let (monitor, health) = health_monitor(&settings, &options)?;
+        let controller = handle.clone();
+        let monitor = monitor.on_timeout(move |check| controller.report_timeout(check));
         let watchdog = Watchdog::of_process();
         let paused = session.ledger().paused().await.unwrap_or_else(|problem| {
             warn!("cannot read whether the controllers are paused: {problem}");
@@ -153,9 +160,7 @@ impl Daemon {
         let own = settings.active_node(rpc.local_addr().port());
         let journal = self_fencing(&settings.conf, &settings.local.id.nameservice)?;
         let keeper = journal.map(|journal| {
-            let controller = Arc::new(handle.clone());
-            let settings = Arc::clone(&settings);
-            Keeper::new(settings, own, controller, &journal, &options, guarded)
+            LeaseKeeper::new(Arc::clone(&settings), own, journal, &options, enforcer.clone())
         });
         if let Some(keeper) = &keeper {
             keeper.recover(session.as_ref()).await;
@@ -185,7 +190,13 @@ impl Daemon {
             fencing_tests,
             peers,
             keeper,
+            enforcer,
         })
+    }
+
+    /// Lets a second process of this binary watch over the lease. See [`watchdog`].
+    pub(crate) fn attach_watchdog(&self, generic_options: &[String]) {
+        watchdog::attach(&self.enforcer, generic_options);
     }
 
     /// Returns the address of the RPC server.
@@ -214,10 +225,7 @@ impl Daemon {
             let source = Arc::new(handle.clone());
             parts.push(tokio::spawn(http.serve(source, until(stopped))));
         }
-        let keeper = self.keeper.map(Keeper::start).transpose().unwrap_or_else(|error| {
-            warn!("the NameNode is not stopped if this host is cut off: {error}");
-            None
-        });
+        let keeper = self.keeper.and_then(start_keeper);
         let mut running = tokio::spawn(event_loop.run(move || watchdog.tick()));
         let supervisor = Supervisor::of_process();
         supervisor.ready();
@@ -248,6 +256,26 @@ impl Daemon {
         info!("stopped with status {}", exit.status());
         exit
     }
+}
+
+fn start_keeper(keeper: LeaseKeeper) -> Option<RunningKeeper> {
+    let started = keeper.start();
+    started.inspect_err(|error| warn!("self-fencing is off, because it cannot start: {error}")).ok()
+}
+
+/// Runs this process as the lease watchdog of the controller that has started it.
+pub(crate) async fn run_watchdog(
+    settings: ControllerSettings,
+    secure: Option<Service>,
+    lock: Arc<dyn LockService>,
+) -> anyhow::Result<()> {
+    let journal = self_fencing(&settings.conf, &settings.local.id.nameservice)?;
+    let journal = journal.context("self-fencing is switched off in the site files")?;
+    let options = call_options(&settings, secure.as_ref())?;
+    let own = settings.active_node(settings.local.zkfc_port);
+    let enforcer = LeaseEnforcer::default();
+    let keeper = LeaseKeeper::new(Arc::new(settings), own, journal, &options, enforcer);
+    Ok(watchdog::run(keeper, lock).await?)
 }
 
 fn failed(ended: Result<ControllerExit, tokio::task::JoinError>) -> Exit {
@@ -298,7 +326,7 @@ async fn bind_rpc(
     settings: &ControllerSettings,
     secure: Option<&Service>,
     handle: &ControllerHandle,
-    reports: &Arc<dyn Reports>,
+    reports: &Arc<Reporter>,
 ) -> Result<Server, StartFailure> {
     let conf = &settings.conf;
     let groups: Arc<dyn GroupMapping> =
@@ -312,7 +340,10 @@ async fn bind_rpc(
     let auth = secure.map_or(Auth::Simple, Service::auth);
     let options = ServerOptions { auth, shutdown_grace: DRAIN, ..options };
     let protocol = ZkfcProtocol::new(Arc::new(handle.clone()), admins);
-    let protocol: Arc<dyn Protocol> = Arc::new(protocol.reporting(Arc::clone(reports)));
+    let reporter = Arc::clone(reports);
+    let protocol = protocol.reporting(Arc::clone(reports) as Arc<dyn Reports>);
+    let protocol: Arc<dyn Protocol> =
+        Arc::new(protocol.reporting_suspensions(move || reporter.suspension()));
     let address = resolve(&settings.rpc_bind, ZKFC_PORT).await?;
     let bound = Server::bind(address, options, vec![protocol]).await;
     bound.map_err(|error| unbound(address, ZKFC_PORT, &error))

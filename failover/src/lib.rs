@@ -4,7 +4,7 @@
 //! - [`coordination`] keeps lock and breadcrumb in ZooKeeper, and [`ledger`] the history and
 //!   operators' requests beside them.
 //! - [`fence`] fences an old active NameNode; if that fails, `evidence` of its death can replace
-//!   fencing. With `self_fencing`, a controller that is cut off stops its NameNode.
+//!   fencing. With `self_fencing`, a partitioned controller suspends its NameNode.
 //! - [`namenode`] calls NameNodes; [`rpc`] serves other controllers and `hdfs haadmin`.
 //! - `cluster` is the state of a cluster as seen from outside, and `overview` combines it for one
 //!   page.
@@ -12,6 +12,7 @@
 //! - [`settings`] is the typed configuration, and [`cli`] the command line.
 
 pub mod cli;
+mod clock;
 mod cluster;
 mod compat;
 pub mod controller;
@@ -21,6 +22,8 @@ pub mod engine;
 mod evidence;
 pub mod fence;
 pub mod http;
+#[doc(hidden)]
+pub mod internal;
 pub mod logging;
 pub mod namenode;
 mod overview;

@@ -2,7 +2,8 @@
 
 use std::process::ExitCode;
 
-use failover::cli::{Arguments, USAGE, run};
+use failover::cli::{Arguments, USAGE};
+use failover::internal::{is_watchdog, run, run_watchdog};
 use failover::logging::install;
 use failover::settings::StartFailure;
 use failover::tools::Tools;
@@ -27,7 +28,7 @@ fn main() -> ExitCode {
         eprintln!("cannot start logging: {problem}");
         return ExitCode::FAILURE;
     }
-    match start(arguments) {
+    match if is_watchdog() { run_watchdog().map(|()| 0) } else { start(arguments) } {
         Ok(status) => ExitCode::from(status),
         Err(problem) => {
             error!("failed to start: {problem}");
@@ -61,13 +62,13 @@ fn start(arguments: Vec<String>) -> anyhow::Result<u8> {
         let meant = meant.map_or_else(String::new, |meant| format!("; did you mean {meant}?"));
         eprint!("unknown argument {argument}{meant}\n{USAGE}");
     }
-    let conf = GenericOptions::parse(generic)?.read(Environment::of_process())?;
+    let conf = GenericOptions::parse(generic.clone())?.read(Environment::of_process())?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(WORKERS)
         .thread_name("zkfc-rs")
         .enable_all()
         .build()?;
-    let status = runtime.block_on(run(&conf, &arguments)).unwrap_or_else(|failure| {
+    let status = runtime.block_on(run(&conf, &arguments, &generic)).unwrap_or_else(|failure| {
         error!("failed to start: {}", failure.explain(&conf));
         failure.exit_code()
     });

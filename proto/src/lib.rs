@@ -38,6 +38,21 @@ pub mod inspect {
     }
 }
 
+/// What other crates of this workspace need beyond the public API. Unsupported: it may change in any
+/// release.
+#[doc(hidden)]
+pub mod internal {
+    use super::{Message, Required, Schema};
+
+    /// A request without fields, or a response whose fields are ignored.
+    #[derive(Clone, Copy, PartialEq, Eq, Message)]
+    pub struct EmptyProto {}
+
+    impl Required for EmptyProto {
+        const SCHEMA: &'static Schema = &Schema { name: "EmptyProto", required: &[], nested: &[] };
+    }
+}
+
 /// The answer of a method that only our daemons have: one JSON object. Programs that know fewer
 /// fields read the rest of it.
 #[derive(Clone, PartialEq, Eq, Message)]

@@ -14,10 +14,10 @@ const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
         "process host mutant keystore conf tls security journal_nodes logging supervisor \
-         prometheus tools command_line overview compat",
+         prometheus tools command_line overview internal compat",
     ),
     ("proto/ipc/src", "class_name exception frame call sasl kerberos net client server compat"),
-    ("proto/cluster/src", "web journal namenode"),
+    ("proto/cluster/src", "web journal namenode internal"),
     (
         "journalnode/src",
         "types editlog throttle engine wire storage tls fetch metrics journal index sync node logging \
@@ -25,8 +25,8 @@ const ORDER: [(&str, &str); 5] = [
     ),
     (
         "failover/src",
-        "types engine settings coordination namenode rpc fence http evidence self_fencing cluster \
-         controller overview logging daemon cli tools compat",
+        "types clock engine settings coordination namenode rpc fence http evidence self_fencing cluster \
+         controller overview logging daemon cli tools internal compat",
     ),
 ];
 

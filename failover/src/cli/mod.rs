@@ -13,7 +13,7 @@ use tracing::{error, info, warn};
 
 use crate::coordination::zookeeper::{Administration, AncestorAcls, Refusals, ZooKeeperLock};
 use crate::coordination::{LockError, LockOwner, LockService};
-use crate::daemon::{Daemon, stop_signal};
+use crate::daemon::{Daemon, run_watchdog, stop_signal};
 use crate::settings::{ControllerSettings, NameNodeSettings, StartFailure};
 
 pub use arguments::{Action, Arguments, FormatRequest, USAGE, confirm};
@@ -22,15 +22,21 @@ pub(crate) use arguments::{FORMAT, JAVA_ARGUMENTS, format_command};
 /// Carries out the requested action and returns the exit status. The order of the checks is Java's:
 /// the first failure decides the status.
 pub async fn run(conf: &Configuration, arguments: &Arguments) -> Result<u8, StartFailure> {
+    run_with(conf, arguments, None).await
+}
+
+/// Does the same as [`run`]. With the generic options of this process, it also starts a lease watchdog.
+pub(crate) async fn run_with(
+    conf: &Configuration,
+    arguments: &Arguments,
+    generic_options: Option<&[String]>,
+) -> Result<u8, StartFailure> {
     let settings = ControllerSettings::from_conf(conf)?;
     settings.warning().iter().for_each(|warning| warn!("{warning}"));
-    let secure = match &settings.kerberos {
-        Some(options) => Some(Service::log_in(options.clone()).await?),
-        None => None,
-    };
+    let secure = log_in(&settings).await?;
     let lock = ZooKeeperLock::new(&settings.zookeeper)?;
     match arguments.action() {
-        Ok(Action::Serve) => serve(conf, settings, secure, lock).await,
+        Ok(Action::Serve) => serve(conf, settings, secure, lock, generic_options).await,
         Ok(Action::Format(request)) => {
             let administration = reach(&settings, &lock).await?;
             log_configuration(conf, &settings);
@@ -42,6 +48,21 @@ pub async fn run(conf: &Configuration, arguments: &Arguments) -> Result<u8, Star
             reach(&settings, &lock).await?.close().await;
             Err(usage)
         }
+    }
+}
+
+/// Runs this process as a lease watchdog.
+pub(crate) async fn watch_lease(conf: &Configuration) -> anyhow::Result<()> {
+    let settings = ControllerSettings::from_conf(conf)?;
+    let secure = log_in(&settings).await?;
+    let lock = Arc::new(ZooKeeperLock::new(&settings.zookeeper)?);
+    run_watchdog(settings, secure, lock).await
+}
+
+async fn log_in(settings: &ControllerSettings) -> Result<Option<Service>, StartFailure> {
+    match &settings.kerberos {
+        Some(options) => Ok(Some(Service::log_in(options.clone()).await?)),
+        None => Ok(None),
     }
 }
 
@@ -67,6 +88,7 @@ async fn serve(
     settings: ControllerSettings,
     secure: Option<Service>,
     lock: ZooKeeperLock,
+    generic_options: Option<&[String]>,
 ) -> Result<u8, StartFailure> {
     let (first, refusals) = lock.with_refusals();
     let opened = LockService::open(&first).await;
@@ -90,6 +112,9 @@ async fn serve(
         }
     };
     drop(session);
+    if let Some(generic_options) = generic_options {
+        daemon.attach_watchdog(generic_options);
+    }
     log_configuration(conf, &settings);
     Ok(daemon.serve(stop).await.status())
 }

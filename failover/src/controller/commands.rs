@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use tokio::time::timeout;
@@ -9,11 +9,13 @@ use tokio_util::task::AbortOnDropHandle;
 use super::fencing::Fencing;
 use super::handle::{Input, Inputs, Reply};
 use super::ledger_writer;
-use super::namenodes::NameNodes;
+use super::namenodes::{NameNodes, PromotionError};
 use super::sessions::{LockTakeover, Sessions};
+use super::takeover_delay::TakeoverDelay;
 use crate::coordination::{LockService, LockSession};
 use crate::engine::{
-    Answer, Call, CallId, Command, Event, LockError, Refusal, RequestId, SessionSeq,
+    Answer, Call, CallId, Command, EngineInput, Event, LockError, Refusal, RequestId, SessionSeq,
+    SurveyPurpose,
 };
 use crate::namenode::ThreadDump;
 use crate::types::ServiceState;
@@ -28,6 +30,7 @@ pub(super) struct Executor {
     pub(super) calls: BTreeMap<CallId, AbortOnDropHandle<()>>,
     pub(super) inputs: Inputs,
     pub(super) namenodes: Arc<NameNodes>,
+    pub(super) takeover_delay: TakeoverDelay,
     dump: Option<AbortOnDropHandle<()>>,
 }
 
@@ -39,6 +42,7 @@ impl Executor {
             calls: BTreeMap::new(),
             inputs,
             namenodes: Arc::new(namenodes),
+            takeover_delay: TakeoverDelay::default(),
             dump: None,
         }
     }
@@ -81,7 +85,8 @@ impl Executor {
             }
             Call::Fence { node, force_starting } => {
                 let session = self.sessions.current();
-                let fencing = Fencing { namenodes, node, force_starting, session };
+                let delay = self.takeover_delay.at(Instant::now());
+                let fencing = Fencing { namenodes, node, force_starting, session, delay };
                 self.spawn(no, async move {
                     let (outcome, tried) = fencing.run().await;
                     (Answer::Fence(outcome), Some(tried))
@@ -91,10 +96,7 @@ impl Executor {
                 (Answer::OtherActive(namenodes.other_active().await), None)
             }),
             Call::RestoreLock(session, data) => self.restore_lock(no, session, data),
-            Call::TransitionToActive => {
-                let session = self.sessions.current();
-                self.spawn(no, async move { (namenodes.activate(session).await, None) });
-            }
+            Call::TransitionToActive => self.promote(no),
             Call::TransitionToStandby => {
                 self.spawn(no, async move { (namenodes.stand_by().await, None) });
             }
@@ -102,6 +104,28 @@ impl Executor {
                 (namenodes.ask_to_cede(&peer, zkfc_port, period_ms).await, None)
             }),
         }
+    }
+
+    fn promote(&mut self, no: CallId) {
+        let (namenodes, session) = (Arc::clone(&self.namenodes), self.sessions.current());
+        self.spawn_input(no, async move {
+            let result = match namenodes.activate(session).await {
+                Ok(()) => Ok(()),
+                Err(PromotionError::Failed(why)) => Err(why),
+                Err(PromotionError::TimedOut(why)) => {
+                    return Input::Engine(EngineInput::PromotionTimedOut(no, why));
+                }
+            };
+            Input::Answered(no, Answer::Transition(result), None)
+        });
+    }
+
+    pub(super) fn survey(&mut self, no: CallId, purpose: SurveyPurpose) {
+        let (namenodes, session) = (Arc::clone(&self.namenodes), self.sessions.current());
+        self.spawn_input(no, async move {
+            let survey = namenodes.survey(purpose, session.as_deref()).await;
+            Input::Engine(EngineInput::Surveyed(no, survey))
+        });
     }
 
     /// Requests the lock. Only the first session of a process can find a lock that the previous
@@ -168,11 +192,18 @@ impl Executor {
         no: CallId,
         call: impl Future<Output = (Answer, Option<String>)> + Send + 'static,
     ) {
+        self.spawn_input(no, async move {
+            let (answer, tried) = call.await;
+            Input::Answered(no, answer, tried)
+        });
+    }
+
+    fn spawn_input(&mut self, no: CallId, call: impl Future<Output = Input> + Send + 'static) {
         let inputs = self.inputs.clone();
         let call = AbortOnDropHandle::new(tokio::spawn(call));
         let task = tokio::spawn(async move {
             let _ = inputs.send(match call.await {
-                Ok((answer, tried)) => Input::Answered(no, answer, tried),
+                Ok(input) => input,
                 // The call will never be answered. This is fatal, as in Java.
                 Err(died) => {
                     Input::Event(Event::HealthMonitorFailed(format!("call {}: {died}", no.0)))

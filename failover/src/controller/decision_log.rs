@@ -2,7 +2,7 @@ use std::fmt::Display;
 
 use tracing::{Level, debug, error, info, warn};
 
-use crate::engine::{CallId, Reason};
+use crate::engine::{CallId, Note, Reason};
 use crate::types::NameNodeId;
 
 /// Logs a decision: one line for each, always with the same fields.
@@ -12,13 +12,33 @@ pub(super) fn log_decision(
     call: Option<CallId>,
     reason: &Reason,
 ) {
+    log(level(reason), own, session, call, reason);
+}
+
+/// Logs a decision that is not a [`Reason`], with the same fields.
+pub(super) fn log_note(own: &NameNodeId, session: &dyn Display, note: &Note) {
+    let level = match note {
+        Note::NoJournalQuorum(_) => Level::ERROR,
+        Note::NotSteppingDown(_) | Note::SuspendedAndPossiblyStale => Level::WARN,
+        Note::YieldingToReadyStandby { .. } | Note::TimeoutExcused(_) => Level::INFO,
+    };
+    log(level, own, session, None, note);
+}
+
+fn log(
+    level: Level,
+    own: &NameNodeId,
+    session: &dyn Display,
+    call: Option<CallId>,
+    text: &dyn Display,
+) {
     let NameNodeId { nameservice, namenode } = own;
     let call = call.map(|call| call.0);
-    match level(reason) {
-        Level::ERROR => error!(nameservice, namenode, %session, call, "{reason}"),
-        Level::WARN => warn!(nameservice, namenode, %session, call, "{reason}"),
-        Level::INFO => info!(nameservice, namenode, %session, call, "{reason}"),
-        _ => debug!(nameservice, namenode, %session, call, "{reason}"),
+    match level {
+        Level::ERROR => error!(nameservice, namenode, %session, call, "{text}"),
+        Level::WARN => warn!(nameservice, namenode, %session, call, "{text}"),
+        Level::INFO => info!(nameservice, namenode, %session, call, "{text}"),
+        _ => debug!(nameservice, namenode, %session, call, "{text}"),
     }
 }
 

@@ -7,7 +7,7 @@ use tokio::time::{sleep_until, timeout};
 use tracing::{debug, info, warn};
 
 use super::commands::Executor;
-use super::decision_log::log_decision;
+use super::decision_log::{log_decision, log_note};
 use super::handle::Input;
 use super::ledger_writer::LedgerWriter;
 use super::namenodes::NameNodes;
@@ -18,9 +18,11 @@ use super::{Mailbox, sessions};
 use crate::coordination::ledger::{Confirmation, NameNodeFailure, OperatorRequests, Pause};
 use crate::coordination::{LockService, LockSession};
 use crate::engine::{
-    Answer, CallId, Command, Controller, Event, LockError, Reason, SessionSeq, Settings, Time,
+    Answer, CallId, Command, Controller, EngineInput, Event, LockError, Reason, SessionSeq,
+    Settings, Time,
 };
-use crate::namenode::HealthReport;
+use crate::namenode::{HealthReport, TimedOutCheck};
+use crate::self_fencing::ElectionState;
 use crate::types::{ActiveNode, Health, ServiceState};
 
 /// The time limit for closing sessions and answering callers at the end.
@@ -42,6 +44,8 @@ pub struct EventLoop {
     session_tries: Option<u32>,
     /// The number of consecutive failures to open a session.
     failed_sessions: u32,
+    /// Whether a health check has timed out, without an excuse, since the last health report.
+    has_timed_out: bool,
     ended: Option<ControllerExit>,
 }
 
@@ -51,9 +55,16 @@ impl EventLoop {
         let Mailbox { inputs, received, latest } = mailbox;
         let own = parts.settings.own.clone();
         let engine = Controller::new(parts.settings);
+        let engine = if parts.namenodes.has_surveys { engine.with_surveys() } else { engine };
         let start = parts.session.last_contact().min(Instant::now());
         // The queue is empty and its receiver is here.
         let _ = inputs.send(Input::Opened(SessionSeq::FIRST, Ok(parts.session)));
+        let suspensions = inputs.clone();
+        parts.namenodes.enforcer.on_suspension(move |is_suspended| {
+            let input =
+                if is_suspended { EngineInput::Suspended } else { EngineInput::SuspensionEnded };
+            let _ = suspensions.send(Input::Engine(input));
+        });
         Self {
             engine,
             received,
@@ -65,6 +76,7 @@ impl EventLoop {
             timers: Timers::new(start, parts.session_timeout, parts.longest_turn),
             session_tries: parts.session_tries,
             failed_sessions: 0,
+            has_timed_out: false,
             own,
             ended: None,
         }
@@ -106,6 +118,15 @@ impl EventLoop {
         match input {
             Input::Opened(no, result) => self.session_opened(no, result),
             Input::Event(event) => self.step(event),
+            Input::Engine(input) => {
+                if let EngineInput::Surveyed(call, _) | EngineInput::PromotionTimedOut(call, _) =
+                    &input
+                {
+                    self.executor.calls.remove(call);
+                }
+                self.handle(input);
+            }
+            Input::CheckTimedOut(check) => self.check_timed_out(check),
             Input::Request(event, reply) => {
                 let request = self.executor.requests.add(reply);
                 self.step(event(request));
@@ -122,13 +143,18 @@ impl EventLoop {
         }
     }
 
-    /// Passes an event to the engine, after the last contact with the ensemble.
     fn step(&mut self, event: Event) {
+        self.handle(EngineInput::Event(event));
+    }
+
+    /// Passes an input to the engine, after the last contact with the ensemble.
+    fn handle(&mut self, input: EngineInput) {
         if let Some((session, at)) = self.executor.sessions.new_contact() {
+            self.note_contact(at);
             let at = self.timers.at(at);
-            self.step_with(Event::Contact { session, at });
+            self.run_engine(EngineInput::Event(Event::Contact { session, at }));
         }
-        self.step_with(event);
+        self.run_engine(input);
         self.publish();
         if self.engine.status().connected
             && let Some(session) = self.executor.sessions.current()
@@ -138,27 +164,59 @@ impl EventLoop {
         self.use_confirmation();
     }
 
-    fn step_with(&mut self, event: Event) {
-        let call = match &event {
-            Event::Answered(call, _) => Some(*call),
-            _ => None,
-        };
-        let now = self.timers.turn();
-        let step = self.engine.step(now, event);
-        for reason in &step.reasons {
-            self.note(now, call, reason);
-        }
-        for command in step.commands {
-            self.carry_out(command);
+    fn note_contact(&mut self, at: Instant) {
+        if let Some(session) = self.executor.sessions.current() {
+            self.executor.takeover_delay.note_contact(at, session.timeout());
         }
     }
 
-    fn note(&mut self, now: Time, call: Option<CallId>, reason: &Reason) {
-        let session = match self.executor.sessions.current() {
-            Some(session) => session.id().to_string(),
-            None => "none".to_owned(),
+    fn run_engine(&mut self, input: EngineInput) {
+        let call = match &input {
+            EngineInput::Event(Event::Answered(call, _)) => Some(*call),
+            _ => None,
         };
-        log_decision(&self.own.id, &session, call, reason);
+        let now = self.timers.turn();
+        let output = self.engine.handle(now, input);
+        for note in &output.notes {
+            log_note(&self.own.id, &self.session_name(), note);
+        }
+        for reason in &output.step.reasons {
+            self.note(now, call, reason);
+        }
+        // Before the commands: self-fencing must not count on a lock that is being released.
+        self.update_self_fencing();
+        for command in output.step.commands {
+            self.carry_out(command);
+        }
+        for (call, purpose) in output.surveys {
+            self.executor.survey(call, purpose);
+        }
+    }
+
+    fn update_self_fencing(&self) {
+        let status = self.engine.status();
+        let promoted_at = self.latest.read().breadcrumb_written;
+        self.executor.namenodes.enforcer.update(ElectionState {
+            role: self.engine.local_role(),
+            is_paused: status.paused,
+            is_in_election: status.in_election,
+            session: self
+                .executor
+                .sessions
+                .current()
+                .filter(|one| Some(one.id()) == status.session),
+            promoted_at,
+        });
+    }
+
+    fn session_name(&self) -> String {
+        let session = self.executor.sessions.current();
+        session.map_or_else(|| "none".to_owned(), |session| session.id().to_string())
+    }
+
+    fn note(&mut self, now: Time, call: Option<CallId>, reason: &Reason) {
+        log_decision(&self.own.id, &self.session_name(), call, reason);
+        self.executor.takeover_delay.note_decision(Instant::now(), reason);
         if let Reason::NotFenced { why, .. }
         | Reason::BadBreadcrumb { mismatch: why, .. }
         | Reason::UnreadableBreadcrumb { why, .. } = reason
@@ -256,6 +314,7 @@ impl EventLoop {
                 let (owner, timeout) = (session.id(), session.timeout());
                 let contact = self.timers.at(session.last_contact());
                 self.ledger.follow(session.ledger());
+                self.executor.takeover_delay.note_contact(session.last_contact(), timeout);
                 self.executor.sessions.opened(no, session);
                 self.timers.set_session_timeout(timeout);
                 // The lock of a previous process comes by `LockTakeover`, not with its session.
@@ -286,16 +345,36 @@ impl EventLoop {
             let why = "the health monitor has ended".to_owned();
             return self.step(Event::HealthMonitorFailed(why));
         };
-        if report.changed {
+        // The health monitor does not know which of its timeouts the engine has counted.
+        if report.changed || self.has_timed_out {
             let what = format!("{} failed: {}", self.own.id.namenode, report.why);
             let is_well = report.health == Health::Healthy;
             self.note_failure((!is_well).then_some((what, report.detected_after)));
         }
-        self.latest.change(|snapshot| snapshot.health_reason = report.why);
+        self.has_timed_out = false;
+        self.latest.change(|snapshot| {
+            (snapshot.health_reason, snapshot.stopped_process) = (report.why, None);
+        });
         if let Some(state) = report.state {
             self.step(Event::Reported(state));
         }
         self.step(Event::Health(report.health));
+    }
+
+    fn check_timed_out(&mut self, check: TimedOutCheck) {
+        let since = self.timers.at(check.since);
+        if self.engine.counts_timeout(since) {
+            // Before the engine closes the session.
+            if !std::mem::replace(&mut self.has_timed_out, true) {
+                let what = format!("{} failed: {}", self.own.id.namenode, check.why);
+                warn!(namenode = %self.own.id, "{what}");
+                self.note_failure(Some((what, check.since.elapsed())));
+            }
+            self.latest.change(|snapshot| {
+                (snapshot.health_reason, snapshot.stopped_process) = (check.why, check.stopped);
+            });
+        }
+        self.handle(EngineInput::HealthCheckTimedOut { since });
     }
 
     fn woken(&mut self) {

@@ -1,28 +1,34 @@
 mod evidence;
+mod lease_expiry;
 mod old_active;
-mod stopped_itself;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use evidence::EvidenceCollector;
 use futures_util::FutureExt;
+use lease_expiry::LeaseExpiry;
 use old_active::OldActive;
-use stopped_itself::OldController;
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
 
 use super::namenodes::NameNodes;
-use super::peer::Peer;
+use super::peer::{Peer, PortState};
 use crate::coordination::LockSession;
 use crate::engine::{Evidence, FenceOutcome};
-use crate::fence::{FenceTarget, Fencer, PreparedLogin};
+use crate::fence::{FenceReport, FenceTarget, Fencer, MethodAttempt, Outcome, PreparedLogin};
 use crate::namenode::{Fault, FaultKind};
 use crate::settings::NameNodeSettings;
 use crate::types::{ActiveNode, ServiceState};
+
+/// The name of the graceful step in the history.
+const GRACEFUL: &str = "transitionToStandby";
+
+/// The interval between two connects to an old active whose host is silent.
+const RECONNECT_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Fencing of one old active (`ZKFailoverController.doFence`).
 ///
@@ -37,11 +43,16 @@ pub(super) struct Fencing {
     pub(super) force_starting: bool,
     /// The session that holds the lock.
     pub(super) session: Option<Arc<dyn LockSession>>,
+    /// The time by which outages have delayed the request for the lock.
+    pub(super) delay: Duration,
 }
 
 impl Fencing {
     /// Fences the old active. Returns the outcome and a description of all attempts.
     pub(super) async fn run(self) -> (FenceOutcome, String) {
+        if let Err(why) = self.namenodes.check_journal_quorum().await {
+            return (FenceOutcome::Failed(why.clone()), why);
+        }
         let (namenodes, node) = (Arc::clone(&self.namenodes), self.node.clone());
         let found = spawn_blocking(move || OldActive::find(&namenodes.settings, &node)).await;
         let old = match found {
@@ -82,17 +93,17 @@ impl Fencing {
                 info!(peer = %namenode.id, "fencing {}: {tried}", self.node);
                 (outcome, tried)
             }
-            Err(why) => {
-                let tried = format!("graceful ({took} ms): {why}");
+            Err(fault) => {
+                let tried = format!("graceful ({took} ms): {fault}");
                 warn!(peer = %namenode.id, "fencing {}: {tried}", self.node);
-                let (outcome, report) = force.apply(&self.namenodes, self.session.as_deref()).await;
+                let (outcome, report) = force.apply(self, old, &fault).await;
                 (outcome, format!("{tried}; {report}"))
             }
         }
     }
 
     /// Runs the graceful step. The error is the reason why force is needed.
-    async fn ask(&self, old: &OldActive, peer: &Peer) -> Result<FenceOutcome, String> {
+    async fn ask(&self, old: &OldActive, peer: &Peer) -> Result<FenceOutcome, Fault> {
         let limit = self.namenodes.settings.transitions.graceful_fence_timeout;
         let namenode = peer.client_at(&old.namenode.service_address);
         let status = match old.difference {
@@ -102,7 +113,7 @@ impl Fencing {
         };
         let status = match status {
             Ok(status) => status,
-            Err(fault) => return self.failed(&fault),
+            Err(fault) => return self.failed(fault),
         };
         if let Some(stranger) = old.stranger(&self.namenodes).await {
             return Ok(FenceOutcome::Mismatched(stranger));
@@ -113,20 +124,38 @@ impl Fencing {
             }
             ServiceState::Active | ServiceState::Initializing => {
                 match namenode.transition_to_standby(limit).await {
-                    Ok(()) => Ok(FenceOutcome::Fenced { by: "transitionToStandby".to_owned() }),
-                    Err(fault) => self.failed(&fault),
+                    Ok(()) => Ok(FenceOutcome::Fenced { by: GRACEFUL.to_owned() }),
+                    Err(fault) => self.failed(fault),
                 }
             }
         }
     }
 
+    /// Repeats the graceful step when a partition heals. Otherwise the login that was waiting for the
+    /// host would kill a NameNode that is willing to step down.
+    async fn ask_when_reachable(&self, old: &OldActive, peer: &Peer) -> FenceReport {
+        let begun = Instant::now();
+        loop {
+            if PortState::of(&old.namenode.service_address, RECONNECT_INTERVAL).await
+                == PortState::Open
+                && let Ok(outcome @ (FenceOutcome::Fenced { .. } | FenceOutcome::Harmless(_))) =
+                    self.ask(old, peer).await
+            {
+                let (method, outcome) = (GRACEFUL.to_owned(), Outcome::Fenced(describe(&outcome)));
+                let attempts = vec![MethodAttempt { method, outcome, took: begun.elapsed() }];
+                return FenceReport { fenced_by: Some(GRACEFUL.to_owned()), attempts };
+            }
+            sleep(RECONNECT_INTERVAL).await;
+        }
+    }
+
     /// Returns the outcome of a failed graceful step. A NameNode that is still starting cannot be
     /// active, and killing it would only make it start again.
-    fn failed(&self, fault: &Fault) -> Result<FenceOutcome, String> {
+    fn failed(&self, fault: Fault) -> Result<FenceOutcome, Fault> {
         if fault.kind == FaultKind::NotStartedYet && !self.force_starting {
             return Ok(FenceOutcome::StillStarting);
         }
-        Err(fault.to_string())
+        Err(fault)
     }
 }
 
@@ -178,13 +207,18 @@ impl ForcedFencing {
     }
 
     /// Runs the methods, and collects evidence if all fail. Returns the outcome and a description
-    /// of all attempts. `session` is the one that holds the lock.
+    /// of all attempts. `fault` is the failure of the graceful step.
     async fn apply(
         self,
-        namenodes: &NameNodes,
-        session: Option<&dyn LockSession>,
+        fencing: &Fencing,
+        old: &OldActive,
+        fault: &Fault,
     ) -> (FenceOutcome, String) {
+        let (namenodes, session) = (fencing.namenodes.as_ref(), fencing.session.as_deref());
         self.needed.notify_one();
+        if let Err(why) = namenodes.check_journal_quorum().await {
+            return (FenceOutcome::Failed(why.clone()), why);
+        }
         let ready = match self.ready.await {
             Ok(Ok(ready)) => ready,
             Ok(Err(why)) => return (FenceOutcome::Failed(why.clone()), why),
@@ -192,11 +226,19 @@ impl ForcedFencing {
         };
         let Ready { fencer, target, open_login, fresh_login, evidence } = ready;
         let fresh_login = fresh_login.map(Result::unwrap_or_default);
-        let old = OldController { namenodes, session, node: &target.node };
-        let methods = fencer.fence_with(open_login, fresh_login, &target);
-        let Some(report) = old.outrun(methods).await else {
+        let is_host_silent =
+            matches!(fault.kind, FaultKind::ConnectTimedOut | FaultKind::Unreachable);
+        let (node, peer, delay) = (&target.node, self.peer.as_ref(), fencing.delay);
+        let expiry = LeaseExpiry { namenodes, session, node, peer, delay, is_host_silent };
+        let methods = async {
+            tokio::select! {
+                report = fencer.fence_with(open_login, fresh_login, &target) => report,
+                report = fencing.ask_when_reachable(old, peer), if is_host_silent => report,
+            }
+        };
+        let Some(report) = expiry.fence_or_await_lease(methods).await else {
             self.peer.stop_watching_host();
-            let text = "its own controller has stopped it, if it still ran".to_owned();
+            let text = "its lease has expired, so its controller has suspended it".to_owned();
             return (FenceOutcome::Fenced { by: "self-fencing".to_owned() }, text);
         };
         let text = report.to_string();

@@ -9,11 +9,10 @@ use tokio::sync::{mpsc, oneshot};
 use super::snapshot::SharedSnapshot;
 use crate::coordination::ledger::{Confirmation, FailoverRecord, OperatorRequests};
 use crate::coordination::{LockError, LockSession};
-use crate::engine::{Answer, CallId, Event, Refusal, RequestId, SessionSeq, Stop};
+use crate::engine::{Answer, CallId, EngineInput, Event, Refusal, RequestId, SessionSeq, Stop};
 use crate::http::{ControllerStatus, StatusSource};
-use crate::namenode::HealthReport;
+use crate::namenode::{HealthReport, Suspension, TimedOutCheck};
 use crate::rpc::{CallFailure, ControllerCalls, Requester};
-use crate::self_fencing::{HeldLock, LockHolder};
 use crate::types::{ActiveNode, NameNodeId, ServiceState};
 
 /// A handle to a running controller. Clones refer to the same controller.
@@ -43,6 +42,17 @@ impl ControllerHandle {
     /// Returns the last state that the local NameNode was ordered into or reported.
     pub(crate) fn service_state(&self) -> ServiceState {
         self.latest.read().status.service_state
+    }
+
+    /// Passes a health check that has timed out to the engine.
+    pub(crate) fn report_timeout(&self, check: TimedOutCheck) {
+        let _ = self.inputs.send(Input::CheckTimedOut(check));
+    }
+
+    /// Returns the suspension of the local NameNode by another program, as the health monitor saw it.
+    pub(crate) fn foreign_suspension(&self) -> Option<Suspension> {
+        let process = self.latest.read().stopped_process?;
+        process.is_stopped().then(|| Suspension::by_other_program(process))
     }
 
     /// Asks the controller to stop.
@@ -105,12 +115,6 @@ impl ControllerCalls for ControllerHandle {
     }
 }
 
-impl LockHolder for ControllerHandle {
-    fn held_lock(&self) -> Option<HeldLock> {
-        self.latest.read().held_lock()
-    }
-}
-
 impl StatusSource for ControllerHandle {
     fn status(&self) -> ControllerStatus {
         self.latest.read().page()
@@ -123,7 +127,11 @@ pub(super) enum Input {
     Opened(SessionSeq, Result<Arc<dyn LockSession>, LockError>),
     /// An event that only the engine handles.
     Event(Event),
-    /// The same for a caller that waits for an answer. The event needs the number of the request.
+    /// An input of the engine that is not an [`Event`].
+    Engine(EngineInput),
+    /// A health check got no response in time.
+    CheckTimedOut(TimedOutCheck),
+    /// An event for a caller that waits for an answer. The event needs the number of the request.
     Request(Box<dyn FnOnce(RequestId) -> Event + Send>, Reply),
     /// A call was answered. Fencing adds a description of its attempts.
     Answered(CallId, Answer, Option<String>),

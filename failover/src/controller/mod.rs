@@ -16,6 +16,8 @@ mod peer;
 mod recorder;
 mod sessions;
 mod snapshot;
+mod survey;
+mod takeover_delay;
 mod timers;
 
 pub use event_loop::{ControllerExit, EventLoop, EventLoopParts};

@@ -6,11 +6,14 @@ use hadoop_ipc::client::Target;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::peer::Peer;
+use super::survey::{QuorumCheck, survey};
 use crate::coordination::LockSession;
-use crate::engine::{Answer, Fault};
-use crate::namenode::{self, CallOptions, NameNode, ThreadDump, rpc_target};
+use crate::engine::{Answer, Fault, Survey, SurveyPurpose};
+use crate::namenode::{
+    self, CallOptions, NameNode, ThreadDump, longest_transition, rpc_target, transition_deadline,
+};
 use crate::rpc::{CallFailure, PeerController};
-use crate::self_fencing::GuardedNameNode;
+use crate::self_fencing::LeaseEnforcer;
 use crate::settings::{ControllerSettings, NameNodeSettings};
 use crate::types::{NameNodeId, ServiceState, locked};
 
@@ -25,8 +28,28 @@ pub struct NameNodes {
     peers: Peers,
     /// The NameNodes that a breadcrumb has named, and the configuration does not.
     former: Mutex<Vec<Arc<Peer>>>,
-    /// The local NameNode, as its keeper sees it.
-    pub(crate) guarded: GuardedNameNode,
+    /// The self-fencing of the local NameNode.
+    pub(crate) enforcer: LeaseEnforcer,
+    /// Whether the engine surveys the cluster before a failover.
+    pub(super) has_surveys: bool,
+    quorum: Option<QuorumCheck>,
+}
+
+/// The reason why the local NameNode was not promoted.
+pub(super) enum PromotionError {
+    /// The NameNode refused, or the call was not sent or broke off.
+    Failed(String),
+    /// The NameNode did not respond in time, and may still be in the transition.
+    TimedOut(String),
+}
+
+impl From<namenode::Fault> for PromotionError {
+    fn from(fault: namenode::Fault) -> Self {
+        match fault.is_silence() {
+            true => Self::TimedOut(fault.to_string()),
+            false => Self::Failed(fault.to_string()),
+        }
+    }
 }
 
 /// The other NameNodes.
@@ -52,8 +75,35 @@ impl NameNodes {
         let once = options.clone().without_retries();
         let own = NameNode::new(local.id.clone(), rpc_target(&local.service_address), &once);
         let peers = settings.peers.iter().map(|peer| Peer::new(&settings, peer.clone(), &options));
-        let (peers, guarded) = (Peers(peers.collect()), GuardedNameNode::default());
-        Self { settings, options, own, peers, former: Mutex::default(), guarded }
+        Self {
+            peers: Peers(peers.collect()),
+            settings,
+            options,
+            own,
+            former: Mutex::default(),
+            enforcer: LeaseEnforcer::default(),
+            has_surveys: false,
+            quorum: None,
+        }
+    }
+
+    /// Makes every failover check the JournalNodes and the other NameNodes first.
+    pub(crate) fn with_surveys(self) -> Self {
+        Self { has_surveys: true, quorum: QuorumCheck::new(&self.settings, &self.options), ..self }
+    }
+
+    pub(super) async fn survey(
+        &self,
+        purpose: SurveyPurpose,
+        session: Option<&dyn LockSession>,
+    ) -> Survey {
+        survey(purpose, session, self.quorum.as_ref(), &self.own, &self.peers.0).await
+    }
+
+    /// Checks again that a promotion could succeed. Fencing may have taken long since the survey.
+    pub(super) async fn check_journal_quorum(&self) -> Result<(), String> {
+        let Some(quorum) = &self.quorum else { return Ok(()) };
+        quorum.before_takeover().await.map_err(|why| format!("a promotion would fail: {why}"))
     }
 
     /// Returns the other NameNodes.
@@ -84,24 +134,36 @@ impl NameNodes {
         peer
     }
 
-    /// Calls `transitionToActive` on the local NameNode, unless the lease has expired. The
-    /// connection is opened before the lease check, so that only the delivery of one message
-    /// follows it.
-    pub(super) async fn activate(&self, session: Option<Arc<dyn LockSession>>) -> Answer {
-        let transitions = &self.settings.transitions;
-        if session.as_deref().is_some_and(|session| !session.lease_left().is_zero()) {
-            self.guarded.continue_to_activate();
+    /// Promotes the local NameNode, and waits for as long as it works on that.
+    pub(super) async fn activate(
+        &self,
+        session: Option<Arc<dyn LockSession>>,
+    ) -> Result<(), PromotionError> {
+        let timeout = self.settings.transitions.new_active_timeout;
+        tokio::select! {
+            biased;
+            result = self.promote(session, longest_transition(timeout)) => result,
+            why = transition_deadline(&self.settings.local.service_address, timeout) => {
+                Err(PromotionError::TimedOut(why))
+            }
         }
-        let reached = self.own.get_service_status(transitions.graceful_fence_timeout).await;
-        if let Err(fault) = reached {
-            return Answer::Transition(Err(fault.to_string()));
+    }
+
+    /// Calls `transitionToActive`, unless the session may have expired. The connection is opened
+    /// before that check, so that only the delivery of one message follows it.
+    async fn promote(
+        &self,
+        session: Option<Arc<dyn LockSession>>,
+        limit: Duration,
+    ) -> Result<(), PromotionError> {
+        if self.own.get_service_status(limit).await?.state != ServiceState::Active {
+            self.check_journal_quorum().await.map_err(PromotionError::Failed)?;
         }
         if session.is_none_or(|session| session.lease_left().is_zero()) {
             let why = "not promoted: ZooKeeper has not confirmed the session for too long";
-            return Answer::Transition(Err(why.to_owned()));
+            return Err(PromotionError::Failed(why.to_owned()));
         }
-        let transition = self.own.transition_to_active(transitions.new_active_timeout).await;
-        Answer::Transition(transition.map_err(|fault| fault.to_string()))
+        Ok(self.own.transition_to_active(limit).await?)
     }
 
     /// Calls `transitionToStandby` on the local NameNode.
@@ -113,8 +175,16 @@ impl NameNodes {
 
     /// Returns the state of the local NameNode, if it answers.
     pub(super) async fn own_state(&self) -> Option<ServiceState> {
+        if self.enforcer.suspension().is_some() {
+            return None;
+        }
         let limit = self.settings.transitions.graceful_fence_timeout;
         Some(self.own.get_service_status(limit).await.ok()?.state)
+    }
+
+    /// Whether the local NameNode is active. Self-fencing suspends only active NameNodes.
+    pub(super) async fn is_own_active(&self) -> bool {
+        self.own_state().await == Some(ServiceState::Active) || self.enforcer.suspension().is_some()
     }
 
     /// Finds another NameNode that reports that it is active.

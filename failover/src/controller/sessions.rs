@@ -11,7 +11,6 @@ use super::handle::{Input, Inputs};
 use super::namenodes::NameNodes;
 use crate::coordination::{self, LockService, LockSession};
 use crate::engine::{Event, LockError, SessionEvent, SessionSeq};
-use crate::types::ServiceState;
 
 /// The sessions with the ensemble: the one in use, one on its way, and those being closed.
 pub(super) struct Sessions {
@@ -132,7 +131,7 @@ impl Sessions {
 /// - The lock names this NameNode and the RPC port of this process, byte for byte. The process that
 ///   wrote it had this port bound. This process has it bound now, so the other one has ended.
 /// - The breadcrumb names this NameNode, so the next winner fences it.
-/// - The NameNode reports that it is active: it has not been fenced since.
+/// - The NameNode reports that it is active, or self-fencing has suspended it.
 /// - The lock is marked: its holder wrote it twice. A fresh lock, which another node may have taken
 ///   between the check and the transaction, has version 0, and the transaction fails. If that node
 ///   has already marked its lock, it had written the breadcrumb before, and the transaction fails
@@ -172,9 +171,7 @@ impl LockTakeover {
         let Some(breadcrumb) = breadcrumb.filter(|found| found.data == self.data) else {
             return Ok(false);
         };
-        if lock.as_ref() != Some(&self.data)
-            || self.namenodes.own_state().await != Some(ServiceState::Active)
-        {
+        if lock.as_ref() != Some(&self.data) || !self.namenodes.is_own_active().await {
             return Ok(false);
         }
         let data = self.data.clone();

@@ -8,7 +8,7 @@ use super::recorder::{Recorder, Timeline};
 use crate::coordination::LockSession;
 use crate::engine::{ElectorState, Status};
 use crate::http::{ControllerStatus, Counters, FailoverSummary, SessionStatus, StuckFencing};
-use crate::self_fencing::HeldLock;
+use crate::namenode::NameNodeProcess;
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState, locked};
 
 /// The state of the controller after its last step.
@@ -19,6 +19,8 @@ pub(super) struct Snapshot {
     pub(super) session: Option<(Arc<dyn LockSession>, Instant)>,
     pub(super) lock_owner: Option<ActiveNode>,
     pub(super) health_reason: String,
+    /// The local NameNode, if the health monitor has found it in the stopped state.
+    pub(super) stopped_process: Option<NameNodeProcess>,
     pub(super) stuck_reason: String,
     /// The time when this controller last wrote the breadcrumb.
     pub(super) breadcrumb_written: Option<Instant>,
@@ -42,6 +44,7 @@ impl SharedSnapshot {
             session: None,
             lock_owner: None,
             health_reason: String::new(),
+            stopped_process: None,
             stuck_reason: String::new(),
             breadcrumb_written: None,
             counters: Counters::default(),
@@ -62,16 +65,6 @@ impl SharedSnapshot {
 }
 
 impl Snapshot {
-    /// Returns the lock, if the local NameNode is active and no other session can have it yet.
-    pub(super) fn held_lock(&self) -> Option<HeldLock> {
-        let (session, _) = self.session.as_ref()?;
-        let is_held = self.status.service_state == ServiceState::Active
-            && self.status.elector == ElectorState::Active
-            && !session.lease_left().is_zero();
-        let activated = self.breadcrumb_written;
-        is_held.then(|| HeldLock { session: Arc::clone(session), activated })
-    }
-
     pub(super) fn note_failovers(&mut self, recorder: &Recorder) {
         self.counters = recorder.counters;
         if self.failovers.first().map(|last| last.at_ms)

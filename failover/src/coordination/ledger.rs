@@ -4,8 +4,6 @@
 //! All of it is below `zkfc-rs` in the znode of the nameservice, with the ACL of the lock. Java's
 //! controllers do not read it.
 
-use std::time::Duration;
-
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -170,31 +168,6 @@ pub struct NameNodeFailure {
     pub why: String,
     /// The time from its last sign of life to this note, in milliseconds.
     pub noticed_ms: u64,
-}
-
-/// The promise of a controller to stop its NameNode if both are cut off. It holds for one breadcrumb.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct SelfFencing {
-    /// The NameNode.
-    #[serde(with = "as_text")]
-    pub(crate) namenode: NameNodeId,
-    /// Its host.
-    pub(crate) hostname: String,
-    /// The transaction that wrote the breadcrumb.
-    pub(crate) breadcrumb_mzxid: i64,
-    /// Whether another controller relies on it. It is not renewed then.
-    #[serde(default)]
-    pub(crate) is_relied_on: bool,
-}
-
-impl SelfFencing {
-    /// The age up to which it counts, at the moment at which the lock was taken, besides the time that
-    /// a session takes to end: its controller may have ended long before.
-    pub(crate) const LASTS: Duration = Duration::from_secs(60);
-
-    pub(crate) fn is_of(&self, node: &ActiveNode) -> bool {
-        self.namenode == node.id && self.hostname == node.hostname
-    }
 }
 
 /// A pause, with its author, time and reason.

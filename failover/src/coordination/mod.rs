@@ -15,6 +15,7 @@ use futures_util::future::BoxFuture;
 use ledger::Ledger;
 use tokio::sync::mpsc;
 
+use crate::clock;
 use crate::engine::time;
 
 pub use crate::engine::{Breadcrumb, LockError, SessionId};
@@ -52,7 +53,7 @@ pub trait LockSession: Send + Sync + 'static {
     /// Returns the time that is certainly left of the session: until then no other one can have the
     /// lock.
     fn lease_left(&self) -> Duration {
-        time::lease_left(self.timeout(), self.last_contact().elapsed())
+        time::lease_left(self.timeout(), clock::elapsed(self.last_contact()))
     }
 
     /// Whether the parent znode of lock and breadcrumb exists.
@@ -106,6 +107,13 @@ pub trait LockSession: Send + Sync + 'static {
 
     /// Returns the ledger beside the lock. It uses this session and ends with it.
     fn ledger(&self) -> Arc<dyn Ledger>;
+
+    /// Returns the znodes of self-fencing, if this is a session with ZooKeeper. Unsupported: only
+    /// the daemon uses it.
+    #[doc(hidden)]
+    fn lease_store(&self) -> Option<zookeeper::lease_store::LeaseStore> {
+        None
+    }
 
     /// Ends the session and releases the lock at once, if the ensemble can be reached.
     fn close(&self) -> BoxFuture<'_, ()>;

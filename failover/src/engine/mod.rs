@@ -19,6 +19,15 @@
 //! Without a breadcrumb there was no active, or ZooKeeper has lost its data. Then the other
 //! NameNodes are asked first, and the lock is left to one that reports that it is active.
 //!
+//! # How healthy NameNodes are protected
+//!
+//! A NameNode does not respond while self-fencing has suspended it, or while it is becoming active.
+//! The engine caused both states or knows of them, so it does not count that silence as a failure.
+//!
+//! Both transitions abort a NameNode that cannot reach a majority of JournalNodes. So the daemon
+//! surveys the JournalNodes before it requests the lock for a standby, and before an active NameNode
+//! steps down on request.
+//!
 //! # Duties of the event loop
 //!
 //! It sends [`Event::Contact`] before an answer, [`Event::Tick`] in time, and [`Event::Reported`]
@@ -28,6 +37,7 @@
 
 mod controller;
 mod ids;
+mod input;
 mod interface;
 #[cfg(test)]
 mod model_tests;
@@ -42,6 +52,9 @@ use time::BackOff;
 
 pub use controller::Controller;
 pub use ids::{CallId, RequestId, SessionId, SessionSeq};
+pub(crate) use input::{
+    EngineInput, EngineOutput, LocalRole, Note, Standby, Survey, SurveyPurpose,
+};
 pub use interface::{
     Answer, Call, Command, ElectorState, Event, SessionEvent, Status, Step, Stop, Stuck, Timer,
 };

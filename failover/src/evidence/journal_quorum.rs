@@ -4,6 +4,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use hadoop_common::conf::HostPort;
 use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_common::mutant;
 use hadoop_proto::Required;
 use hadoop_proto::hdfs::{NamespaceInfoProto, VersionRequestProto, VersionResponseProto};
 use hadoop_proto::qjournal::{
@@ -11,7 +12,7 @@ use hadoop_proto::qjournal::{
     NewEpochRequestProto, NewEpochResponseProto,
 };
 
-use crate::namenode::{BoundedClient, CallOptions, Fault, rpc_target};
+use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind, rpc_target};
 
 const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 
@@ -61,6 +62,39 @@ impl JournalQuorum {
             journal: self.journal.clone(),
             nameservice: self.nameservice.clone(),
         }))
+    }
+
+    /// Returns the addresses of the JournalNodes, in the order of their epochs.
+    pub(crate) fn nodes(&self) -> Vec<String> {
+        self.clients.iter().map(|client| client.target().to_string()).collect()
+    }
+
+    /// Fails if a majority of JournalNodes is certainly unreachable. A node that refuses this caller
+    /// counts as reachable, and so does a node whose name does not resolve: the NameNode may have
+    /// other credentials, and may know the address.
+    pub(crate) async fn check_reachable(self, limit: Duration) -> Result<(), String> {
+        let this = self.moved().await.ok().flatten().unwrap_or(self);
+        let request = this.state_request();
+        let call = async |node: &BoundedClient| {
+            // A connect has a short timeout of its own, so that a healed partition is noticed soon.
+            node.connect().await?;
+            node.call::<_, GetJournalStateResponseProto>(limit, "getJournalState", &request).await
+        };
+        let mut calls: FuturesUnordered<_> = this.clients.iter().map(call).collect();
+        let (total, mut reachable, mut faults) = (this.clients.len(), 0, Vec::new());
+        while let Some(result) = calls.next().await {
+            match result {
+                Err(fault) if is_unreachable(&fault) => faults.push(fault.to_string()),
+                _ => reachable += 1,
+            }
+            if reachable > total / 2 {
+                break;
+            } else if total - faults.len() <= total / 2 {
+                let (count, faults) = (faults.len(), faults.join("; "));
+                return Err(format!("{count} of {total} JournalNodes are unreachable ({faults})"));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the epoch that each JournalNode has promised, if it answers in time. Ends as soon as
@@ -164,6 +198,10 @@ impl JournalQuorum {
     }
 }
 
+fn is_unreachable(fault: &Fault) -> bool {
+    fault.is_silence() || fault.kind == FaultKind::Refused || mutant::is("block-on-access-denied")
+}
+
 /// An epoch that a majority of JournalNodes has promised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct EpochPromise {
@@ -186,4 +224,44 @@ pub(crate) async fn namespace_info(
     let answer: VersionResponseProto =
         client.call(limit, "versionRequest", &VersionRequestProto {}).await?;
     Ok(answer.info)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::{IpAddr, SocketAddr};
+    use std::sync::Arc;
+
+    use hadoop_common::conf::QuorumJournalUri;
+    use hadoop_ipc::server::{Authorize, Server, ServerOptions};
+
+    use super::*;
+
+    struct DenyAll;
+
+    impl Authorize for DenyAll {
+        fn authorize(&self, _: Option<&str>, _: Option<&str>, _: IpAddr) -> Result<(), String> {
+            Err("User zkfc is not authorized".to_owned())
+        }
+    }
+
+    #[tokio::test]
+    async fn a_journalnode_that_denies_access_counts_as_reachable() {
+        let options = ServerOptions { authorize: Some(Arc::new(DenyAll)), ..Default::default() };
+        let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
+        let server = Server::bind(any_port, options, Vec::new()).await.unwrap();
+        let written = QuorumJournalUri::parse(&format!("qjournal://{}/ns", server.local_addr()));
+        let journal = SharedJournal { written: written.unwrap(), has_group_names: false };
+        let check = || {
+            let quorum = JournalQuorum::new(&journal, "ns", &CallOptions::new(None));
+            quorum.check_reachable(CALL_LIMIT)
+        };
+        let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
+        let serving = tokio::spawn(server.serve(async { stopped.await.unwrap_or_default() }));
+        assert_eq!(check().await, Ok(()));
+
+        drop(stop);
+        let _ = serving.await.unwrap();
+        let problem = check().await.unwrap_err();
+        assert!(problem.starts_with("1 of 1 JournalNodes are unreachable"), "{problem}");
+    }
 }

@@ -174,6 +174,11 @@ enum ProbeResult {
     Unclear(String),
 }
 
+/// Whether none of the endpoints accepts or refuses a connection in time.
+pub(crate) async fn is_host_silent(endpoints: &[HostPort], limit: Duration) -> bool {
+    probe_all(endpoints, limit).await == ProbeResult::Silent
+}
+
 /// Connects to all endpoints concurrently. One answer shows that the host is alive; one unclear
 /// result means that the probe proves nothing.
 async fn probe_all(endpoints: &[HostPort], patience: Duration) -> ProbeResult {

@@ -1,5 +1,5 @@
 use std::io;
-use std::process::ExitStatus;
+use std::process::{ExitStatus, Stdio};
 use std::sync::Mutex;
 
 use rustix::process::{Pid, Signal, kill_process_group};
@@ -17,13 +17,27 @@ pub(super) struct ProcessGroup {
     /// The process id; `None` once the child is reaped, because the id may then belong to another
     /// process.
     leader: Option<Pid>,
+    /// A shell in the group that kills the group when its standard input closes.
+    reaper: Option<Child>,
 }
 
 impl ProcessGroup {
     pub(super) fn spawn(command: &mut Command) -> io::Result<Self> {
         let child = command.process_group(0).kill_on_drop(true).spawn()?;
         let leader = child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
-        Ok(Self { child, leader })
+        Ok(Self { child, leader, reaper: None })
+    }
+
+    /// Makes the group die if this process crashes. A fencing script that outlived its controller
+    /// could hit a NameNode that has become active again since.
+    pub(super) fn die_with_parent(&mut self) -> io::Result<()> {
+        let Some(leader) = self.leader else { return Ok(()) };
+        let mut reaper = Command::new("sh");
+        reaper.args(["-c", "read -r line; kill -s KILL 0"]).stdin(Stdio::piped());
+        reaper.stdout(Stdio::null()).stderr(Stdio::null());
+        reaper.process_group(leader.as_raw_nonzero().get()).kill_on_drop(true);
+        self.reaper = Some(reaper.spawn()?);
+        Ok(())
     }
 
     pub(super) fn child(&mut self) -> &mut Child {
@@ -33,6 +47,10 @@ impl ProcessGroup {
     pub(super) async fn wait(&mut self) -> io::Result<ExitStatus> {
         let status = self.child.wait().await?;
         self.leader = None;
+        // A script may leave processes in the background on purpose.
+        if let Some(reaper) = &mut self.reaper {
+            let _ = reaper.start_kill();
+        }
         Ok(status)
     }
 
@@ -126,12 +144,23 @@ pub(super) enum LogLevel {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::process::ExitStatusExt;
+
     use super::*;
 
     #[test]
     fn fc_099_the_prefix_is_eight_characters_dots_and_nine() {
         assert_eq!(abbreviate("a command with 20 ch"), "a command with 20 ch");
         assert_eq!(abbreviate("/usr/local/bin/fence-the-namenode"), "/usr/loc...-namenode");
+    }
+
+    #[tokio::test]
+    async fn a_group_dies_when_the_pipe_to_its_parent_closes() {
+        let mut group = ProcessGroup::spawn(Command::new("sleep").arg("30")).unwrap();
+        group.die_with_parent().unwrap();
+        // The kernel closes the pipe in the same way when this process is killed.
+        drop(group.reaper.as_mut().unwrap().stdin.take());
+        assert_eq!(group.wait().await.unwrap().signal(), Some(Signal::KILL.as_raw()));
     }
 
     #[tokio::test]

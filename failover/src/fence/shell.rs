@@ -63,8 +63,11 @@ impl ShellMethod<'_> {
         command.args(["-e", "-c", text]).envs(&environment.variables);
         // A command that reads finds the end of its input, as with Java.
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let group =
+        let mut group =
             ProcessGroup::spawn(&mut command).map_err(|error| environment.explain(text, &error))?;
+        if let Err(problem) = group.die_with_parent() {
+            tracing::warn!("the fencing script would outlive a crash of the controller: {problem}");
+        }
         let log = OutputLog::new(self.argument);
         let status = self.await_end(group, &log).await?;
         if status.success()

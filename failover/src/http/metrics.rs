@@ -107,7 +107,7 @@ impl Page {
 
     fn fencing_tests(&mut self, report: &ControllerReport) {
         if let Some(works) = report.self_fencing {
-            let help = "1 if the active NameNode is stopped when its host is cut off.";
+            let help = "1 if the active NameNode would be suspended in a network partition.";
             self.gauge("self_fencing", help, &[], bit(works));
         }
         for (namenode, test) in &report.fencing {

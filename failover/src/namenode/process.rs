@@ -1,8 +1,13 @@
+use std::time::Duration;
 use std::{fs, io};
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{Daemon, Kind, PortOwner};
+use hadoop_common::mutant;
+use rustix::param::clock_ticks_per_second;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
 
 const NAMENODE: Daemon = Daemon {
     title: "NameNode",
@@ -12,17 +17,23 @@ const NAMENODE: Daemon = Daemon {
 };
 
 /// The process of the local NameNode.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct NameNodeProcess {
-    pid: Pid,
-    /// Its start, in ticks after that of the machine: another process may get the same number.
+    pid: i32,
+    /// Its start time in clock ticks since boot. Another process may get the same PID later.
     started: u64,
 }
 
 impl NameNodeProcess {
-    /// Finds the NameNode that listens at its address. This reads many files of `/proc`, and
-    /// resolves a name.
-    pub(crate) fn find(address: &HostPort) -> Result<Self, String> {
+    /// Finds the NameNode that listens at this address. The error says what to do about it.
+    pub(crate) async fn find(address: &HostPort) -> Result<Self, String> {
+        let address = address.clone();
+        // This reads many files in /proc, and resolves a name.
+        let found = spawn_blocking(move || Self::find_blocking(&address)).await;
+        found.map_err(|died| died.to_string())?
+    }
+
+    fn find_blocking(address: &HostPort) -> Result<Self, String> {
         let listens = address.listen_address().map_err(|error| error.to_string())?;
         let process = match PortOwner::of(listens) {
             Some(PortOwner::Process(process)) if process.kind(NAMENODE) == Kind::Javas => process,
@@ -30,46 +41,76 @@ impl NameNodeProcess {
                 return Err(format!("{} listens at {address}", other.describe(NAMENODE)));
             }
             Some(PortOwner::User(user)) => {
-                return Err(format!("its process belongs to {user}: run both as the same user"));
+                return Err(format!(
+                    "the controller cannot see the NameNode's process, which belongs to {user}; run \
+                     both as the same user and in the same PID namespace"
+                ));
             }
-            None => return Err("its process cannot be seen from here".to_owned()),
+            None => return Err(format!("no process of this host listens at {address}")),
         };
-        let number = i32::try_from(process.pid).ok().and_then(Pid::from_raw);
-        let found =
-            number.and_then(|pid| Some(Self { pid, started: Stat::of_process(pid)?.started }));
-        let found = found.ok_or("it has ended")?;
-        test_kill_process(found.pid).map_err(|error| format!("it cannot be stopped: {error}"))?;
-        Ok(found)
+        Self::with_pid(process.pid.cast_signed())
+            .ok_or_else(|| "the NameNode has exited".to_owned())
+    }
+
+    fn with_pid(pid: i32) -> Option<Self> {
+        Some(Self { pid, started: Stat::of_process(pid)?.started })
+    }
+
+    /// Returns its PID and its start time, which together identify it.
+    pub(crate) fn identity(&self) -> (i32, u64) {
+        (self.pid, self.started)
+    }
+
+    /// Checks that SIGSTOP from this process would reach it.
+    pub(crate) fn check_suspendable(&self) -> Result<(), String> {
+        // The kernel silently drops SIGSTOP and SIGKILL for PID 1 of the sender's own namespace.
+        if self.pid == 1 && !mutant::is("offer-a-lease-for-pid-1") {
+            return Err(
+                "the NameNode is PID 1 of its container and cannot be suspended; start it \
+                        under an init process such as tini"
+                    .to_owned(),
+            );
+        }
+        let pid = Pid::from_raw(self.pid).ok_or("the NameNode has no valid PID")?;
+        test_kill_process(pid).map_err(|error| {
+            format!("the controller may not signal the NameNode ({error}); run both as one user")
+        })
     }
 
     pub(crate) fn is_running(&self) -> bool {
         self.stat().is_some()
     }
 
-    /// Whether a signal has stopped it.
+    /// Whether a signal has stopped it (state `T`).
     pub(crate) fn is_stopped(&self) -> bool {
         self.stat().is_some_and(|stat| stat.state == 'T')
     }
 
-    pub(crate) fn signal(&self, signal: Signal) -> io::Result<()> {
-        if !self.is_running() {
-            return Err(io::ErrorKind::NotFound.into());
-        }
-        Ok(kill_process(self.pid, signal)?)
+    /// Whether a SIGSTOP has taken effect. Under a debugger, or while it waits for a disk, the main
+    /// thread enters state `T` later, but runs no code of the NameNode until then.
+    pub(crate) fn is_halted(&self) -> bool {
+        self.stat().is_some_and(|stat| matches!(stat.state, 'T' | 't' | 'D'))
     }
 
-    /// Returns the processor time that it has used, in ticks; `None` if it has ended, or if a thread
-    /// waits for a disk or for a debugger.
-    pub(super) fn work(&self) -> Option<u64> {
-        let threads = fs::read_dir(format!("/proc/{}/task", self.pid.as_raw_pid())).ok()?;
-        for thread in threads {
-            // One that has ended meanwhile has done something.
-            let stat = Stat::read(&fs::read_to_string(thread.ok()?.path().join("stat")).ok()?)?;
-            if matches!(stat.state, 'D' | 't') {
-                return None;
-            }
-        }
-        self.stat().map(|stat| stat.used)
+    /// Whether it has an in-progress segment open in a local edits directory, as an active NameNode
+    /// does. If its files cannot be listed, it counts as having one.
+    pub(crate) fn has_open_segment(&self) -> bool {
+        let Ok(descriptors) = fs::read_dir(format!("/proc/{}/fd", self.pid)) else { return true };
+        descriptors.flatten().filter_map(|entry| fs::read_link(entry.path()).ok()).any(|file| {
+            let name = file.file_name().and_then(|name| name.to_str());
+            name.is_some_and(|name| name.starts_with("edits_inprogress_"))
+        })
+    }
+
+    pub(crate) fn signal(&self, signal: Signal) -> io::Result<()> {
+        let pid = Pid::from_raw(self.pid).filter(|_| self.is_running());
+        Ok(kill_process(pid.ok_or(io::ErrorKind::NotFound)?, signal)?)
+    }
+
+    /// Returns the CPU time that it has used; `None` if it has exited or is stopped.
+    pub(super) fn cpu_time(&self) -> Option<Duration> {
+        let ticks = self.stat().filter(|stat| stat.state != 'T')?.used;
+        Some(Duration::from_millis(ticks * 1000 / clock_ticks_per_second()))
     }
 
     fn stat(&self) -> Option<Stat> {
@@ -87,8 +128,8 @@ struct Stat {
 }
 
 impl Stat {
-    fn of_process(pid: Pid) -> Option<Self> {
-        Self::read(&fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_pid())).ok()?)
+    fn of_process(pid: i32) -> Option<Self> {
+        Self::read(&fs::read_to_string(format!("/proc/{pid}/stat")).ok()?)
     }
 
     fn read(line: &str) -> Option<Self> {
@@ -110,8 +151,7 @@ mod tests {
     #[test]
     fn a_process_is_known_by_its_start_too() {
         let mut child = Command::new("sleep").arg("60").spawn().unwrap();
-        let pid = Pid::from_child(&child);
-        let process = NameNodeProcess { pid, started: Stat::of_process(pid).unwrap().started };
+        let process = NameNodeProcess::with_pid(child.id().cast_signed()).unwrap();
         let other = NameNodeProcess { started: process.started + 1, ..process };
         assert!(process.is_running() && !process.is_stopped() && !other.is_running());
         assert!(other.signal(Signal::KILL).is_err());
@@ -119,7 +159,7 @@ mod tests {
         while !process.is_stopped() {
             std::thread::yield_now();
         }
-        assert!(process.work().is_some() && process.work() == process.work());
+        assert!(process.is_halted() && process.cpu_time().is_none());
         process.signal(Signal::KILL).unwrap();
         child.wait().unwrap();
         assert!(!process.is_running());
@@ -128,22 +168,36 @@ mod tests {
     #[test]
     fn one_that_computes_is_seen_to_work() {
         let mut child = Command::new("sh").args(["-c", "while :; do :; done"]).spawn().unwrap();
-        let pid = Pid::from_child(&child);
-        let process = NameNodeProcess { pid, started: Stat::of_process(pid).unwrap().started };
-        // While it starts, it may wait for the disk.
-        let work = || loop {
-            assert!(process.is_running());
-            if let Some(ticks) = process.work() {
-                break ticks;
-            }
-        };
-        let before = work();
-        while work() == before {
+        let process = NameNodeProcess::with_pid(child.id().cast_signed()).unwrap();
+        let before = process.cpu_time().unwrap();
+        while process.cpu_time().unwrap() == before {
             std::thread::yield_now();
         }
         child.kill().unwrap();
         child.wait().unwrap();
-        assert_eq!(process.work(), None);
+        assert_eq!(process.cpu_time(), None);
+    }
+
+    #[test]
+    fn pid_1_of_the_own_namespace_cannot_be_suspended() {
+        let init = NameNodeProcess { pid: 1, started: 0 };
+        assert!(init.check_suspendable().unwrap_err().contains("PID 1"));
+        let this = NameNodeProcess::with_pid(std::process::id().cast_signed()).unwrap();
+        assert_eq!(this.check_suspendable(), Ok(()));
+    }
+
+    #[test]
+    fn an_open_in_progress_segment_is_seen_from_outside() {
+        let folder = tempfile::tempdir().unwrap();
+        for (name, is_open) in [("edits_inprogress_0000000000000000007", true), ("fsimage", false)]
+        {
+            let file = fs::File::create(folder.path().join(name)).unwrap();
+            let mut child = Command::new("sleep").arg("60").stdout(file).spawn().unwrap();
+            let process = NameNodeProcess::with_pid(child.id().cast_signed()).unwrap();
+            assert_eq!(process.has_open_segment(), is_open, "{name}");
+            child.kill().unwrap();
+            child.wait().unwrap();
+        }
     }
 
     #[test]
@@ -158,9 +212,9 @@ mod tests {
         let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address =
             HostPort { host: "127.0.0.1".to_owned(), port: server.local_addr().unwrap().port() };
-        let why = NameNodeProcess::find(&address).unwrap_err();
+        let why = NameNodeProcess::find_blocking(&address).unwrap_err();
         assert!(why.contains(&format!("listens at {address}")), "{why}");
         drop(server);
-        assert!(NameNodeProcess::find(&address).is_err());
+        assert!(NameNodeProcess::find_blocking(&address).is_err());
     }
 }

@@ -8,6 +8,7 @@ mod fencing_checks;
 mod namenodes;
 mod observer;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,12 +32,14 @@ use crate::cluster::{
     ElectionView, Members, NameNodeView, NameserviceView, PATIENCE, port_in_lock,
 };
 use crate::controller::ControllerHandle;
-use crate::namenode::{CallOptions, HealthSettings};
+use crate::namenode::{CallOptions, HealthSettings, Suspension};
 use crate::rpc::Reports;
-use crate::self_fencing::GuardedNameNode;
+use crate::self_fencing::LeaseEnforcer;
 use crate::settings::NameserviceSettings;
+use crate::types::NameNodeId;
 
 pub(crate) use fencing_checks::FencingTests;
+pub(crate) use namenodes::Condition;
 pub(crate) use observer::Observer;
 
 /// The kind of reader of the state of a cluster.
@@ -88,7 +91,11 @@ pub(crate) struct Picture {
     pub(crate) overview: Overview,
     /// The same with what only a terminal shows, in the same order.
     pub(crate) views: Vec<NameserviceView>,
+    pub(crate) conditions: Conditions,
 }
+
+/// The NameNodes that do not respond for a known reason.
+pub(crate) type Conditions = BTreeMap<NameNodeId, Condition>;
 
 impl Picture {
     /// Returns both halves of each nameservice.
@@ -145,19 +152,21 @@ impl Collector {
 
     /// Queries all servers at the same time.
     pub(crate) async fn collect(&self) -> Overview {
-        self.ask().await.0
+        self.ask().await.overview
     }
 
     /// The same with all details.
     pub(crate) async fn collect_picture(&self) -> Picture {
-        let (overview, views) = self.ask().await;
-        Picture { overview: overview.judge(), views }
+        let picture = self.ask().await;
+        Picture { overview: picture.overview.judge(), ..picture }
     }
 
-    async fn ask(&self) -> (Overview, Vec<NameserviceView>) {
+    async fn ask(&self) -> Picture {
         let asked = self.nameservices.iter().map(|one| one.ask(&self.sources));
         let (mut nameservices, mut views, mut zookeeper) = (Vec::new(), Vec::new(), None);
-        for (nameservice, view, ensemble) in join_all(asked).await {
+        let mut conditions = Conditions::new();
+        for (nameservice, view, ensemble, known) in join_all(asked).await {
+            conditions.extend(known);
             nameservices.push(nameservice);
             views.push(view);
             zookeeper.get_or_insert(ensemble);
@@ -170,12 +179,15 @@ impl Collector {
             nameservices,
             clocks_ahead_ms: self.sources.clocks_ahead_ms(),
         };
-        (overview, views)
+        Picture { overview, views, conditions }
     }
 }
 
 impl NameserviceClient {
-    async fn ask(&self, sources: &Sources) -> (Nameservice, NameserviceView, ZooKeeper) {
+    async fn ask(
+        &self,
+        sources: &Sources,
+    ) -> (Nameservice, NameserviceView, ZooKeeper, Conditions) {
         let journal = async {
             match &self.journal {
                 Some(journal) => journal.read(sources).await,
@@ -219,7 +231,9 @@ impl NameserviceClient {
             hours,
         };
         let zookeeper = election::zookeeper(&view.members, servers);
-        (nameservice, view, zookeeper)
+        let conditions =
+            answers.into_iter().filter_map(|answer| Some((answer.view.id, answer.condition?)));
+        (nameservice, view, zookeeper, conditions.collect())
     }
 }
 
@@ -254,7 +268,7 @@ const TOO_OLD: Duration = Duration::from_secs(180);
 pub(crate) struct Reporter {
     controller: ControllerHandle,
     fencing: FencingTests,
-    guarded: GuardedNameNode,
+    enforcer: LeaseEnforcer,
     collector: Collector,
     latest: SharedOverview,
 }
@@ -263,10 +277,15 @@ impl Reporter {
     pub(crate) fn new(
         controller: ControllerHandle,
         fencing: FencingTests,
-        guarded: GuardedNameNode,
+        enforcer: LeaseEnforcer,
         collector: Collector,
     ) -> Self {
-        Self { controller, fencing, guarded, collector, latest: SharedOverview::default() }
+        Self { controller, fencing, enforcer, collector, latest: SharedOverview::default() }
+    }
+
+    /// Returns the suspension of the local NameNode, whoever has caused it.
+    pub(crate) fn suspension(&self) -> Option<Suspension> {
+        self.enforcer.suspension().or_else(|| self.controller.foreign_suspension())
     }
 }
 
@@ -281,7 +300,7 @@ impl Reports for Reporter {
             (test.ok, test.tested_ms) = (Some(false), Some(at_ms));
             test.found = Some(reason.clone());
         }
-        let guarded = self.guarded.status();
+        let guarded = self.enforcer.status();
         ControllerReport {
             at_ms,
             failover,

@@ -5,15 +5,20 @@ use hadoop_cluster::JAVA_LASTS;
 use hadoop_cluster::namenode::{NameNodeFigures, NameNodePages};
 use hadoop_cluster::web::Credentials;
 use hadoop_common::conf::HostPort;
+use hadoop_common::host::ports::try_bind;
+use hadoop_common::internal::transition_began_ms;
 use hadoop_common::overview::{
     ControllerReport, FencingTest, NameNode, NameNodeState, OngoingFailover, Sources, without_code,
 };
 use hadoop_common::tools::time::now_ms;
+use hadoop_ipc::net::resolve;
 
 use super::Reader;
 use crate::cluster::{NameNodeView, probe_port};
-use crate::namenode::{self, CallOptions, Fault, FaultKind, rpc_target};
-use crate::rpc::PeerController;
+use crate::namenode::{
+    self, CallOptions, Fault, FaultKind, NameNodeProcess, Suspension, rpc_target,
+};
+use crate::rpc::{FullReport, PeerController};
 use crate::settings::NameNodeSettings;
 use crate::types::{NameNodeId, ServiceState, locked};
 
@@ -37,6 +42,16 @@ pub(super) struct NameNodeAnswer {
     controller_java: Option<bool>,
     /// The last report of its controller, and whether it came just now.
     report: Option<(ControllerReport, bool)>,
+    pub(super) condition: Option<Condition>,
+}
+
+/// A known reason why a NameNode does not respond.
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+pub(crate) enum Condition {
+    #[display("{_0}")]
+    Suspended(Suspension),
+    #[display("becoming active ({seconds} s so far)")]
+    BecomingActive { seconds: u64 },
 }
 
 impl NameNodeClient {
@@ -83,10 +98,16 @@ impl NameNodeClient {
         let status_kind = status.as_ref().err().map(|fault| fault.kind);
         let (id, address) = (&self.settings.id, &self.settings.service_address);
         let name = &id.namenode;
-        let status = status.map_err(|fault| fault.message);
+        let is_silent = status.as_ref().is_err_and(Fault::is_silence);
+        let condition = if is_silent { self.condition(&controller).await } else { None };
+        let explain = |fault: Fault| match &condition {
+            Some(condition) if fault.is_silence() => condition.to_string(),
+            _ => fault.message,
+        };
+        let status = status.map_err(explain);
         sources.note(format!("NameNode {name}, {address}"), &status);
         let figures = NameNodeFigures::noted(figures, name, status.is_ok(), sources);
-        let ControllerAnswer { listens, is_java, report } = controller;
+        let ControllerAnswer { listens, is_java, report, .. } = controller;
         sources.note(format!("controller of {name}, {zkfc}"), &listens);
         NameNodeAnswer {
             health_kind: health.as_ref().err().map(|fault| fault.kind),
@@ -94,14 +115,40 @@ impl NameNodeClient {
                 id: id.clone(),
                 address: address.clone(),
                 status,
-                health: health.map_err(|fault| fault.message),
+                health: health.map_err(explain),
                 controller: listens,
             },
             figures,
             status_kind,
             controller_java: is_java,
             report,
+            condition,
         }
+    }
+
+    /// Returns the reason why the NameNode is silent, from its controller or from this host's `/proc`.
+    async fn condition(&self, controller: &ControllerAnswer) -> Option<Condition> {
+        if let Some(suspension) = controller.suspension.clone() {
+            return Some(Condition::Suspended(suspension));
+        }
+        let report = controller.report.as_ref().filter(|(_, is_new)| *is_new);
+        if let Some(process) = self.local_process().await.filter(NameNodeProcess::is_stopped) {
+            return Some(Condition::Suspended(match controller.listens {
+                Ok(()) => Suspension::by_other_program(process),
+                Err(_) => Suspension::without_controller(process),
+            }));
+        }
+        let (report, _) = report?;
+        let began_ms = transition_began_ms(report.failover.as_ref()?)?;
+        Some(Condition::BecomingActive { seconds: report.at_ms.saturating_sub(began_ms) / 1000 })
+    }
+
+    /// Returns the NameNode's process if it runs on this host.
+    async fn local_process(&self) -> Option<NameNodeProcess> {
+        let address = &self.settings.service_address;
+        let own = resolve(&address.host, 0).await.ok()?;
+        own.into_iter().find(|own| try_bind(*own).is_ok())?;
+        NameNodeProcess::find(address).await.ok()
     }
 }
 
@@ -180,11 +227,12 @@ struct ControllerAnswer {
     is_java: Option<bool>,
     /// Its last report, and whether it came just now.
     report: Option<(ControllerReport, bool)>,
+    suspension: Option<Suspension>,
 }
 
 impl ControllerAnswer {
     fn without_report(listens: Result<(), String>, is_java: Option<bool>) -> Self {
-        Self { listens, is_java, report: None }
+        Self { listens, is_java, report: None, suspension: None }
     }
 }
 
@@ -211,13 +259,13 @@ impl ControllerClient {
         Arc::clone(kept.get_or_insert_with(|| Arc::new(PeerController::new(target, &self.calls))))
     }
 
-    fn learn(&self, answer: Result<ControllerReport, Fault>) -> ControllerAnswer {
+    fn learn(&self, answer: Result<FullReport, Fault>) -> ControllerAnswer {
         let mut memory = locked(&self.memory);
         match answer {
-            Ok(report) => {
+            Ok(FullReport { report, suspension }) => {
                 memory.report = Some(report.clone());
                 let report = Some((report, true));
-                ControllerAnswer { listens: Ok(()), is_java: Some(false), report }
+                ControllerAnswer { listens: Ok(()), is_java: Some(false), report, suspension }
             }
             Err(fault) if is_unknown(&fault) => {
                 memory.java_since = Some(Instant::now());
@@ -230,7 +278,12 @@ impl ControllerClient {
             }
             Err(fault) => {
                 let report = memory.report.clone().map(|report| (report, false));
-                ControllerAnswer { listens: Err(fault.message), is_java: None, report }
+                ControllerAnswer {
+                    listens: Err(fault.message),
+                    is_java: None,
+                    report,
+                    suspension: None,
+                }
             }
         }
     }
@@ -249,6 +302,7 @@ mod tests {
     #[test]
     fn a_silent_namenode_has_no_health_and_still_its_fencing_tests() {
         let answers = nn1_down().namenodes.into_iter().map(|view| NameNodeAnswer {
+            condition: None,
             health_kind: view.health.is_err().then_some(FaultKind::Refused),
             report: (view.id.namenode == "nn2").then(|| {
                 let test = FencingTest { ok: Some(true), ..FencingTest::default() };

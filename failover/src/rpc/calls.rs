@@ -11,9 +11,10 @@ use hadoop_proto::common::{
     CedeActiveRequestProto, CedeActiveResponseProto, GracefulFailoverRequestProto,
     GracefulFailoverResponseProto,
 };
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind};
+use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind, Suspension};
 
 pub(super) const PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
 
@@ -140,13 +141,23 @@ impl PeerController {
         &self,
         wants_test: bool,
         limit: Duration,
-    ) -> Result<ControllerReport, Fault> {
+    ) -> Result<FullReport, Fault> {
         let request = if wants_test { ControllerReport::TEST_FENCING } else { "" };
         let request = JsonProto { json: request.to_owned() };
         let JsonProto { json } =
             self.client.call(limit, ControllerReport::METHOD, &request).await?;
         Ok(serde_json::from_str(&json).unwrap_or_default())
     }
+}
+
+/// The report of a controller as it is sent. The released [`ControllerReport`] cannot get new fields.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct FullReport {
+    #[serde(flatten)]
+    pub(crate) report: ControllerReport,
+    /// The suspension of the controller's NameNode.
+    #[serde(default)]
+    pub(crate) suspension: Option<Suspension>,
 }
 
 /// The reports of a controller: its own part of the overview for other daemons, and the complete

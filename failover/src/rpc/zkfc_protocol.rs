@@ -19,7 +19,8 @@ use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 
 use super::calls::PROTOCOL;
-use super::{Admins, CallFailure, ControllerCalls, Reports, Requester};
+use super::{Admins, CallFailure, ControllerCalls, FullReport, Reports, Requester};
+use crate::namenode::Suspension;
 
 /// The maximum number of graceful failovers at a time; Java has this many handlers for all calls. A
 /// graceful failover may take more than a minute, but here it never delays a request to cede, for
@@ -39,6 +40,7 @@ pub struct ZkfcProtocol {
     admins: Arc<Admins>,
     graceful_failovers: Semaphore,
     reports: Option<Arc<dyn Reports>>,
+    suspension: Box<dyn Fn() -> Option<Suspension> + Send + Sync>,
 }
 
 impl Protocol for ZkfcProtocol {
@@ -68,7 +70,13 @@ impl ZkfcProtocol {
     /// Serves a controller.
     pub fn new(controller: Arc<dyn ControllerCalls>, admins: Arc<Admins>) -> Self {
         let graceful_failovers = Semaphore::new(MAX_GRACEFUL_FAILOVERS);
-        Self { controller, admins, graceful_failovers, reports: None }
+        Self {
+            controller,
+            admins,
+            graceful_failovers,
+            reports: None,
+            suspension: Box::new(|| None),
+        }
     }
 
     /// Adds the methods with which other daemons read the overview. Java's controllers do not have
@@ -76,6 +84,14 @@ impl ZkfcProtocol {
     #[must_use]
     pub fn reporting(self, reports: Arc<dyn Reports>) -> Self {
         Self { reports: Some(reports), ..self }
+    }
+
+    /// Adds the suspension of the local NameNode to the controller's report.
+    pub(crate) fn reporting_suspensions(
+        self,
+        suspension: impl Fn() -> Option<Suspension> + Send + Sync + 'static,
+    ) -> Self {
+        Self { suspension: Box::new(suspension), ..self }
     }
 
     async fn shown(&self, method: &str, request: &[u8]) -> Result<Bytes, CallError> {
@@ -86,6 +102,7 @@ impl ZkfcProtocol {
                     .is_ok_and(|request| request.json == ControllerReport::TEST_FENCING);
                 let report =
                     if wants_test { reports.tested_report().await } else { reports.report() };
+                let report = FullReport { report, suspension: (self.suspension)() };
                 // A report is made of texts and numbers: it always has a JSON form.
                 serde_json::to_string(&report).unwrap_or_default()
             }

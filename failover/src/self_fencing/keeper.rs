@@ -1,289 +1,340 @@
-use std::fmt::Display;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+//! The network side of self-fencing: offers and withdraws the lease in ZooKeeper, and polls the
+//! JournalNodes while the lock does not renew it.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
 use std::{io, thread};
 
+use futures_util::future::join_all;
 use hadoop_common::conf::QuorumJournalUri;
 use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_ipc::client::Target;
-use rustix::process::Signal;
-use tokio::sync::watch;
-use tokio::task::spawn_blocking;
-use tokio::time::{sleep, timeout};
-use tracing::{debug, error, warn};
+use hadoop_common::mutant;
+use rustix::time::{
+    Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,
+    timerfd_settime,
+};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio_util::sync::{CancellationToken, DropGuard};
+use tracing::{debug, error, info, warn};
 
-use super::GuardedNameNode;
-use super::guard::{Epochs, GuardDecision, SERVES_FOR, is_majority};
+use super::enforcer::LeasedNameNode;
+use super::lease::{Lease, is_majority};
+use super::{ElectionState, LeaseEnforcer};
+use crate::clock::since_boot;
 use crate::coordination::LockSession;
+use crate::coordination::zookeeper::lease_store::{LeaseStore, LeaseTerms};
 use crate::evidence::JournalQuorum;
-use crate::namenode::{CallOptions, NameNode, NameNodeProcess};
+use crate::namenode::{CallOptions, NameNode, NameNodeProcess, rpc_target};
 use crate::settings::ControllerSettings;
-use crate::types::{ActiveNode, ServiceState};
+use crate::types::{ActiveNode, ServiceState, locked};
 
-/// The longest time in which a lost proof stays unnoticed.
-const TICK: Duration = Duration::from_millis(250);
+/// The longest time for which an expired lease stays unnoticed.
+const TICK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The pause between two questions to the JournalNodes while the lock is lost.
-const PAUSE: Duration = Duration::from_millis(500);
+/// The interval between two polls of the JournalNodes while the lock does not renew the lease.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The longest wait for an answer.
-const PATIENCE: Duration = Duration::from_secs(1);
+const CALL_TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// The longest wait for answers before the NameNode is stopped.
-const LAST_CHECK: Duration = Duration::from_millis(500);
+/// The interval between two writes of the lease record.
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The time between two renewals while the lock is held.
-const RENEWAL: Duration = Duration::from_secs(10);
+/// The number of renewals in a row without a majority of JournalNodes after which the lease is
+/// withdrawn. If they refuse this controller, an outage of ZooKeeper alone would suspend the NameNode.
+const MAX_FAILED_RENEWALS: u32 = 3;
 
-/// The number of failed renewals after which a NameNode is not guarded any more: the JournalNodes
-/// may refuse this controller, and then an outage of ZooKeeper alone would stop the NameNode.
-const FAILED_RENEWALS: u32 = 3;
+/// The time that a stopping controller spends on withdrawing the lease.
+const WITHDRAWAL_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The time limit for ending it.
-const END: Duration = Duration::from_millis(500);
-
-/// The controller of the NameNode.
-pub(crate) trait LockHolder: Send + Sync {
-    /// Returns the lock that certainly belongs to the active local NameNode.
-    fn held_lock(&self) -> Option<HeldLock>;
-}
-
-/// The lock for an active NameNode.
-pub(crate) struct HeldLock {
-    /// The session that holds it.
-    pub(crate) session: Arc<dyn LockSession>,
-    /// The time at which the NameNode was ordered to become active. Each time it may have a new
-    /// epoch, and there is a new breadcrumb.
-    pub(crate) activated: Option<Instant>,
-}
-
-impl HeldLock {
-    fn is_same(&self, other: &Self) -> bool {
-        self.session.id() == other.session.id() && self.activated == other.activated
-    }
-}
-
-/// Guards the local NameNode while it is active. It has a thread of its own, so that nothing that
-/// the controller does can delay it.
-pub(crate) struct Keeper {
+/// Keeps the lease of the local NameNode while that is active.
+pub(crate) struct LeaseKeeper {
     settings: Arc<ControllerSettings>,
     own: ActiveNode,
-    controller: Arc<dyn LockHolder>,
-    namenode: Arc<NameNode>,
-    journal: JournalQuorum,
-    guarded: GuardedNameNode,
-    failed: u32,
+    namenode: NameNode,
+    journal: Mutex<Arc<JournalQuorum>>,
+    pub(super) enforcer: LeaseEnforcer,
 }
 
-impl Keeper {
-    /// Creates it without calling any server.
+/// The reason why no lease is offered.
+enum Obstacle {
+    /// A lease is not wanted at the moment.
+    Unneeded(&'static str),
+    /// The lease could not be enforced.
+    Unenforceable(String),
+    NoJournalQuorum,
+}
+
+impl LeaseKeeper {
+    /// Creates the keeper without calling any server.
     pub(crate) fn new(
         settings: Arc<ControllerSettings>,
         own: ActiveNode,
-        controller: Arc<dyn LockHolder>,
-        journal: &QuorumJournalUri,
+        journal: QuorumJournalUri,
         options: &CallOptions,
-        guarded: GuardedNameNode,
+        enforcer: LeaseEnforcer,
     ) -> Self {
-        // Connections last from one renewal to the next: a name server may be away with the rest.
-        let options = CallOptions { max_idle: RENEWAL * 6, ..options.clone().without_retries() };
-        let address = &settings.local.service_address;
-        let target = Target::new(address.host.clone(), address.port);
-        let journal = SharedJournal::new(&settings.conf, journal.clone());
+        // Connections stay open between renewals, because DNS may fail together with ZooKeeper.
+        let max_idle = Duration::from_secs(60);
+        let options = CallOptions { max_idle, ..options.clone().without_retries() };
+        let target = rpc_target(&settings.local.service_address);
+        let journal = SharedJournal::new(&settings.conf, journal);
+        let journal = JournalQuorum::new(&journal, &own.id.nameservice, &options);
         Self {
-            namenode: Arc::new(NameNode::new(own.id.clone(), target, &options)),
-            journal: JournalQuorum::new(&journal, &own.id.nameservice, &options),
+            namenode: NameNode::new(own.id.clone(), target, &options),
+            journal: Mutex::new(Arc::new(journal)),
             settings,
             own,
-            controller,
-            guarded,
-            failed: 0,
+            enforcer,
         }
     }
 
-    /// Kills a NameNode that an earlier process has stopped: no other process would continue it.
+    /// Continues the lease of a previous process from its record in ZooKeeper. A NameNode in the
+    /// stopped state counts as suspended by that process.
     pub(crate) async fn recover(&self, session: &dyn LockSession) {
-        if session.ledger().is_self_fencing(&self.own).await != Ok(true) {
+        let Some(store) = session.lease_store() else { return };
+        let Ok(Some(record)) = store.record_of(&self.own).await else { return };
+        let Ok(process) = self.find_process().await else { return };
+        if record.terms.as_ref().is_some_and(|terms| terms.process != process.identity()) {
             return;
         }
-        if let Ok(process) = self.find_process().await
-            && process.is_stopped()
-        {
-            error!("the NameNode was stopped when the last controller ended: killing it");
-            let _ = process.signal(Signal::KILL);
-        }
+        let terms = record.terms.map(|terms| (terms.journal_nodes, terms.epochs));
+        let (journal_nodes, epochs) = terms.unwrap_or_default();
+        let lease = if process.is_stopped() {
+            Lease::of_suspended(epochs)
+        } else if store.withdraw(&self.own).await == Ok(true) || epochs.is_empty() {
+            return;
+        } else {
+            Lease::new(since_boot(), epochs)
+        };
+        self.enforcer.adopt(LeasedNameNode { process, journal_nodes, lease });
     }
 
-    /// Starts the thread.
+    /// Runs the keeper in threads of its own, so that nothing in the controller can delay it.
     pub(crate) fn start(self) -> io::Result<RunningKeeper> {
-        let (stop, stopped) = watch::channel(false);
+        let (stop, stopped) = (CancellationToken::new(), CancellationToken::new());
+        let running = RunningKeeper { stop: stop.clone(), stopped: stopped.clone() };
+        let ticker = start_ticker(self.enforcer.clone())?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let thread = thread::Builder::new().name("keeper".to_owned());
-        thread.spawn(move || runtime.block_on(self.run(stopped)))?;
-        Ok(RunningKeeper { stop })
+        thread::Builder::new().name("lease-keeper".to_owned()).spawn(move || {
+            let _guards = (ticker, stopped.drop_guard());
+            runtime.block_on(async {
+                // The loops are independent: a renewal may wait for DNS or ZooKeeper for a long time.
+                let work = async { tokio::join!(self.renew_forever(), self.poll_forever()) };
+                stop.run_until_cancelled(work).await;
+                self.withdraw_before_exit().await;
+            });
+        })?;
+        Ok(running)
     }
 
-    async fn run(mut self, mut stopped: watch::Receiver<bool>) {
-        let (guarded, controller) = (self.guarded.clone(), self.controller.clone());
-        let namenode = Arc::clone(&self.namenode);
-        let tick = async {
-            let mut checked = Instant::now();
-            loop {
-                let stood_still = checked.elapsed() >= SERVES_FOR;
-                checked = Instant::now();
-                if guarded.check(controller.held_lock().is_some()) {
-                    // While this process stood still, no JournalNode was asked, and another
-                    // controller may have made the NameNode standby.
-                    let answers = sleep(if stood_still { LAST_CHECK } else { Duration::ZERO });
-                    let (is_standby, ()) = tokio::join!(stands_by(&namenode, LAST_CHECK), answers);
-                    if !is_standby {
-                        guarded.stop();
-                    }
-                }
-                sleep(TICK).await;
+    async fn renew_forever(&self) {
+        let mut changes = self.enforcer.election_changes();
+        let mut failures = 0;
+        loop {
+            let next = Instant::now() + RENEWAL_INTERVAL;
+            changes.mark_unchanged();
+            let election = self.enforcer.election();
+            if let Some(store) = election.session.as_ref().and_then(|one| one.lease_store()) {
+                self.maintain(&store, &election, &mut failures).await;
             }
+            let _ = timeout_at(next, changes.changed()).await;
+        }
+    }
+
+    async fn maintain(&self, store: &LeaseStore, election: &ElectionState, failures: &mut u32) {
+        if election.is_in_election
+            && let Err(problem) = store.register_candidate(&self.own.id).await
+        {
+            debug!("cannot register as a candidate for self-fencing: {problem}");
+        }
+        let has_lease = self.enforcer.process().is_some();
+        let obstacle = if election.is_paused && (has_lease || election.is_active_holder()) {
+            Some(Obstacle::Unneeded("automatic failover is paused"))
+        } else if election.is_active_holder() {
+            self.renew(store, election).await.err()
+        } else {
+            None
         };
-        let check = async {
-            loop {
-                self.check().await;
+        *failures =
+            if matches!(obstacle, Some(Obstacle::NoJournalQuorum)) { *failures + 1 } else { 0 };
+        let (why, is_fault) = match obstacle {
+            None => return,
+            Some(Obstacle::NoJournalQuorum) if *failures < MAX_FAILED_RENEWALS => return,
+            Some(Obstacle::NoJournalQuorum) => {
+                ("no majority of JournalNodes responds to the controller".to_owned(), true)
             }
+            Some(Obstacle::Unenforceable(why)) => (why, true),
+            Some(Obstacle::Unneeded(why)) => (why.to_owned(), false),
         };
-        tokio::select! {
-            () = tick => {}
-            () = check => {}
-            _ = stopped.wait_for(|stopped| *stopped) => {}
+        let is_new = self.enforcer.set_obstacle(&why);
+        if has_lease || is_new {
+            self.withdraw(store, &why).await;
         }
-        self.end().await;
-    }
-
-    async fn check(&mut self) {
-        match self.controller.held_lock() {
-            Some(lock) => {
-                self.renew(&lock).await;
-                let renewed = Instant::now();
-                while self.holds(&lock) && renewed.elapsed() < RENEWAL {
-                    sleep(TICK).await;
-                }
-            }
-            None if self.guarded.exists() => {
-                self.ask().await;
-                sleep(PAUSE).await;
-            }
-            None => sleep(TICK).await,
+        if is_new && is_fault {
+            warn!("self-fencing is off, so a failover from a lost host needs an operator: {why}");
+        } else if is_new {
+            info!("self-fencing is off for now: {why}");
         }
     }
 
-    /// Reads the epochs while this controller holds the lock, and notes in ZooKeeper that the
-    /// NameNode is guarded.
-    async fn renew(&mut self, lock: &HeldLock) {
-        let session = lock.session.as_ref();
-        let moved = timeout(PATIENCE, self.journal.moved()).await.ok().and_then(Result::ok);
-        let moved = moved.flatten();
-        let journal = moved.as_ref().unwrap_or(&self.journal);
-        let (epochs, process) =
-            tokio::join!(journal.promised_epochs(PATIENCE, |_| false), self.find_process());
-        if !self.holds(lock) {
-            return;
+    /// Reads the epochs while this controller holds the lock, and writes the lease record.
+    async fn renew(&self, store: &LeaseStore, election: &ElectionState) -> Result<(), Obstacle> {
+        let peers = self.settings.peers.iter().map(|peer| store.is_candidate(&peer.id));
+        let candidates = join_all(peers).await;
+        if !candidates.contains(&Ok(true)) && !mutant::is("suspend-next-to-hadoops-zkfc") {
+            return match candidates.iter().all(Result::is_ok) {
+                true => Err(Obstacle::Unneeded(
+                    "no other NameNode is in the election with a zkfc-rs that could rely on it",
+                )),
+                false => Ok(()),
+            };
         }
-        if let Some(moved) = moved {
-            self.journal = moved;
+        let process = self.suspendable_process().await.map_err(Obstacle::Unenforceable)?;
+        let journal = self.current_journal().await;
+        let epochs = journal.promised_epochs(CALL_TIMEOUT, |_| false).await;
+        if !is_majority(&epochs) {
+            return Err(Obstacle::NoJournalQuorum);
         }
-        let process = match process {
-            Ok(process) if is_majority(&epochs) => process,
-            Ok(_) => return self.fail(session, "too few JournalNodes answer").await,
-            Err(why) => return self.fail(session, why).await,
+        // The lease is enforced before it is offered.
+        if !self.enforcer.grant(election, process, (journal.nodes(), epochs.clone())) {
+            return Ok(());
+        }
+        *locked(&self.journal) = Arc::clone(&journal);
+        let terms = LeaseTerms {
+            renewal_interval_ms: RENEWAL_INTERVAL.as_millis() as u64,
+            process: process.identity(),
+            journal_nodes: journal.nodes(),
+            epochs,
         };
-        // Before it is promised, so that no promise is broken.
-        self.guarded.guard(process, epochs);
-        match session.ledger().promise_self_fencing(&self.own).await {
-            Ok(()) => self.failed = 0,
-            Err(problem) => {
-                debug!("the NameNode is guarded, and ZooKeeper does not know: {problem}");
-            }
+        if let Err(problem) = store.offer(&self.own, Some(terms)).await {
+            debug!("cannot renew the lease record: {problem}");
+        }
+        Ok(())
+    }
+
+    /// Ends the lease if no other controller can rely on it any more, and returns whether it did.
+    pub(super) async fn withdraw(&self, store: &LeaseStore, why: &str) -> bool {
+        let withdrawn = store.withdraw(&self.own).await;
+        match &withdrawn {
+            Ok(true) => self.enforcer.end(why),
+            Ok(false) => debug!("the lease continues, because another controller may rely on it"),
+            Err(problem) => debug!("cannot withdraw the lease: {problem}"),
+        }
+        withdrawn == Ok(true)
+    }
+
+    async fn withdraw_before_exit(&self) {
+        let store = self.enforcer.election().session.and_then(|session| session.lease_store());
+        if let Some(store) = store.filter(|_| self.enforcer.process().is_some()) {
+            let withdrawal = self.withdraw(&store, "the controller is stopping");
+            let _ = timeout(WITHDRAWAL_TIMEOUT, withdrawal).await;
+        }
+        if let Some(suspension) = self.enforcer.suspension() {
+            error!("the controller is stopping, and the NameNode is {suspension}");
         }
     }
 
-    /// Notes why the NameNode cannot be guarded, and gives up after some time.
-    async fn fail(&mut self, session: &dyn LockSession, why: impl Display) {
-        self.failed += 1;
-        if self.guarded.exists() {
-            if self.failed < FAILED_RENEWALS {
+    /// Polls the JournalNodes and the NameNode whenever the lock does not renew the lease.
+    pub(super) async fn poll_forever(&self) {
+        let epochs = self.whenever_needed(async || {
+            let mut journal = Arc::clone(&locked(&self.journal));
+            // An adopted lease has had no renewal that created the clients.
+            if journal.nodes().is_empty() {
+                journal = self.current_journal().await;
+                *locked(&self.journal) = Arc::clone(&journal);
+            }
+            let requested_at = since_boot();
+            let is_enough = |epochs: &_| self.enforcer.would_renew(epochs);
+            let epochs = journal.promised_epochs(CALL_TIMEOUT, is_enough).await;
+            self.enforcer.record_epochs(requested_at, &journal.nodes(), &epochs);
+        });
+        // Another controller may have made the NameNode standby.
+        let state = self.whenever_needed(async || {
+            if self.enforcer.suspension().is_some() {
                 return;
             }
-            self.release(session).await;
-        }
-        if self.guarded.note_obstacle(&why.to_string()) {
-            warn!(
-                "the NameNode is not stopped if this host is cut off, so another one may have to \
-                 wait for an operator: {why}"
-            );
-        }
-    }
-
-    /// Ends the guard, unless another controller may rely on it by now: then ZooKeeper refuses.
-    async fn release(&self, session: &dyn LockSession) {
-        match session.ledger().withdraw_self_fencing().await {
-            Ok(()) => self.guarded.forget(),
-            Err(problem) => debug!("the NameNode is guarded still: {problem}"),
-        }
-    }
-
-    /// Asks the JournalNodes, and the NameNode whether it is still active: another controller may
-    /// have made it standby.
-    async fn ask(&self) {
-        let asked = self.guarded.now();
-        let journal = async {
-            let enough = |epochs: &Epochs| self.guarded.judge(epochs) == GuardDecision::Unchanged;
-            let answers = self.journal.promised_epochs(PATIENCE, enough).await;
-            self.guarded.hear(asked, &answers);
-        };
-        let state = async {
-            if !self.guarded.is_stopped() && stands_by(&self.namenode, PATIENCE).await {
-                self.guarded.forget();
+            match self.namenode.get_service_status(CALL_TIMEOUT).await.map(|status| status.state) {
+                Ok(ServiceState::Standby | ServiceState::Observer)
+                    if self.enforcer.needs_epochs() =>
+                {
+                    self.enforcer.end("the NameNode has stepped down");
+                }
+                Ok(ServiceState::Active) => self.enforcer.record_active(),
+                _ => {}
             }
+        });
+        tokio::join!(epochs, state);
+    }
+
+    async fn whenever_needed(&self, poll: impl AsyncFn()) {
+        loop {
+            if self.enforcer.needs_epochs() && !mutant::is("renew-the-lease-by-the-lock-alone") {
+                poll().await;
+                sleep(POLL_INTERVAL).await;
+            } else {
+                sleep(TICK_INTERVAL).await;
+            }
+        }
+    }
+
+    /// Returns clients for the JournalNodes that the journal's address stands for now. If DNS is slow,
+    /// the known nodes are used.
+    async fn current_journal(&self) -> Arc<JournalQuorum> {
+        let known = Arc::clone(&locked(&self.journal));
+        match timeout(CALL_TIMEOUT, known.moved()).await {
+            Ok(Ok(Some(moved))) => Arc::new(moved),
+            _ => known,
+        }
+    }
+
+    async fn suspendable_process(&self) -> Result<NameNodeProcess, String> {
+        let process = match self.enforcer.process().filter(NameNodeProcess::is_running) {
+            Some(known) => known,
+            None => self.find_process().await?,
         };
-        tokio::join!(journal, state);
-    }
-
-    async fn end(&self) {
-        if self.guarded.is_stopped() {
-            // No process would continue it.
-            return self.guarded.kill("this controller ends, and cannot tell whether it may serve");
+        process.check_suspendable()?;
+        match self.enforcer.has_ignored_sigstop(process) {
+            true => Err("SIGSTOP did not suspend the NameNode".to_owned()),
+            false => Ok(process),
         }
-        if let Some(lock) = self.controller.held_lock() {
-            let _ = timeout(END, self.release(lock.session.as_ref())).await;
-        }
-    }
-
-    fn holds(&self, lock: &HeldLock) -> bool {
-        self.controller.held_lock().is_some_and(|now| now.is_same(lock))
     }
 
     async fn find_process(&self) -> Result<NameNodeProcess, String> {
-        let address = self.settings.local.service_address.clone();
-        let found = spawn_blocking(move || NameNodeProcess::find(&address)).await;
-        found.map_err(|died| died.to_string())?
+        NameNodeProcess::find(&self.settings.local.service_address).await
     }
 }
 
-/// Whether the NameNode reports that it is not active.
-async fn stands_by(namenode: &NameNode, limit: Duration) -> bool {
-    let status = namenode.get_service_status(limit).await;
-    matches!(status.map(|one| one.state), Ok(ServiceState::Standby | ServiceState::Observer))
+/// Starts the thread that enforces the lease, until the guard is dropped. Its timer counts suspends of
+/// the host, so it fires as soon as the host wakes up.
+pub(super) fn start_ticker(enforcer: LeaseEnforcer) -> io::Result<DropGuard> {
+    let timer = timerfd_create(TimerfdClockId::Boottime, TimerfdFlags::CLOEXEC)?;
+    let interval = Timespec::try_from(TICK_INTERVAL).map_err(io::Error::other)?;
+    let period = Itimerspec { it_interval: interval, it_value: interval };
+    timerfd_settime(&timer, TimerfdTimerFlags::empty(), &period)?;
+    let stop = CancellationToken::new();
+    let guard = stop.clone().drop_guard();
+    thread::Builder::new().name("lease-enforcer".to_owned()).spawn(move || {
+        while !stop.is_cancelled() {
+            enforcer.tick();
+            // An interrupted read only makes the next tick come early.
+            let _ = rustix::io::read(&timer, &mut [0; 8]);
+        }
+    })?;
+    Ok(guard)
 }
 
-/// A keeper in its thread.
+/// A keeper in its threads.
 pub(crate) struct RunningKeeper {
-    stop: watch::Sender<bool>,
+    stop: CancellationToken,
+    stopped: CancellationToken,
 }
 
 impl RunningKeeper {
-    /// Ends it, before the controller gives up the lock. Does nothing the second time.
+    /// Withdraws the lease if possible, and stops the keeper. Does nothing the second time.
     pub(crate) async fn stop(&self) {
-        let _ = self.stop.send(true);
-        // The thread drops the receiver at its end.
-        if timeout(END * 2, self.stop.closed()).await.is_err() {
-            warn!("the keeper of the NameNode does not end");
+        self.stop.cancel();
+        if timeout(WITHDRAWAL_TIMEOUT * 2, self.stopped.cancelled()).await.is_err() {
+            warn!("the thread that keeps the NameNode's lease did not stop in time");
         }
     }
 }

@@ -1,31 +1,35 @@
-//! A controller stops its own NameNode when both are cut off. So another controller that cannot
-//! reach the old active, because its host has no power for example, needs only to wait.
+//! Self-fencing: a controller suspends its active NameNode when its host is partitioned. Another
+//! controller that cannot reach the old active, for example after a power loss, then only has to wait.
 //!
-//! An active NameNode may serve until [`guard::SERVES_FOR`] after the last moment at which certainly no
-//! other controller had cut it off from the JournalNodes. There are two proofs of such a moment:
+//! # The lease
 //!
-//! - This controller holds the lock: ZooKeeper has confirmed its session lately.
-//! - A majority of JournalNodes answers a question with the epochs that they had promised while this
-//!   controller held the lock. The moment is that of the question.
+//! An active NameNode may serve for [`lease::LEASE_TTL`] after the last moment at which certainly no
+//! other controller had raised the epoch on the JournalNodes. Two things renew the lease:
 //!
-//! The other controller takes the lock, has a majority of JournalNodes promise a higher epoch, waits
-//! [`stopped_after`], and checks that it still has the lock. Each majority shares a node with any
-//! other, so no proof is younger than that promise, and the old active has stopped by then. This does
-//! not depend on how long a session with ZooKeeper lives.
+//! - This controller holds the lock, and ZooKeeper has confirmed its session recently.
+//! - A majority of JournalNodes reports the same epochs as while this controller held the lock. The
+//!   renewal counts from the time of the request.
 //!
-//! [`Keeper`] watches the local NameNode. It notes it in ZooKeeper, since a controller without one,
-//! such as Java's, stops nothing. Without proofs it sends SIGSTOP: the NameNode could not write
-//! anyway, and answers no reader with old data. If a proof comes again, it continues. If a majority
-//! has promised another epoch, its place is taken, and it is killed.
+//! The other controller takes the lock, makes a majority of JournalNodes promise a higher epoch, waits
+//! for [`expiry_wait`], and checks that it still holds the lock. Any two majorities share a node, so
+//! no renewal is younger than that promise, and the old active is suspended by then. This does not
+//! depend on the session timeout.
 //!
-//! Not covered: a controller that ends at the moment at which its host is cut off.
+//! # The parts
+//!
+//! - [`lease`] decides when to suspend, resume and kill the NameNode. It does no I/O.
+//! - [`LeaseEnforcer`] sends the signals, and tells the election engine about each suspension.
+//! - [`LeaseKeeper`] talks to ZooKeeper and the JournalNodes. It offers a lease only while another
+//!   controller could rely on it, and withdraws it during a pause.
+//! - The [`watchdog`] is a child process that takes over if the controller crashes or hangs.
 
-mod guard;
-mod guarded;
+mod enforcer;
 mod keeper;
+mod lease;
 #[cfg(test)]
 mod model_tests;
+pub(crate) mod watchdog;
 
-pub(crate) use guard::stopped_after;
-pub(crate) use guarded::GuardedNameNode;
-pub(crate) use keeper::{HeldLock, Keeper, LockHolder};
+pub(crate) use enforcer::{ElectionState, LeaseEnforcer};
+pub(crate) use keeper::{LeaseKeeper, RunningKeeper};
+pub(crate) use lease::expiry_wait;

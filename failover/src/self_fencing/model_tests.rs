@@ -1,11 +1,12 @@
 //! A model check of one keeper, three JournalNodes and the controller that relies on the keeper:
 //! every order of their messages and every delay, in steps of a second.
 
+use std::time::Duration;
+
 use stateright::{Checker, Model, Property};
 
-use super::guard::{Guard, GuardDecision};
-use super::stopped_after;
-use crate::engine::Time;
+use super::expiry_wait;
+use super::lease::{Lease, LeaseAction};
 
 const STEP_MS: u64 = 1000;
 /// The keeper may be late by this many steps, its clock slower by a tenth included.
@@ -18,8 +19,9 @@ type Answers = [Option<u64>; 3];
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct World {
     now: u64,
-    guard: Guard,
+    lease: Lease,
     serves: bool,
+    is_killed: bool,
     has_lock: bool,
     /// The promised epochs.
     epochs: [u64; 3],
@@ -45,8 +47,9 @@ enum Other {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Action {
     Pass,
-    Stop,
-    Continue,
+    Enforce,
+    /// A new process continues the lease of a suspended NameNode.
+    Restart,
     LoseLock,
     TakeLockBack,
     /// All but one JournalNode are read.
@@ -62,11 +65,12 @@ enum Action {
     OtherEnds,
 }
 
-fn at(steps: u64) -> Time {
-    Time::from_start(std::time::Duration::from_millis(steps * STEP_MS))
+/// The host booted long before the run.
+fn at(steps: u64) -> Duration {
+    Duration::from_secs(1000) + Duration::from_millis(steps * STEP_MS)
 }
 
-fn steps(time: std::time::Duration) -> u64 {
+fn steps(time: Duration) -> u64 {
     (time.as_millis() as u64).div_ceil(STEP_MS)
 }
 
@@ -82,8 +86,9 @@ impl Model for PowerCut {
     fn init_states(&self) -> Vec<World> {
         vec![World {
             now: 0,
-            guard: Guard::new(at(0), vec![Some(1), Some(1), None]),
+            lease: Lease::new(at(0), vec![Some(1), Some(1), None]),
             serves: true,
+            is_killed: false,
             has_lock: true,
             epochs: [1; 3],
             read: None,
@@ -95,13 +100,18 @@ impl Model for PowerCut {
     }
 
     fn actions(&self, world: &World, actions: &mut Vec<Action>) {
-        let now = at(world.now);
-        let is_late = world.now >= LATEST && world.guard.must_stop(at(world.now - LATEST));
+        if world.is_killed {
+            return;
+        }
+        let is_late = world.now >= LATEST && world.lease.is_expired(at(world.now - LATEST));
         if world.now < END && !(world.serves && is_late) {
             actions.push(Action::Pass);
         }
-        if world.guard.must_stop(now) == world.serves {
-            actions.push(if world.serves { Action::Stop } else { Action::Continue });
+        if world.lease.clone().advance(at(world.now), || true).is_some() {
+            actions.push(Action::Enforce);
+        }
+        if !world.serves && !world.has_lock && !world.has_read {
+            actions.push(Action::Restart);
         }
         if world.has_lock {
             // Nothing happens before.
@@ -122,7 +132,7 @@ impl Model for PowerCut {
                         actions.push(Action::OtherEnds);
                     }
                 }
-                Other::Waiting(since) if world.now - since >= steps(stopped_after()) => {
+                Other::Waiting(since) if world.now - since >= steps(expiry_wait()) => {
                     actions.push(Action::OtherRelies);
                 }
                 Other::Waiting(_) | Other::Active => {}
@@ -152,6 +162,12 @@ impl Model for PowerCut {
             Property::always("the old active has stopped", |_, world: &World| {
                 !(world.serves && world.other == Other::Active)
             }),
+            Property::always("only a superseded NameNode is killed", |_, world: &World| {
+                !world.is_killed || world.epochs.iter().filter(|epoch| **epoch > 1).count() > 1
+            }),
+            Property::sometimes("a superseded NameNode is killed", |_, world: &World| {
+                world.is_killed
+            }),
             Property::sometimes("the other takes over", |_, world: &World| {
                 world.other == Other::Active
             }),
@@ -174,15 +190,22 @@ impl World {
             Action::Pass => {
                 self.now += 1;
                 if self.has_lock {
-                    self.guard.hold_lock(at(self.now));
+                    self.lease.renew_by_lock(at(self.now));
                 }
             }
-            Action::Stop => self.serves = false,
-            Action::Continue => self.serves = true,
+            Action::Enforce => {
+                let action = self.lease.advance(at(self.now), || true);
+                self.serves = action == Some(LeaseAction::Resume);
+                self.is_killed = action == Some(LeaseAction::Kill);
+            }
+            Action::Restart => {
+                self.lease = Lease::of_suspended(vec![Some(1), Some(1), None]);
+                self.question = None;
+            }
             Action::LoseLock => self.has_lock = false,
             Action::TakeLockBack => {
                 self.has_lock = true;
-                self.guard.hold_lock(at(self.now));
+                self.lease.renew_by_lock(at(self.now));
             }
             Action::Read(without) => {
                 self.read = Some(self.epochs_without(without));
@@ -190,7 +213,7 @@ impl World {
             }
             Action::Learn => {
                 let read = self.read.take().unwrap();
-                self.guard.learn(read.to_vec(), self.has_lock);
+                self.lease.learn_epochs(read.to_vec(), self.has_lock);
             }
             Action::Ask => self.question = Some((self.now, None)),
             Action::Answer(without) => {
@@ -200,8 +223,7 @@ impl World {
             Action::Hear => {
                 let (asked, answers) = self.question.take().unwrap();
                 let answers = answers.unwrap().to_vec();
-                let verdict = self.guard.hear(at(asked), at(self.now), &answers);
-                assert!(verdict != GuardDecision::Superseded || self.epochs != [1; 3]);
+                self.lease.record_epochs(at(asked), at(self.now), &answers);
             }
             Action::OtherTakesLock => self.other = Other::Promised([false; 3]),
             Action::OtherAsks(node) => {

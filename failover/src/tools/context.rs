@@ -110,6 +110,22 @@ impl Context {
         format!("{user}@{}", uname.nodename().to_string_lossy())
     }
 
+    /// Reads `nn1` or `nameservice/nn1`. The NameNode need not be configured.
+    pub(super) fn namenode(
+        &self,
+        name: &str,
+    ) -> anyhow::Result<(&NameserviceSettings, NameNodeId)> {
+        let (nameservice, namenode) = match name.split_once('/') {
+            Some((nameservice, namenode)) => (Some(nameservice), namenode),
+            None if self.nameservices.len() > 1 => {
+                bail!("there are several nameservices; name the NameNode as NAMESERVICE/{name}")
+            }
+            None => (None, name),
+        };
+        let settings = self.nameservice(nameservice)?;
+        Ok((settings, NameNodeId::new(&settings.name, namenode)))
+    }
+
     /// Returns the nameservice of that name, or the only one if no name is given.
     pub(super) fn nameservice(&self, name: Option<&str>) -> anyhow::Result<&NameserviceSettings> {
         let names = || {

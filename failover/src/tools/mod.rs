@@ -1,6 +1,7 @@
 //! The tools in the daemon's binary: `status`, `history`, `check-fence`, `doctor`, `observe`, `pause`,
 //! `resume`, `confirm-fenced`. The last three store a request in ZooKeeper; the others change
-//! nothing. `bootstrap` prepares a NameNode for its first start.
+//! nothing. `failover` performs a planned failover, and `bootstrap` prepares a NameNode for its first
+//! start.
 //!
 //! Each has three parts: its data (values without I/O), the queries and the output. [`cluster`] has
 //! the data that several tools use.
@@ -9,6 +10,7 @@ mod bootstrap;
 pub mod check_fence;
 mod context;
 pub mod doctor;
+mod failover;
 pub mod history;
 pub mod observe;
 pub mod operator;
@@ -28,7 +30,7 @@ pub mod cluster {
     use hadoop_common::overview::Nameservice;
 
     use super::Context;
-    use crate::overview::Reader;
+    use crate::overview::{Conditions, Reader};
     use crate::settings::NameserviceSettings;
 
     #[cfg(test)]
@@ -49,12 +51,12 @@ pub mod cluster {
     pub(super) async fn read_view_and_overview(
         context: &Context,
         settings: &NameserviceSettings,
-    ) -> (NameserviceView, Nameservice) {
+    ) -> (NameserviceView, Nameservice, Conditions) {
         let mut own = NameserviceSettings::all(&context.conf).unwrap_or_default();
         own.retain(|one| one.name == settings.name);
         let mut picture = context.collector(own, Reader::Tool).collect_picture().await;
         let seen = picture.views.pop().zip(picture.overview.nameservices.pop());
-        seen.unwrap_or_else(|| {
+        let (view, overview) = seen.unwrap_or_else(|| {
             let view = NameserviceView {
                 name: settings.name.clone(),
                 namenodes: Vec::new(),
@@ -62,7 +64,8 @@ pub mod cluster {
                 members: Members::default(),
             };
             (view, Nameservice::default())
-        })
+        });
+        (view, overview, picture.conditions)
     }
 }
 
@@ -136,6 +139,7 @@ enum Tool {
     CheckFence(check_fence::Options),
     Doctor(doctor::Options),
     Observe(observe::Options),
+    Failover(failover::FailoverOptions),
     Pause(operator::PauseOptions),
     Resume(operator::ResumeOptions),
     ConfirmFenced(operator::ConfirmOptions),
@@ -143,12 +147,13 @@ enum Tool {
 }
 
 /// The names of the tools. As an argument, each makes the binary a tool instead of the daemon.
-const NAMES: [&str; 11] = [
+const NAMES: [&str; 12] = [
     "status",
     "history",
     "check-fence",
     "doctor",
     "observe",
+    "failover",
     "pause",
     "resume",
     "confirm-fenced",
@@ -239,6 +244,7 @@ fn run(tool: Tool, generic: Vec<String>) -> anyhow::Result<ToolExit> {
             Tool::Doctor(options) => doctor::run(&context, &options).await,
             Tool::Observe(options) => observe::run(&context, &options).await,
             Tool::Bootstrap(options) => bootstrap::run(&context, &options, &generic).await,
+            Tool::Failover(options) => failover::run(&context, &options).await,
             Tool::Pause(options) => operator::pause(&context, &options).await,
             Tool::Resume(options) => operator::resume(&context, &options).await,
             Tool::ConfirmFenced(options) => operator::confirm_fenced(&context, &options).await,

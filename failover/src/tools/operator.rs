@@ -124,12 +124,7 @@ pub(super) async fn confirm_fenced(
     context: &Context,
     options: &ConfirmOptions,
 ) -> anyhow::Result<ToolExit> {
-    let (nameservice, namenode) = match options.namenode.split_once('/') {
-        Some((nameservice, namenode)) => (Some(nameservice), namenode),
-        None => (None, options.namenode.as_str()),
-    };
-    let settings = context.nameservice(nameservice)?;
-    let namenode = NameNodeId::new(&settings.name, namenode);
+    let (settings, namenode) = context.namenode(&options.namenode)?;
     let view = read_view(context, settings).await;
     let breadcrumb = match check_target(&view, &namenode) {
         Ok(breadcrumb) => breadcrumb,

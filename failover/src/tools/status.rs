@@ -15,7 +15,7 @@ use tokio::time::sleep;
 
 use super::Context;
 use super::cluster::{ElectionView, Member, Members, NameNodeView, NameserviceView, NodeRecord};
-use crate::overview::{Picture, Reader};
+use crate::overview::{Condition, Conditions, Picture, Reader};
 use crate::settings::NameserviceSettings;
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
@@ -83,7 +83,9 @@ impl Options {
             write!(out, "{CLEAR_SCREEN}")?;
         }
         let (now_ms, style) = (time::now_ms(), OutputStyle::of_stdout());
-        let tables = picture.both().map(|(view, shown)| render(view, shown, now_ms, style));
+        let tables = picture
+            .both()
+            .map(|(view, shown)| render(view, shown, &picture.conditions, now_ms, style));
         let tables: Vec<_> = tables.collect();
         writeln!(out, "{}", tables.join("\n"))?;
         // The same sentences as on the overview page.
@@ -96,12 +98,14 @@ impl Options {
 fn render(
     view: &NameserviceView,
     overview: &Nameservice,
+    conditions: &Conditions,
     now_ms: u64,
     style: OutputStyle,
 ) -> String {
     let mut text = headline(overview, style);
     let rows = view.namenodes.iter().zip(&overview.namenodes);
-    let rows: Vec<_> = rows.map(|(namenode, shown)| namenode_row(view, namenode, shown)).collect();
+    let rows = rows.map(|(one, shown)| namenode_row(view, one, shown, conditions.get(&one.id)));
+    let rows: Vec<_> = rows.collect();
     let head = ["NAMENODE", "ADDRESS", "STATE", "HEALTH", "READY", "BEHIND", "CONTROLLER", "LOCK"];
     text += &table::render(2, head, &rows, style);
     if let Ok(election) = &view.election {
@@ -114,7 +118,7 @@ fn render(
     }
     let unguarded = overview.namenodes.iter().filter_map(|one| {
         let why = one.self_fencing_error.as_ref()?;
-        Some(format!("{} is not stopped if its host is cut off: {why}", one.id))
+        Some(format!("self-fencing is off for {}: {why}", one.id))
     });
     let errors = errors(view).into_iter().chain(unguarded);
     text.extend(errors.map(|error| line(format_args!("  {error}"))));
@@ -151,7 +155,12 @@ fn errors(view: &NameserviceView) -> Vec<String> {
     errors
 }
 
-fn namenode_row(view: &NameserviceView, namenode: &NameNodeView, overview: &NameNode) -> [Cell; 8] {
+fn namenode_row(
+    view: &NameserviceView,
+    namenode: &NameNodeView,
+    overview: &NameNode,
+    condition: Option<&Condition>,
+) -> [Cell; 8] {
     let holder = view.election.as_ref().ok().and_then(ElectionView::holder);
     let holds = holder.is_some_and(|holder| holder.id == namenode.id);
     let state = match &namenode.status {
@@ -163,11 +172,21 @@ fn namenode_row(view: &NameserviceView, namenode: &NameNodeView, overview: &Name
         true => Cell::state(good, Tone::Good),
         false => Cell::state(bad, Tone::Bad),
     };
+    let (state, health) = match condition {
+        Some(Condition::Suspended(_)) => (Cell::state("SUSPENDED", Tone::Bad), "-".into()),
+        Some(Condition::BecomingActive { .. }) => {
+            (Cell::state("becoming active", Tone::Warning), "-".into())
+        }
+        None => (
+            Cell::state(namenode.state_word(), state),
+            either(namenode.health.is_ok(), "healthy", "UNHEALTHY"),
+        ),
+    };
     [
         namenode.id.namenode.as_str().into(),
         namenode.address.to_string().into(),
-        Cell::state(namenode.state_word(), state),
-        either(namenode.health.is_ok(), "healthy", "UNHEALTHY"),
+        state,
+        health,
         Cell::state(shown(namenode.ready_word()), (!is_ready).then_some(Tone::Warning)),
         shown(overview.lag_txns).into(),
         either(namenode.controller.is_ok(), "listens", "UNREACHABLE"),
@@ -333,7 +352,7 @@ mod tests {
             namenodes,
             ..Nameservice::default()
         };
-        render(view, &overview, NOW_MS, OutputStyle::default())
+        render(view, &overview, &Conditions::new(), NOW_MS, OutputStyle::default())
     }
 
     #[test]
@@ -377,7 +396,7 @@ nsd1907: No NameNode is active; see below
             let verdict = Some(Verdict { level, ..Verdict::default() });
             let nameservice = Nameservice { verdict, ..Nameservice::default() };
             let overview = Overview { nameservices: vec![nameservice], ..Overview::default() };
-            exit(&Picture { overview, views: vec![healthy()] })
+            exit(&Picture { conditions: Conditions::new(), overview, views: vec![healthy()] })
         };
         assert_eq!(status(Some(Level::Ok)), ToolExit::Clean);
         assert_eq!(status(None), ToolExit::Clean, "Java's controllers test nothing");

@@ -75,15 +75,15 @@ async fn a_slow_namenode_is_asked_to_stand_by_and_not_forced() {
     assert!(!mark.exists());
 }
 
-/// The graceful step would cost its limit once more.
+/// Its GC pause may end during the graceful step, and Hadoop's ZKFC would then not kill it.
 #[tokio::test]
-async fn a_namenode_that_was_silent_before_the_failover_is_not_asked_again() {
+async fn a_silent_namenode_on_a_running_host_gets_the_whole_graceful_step() {
     let world = World::with_active_nn2().await.set("dfs.ha.fencing.methods.ns1.nn2", "shell(true)");
     let _old = world.run_until("nn2", "ACTIVE").await;
     let node = world.run("nn1").await;
     world.nn2.set_mood(Mood::Hung);
     let fencing = node.failover().await.fencing.unwrap();
-    assert!(fencing.contains("has not answered for"), "{fencing}");
+    assert!(fencing.contains("no answer within 1s"), "{fencing}");
 }
 
 #[tokio::test]

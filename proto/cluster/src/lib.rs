@@ -1,6 +1,8 @@
 //! Clients that read the state of a cluster: its JournalNodes and the web pages of all
-//! daemons, Java's and ours. They change nothing.
+//! daemons, Java's and ours. The public clients change nothing.
 
+#[doc(hidden)]
+pub mod internal;
 pub mod journal;
 pub mod namenode;
 pub mod web;

@@ -5,6 +5,8 @@ pub mod command_line;
 mod compat;
 pub mod conf;
 pub mod host;
+#[doc(hidden)]
+pub mod internal;
 pub mod journal_nodes;
 pub mod keystore;
 pub mod logging;

@@ -1,15 +1,17 @@
 mod login;
 
+use std::io::ErrorKind;
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use hadoop_common::conf::HostPort;
+use hadoop_common::mutant;
 use hadoop_ipc::net;
 use login::PeerLogin;
 use tokio::time::{sleep, sleep_until, timeout};
 
-use crate::evidence::HostWatch;
+use crate::evidence::{HostWatch, is_host_silent};
 use crate::fence::{Fencer, keeps_logins};
 use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus, rpc_target};
 use crate::settings::{ControllerSettings, NameNodeSettings};
@@ -24,6 +26,9 @@ const SHORTEST_PERIOD: Duration = Duration::from_millis(50);
 /// The time between two lookups of a name. Fencing relies on its address, also when name servers do
 /// not answer.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The time in which a running host accepts or refuses a connection.
+const HOST_PROBE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The port of sshd. An answer there shows that the host is up, even if no method uses it.
 const SSH_PORT: u16 = 22;
@@ -84,7 +89,11 @@ impl Peer {
         locked(&self.active_at).map(|at| at.elapsed())
     }
 
-    /// Returns its state at the configured address. A silence that is known is not waited for again.
+    /// Returns its state at the configured address.
+    ///
+    /// If it has been silent for `limit` already and its whole host is silent too, this fails at once
+    /// with [`FaultKind::ConnectTimedOut`]. On a running host it gets the full time, as with Hadoop's
+    /// ZKFC: a GC pause may be about to end, or its controller may be about to resume it.
     pub(super) async fn state(
         &self,
         client: &NameNode,
@@ -93,12 +102,44 @@ impl Peer {
         tokio::select! {
             biased;
             answer = self.ask_for_state(client, limit) => answer,
-            silence = self.silent_for(limit) => Err(namenode::Fault {
+            silence = self.host_silent_for(limit) => Err(namenode::Fault {
                 target: client.address().to_string(),
-                kind: FaultKind::TimedOut,
+                kind: FaultKind::ConnectTimedOut,
                 message: format!("it has not answered for {:.1} s", silence.as_secs_f32()),
             }),
         }
+    }
+
+    /// Waits until the NameNode has been silent for that long, and its host does not respond either.
+    async fn host_silent_for(&self, limit: Duration) -> Duration {
+        let ports = [self.namenode.service_address.clone(), self.namenode.zkfc_address()];
+        let ports: Vec<_> = ports.into_iter().filter(|address| address.port != 0).collect();
+        loop {
+            let silence = self.silent_for(limit).await;
+            if is_host_silent(&ports, HOST_PROBE_TIMEOUT).await
+                || mutant::is("skip-the-graceful-step-on-a-running-host")
+            {
+                return silence;
+            }
+            sleep(HOST_PROBE_TIMEOUT * 4).await;
+        }
+    }
+
+    /// Connects to its controller, at the given port or else at the configured one.
+    pub(super) async fn controller_state(&self, port: Option<u16>, limit: Duration) -> PortState {
+        let configured = self.namenode.zkfc_address();
+        PortState::of(&HostPort { port: port.unwrap_or(configured.port), ..configured }, limit)
+            .await
+    }
+
+    /// Whether its host refuses connections to the controller, but not to the NameNode. If both are
+    /// refused, either nothing runs there, or a firewall rejects all connections.
+    pub(super) async fn has_dead_controller(&self, port: Option<u16>) -> bool {
+        let (controller, namenode) = tokio::join!(
+            self.controller_state(port, HOST_PROBE_TIMEOUT),
+            PortState::of(&self.namenode.service_address, HOST_PROBE_TIMEOUT)
+        );
+        controller == PortState::Refused && namenode != PortState::Refused
     }
 
     /// Asks for its state as patiently as Java asks the old active to stand by: connects are repeated,
@@ -217,6 +258,30 @@ impl Peer {
     /// Ends that: it is fenced, or has stepped down.
     pub(super) fn stop_watching_host(&self) {
         *locked(&self.host) = None;
+    }
+}
+
+/// The result of connecting to a port.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum PortState {
+    Open,
+    Refused,
+    Silent,
+    /// The port or the address is not known.
+    Unknown,
+}
+
+impl PortState {
+    pub(super) async fn of(address: &HostPort, limit: Duration) -> Self {
+        if address.port == 0 {
+            return Self::Unknown;
+        }
+        match net::connect_within(limit, &address.host, address.port).await {
+            Ok(_) => Self::Open,
+            Err(error) if error.kind() == ErrorKind::ConnectionRefused => Self::Refused,
+            Err(error) if error.kind() == ErrorKind::NotFound => Self::Unknown,
+            Err(_) => Self::Silent,
+        }
     }
 }
 

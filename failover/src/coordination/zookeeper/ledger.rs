@@ -6,11 +6,12 @@ use serde::Serialize;
 use tokio::time::sleep;
 use tracing::warn;
 
-use super::{Znode, Znodes};
+use super::lease_store::LeaseStore;
+use super::{CreateMode, Znode, Znodes};
 use crate::coordination::LockError;
 use crate::coordination::ledger::{
     Confirmation, FailoverRecord, History, Ledger, LedgerError, NameNodeFailure, OperatorRequests,
-    Pause, SelfFencing,
+    Pause,
 };
 use crate::types::ActiveNode;
 
@@ -24,10 +25,9 @@ const WRITE_TRIES: u32 = 5;
 #[derive(Clone, Debug)]
 pub struct ZooKeeperLedger {
     znodes: Znodes,
-    base: String,
     history_path: String,
     failed_path: String,
-    self_fencing_path: String,
+    leases: LeaseStore,
     paused_path: String,
     confirmed_path: String,
 }
@@ -39,11 +39,10 @@ impl ZooKeeperLedger {
         Self {
             history_path: format!("{base}/history"),
             failed_path: format!("{base}/failed"),
-            self_fencing_path: format!("{base}/self-fencing"),
+            leases: LeaseStore::new(znodes.clone()),
             paused_path: format!("{base}/paused"),
             confirmed_path: format!("{base}/confirmed-fenced"),
             znodes,
-            base,
         }
     }
 
@@ -118,16 +117,8 @@ impl ZooKeeperLedger {
         }
     }
 
-    /// Creates a znode, and its parent if that does not exist.
     async fn create(&self, path: &str, data: Bytes) -> Result<(), LockError> {
-        match self.znodes.create(path, data.clone()).await {
-            Err(LockError::NoNode) => {}
-            created => return created,
-        }
-        match self.znodes.create(&self.base, Bytes::new()).await {
-            Ok(()) | Err(LockError::NodeExists) => self.znodes.create(path, data).await,
-            Err(error) => Err(error),
-        }
+        self.znodes.create_in_ledger(path, &data, CreateMode::Persistent).await
     }
 
     async fn check_formatted(&self) -> Result<(), LedgerError> {
@@ -213,47 +204,6 @@ impl ZooKeeperLedger {
     async fn watch(&self, path: &str) -> Result<impl Future + use<>, LedgerError> {
         self.znodes.watch(path).await.map_err(|error| LedgerError::znode("watch", path, error))
     }
-
-    async fn write_self_fencing(&self, own: ActiveNode) -> Result<(), LedgerError> {
-        let breadcrumb = self.read(&self.znodes.paths().breadcrumb).await?;
-        let is_own = |found: &Znode| {
-            ActiveNode::decode(&found.data)
-                .is_ok_and(|node| node.id == own.id && node.hostname == own.hostname)
-        };
-        let breadcrumb = breadcrumb.filter(is_own).ok_or(LedgerError::BreadcrumbChanged)?;
-        let promise = SelfFencing {
-            namenode: own.id,
-            hostname: own.hostname,
-            breadcrumb_mzxid: breadcrumb.mzxid,
-            is_relied_on: false,
-        };
-        self.put(&self.self_fencing_path, &promise).await
-    }
-
-    async fn rely(&self, old: ActiveNode) -> Result<bool, LedgerError> {
-        let path = &self.self_fencing_path;
-        let Some(znode) = self.read(path).await? else { return Ok(false) };
-        let promise = serde_json::from_slice::<SelfFencing>(&znode.data).ok();
-        let Some(mut promise) = promise.filter(|promise| promise.is_of(&old)) else {
-            return Ok(false);
-        };
-        let breadcrumb = self.read(&self.znodes.paths().breadcrumb).await?;
-        if breadcrumb.is_none_or(|found| found.mzxid != promise.breadcrumb_mzxid) {
-            return Ok(false);
-        }
-        if promise.is_relied_on {
-            return Ok(true);
-        }
-        // Both times are ZooKeeper's.
-        let Some(lock) = self.read(&self.znodes.paths().lock).await? else { return Ok(false) };
-        let age = Duration::from_millis(lock.mtime_ms.saturating_sub(znode.mtime_ms));
-        if age > SelfFencing::LASTS + self.znodes.session_timeout() * 2 {
-            return Ok(false);
-        }
-        promise.is_relied_on = true;
-        self.put(path, &promise).await?;
-        Ok(true)
-    }
 }
 
 /// Returns the confirmation in a znode. An unreadable one does not count.
@@ -320,24 +270,22 @@ impl Ledger for ZooKeeperLedger {
     }
 
     fn promise_self_fencing(&self, own: &ActiveNode) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(self.write_self_fencing(own.clone()))
+        let own = own.clone();
+        Box::pin(async move { self.leases.offer(&own, None).await })
     }
 
     fn withdraw_self_fencing(&self) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(async { self.remove(&self.self_fencing_path).await.map(drop) })
+        Box::pin(self.leases.delete())
     }
 
     fn is_self_fencing(&self, node: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
         let node = node.clone();
-        Box::pin(async move {
-            let found = self.read(&self.self_fencing_path).await?;
-            let promise = found.and_then(|found| serde_json::from_slice(&found.data).ok());
-            Ok(promise.is_some_and(|promise: SelfFencing| promise.is_of(&node)))
-        })
+        Box::pin(async move { Ok(self.leases.record_of(&node).await?.is_some()) })
     }
 
     fn rely_on_self_fencing(&self, old: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
-        Box::pin(self.rely(old.clone()))
+        let old = old.clone();
+        Box::pin(async move { self.leases.rely(&old, Duration::ZERO).await })
     }
 
     fn changed(

@@ -6,6 +6,7 @@
 
 mod administration;
 mod client;
+pub(crate) mod lease_store;
 pub(crate) mod ledger;
 mod sasl;
 mod session;

@@ -10,6 +10,7 @@ use tracing::debug;
 use super::client::Change;
 use super::{Client, CreateMode, ElectionPaths, Ensemble, Operation, Znodes};
 use crate::coordination::ledger::Ledger;
+use crate::coordination::zookeeper::lease_store::LeaseStore;
 use crate::coordination::zookeeper::ledger::ZooKeeperLedger;
 use crate::coordination::{
     AclEntry, Breadcrumb, LockError, LockOwner, LockSession, SessionEvent, SessionId,
@@ -205,6 +206,10 @@ impl LockSession for ZooKeeperSession {
 
     fn ledger(&self) -> Arc<dyn Ledger> {
         Arc::new(ZooKeeperLedger::new(self.znodes()))
+    }
+
+    fn lease_store(&self) -> Option<LeaseStore> {
+        Some(LeaseStore::new(self.znodes()))
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {

@@ -52,6 +52,25 @@ impl Znodes {
         self.client.create(path, &data, &self.acl, CreateMode::Persistent).await
     }
 
+    /// Creates a child of the ledger's znode, and that znode too if it does not exist.
+    pub(super) async fn create_in_ledger(
+        &self,
+        path: &str,
+        data: &[u8],
+        mode: CreateMode,
+    ) -> Result<(), LockError> {
+        match self.client.create(path, data, &self.acl, mode).await {
+            Err(LockError::NoNode) => {}
+            created => return created,
+        }
+        match self.create(&self.paths.ledger(), Bytes::new()).await {
+            Ok(()) | Err(LockError::NodeExists) => {
+                self.client.create(path, data, &self.acl, mode).await
+            }
+            Err(error) => Err(error),
+        }
+    }
+
     /// Replaces the data of a znode, or of that version of it.
     pub async fn write(
         &self,

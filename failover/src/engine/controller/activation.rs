@@ -1,8 +1,10 @@
+use hadoop_common::mutant;
+
 use super::health::transition_result;
 use super::{Controller, Task};
 use crate::engine::{
     Answer, BackOff, Breadcrumb, Call, CallId, Command, ElectorState, FenceOutcome, LockError,
-    Reason, SessionSeq, Time, Timer,
+    Note, Reason, SessionSeq, Time, Timer,
 };
 use crate::types::{ActiveNode, ServiceState};
 
@@ -19,6 +21,8 @@ pub(super) struct Activation {
     cleared: bool,
     /// Whether the breadcrumb names this node.
     written: bool,
+    /// Whether the breadcrumb named this node already, so that no other node was active in between.
+    was_last_active: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -44,6 +48,10 @@ impl Activation {
         matches!(self.stage, Stage::Promoting(_))
     }
 
+    pub(super) fn is_reclaiming(&self) -> bool {
+        self.is_promoting() && self.was_last_active
+    }
+
     pub(super) fn fences(self, call: CallId, node: ActiveNode, breadcrumb: Breadcrumb) -> Self {
         Self { stage: Stage::Fencing(call, node, breadcrumb), ..self }
     }
@@ -63,6 +71,11 @@ impl Controller {
         matches!(&self.work.task, Some(Task::Activate(activation)) if !activation.is_promoting())
     }
 
+    /// Whether `transitionToActive` is in progress.
+    pub(super) fn is_promoting(&self) -> bool {
+        matches!(&self.work.task, Some(Task::Activate(activation)) if activation.is_promoting())
+    }
+
     /// Starts an activation (Java's ACTIVATE). Call it only while no task has exclusive use of the
     /// elector.
     pub(super) fn activate(&mut self) {
@@ -75,6 +88,7 @@ impl Controller {
             stage: Stage::Reading(call),
             cleared: false,
             written: false,
+            was_last_active: false,
         }));
     }
 
@@ -103,6 +117,10 @@ impl Controller {
         result: &Result<Option<Breadcrumb>, LockError>,
     ) {
         match result {
+            Ok(breadcrumb) if self.namenode.is_suspended && !self.names_this_node(breadcrumb) => {
+                self.out.note(Note::SuspendedAndPossiblyStale);
+                self.give_up("the NameNode is suspended".to_owned(), BackOff::FIRST);
+            }
             Ok(None) => self.no_breadcrumb(activation),
             Ok(Some(breadcrumb)) => self.fence_previous_active(activation, breadcrumb.clone()),
             Err(LockError::ConnectionLoss) if activation.retries < self.settings.lock_retries => {
@@ -164,6 +182,7 @@ impl Controller {
             return self.fail(format!("about to break an invariant: {broken}"));
         }
         self.out.explain(Reason::Activating);
+        self.namenode.has_stepped_down = false;
         let call = self.out.call(Call::TransitionToActive);
         activation.stage = Stage::Promoting(call);
         self.work.task = Some(Task::Activate(activation));
@@ -188,6 +207,7 @@ impl Controller {
     }
 
     fn promoted(&mut self, activation: &Activation, result: Result<(), String>) {
+        self.namenode.responsive_from = self.out.now;
         match result {
             Ok(()) if self.holds_lease(activation) => self.activated(activation),
             Ok(()) => {
@@ -198,16 +218,36 @@ impl Controller {
                 self.monitor();
             }
             Err(why) => {
-                self.out.explain(Reason::ActivationFailed(why.clone()));
                 // Before the call to the NameNode, which may hang: other nodes must not wait for
                 // it. It may also have become active after all.
-                if self.elector.open_no() == Some(activation.session) {
-                    self.give_up(why, BackOff::FIRST);
-                } else {
-                    self.attempt_ended(Err(why));
-                }
+                self.promotion_failed(activation, why);
                 self.demote();
             }
+        }
+    }
+
+    /// Releases the lock, and does not demote the NameNode: the call would wait for the end of the
+    /// transition and then undo it. The breadcrumb names this node, so the next holder fences it.
+    pub(super) fn promotion_timed_out(&mut self, call: CallId, why: String) {
+        let is_awaited =
+            |task: &mut Task| matches!(task, Task::Activate(one) if one.waits_for(call));
+        let Some(Task::Activate(activation)) = self.work.task.take_if(is_awaited) else {
+            return self.out.explain(Reason::StaleAnswer(call));
+        };
+        // If another node takes the lock, this controller must demote its NameNode again.
+        self.elector.state = ElectorState::Neutral;
+        self.promotion_failed(&activation, why);
+        if mutant::is("demote-after-a-timeout") {
+            self.demote();
+        }
+    }
+
+    fn promotion_failed(&mut self, activation: &Activation, why: String) {
+        self.out.explain(Reason::ActivationFailed(why.clone()));
+        if self.elector.open_no() == Some(activation.session) {
+            self.give_up(why, BackOff::FIRST);
+        } else {
+            self.attempt_ended(Err(why));
         }
     }
 
@@ -318,7 +358,13 @@ impl Controller {
         node.id == own.id && node.hostname == own.hostname
     }
 
-    fn is_own(&mut self, activation: Activation, breadcrumb: &Breadcrumb) {
+    fn names_this_node(&self, breadcrumb: &Option<Breadcrumb>) -> bool {
+        let node = breadcrumb.as_ref().and_then(|found| ActiveNode::decode(&found.data).ok());
+        node.is_some_and(|node| self.is_this_node(&node))
+    }
+
+    fn is_own(&mut self, mut activation: Activation, breadcrumb: &Breadcrumb) {
+        activation.was_last_active = true;
         self.out.explain(Reason::OwnBreadcrumb { differs: breadcrumb.data != self.data });
         self.fencing.succeeded();
         self.write_breadcrumb(activation, Some(breadcrumb.version));

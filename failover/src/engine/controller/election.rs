@@ -2,6 +2,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::outage::Outage;
+use super::survey::TakeoverChecks;
 use super::{Controller, Task};
 use crate::engine::{
     BackOff, Call, CallId, Command, ElectorState, LockError, Reason, SessionEvent, SessionId,
@@ -35,6 +36,7 @@ pub(super) struct Elector {
     /// The times at which this node became active, as far as the flap guard needs them.
     pub(super) activations: VecDeque<Time>,
     pub(super) outage: Outage,
+    pub(super) checks: TakeoverChecks,
 }
 
 /// A session that is open or being opened.
@@ -75,6 +77,7 @@ impl Elector {
             delay_until: None,
             activations: VecDeque::new(),
             outage: Outage::default(),
+            checks: TakeoverChecks::default(),
         }
     }
 
@@ -172,7 +175,7 @@ impl Controller {
             false => self.settings.flap_guard.wait(recent),
         };
         if wait.is_zero() || self.graceful.is_some() {
-            return self.create_lock();
+            return self.request_lock();
         }
         self.out.explain(Reason::Flapping { recent, wait });
         self.out.set_timer(Timer::FlapGuard, self.out.now.after(wait));
@@ -203,6 +206,7 @@ impl Controller {
 
     pub(super) fn lock_created(&mut self, result: Result<(), LockError>) {
         self.elector.create = None;
+        self.elector.checks = TakeoverChecks::default();
         match result {
             Ok(()) => {
                 self.elector.lock_retry.reset();
@@ -282,6 +286,7 @@ impl Controller {
             return;
         }
         self.out.explain(Reason::LockOurs);
+        self.elector.checks = TakeoverChecks::default();
         if self.lifecycle.paused && self.namenode.service_state == ServiceState::Active {
             // It was promoted before; a later change by an operator must be kept.
             self.elector.state = ElectorState::Active;
@@ -295,6 +300,7 @@ impl Controller {
         self.elector.activations.clear();
         self.elector.parent_retry.reset();
         self.elector.outage.waits_until = None;
+        self.elector.checks = TakeoverChecks::default();
         if self.elector.state != ElectorState::Standby {
             self.out.explain(Reason::LockElsewhere);
             self.become_standby();
@@ -326,6 +332,7 @@ impl Controller {
         self.elector.create = None;
         self.elector.stat = None;
         self.elector.outage.question = None;
+        self.elector.checks = TakeoverChecks::default();
         self.failover_reads_again();
         if let Some(session) = self.elector.session.take() {
             self.out.emit(Command::CloseSession(session.no));

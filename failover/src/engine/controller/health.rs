@@ -70,6 +70,7 @@ impl Controller {
     /// before it fences or asks for an epoch: its NameNode would refuse to become active.
     pub(super) fn take_report(&mut self, reported: ServiceState) {
         self.namenode.reported = Some(reported);
+        self.note_confirmed_state(reported);
         if reported == ServiceState::Observer && self.is_before_promotion() {
             self.stop_activation();
             return self.become_observer();
@@ -130,7 +131,14 @@ impl Controller {
     }
 
     /// Transitions the local NameNode to standby; no other transition is sent meanwhile.
+    ///
+    /// A suspended NameNode would execute the call whenever it is resumed, however outdated the call is
+    /// by then. So the owner of the lock is checked again after the suspension instead.
     pub(super) fn demote(&mut self) {
+        if self.namenode.is_suspended {
+            self.elector.state = ElectorState::Neutral;
+            return;
+        }
         self.out.explain(Reason::Demoting);
         let call = self.out.call(Call::TransitionToStandby);
         self.work.task = Some(Task::Demote(call));
@@ -144,6 +152,9 @@ impl Controller {
     }
 
     pub(super) fn report_demotion(&mut self, result: &Result<(), String>) {
+        if result.is_ok() {
+            self.note_confirmed_state(ServiceState::Standby);
+        }
         self.out.explain(match result {
             Ok(()) => Reason::Demoted,
             Err(why) => Reason::NotDemoted(why.clone()),

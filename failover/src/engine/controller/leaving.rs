@@ -34,7 +34,7 @@ impl Controller {
         }
         self.out.explain(Reason::CedeAsked { caller, period_ms });
         if period_ms > 0 {
-            return self.hand_over(AfterRelease::Cede { request, period_ms });
+            return self.request_step_down(AfterRelease::Cede { request, period_ms });
         }
         self.elector.delay_until = None;
         self.recheck();
@@ -51,8 +51,8 @@ impl Controller {
 
     pub(super) fn continue_hand_over(&mut self, answer: &Answer, after: AfterRelease) {
         let result = transition_result(answer);
-        self.report_demotion(&result);
         self.namenode.service_state = ServiceState::Standby;
+        self.report_demotion(&result);
         let why = match after {
             AfterRelease::Cede { .. } => LeaveReason::Ceding,
             AfterRelease::Stop => LeaveReason::Stopping,
@@ -144,7 +144,11 @@ impl Controller {
     pub(super) fn end_stop(&mut self) {
         match self.lifecycle.stopping {
             Some(Stop::Detach) => self.detach(),
-            _ if self.elector.state == ElectorState::Active => self.hand_over(AfterRelease::Stop),
+            // The lock must outlive this process, so that the next one can resume the NameNode.
+            _ if self.namenode.is_suspended => self.detach(),
+            _ if self.elector.state == ElectorState::Active => {
+                self.request_step_down(AfterRelease::Stop);
+            }
             _ => {
                 self.quit(LeaveReason::Stopping);
                 self.exit();
@@ -156,14 +160,17 @@ impl Controller {
     /// next winner fences this node.
     pub(super) fn stop_timed_out(&mut self) {
         self.out.explain(Reason::StopTimedOut);
-        if self.lifecycle.stopping == Some(Stop::Detach) {
+        // A free lock would get the NameNode fenced in the middle of its work.
+        let is_busy = matches!(self.work.task, Some(Task::CheckStepDown(..)))
+            || self.has_surveys && self.is_promoting();
+        if self.lifecycle.stopping == Some(Stop::Detach) || is_busy {
             return self.detach();
         }
         self.reset();
         self.exit();
     }
 
-    fn detach(&mut self) {
+    pub(super) fn detach(&mut self) {
         if let Some(session) = self.elector.session.take() {
             self.out.explain(Reason::Detached);
             self.out.emit(Command::DetachSession(session.no));

@@ -6,6 +6,8 @@ mod graceful;
 mod health;
 mod leaving;
 mod outage;
+mod survey;
+mod suspension;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;
@@ -18,8 +20,8 @@ use fencing::Fencing;
 use graceful::Graceful;
 
 use super::{
-    Answer, Call, CallId, Command, Event, Reason, Refusal, RequestId, SessionEvent, SessionSeq,
-    Settings, Status, Step, Stop, Time, Timer,
+    Answer, Call, CallId, Command, EngineInput, EngineOutput, Event, Note, Reason, Refusal,
+    RequestId, SessionEvent, SessionSeq, Settings, Status, Step, Stop, SurveyPurpose, Time, Timer,
 };
 use crate::types::{Health, ServiceState};
 
@@ -41,6 +43,8 @@ pub struct Controller {
     namenode: NameNodeState,
     graceful: Option<Graceful>,
     lifecycle: Lifecycle,
+    /// Whether the event loop answers surveys. Callers of [`Controller::step`] cannot.
+    has_surveys: bool,
 }
 
 /// The state of this node's NameNode.
@@ -55,6 +59,12 @@ struct NameNodeState {
     mismatched: bool,
     /// Whether it has left the election because they differed.
     quit_on_bad_state: bool,
+    /// Whether it has confirmed that it is standby or observer, and was not promoted since.
+    has_stepped_down: bool,
+    /// Whether self-fencing has suspended it.
+    is_suspended: bool,
+    /// The end of its last suspension or promotion. A health check that began earlier proves nothing.
+    responsive_from: Time,
 }
 
 /// The controller's part in the election: joined, paused or stopping.
@@ -81,24 +91,49 @@ impl Controller {
                 reported: None,
                 mismatched: false,
                 quit_on_bad_state: false,
+                has_stepped_down: false,
+                is_suspended: false,
+                responsive_from: Time::default(),
             },
             graceful: None,
             lifecycle: Lifecycle::default(),
+            has_surveys: false,
         }
+    }
+
+    /// Makes the engine survey the cluster before a takeover and before a step-down.
+    pub(crate) fn with_surveys(self) -> Self {
+        Self { has_surveys: true, ..self }
     }
 
     /// Handles an event at the time `now` and returns the resulting commands.
     pub fn step(&mut self, now: Time, event: Event) -> Step {
+        self.handle(now, EngineInput::Event(event)).step
+    }
+
+    /// Handles an input at the time `now`.
+    pub(crate) fn handle(&mut self, now: Time, input: EngineInput) -> EngineOutput {
         if self.lifecycle.exited {
-            return Step::default();
+            return EngineOutput::default();
         }
         self.out.now = self.out.now.max(now);
         self.notice_stall();
         self.out.last_step = Some(self.out.now);
+        match input {
+            EngineInput::Event(event) => self.receive(event),
+            EngineInput::Suspended => self.suspension_began(),
+            EngineInput::SuspensionEnded => self.suspension_ended(),
+            EngineInput::HealthCheckTimedOut { since } => self.health_check_timed_out(since),
+            EngineInput::PromotionTimedOut(call, why) => self.promotion_timed_out(call, why),
+            EngineInput::Surveyed(call, survey) => self.surveyed(call, survey),
+        }
+        self.run_deferred();
+        mem::take(&mut self.out.output)
+    }
+
+    fn receive(&mut self, event: Event) {
         self.dump_threads_if_unhealthy(&event);
         self.take(event);
-        self.run_deferred();
-        mem::take(&mut self.out.step)
     }
 
     /// Returns its state.
@@ -237,7 +272,7 @@ impl Controller {
 struct Outbox {
     now: Time,
     last_step: Option<Time>,
-    step: Step,
+    output: EngineOutput,
     timers: BTreeMap<Timer, Time>,
     last_call: u64,
     last_session: u64,
@@ -245,17 +280,28 @@ struct Outbox {
 
 impl Outbox {
     fn explain(&mut self, reason: Reason) {
-        self.step.reasons.push(reason);
+        self.output.step.reasons.push(reason);
+    }
+
+    fn note(&mut self, note: Note) {
+        self.output.notes.push(note);
     }
 
     fn emit(&mut self, command: Command) {
-        self.step.commands.push(command);
+        self.output.step.commands.push(command);
     }
 
     fn call(&mut self, call: Call) -> CallId {
         self.last_call += 1;
         let no = CallId(self.last_call);
         self.emit(Command::Call(no, call));
+        no
+    }
+
+    fn survey(&mut self, purpose: SurveyPurpose) -> CallId {
+        self.last_call += 1;
+        let no = CallId(self.last_call);
+        self.output.surveys.push((no, purpose));
         no
     }
 
@@ -328,6 +374,8 @@ enum Task {
     Activate(Activation),
     /// Transition the local NameNode to standby, and nothing else.
     Demote(CallId),
+    /// Check that the active local NameNode can step down without harm.
+    CheckStepDown(CallId, AfterRelease),
     /// Transition the local NameNode to standby before releasing the lock.
     HandOver(CallId, AfterRelease),
     /// Read the breadcrumb before it is deleted.

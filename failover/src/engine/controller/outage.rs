@@ -39,14 +39,17 @@ impl Controller {
     /// Whether the NameNode was active all the time, and only needs its lock again. That is no reason
     /// to let others go first, however often ZooKeeper fails.
     pub(super) fn takes_lock_back(&self) -> bool {
-        self.namenode.service_state == ServiceState::Active && self.is_after_outage()
+        self.is_still_active() && self.is_after_outage()
+    }
+
+    fn is_still_active(&self) -> bool {
+        self.namenode.service_state == ServiceState::Active || self.namenode.is_suspended
     }
 
     /// Whether a free lock is left to another controller. Asks for an active NameNode first.
     pub(super) fn leaves_lock_to_active(&mut self) -> bool {
         let Some(timeout) = self.elector.open().map(|open| open.timeout) else { return false };
-        let is_active = self.namenode.service_state == ServiceState::Active;
-        if !self.is_after_outage() || is_active || self.graceful.is_some() {
+        if !self.is_after_outage() || self.is_still_active() || self.graceful.is_some() {
             return false;
         }
         let (now, outage) = (self.out.now, &mut self.elector.outage);
@@ -70,7 +73,7 @@ impl Controller {
             }
             None => {
                 self.elector.outage = Outage::default();
-                self.create_lock();
+                self.request_lock();
             }
         }
     }
@@ -80,7 +83,7 @@ impl Controller {
         match self.elector.outage.waits_until {
             // It may have an owner by now.
             Some(_) => self.monitor(),
-            None => self.create_lock(),
+            None => self.request_lock(),
         }
     }
 }

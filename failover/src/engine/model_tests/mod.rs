@@ -14,6 +14,7 @@
 //! `cargo test` runs the checks that take a second or two, mostly one fault per run,
 //! `scripts/test all` also `larger`, and `make model` all of them.
 
+mod unresponsive;
 mod world;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -22,7 +23,7 @@ use std::time::Duration;
 use stateright::{Checker, Model, Property};
 use world::{Action, Faults, World};
 
-use super::{CallId, Controller, Event, Mutant, SessionSeq, Settings, Time, Timer};
+use super::{CallId, Controller, EngineInput, Event, Mutant, SessionSeq, Settings, Time, Timer};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 struct Election {
@@ -56,6 +57,10 @@ impl Model for Election {
                 !w.deleted_wrongly
             }),
             Property::always("the lock names its holder", |_, w: &World| w.lock_is_whole()),
+            Property::always("no running NameNode counts as hung", |_, w: &World| {
+                !w.misjudges_health()
+            }),
+            Property::always("no NameNode is harmed needlessly", |_, w: &World| !w.has_done_harm),
             Property::always("no controller exits", |_, w: &World| !w.exited),
             Property::always("a node that is left alone becomes active", |_, w: &World| {
                 !w.is_quiet() || w.is_served() || w.waits_for_an_operator()
@@ -86,6 +91,9 @@ const NONE: Faults = Faults {
     cedes: 0,
     wipes: 0,
     formats: 0,
+    slow_transitions: 0,
+    suspensions: 0,
+    journal_outages: 0,
 };
 
 #[test]
@@ -119,6 +127,21 @@ fn invariants_hold_when_an_operator_formats_zookeeper_under_running_controllers(
     check("format", Faults { formats: 1, ..NONE });
 }
 
+#[test]
+fn a_slow_transition_ends_with_an_active_namenode() {
+    check("slow transition", Faults { slow_transitions: 1, ..NONE });
+}
+
+#[test]
+fn a_suspended_namenode_is_left_alone_until_another_takes_over() {
+    check("suspension", Faults { suspensions: 1, ..NONE });
+}
+
+#[test]
+fn nobody_is_fenced_or_promoted_without_a_journal_quorum() {
+    check("suspension without JournalNodes", Faults { suspensions: 1, journal_outages: 1, ..NONE });
+}
+
 /// Two faults in a run, and up to hundreds of thousands of states.
 mod larger {
     use super::*;
@@ -128,6 +151,12 @@ mod larger {
     fn invariants_hold_when_a_node_stalls_and_is_cut_off_or_killed() {
         check("stall and cut off", Faults { stalls: 1, late: 1, ..NONE });
         check("cut off and killed", Faults { late: 1, kills: 1, ..NONE });
+    }
+
+    #[test]
+    #[ignore = "half a minute: `scripts/test all`"]
+    fn invariants_hold_when_a_controller_restarts_during_a_suspension() {
+        check("suspension and crash", Faults { suspensions: 1, crashes: 1, ..NONE });
     }
 
     #[test]
@@ -212,10 +241,11 @@ struct Node {
     last_contact: Time,
     watches: bool,
     from_lock: VecDeque<(Time, Event)>,
-    from_namenode: VecDeque<Event>,
+    from_namenode: VecDeque<EngineInput>,
     fencing: Option<Fencing>,
     timers: BTreeMap<Timer, Time>,
     namenode: NameNode,
+    is_suspended: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -247,10 +277,13 @@ impl Node {
             last_contact: clock,
             watches: false,
             from_lock: VecDeque::new(),
-            from_namenode: VecDeque::from([Event::Reported(report), Event::Health(health)]),
+            from_namenode: [Event::Reported(report), Event::Health(health)]
+                .map(EngineInput::Event)
+                .into(),
             fencing: None,
             timers: BTreeMap::new(),
             namenode: is,
+            is_suspended: false,
         }
     }
 
@@ -269,7 +302,7 @@ impl Node {
         let result = status.service_state;
         let differs = result != is && result != ServiceState::Initializing;
         let awaited = result == ServiceState::Initializing && !status.in_election;
-        let idle = self.from_namenode.is_empty() && self.timers.is_empty();
+        let idle = self.from_namenode.is_empty() && self.timers.is_empty() && !self.is_suspended;
         (idle && (differs || awaited)).then_some(is)
     }
 
@@ -279,6 +312,7 @@ impl Node {
         self.from_lock.is_empty()
             && self.from_namenode.is_empty()
             && self.fencing.is_none()
+            && !self.is_suspended
             && !self.timers.keys().any(awaited)
     }
 }

@@ -2,10 +2,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::unresponsive::Unresponsive;
 use super::{EARLIEST_END, Fencing, NameNode, Node, TIMEOUT, own};
 use crate::engine::{
-    Answer, Breadcrumb, Call, CallId, Command, Event, FenceOutcome, LockError, Mutant, RequestId,
-    SessionEvent, SessionId, SessionSeq, Time, Timer,
+    Answer, Breadcrumb, Call, CallId, Command, EngineInput, Event, FenceOutcome, LockError, Mutant,
+    RequestId, SessionEvent, SessionId, SessionSeq, Time, Timer,
 };
 use crate::types::Health;
 
@@ -30,6 +31,12 @@ pub(super) struct Faults {
     pub(super) wipes: u8,
     /// An operator clears ZooKeeper while nothing else happens.
     pub(super) formats: u8,
+    /// A transition to active outlasts the health check's timeout, and perhaps its own.
+    pub(super) slow_transitions: u8,
+    /// Self-fencing suspends the active NameNode, whose controller has lost its connection.
+    pub(super) suspensions: u8,
+    /// No majority of JournalNodes is reachable for a while. Only then are the engine's surveys on.
+    pub(super) journal_outages: u8,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -51,12 +58,13 @@ pub(super) enum Action {
     Cede(usize),
     Wipe,
     Format,
+    Unresponsive(Unresponsive),
 }
 
 /// Two nodes and their shared services.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct World {
-    nodes: [Node; 2],
+    pub(super) nodes: [Node; 2],
     lock: Option<(i64, Bytes)>,
     breadcrumb: Option<(Bytes, i32)>,
     parent_missing: bool,
@@ -65,7 +73,9 @@ pub(super) struct World {
     last_session: i64,
     /// The session of a controller that crashed.
     orphan: Option<i64>,
-    faults: Faults,
+    pub(super) faults: Faults,
+    pub(super) has_journal_quorum: bool,
+    pub(super) has_done_harm: bool,
     mutant: Option<Mutant>,
     last_active: Option<usize>,
     pub(super) takeovers: u8,
@@ -86,6 +96,8 @@ impl World {
             last_session: 0,
             orphan: None,
             faults,
+            has_journal_quorum: true,
+            has_done_harm: false,
             mutant,
             last_active: None,
             takeovers: 0,
@@ -93,6 +105,11 @@ impl World {
             deleted_wrongly: false,
             exited: false,
         };
+        if faults.journal_outages > 0 {
+            for node in &mut world.nodes {
+                node.controller = node.controller.clone().with_surveys();
+            }
+        }
         world.open(0, SessionSeq::FIRST);
         world.open(1, SessionSeq::FIRST);
         world
@@ -117,7 +134,7 @@ impl World {
 
     pub(super) fn is_quiet(&self) -> bool {
         let idle = |node: &Node| node.is_quiet(self.parent_missing);
-        let idle = self.orphan.is_none() && self.nodes.iter().all(idle);
+        let idle = self.orphan.is_none() && self.has_journal_quorum && self.nodes.iter().all(idle);
         idle && (0..2).all(|n| self.nodes[n].report().is_none() || self.ignores_report(n))
     }
 
@@ -143,6 +160,7 @@ impl World {
     }
 
     pub(super) fn actions(&self, actions: &mut Vec<Action>) {
+        actions.extend(self.unresponsive_actions().into_iter().map(Action::Unresponsive));
         if self.faults.wipes > 0 {
             actions.push(Action::Wipe);
         }
@@ -183,6 +201,9 @@ impl World {
     /// parent znode, and of one that leaves the lock to an active node that never learns of it.
     fn may_ring(&self, timer: Timer) -> bool {
         let has_heard = |node: &Node| node.from_lock.is_empty() && node.from_namenode.is_empty();
+        if !self.has_journal_quorum && timer == Timer::RetryLock {
+            return false;
+        }
         !self.cleared
             || !(self.parent_missing && timer == Timer::RetryLock)
                 && self.nodes.iter().all(has_heard)
@@ -198,8 +219,8 @@ impl World {
                 }
             }
             Action::FromNameNode(n) => {
-                if let Some(event) = self.nodes[n].from_namenode.pop_front() {
-                    self.step(n, event);
+                if let Some(input) = self.nodes[n].from_namenode.pop_front() {
+                    self.handle(n, input);
                 }
             }
             Action::Report(n) => {
@@ -220,7 +241,10 @@ impl World {
                 self.end_fencing(n, FenceOutcome::Failed("model".to_owned()));
             }
             Action::Ring(n, timer) => self.ring(n, timer),
-            Action::CutOff(n) => self.cut_off(n),
+            Action::CutOff(n) => {
+                self.faults.late -= 1;
+                self.cut_off(n);
+            }
             Action::Stall(n) => {
                 self.faults.stalls -= 1;
                 self.nodes[n].clock = self.nodes[n].clock.after(EARLIEST_END);
@@ -239,6 +263,7 @@ impl World {
                 let (request, caller) = (RequestId(0), String::new());
                 self.step(n, Event::CedeActive { request, period_ms: 10_000, caller });
             }
+            Action::Unresponsive(action) => self.act_unresponsive(action),
             Action::Wipe => {
                 self.faults.wipes -= 1;
                 (self.lock, self.breadcrumb, self.orphan) = (None, None, None);
@@ -255,10 +280,17 @@ impl World {
     }
 
     fn step(&mut self, n: usize, event: Event) {
+        self.handle(n, EngineInput::Event(event));
+    }
+
+    pub(super) fn handle(&mut self, n: usize, input: EngineInput) {
         let node = &mut self.nodes[n];
-        let step = node.controller.step(node.clock, event);
-        for command in step.commands {
+        let output = node.controller.handle(node.clock, input);
+        for command in output.step.commands {
             self.execute(n, command);
+        }
+        for (call, _) in output.surveys {
+            self.answer_survey(n, call);
         }
     }
 
@@ -308,6 +340,7 @@ impl World {
     fn ask(&mut self, n: usize, call: CallId, asked: Call) {
         let alive = self.nodes[n].session.map(|(_, id)| id);
         let expired = LockError::SessionExpired;
+        self.check_harm(n, &asked);
         let answer = match asked {
             Call::TransitionToActive => return self.tell(n, call, NameNode::Active),
             Call::TransitionToStandby => return self.tell(n, call, NameNode::Standby),
@@ -316,10 +349,10 @@ impl World {
                 return;
             }
             Call::FindActive => {
-                let active = self.nodes[1 - n].namenode == NameNode::Active;
+                let active = self.is_active(1 - n) && !self.nodes[1 - n].is_suspended;
                 let answer = Answer::OtherActive(active.then(|| own(1 - n).id));
                 let answered = Event::Answered(call, answer);
-                return self.nodes[n].from_namenode.push_back(answered);
+                return self.nodes[n].from_namenode.push_back(EngineInput::Event(answered));
             }
             Call::RestoreLock(_, data) => Answer::LockCreated(match (alive, &self.lock) {
                 (None, _) => Err(expired),
@@ -397,7 +430,8 @@ impl World {
                 self.takeovers = self.takeovers.saturating_add(1);
             }
         }
-        self.nodes[n].from_namenode.push_back(Event::Answered(call, Answer::Transition(result)));
+        let answered = Event::Answered(call, Answer::Transition(result));
+        self.nodes[n].from_namenode.push_back(EngineInput::Event(answered));
     }
 
     fn end_session(&mut self, id: i64) {
@@ -436,9 +470,13 @@ impl World {
         if old.namenode == NameNode::Dead {
             return;
         }
-        old.namenode = to;
-        if to == NameNode::Dead {
-            old.from_namenode.push_back(Event::Health(Health::NotResponding));
+        // A suspended NameNode cannot step down.
+        old.namenode = if old.is_suspended { NameNode::Dead } else { to };
+        if std::mem::take(&mut old.is_suspended) {
+            old.from_namenode.push_back(EngineInput::SuspensionEnded);
+        }
+        if old.namenode == NameNode::Dead {
+            old.from_namenode.push_back(EngineInput::Event(Event::Health(Health::NotResponding)));
         }
     }
 
@@ -464,8 +502,7 @@ impl World {
         self.step(n, Event::Timer(timer));
     }
 
-    fn cut_off(&mut self, n: usize) {
-        self.faults.late -= 1;
+    pub(super) fn cut_off(&mut self, n: usize) {
         let Some((no, _)) = self.nodes[n].session else { return };
         for _ in 0..5 {
             self.nodes[n].clock = self.nodes[n].clock.after(EARLIEST_END / 5);
@@ -497,7 +534,12 @@ impl World {
         self.faults.crashes -= 1;
         let old = &self.nodes[n];
         self.orphan = old.session.map(|(_, id)| id);
-        self.nodes[n] = Node::new(n, self.mutant, old.clock, old.namenode);
+        let mut restarted = Node::new(n, self.mutant, old.clock, old.namenode);
+        if old.is_suspended {
+            restarted.is_suspended = true;
+            restarted.from_namenode = [EngineInput::Suspended].into();
+        }
+        self.nodes[n] = restarted;
         self.open(n, SessionSeq::FIRST);
     }
 }

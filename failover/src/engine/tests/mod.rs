@@ -7,14 +7,17 @@ mod graceful;
 mod guards;
 mod health;
 mod leaving;
+mod survey;
+mod unresponsive;
 
 use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::{
-    Answer, Breadcrumb, Call, CallId, Command, Controller, ElectorState, Event, FenceOutcome,
-    LockError, Reason, RequestId, SessionEvent, SessionId, SessionSeq, Settings, Time, Timer,
+    Answer, Breadcrumb, Call, CallId, Command, Controller, ElectorState, EngineInput, Event,
+    FenceOutcome, LockError, Reason, RequestId, SessionEvent, SessionId, SessionSeq, Settings,
+    Time, Timer,
 };
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
@@ -44,6 +47,7 @@ struct Sim {
     logged: Vec<String>,
     replies: Vec<(RequestId, Result<(), String>)>,
     calls: Vec<(CallId, Call)>,
+    survey: Option<CallId>,
     session: SessionSeq,
     /// Whether the test itself says after an outage which NameNode is active. Else none is.
     knows_active: bool,
@@ -58,6 +62,7 @@ impl Sim {
             logged: Vec::new(),
             replies: Vec::new(),
             calls: Vec::new(),
+            survey: None,
             session: SessionSeq::FIRST,
             knows_active: false,
         };
@@ -142,11 +147,20 @@ impl Sim {
     }
 
     fn on(&mut self, event: Event) -> &mut Self {
-        let step = self.controller.step(self.now, event);
-        self.logged = step.reasons.iter().map(Reason::to_string).collect();
+        self.handle(EngineInput::Event(event))
+    }
+
+    fn handle(&mut self, input: EngineInput) -> &mut Self {
+        let output = self.controller.handle(self.now, input);
+        self.logged = output.step.reasons.iter().map(Reason::to_string).collect();
+        self.logged.extend(output.notes.iter().map(ToString::to_string));
         self.did.clear();
-        for command in step.commands {
+        for command in output.step.commands {
             self.note(command);
+        }
+        for (call, purpose) in output.surveys {
+            self.did.push(format!("survey {purpose:?}"));
+            self.survey = Some(call);
         }
         self
     }

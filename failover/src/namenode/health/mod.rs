@@ -1,24 +1,25 @@
 //! The health of a NameNode: [`watch`] decides, without I/O; [`HealthMonitor`] queries and reports.
 
-mod stillness;
+mod stopped_process;
 mod watch;
 
 use std::io::ErrorKind;
 use std::net::SocketAddr;
+use std::sync::Mutex;
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, HostPort};
 use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net::TcpStream;
-use stillness::stillness;
+use stopped_process::await_stopped_process;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{debug, info};
 use watch::{Failure, HealthConclusion, HealthWatch, NextCheck, Observation, Probe};
 
-use super::{Fault, FaultKind, NameNode, ServiceStatus};
+use super::{Fault, FaultKind, NameNode, NameNodeProcess, ServiceStatus};
 use crate::settings::timing;
-use crate::types::{Health, ServiceState};
+use crate::types::{Health, ServiceState, locked};
 
 /// A NameNode is asked for its state this often between two checks. One that hangs does so at any
 /// time: the limit of the call that shows it must begin soon after.
@@ -48,6 +49,20 @@ pub struct HealthMonitor {
     broken_peer: Option<SocketAddr>,
     /// The time of the first sign of the problem that is being checked.
     first_sign: Option<Instant>,
+    /// The receiver of timeouts, if the engine decides what they mean.
+    on_timeout: Option<Box<dyn Fn(TimedOutCheck) + Send + Sync>>,
+    /// The start of the latest call, and the process if the call was abandoned because it is stopped.
+    last_call: Mutex<(Instant, Option<NameNodeProcess>)>,
+}
+
+/// A health check that got no response in time.
+#[derive(Clone, Debug)]
+pub(crate) struct TimedOutCheck {
+    /// The start of the call.
+    pub(crate) since: std::time::Instant,
+    pub(crate) why: String,
+    /// The NameNode's process, if it is in the stopped state.
+    pub(crate) stopped: Option<NameNodeProcess>,
 }
 
 impl HealthMonitor {
@@ -68,15 +83,26 @@ impl HealthMonitor {
             status: None,
             broken_peer: None,
             first_sign: None,
+            on_timeout: None,
+            last_call: Mutex::new((Instant::now(), None)),
         };
         (monitor, receiver)
     }
 
-    /// Also watches the process that listens at this address of this host: a NameNode that answers
-    /// nothing and does nothing is not waited for.
+    /// Also watches the process that listens at this address of this host: a NameNode that a signal
+    /// has stopped counts as not responding before the timeout.
     #[must_use]
     pub fn beside(self, process: HostPort) -> Self {
         Self { process: Some(process), ..self }
+    }
+
+    /// Passes every timeout to `listener` instead of reporting the NameNode as not responding. Only the
+    /// engine knows whether the controller itself keeps the NameNode from responding.
+    pub(crate) fn on_timeout(
+        self,
+        listener: impl Fn(TimedOutCheck) + Send + Sync + 'static,
+    ) -> Self {
+        Self { on_timeout: Some(Box::new(listener)), ..self }
     }
 
     /// Checks the health until the receiver of the reports is dropped.
@@ -94,6 +120,9 @@ impl HealthMonitor {
                 }
             };
             debug!(namenode = %self.namenode.id(), ?seen, "health");
+            if self.reports.is_closed() {
+                return;
+            }
             let next = self.watch.step(seen);
             then = next.then;
             if let Some(settled) = next.settled
@@ -169,8 +198,20 @@ impl HealthMonitor {
                 self.broken_peer = self.namenode.peer().await;
                 Observation::Failed(Failure::Broken(how), fault.to_string())
             }
+            FaultKind::TimedOut | FaultKind::ConnectTimedOut if self.on_timeout.is_some() => {
+                self.pass_on_timeout(&fault).await;
+                Observation::TimeoutPassedOn
+            }
             _ => Observation::Failed(Failure::Other, fault.to_string()),
         }
+    }
+
+    async fn pass_on_timeout(&mut self, fault: &Fault) {
+        let (since, stopped) = *locked(&self.last_call);
+        let check = TimedOutCheck { since: since.into_std(), why: fault.to_string(), stopped };
+        self.on_timeout.iter().for_each(|listener| listener(check.clone()));
+        (self.first_sign, self.status) = (None, None);
+        self.namenode.disconnect().await;
     }
 
     async fn ask(&mut self) -> Result<(), Fault> {
@@ -189,15 +230,17 @@ impl HealthMonitor {
 
     async fn call<T>(&self, call: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
         let begun = Instant::now();
+        *locked(&self.last_call) = (begun, None);
         tokio::select! {
             biased;
             answer = call => answer,
-            () = stillness(self.process.as_ref()) => {
+            process = await_stopped_process(self.process.as_ref()) => {
+                *locked(&self.last_call) = (begun, Some(process));
                 let silence = begun.elapsed().as_secs();
                 Err(Fault {
                     target: self.namenode.address().to_string(),
                     kind: FaultKind::TimedOut,
-                    message: format!("no answer for {silence} s, and its process does nothing"),
+                    message: format!("no response for {silence} s, and a signal has stopped its process"),
                 })
             }
         }

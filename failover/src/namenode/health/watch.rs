@@ -58,6 +58,10 @@ impl HealthWatch {
             Observation::Failed(Failure::Refused, why) => self.refused(why),
             Observation::Failed(Failure::Broken(how), why) => self.broke(how, why),
             Observation::Failed(Failure::Other, why) => self.gone(why),
+            Observation::TimeoutPassedOn => {
+                (self.breaks, self.refusals, self.broken) = (0, 0, None);
+                check_now()
+            }
             // This side closed it because it was unused.
             Observation::Disconnected(HowClosed::Here, _) => check_now(),
             Observation::Disconnected(how, why) => self.broke(how, why),
@@ -159,6 +163,8 @@ pub(super) enum Observation {
     Unhealthy(String),
     /// The check failed.
     Failed(Failure, String),
+    /// The check timed out, and the engine decides what that means.
+    TimeoutPassedOn,
     /// The connection ended between two checks.
     Disconnected(HowClosed, String),
     /// The result of a bare connect to the address of the broken connection.

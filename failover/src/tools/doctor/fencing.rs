@@ -45,15 +45,15 @@ pub(super) fn check_self_fencing(overview: &Nameservice) -> Option<Finding> {
     let subject = format!("{} if its host is lost", active.id);
     Some(match (active.self_fencing, &active.self_fencing_error) {
         (Some(true), _) => {
-            Finding::good(AREA, subject, "its controller stops it; another one takes over then")
+            Finding::good(AREA, subject, "its controller suspends it, and a standby takes over")
         }
         (_, Some(why)) => Finding::doubtful(
             AREA,
             subject,
-            format!("its controller cannot stop it: {why}"),
-            "run both as the same user, in the same process namespace; else an operator has to act",
+            format!("self-fencing is off: {why}"),
+            "remove that cause; until then, a failover from a lost host needs `zkfc-rs confirm-fenced`",
         ),
-        _ => Finding::unknown(AREA, subject, "its controller does not report that it stops it"),
+        _ => Finding::unknown(AREA, subject, "its controller does not report self-fencing"),
     })
 }
 

@@ -7,6 +7,7 @@ mod clocks;
 mod configuration;
 mod fencing;
 mod journals;
+mod namenodes;
 mod zookeeper;
 
 use std::io;
@@ -29,7 +30,8 @@ pub use hadoop_common::tools::finding::{Finding, Verdict};
 
 /// Check everything that automatic failover needs.
 ///
-/// That is configuration, names, ZooKeeper, znodes, breadcrumb, JournalNodes, clocks and fencing.
+/// That is configuration, names, ZooKeeper, znodes, breadcrumb, JournalNodes, NameNodes, clocks and
+/// fencing.
 /// Run it on each host of a controller, as the user of the controller. Nothing is changed.
 ///
 /// Exit status: 0 if nothing is bad, 1 if something is, 2 if the configuration names nothing to
@@ -53,7 +55,7 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
 
 async fn examine(context: &Context, settings: &NameserviceSettings) -> Vec<Finding> {
     let local = context.local();
-    let ((view, overview), names, fences) = tokio::join!(
+    let ((view, overview, conditions), names, fences) = tokio::join!(
         read_view_and_overview(context, settings),
         configuration::check_names(context, settings),
         check_fence::check(&context.conf, settings, local.as_ref()),
@@ -72,6 +74,8 @@ async fn examine(context: &Context, settings: &NameserviceSettings) -> Vec<Findi
     let calls = context.calls();
     let login = calls.as_ref().map(drop);
     findings.extend(journals::check(&context.conf, &settings.name, login, &overview.journal));
+    findings.extend(namenodes::check_suspensions(&conditions));
+    findings.extend(namenodes::check_lag(&overview));
     findings.extend(clocks::check(&clocks));
     findings.extend(fences.iter().map(fencing::check_fencing));
     findings.extend(fencing::check_self_fencing(&overview));

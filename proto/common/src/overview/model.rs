@@ -392,3 +392,15 @@ pub struct JournalNodeHours {
     /// As in [`JournalNode::lag_txns`].
     pub lag_txns: Vec<Option<u64>>,
 }
+
+impl OngoingFailover {
+    /// Returns the time at which `transitionToActive` was sent, if the failover has come that far.
+    pub(crate) fn transition_began_ms(&self) -> Option<u64> {
+        let Phases { lock_ms, fence_ms, breadcrumb_ms, .. } = self.phases;
+        Some(
+            [lock_ms?, fence_ms?, breadcrumb_ms?]
+                .into_iter()
+                .fold(self.began_ms, u64::saturating_add),
+        )
+    }
+}

@@ -9,6 +9,9 @@ use crate::overview::verdict::{Level, Margin, Step};
 /// A failover that takes longer needs an operator.
 const PATIENCE_MS: u64 = 60_000;
 
+/// The verdict shows the duration of a transition to active that has taken this long.
+const SLOW_TRANSITION_MS: u64 = 3000;
+
 pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     let nodes = &situation.ns.namenodes;
     // One that does not run is not active either.
@@ -16,7 +19,9 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     let silent: Vec<_> = nodes.iter().filter(may_run).collect();
     if let Some(run) = &situation.ns.failover {
         let age_ms = situation.overview.at_ms.saturating_sub(run.began_ms);
-        return if run.reason.is_none() && age_ms <= PATIENCE_MS {
+        // The controller itself decides how long a transition may take.
+        let is_in_time = age_ms <= PATIENCE_MS || run.transition_began_ms().is_some();
+        return if run.reason.is_none() && is_in_time {
             under_way(situation, run)
         } else {
             down(situation, &silent, Some(run))
@@ -52,6 +57,16 @@ fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
         Some(from) => format!("{next} is taking over from {}.", brief(namenode(from))),
         None => format!("{next} is taking over."),
     };
+    let transition_ms =
+        run.transition_began_ms().map(|at| situation.overview.at_ms.saturating_sub(at));
+    let (sentence, wait) = match transition_ms.filter(|ms| *ms >= SLOW_TRANSITION_MS) {
+        Some(ms) => (
+            format!("{next} is becoming active ({} s so far).", ms / 1000),
+            "Wait. On a large cluster, replaying edits and computing quotas takes minutes."
+                .to_owned(),
+        ),
+        None => (sentence, usual(&situation.ns.failovers)),
+    };
     let late = step("If it takes longer than a minute:", "zkfc-rs status", None);
     Opinion {
         level: Some(Level::Warning),
@@ -59,7 +74,7 @@ fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
         sentence,
         since_ms: Some(run.began_ms),
         namenodes: margin(situation, Some(-1)),
-        steps: vec![Step { text: usual(&situation.ns.failovers).into(), ..Step::default() }, late],
+        steps: vec![Step { text: wait.into(), ..Step::default() }, late],
     }
 }
 

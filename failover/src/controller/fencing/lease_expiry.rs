@@ -6,34 +6,42 @@ use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use tracing::info;
 
 use super::super::namenodes::NameNodes;
+use super::super::peer::Peer;
 use super::evidence::cut_off;
 use crate::coordination::LockSession;
 use crate::fence::FenceReport;
-use crate::self_fencing::stopped_after;
+use crate::self_fencing::expiry_wait;
 use crate::settings::self_fencing;
 use crate::types::ActiveNode;
 
-/// The time that the methods have for themselves. On a host that is there they need less, and then
-/// the JournalNodes are left alone.
+/// The time that the fencing methods get before the epoch is raised. On a running host they need
+/// less, and then the JournalNodes are left alone.
 const HEAD_START: Duration = Duration::from_millis(400);
 
-/// An old active whose controller may stop it when both are cut off.
-pub(super) struct OldController<'a> {
+/// The wait for the expiry of an old active's lease. See [`crate::self_fencing`].
+pub(super) struct LeaseExpiry<'a> {
     pub(super) namenodes: &'a NameNodes,
     /// The session that holds the lock.
     pub(super) session: Option<&'a dyn LockSession>,
     pub(super) node: &'a ActiveNode,
+    pub(super) peer: &'a Peer,
+    /// The time by which outages have delayed the request for the lock.
+    pub(super) delay: Duration,
+    /// Whether the old active's host has neither accepted nor refused a connection.
+    pub(super) is_host_silent: bool,
 }
 
-impl OldController<'_> {
-    /// Runs the fencing methods, and meanwhile waits until the old active must have been stopped by
-    /// its own controller. `None`: that came first. See [`crate::self_fencing`].
-    pub(super) async fn outrun(
+impl LeaseExpiry<'_> {
+    /// Runs the fencing methods, and meanwhile waits for the lease to expire. Returns `None` if the
+    /// lease expired first.
+    pub(super) async fn fence_or_await_lease(
         &self,
         methods: impl Future<Output = FenceReport>,
     ) -> Option<FenceReport> {
         let mut methods = pin!(maybe_done(methods));
-        let _ = timeout(HEAD_START, methods.as_mut()).await;
+        if !self.is_host_silent {
+            let _ = timeout(HEAD_START, methods.as_mut()).await;
+        }
         if !is_fenced(&methods) {
             // Never broken off: a promise that arrives late would cut off the next active.
             let promise = match select(pin!(self.cut_off()), methods.as_mut()).await {
@@ -42,7 +50,7 @@ impl OldController<'_> {
             };
             match promise {
                 Ok(()) if !is_fenced(&methods) => {
-                    let stopped = Instant::now() + stopped_after();
+                    let stopped = Instant::now() + expiry_wait();
                     let _ = timeout_at(stopped, methods.as_mut()).await;
                     if !is_fenced(&methods) {
                         sleep_until(stopped).await;
@@ -52,7 +60,7 @@ impl OldController<'_> {
                     }
                 }
                 Ok(()) => {}
-                Err(why) => info!("waiting does not replace fencing of {}: {why}", self.node),
+                Err(why) => info!("cannot rely on the self-fencing of {}: {why}", self.node),
             }
         }
         methods.as_mut().await;
@@ -63,14 +71,17 @@ impl OldController<'_> {
         let settings = &self.namenodes.settings;
         let journal = self_fencing(&settings.conf, &settings.local.id.nameservice);
         let journal = journal.map_err(|error| error.to_string())?.ok_or("it is switched off")?;
-        let session = self.session.ok_or("the session is over")?;
-        let is_promised = session.ledger().rely_on_self_fencing(self.node).await;
-        if !is_promised.map_err(|error| error.to_string())? {
-            return Err("its controller does not stop it when both are cut off".to_owned());
+        let store = self.session.and_then(LockSession::lease_store).ok_or("the session is over")?;
+        let port = u16::try_from(self.node.zkfc_port).ok();
+        if !self.is_host_silent && self.peer.has_dead_controller(port).await {
+            return Err("its host is up, and its controller is not running".to_owned());
+        }
+        if !store.rely(self.node, self.delay).await.map_err(|error| error.to_string())? {
+            return Err("its controller has no current lease record in ZooKeeper".to_owned());
         }
         let promise = cut_off(self.namenodes, &journal, self.session).await?;
         info!(
-            "{} stops itself by now, if it runs: a majority of JournalNodes has promised epoch {}",
+            "waiting for the lease of {} to expire: a majority of JournalNodes has promised epoch {}",
             self.node, promise.epoch
         );
         Ok(())

@@ -1,0 +1,66 @@
+//! Time that keeps running while the host is suspended. [`Instant`] stands still during a system
+//! suspend, so a lease that is measured with it alone would still look valid after the wake-up.
+
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use hadoop_common::mutant;
+use rustix::time::{ClockId, clock_gettime};
+
+use crate::types::locked;
+
+/// A smaller change of the difference between the two clocks is noise from reading them separately.
+const SHORTEST_SUSPEND: Duration = Duration::from_millis(100);
+
+/// Returns the time since the host booted, including suspends. All processes of a host share it.
+pub(crate) fn since_boot() -> Duration {
+    read(ClockId::Boottime)
+}
+
+/// Returns the time since `earlier`, including suspends of the host.
+pub(crate) fn elapsed(earlier: Instant) -> Duration {
+    static SUSPENDS: Mutex<Suspends> = Mutex::new(Suspends { total: None, last: None });
+    // In this order, a delay between the two reads is not mistaken for a suspend.
+    let total = since_boot().saturating_sub(read(ClockId::Monotonic));
+    locked(&SUSPENDS).elapsed(earlier, Instant::now(), total)
+}
+
+fn read(clock: ClockId) -> Duration {
+    Duration::try_from(clock_gettime(clock)).unwrap_or_default()
+}
+
+/// The suspends of the host that this process has noticed.
+struct Suspends {
+    /// The time that the host has spent suspended since it booted.
+    total: Option<Duration>,
+    /// When the last suspend was noticed, and its length.
+    last: Option<(Instant, Duration)>,
+}
+
+impl Suspends {
+    fn elapsed(&mut self, earlier: Instant, now: Instant, total: Duration) -> Duration {
+        let length = total.saturating_sub(*self.total.get_or_insert(total));
+        if length >= SHORTEST_SUSPEND && !mutant::is("ignore-a-suspend-of-the-host") {
+            (self.total, self.last) = (Some(total), Some((now, length)));
+        }
+        let suspend = self.last.filter(|(noticed, _)| earlier < *noticed);
+        now.saturating_duration_since(earlier)
+            + suspend.map_or(Duration::ZERO, |(_, length)| length)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_suspend_of_the_host_counts_for_earlier_instants_only() {
+        let (start, seconds) = (Instant::now(), Duration::from_secs);
+        let at = |second| start + seconds(second);
+        let mut suspends = Suspends { total: None, last: None };
+        assert_eq!(suspends.elapsed(at(0), at(1), seconds(500)), seconds(1));
+        assert_eq!(suspends.elapsed(at(0), at(2), seconds(560)), seconds(62));
+        assert_eq!(suspends.elapsed(at(0), at(3), seconds(560)), seconds(63));
+        assert_eq!(suspends.elapsed(at(3), at(4), seconds(560)), seconds(1));
+    }
+}

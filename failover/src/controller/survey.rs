@@ -1,0 +1,147 @@
+//! The checks of other servers that the engine requests before it starts a failover.
+
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use hadoop_common::conf::nameservices::shared_journal;
+use hadoop_common::conf::{Configuration, GenericOptions, QuorumJournalUri};
+use hadoop_common::journal_nodes::SharedJournal;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use super::peer::{Peer, PortState};
+use crate::coordination::LockSession;
+use crate::engine::{Standby, Survey, SurveyPurpose};
+use crate::evidence::JournalQuorum;
+use crate::namenode::{CallOptions, NameNode};
+use crate::settings::ControllerSettings;
+use crate::types::{ServiceState, locked};
+
+/// The timeout for connecting to a JournalNode.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The timeout for a JournalNode's response before a takeover. A NameNode gives up on slower nodes too
+/// (`dfs.qjournal.write-txns.timeout.ms`).
+const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The timeout for each server's response before a step-down, for which a caller waits.
+const STEP_DOWN_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The timeout for the state of a NameNode.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The time for which a successful check counts, so that a fast failover checks only once.
+const QUORUM_CHECK_TTL: Duration = Duration::from_secs(1);
+
+/// Checks whether a majority of the nameservice's JournalNodes is reachable.
+pub(super) struct QuorumCheck {
+    journal: SharedJournal,
+    nameservice: String,
+    options: CallOptions,
+    /// The options that read the site files again.
+    site_files: Option<(GenericOptions, Configuration)>,
+    last_success: Mutex<Option<Instant>>,
+}
+
+impl QuorumCheck {
+    /// Returns `None` if the edits are not shared through JournalNodes.
+    pub(super) fn new(settings: &ControllerSettings, options: &CallOptions) -> Option<Self> {
+        let (conf, nameservice) = (&settings.conf, settings.local.id.nameservice.clone());
+        let uri = shared_journal(conf, Some(&nameservice)).ok().flatten()?;
+        let site_files = conf.conf_dir().and_then(|folder| {
+            let options = ["--config".to_owned(), folder.to_str()?.to_owned()];
+            Some((GenericOptions::parse(options).ok()?, conf.clone()))
+        });
+        Some(Self {
+            journal: SharedJournal::new(conf, uri),
+            nameservice,
+            options: CallOptions { connect_timeout: CONNECT_TIMEOUT, ..options.clone() },
+            site_files,
+            last_success: Mutex::default(),
+        })
+    }
+
+    /// Checks the quorum before the next step of a takeover.
+    pub(super) async fn before_takeover(&self) -> Result<(), String> {
+        match *locked(&self.last_success) {
+            Some(at) if at.elapsed() < QUORUM_CHECK_TTL => return Ok(()),
+            _ => {}
+        }
+        self.check(TAKEOVER_TIMEOUT).await
+    }
+
+    async fn check(&self, limit: Duration) -> Result<(), String> {
+        let check = |journal| {
+            JournalQuorum::new(&journal, &self.nameservice, &self.options).check_reachable(limit)
+        };
+        if let Err(why) = check(self.journal.clone()).await {
+            // The JournalNodes may have moved to other hosts since this process started.
+            let current = self.journal_in_site_files().await;
+            let moved = current.filter(|written| *written != self.journal.written).ok_or(why)?;
+            check(SharedJournal { written: moved, ..self.journal.clone() }).await?;
+        }
+        *locked(&self.last_success) = Some(Instant::now());
+        Ok(())
+    }
+
+    async fn journal_in_site_files(&self) -> Option<QuorumJournalUri> {
+        let ((options, conf), nameservice) = (self.site_files.clone()?, self.nameservice.clone());
+        let read = spawn_blocking(move || {
+            let conf = options.read(conf.environment().clone()).ok()?;
+            shared_journal(&conf, Some(&nameservice)).ok().flatten()
+        });
+        read.await.ok().flatten()
+    }
+}
+
+/// Surveys the JournalNodes, ZooKeeper and the NameNodes at the same time.
+pub(super) async fn survey(
+    purpose: SurveyPurpose,
+    session: Option<&dyn LockSession>,
+    quorum: Option<&QuorumCheck>,
+    own: &NameNode,
+    peers: &[impl AsRef<Peer>],
+) -> Survey {
+    let journal_quorum = async {
+        match (quorum, purpose) {
+            (None, _) => Ok(()),
+            (Some(quorum), SurveyPurpose::Takeover) => quorum.check(TAKEOVER_TIMEOUT).await,
+            (Some(quorum), SurveyPurpose::StepDown) => quorum.check(STEP_DOWN_TIMEOUT).await,
+        }
+    };
+    let namenodes = async {
+        let status = own.get_service_status(STATUS_TIMEOUT).await;
+        let is_ready = !status.is_ok_and(|status| status.not_ready_reason.is_some());
+        if is_ready && purpose == SurveyPurpose::Takeover {
+            return (true, Vec::new());
+        }
+        let standbys = join_all(peers.iter().map(|peer| as_standby(peer.as_ref()))).await;
+        (is_ready, standbys.into_iter().flatten().collect())
+    };
+    // A session notices an outage only after seconds of silence.
+    let zookeeper = async {
+        match (purpose, session) {
+            (SurveyPurpose::Takeover, _) => true,
+            (SurveyPurpose::StepDown, None) => false,
+            (SurveyPurpose::StepDown, Some(session)) => {
+                matches!(timeout(STEP_DOWN_TIMEOUT, session.read_breadcrumb()).await, Ok(Ok(_)))
+            }
+        }
+    };
+    let (journal_quorum, has_zookeeper, (is_ready, standbys)) =
+        tokio::join!(journal_quorum, zookeeper, namenodes);
+    Survey { journal_quorum, has_zookeeper, is_ready, standbys }
+}
+
+async fn as_standby(peer: &Peer) -> Option<Standby> {
+    let client = peer.client_at(&peer.namenode().service_address);
+    let (status, controller) = tokio::join!(
+        client.get_service_status(STATUS_TIMEOUT),
+        peer.controller_state(None, STATUS_TIMEOUT)
+    );
+    let status = status.ok().filter(|status| status.state == ServiceState::Standby)?;
+    let is_ready = status.not_ready_reason.is_none();
+    matches!(controller, PortState::Open | PortState::Unknown)
+        .then(|| Standby { id: peer.namenode().id.clone(), is_ready })
+}

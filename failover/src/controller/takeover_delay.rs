@@ -1,0 +1,73 @@
+use std::time::{Duration, Instant};
+
+use crate::engine::Reason;
+
+/// The longest outage of ZooKeeper that counts as a delay.
+const MAX_OUTAGE: Duration = Duration::from_secs(60);
+
+/// The time by which outages have delayed this controller's request for the lock.
+///
+/// The age of a lease record is measured when the lock is taken. If the lost host also ran ZooKeeper's
+/// leader or a JournalNode, that happens later, and the record must still count.
+#[derive(Debug, Default)]
+pub(super) struct TakeoverDelay {
+    last_contact: Option<Instant>,
+    /// The length of the recent gaps in the contact with ZooKeeper, and the time until which it counts.
+    outage: Option<(Duration, Instant)>,
+    /// Since when the lock has been free, and the outage that preceded that.
+    lock_free: Option<(Instant, Duration)>,
+}
+
+impl TakeoverDelay {
+    pub(super) fn note_contact(&mut self, at: Instant, session_timeout: Duration) {
+        let gap = self.last_contact.replace(at).map(|last| at.saturating_duration_since(last));
+        if let Some(gap) = gap.filter(|gap| *gap > session_timeout / 3) {
+            // A new leader gives every session its full timeout again.
+            self.outage = Some((self.outage_at(at) + gap, at + session_timeout * 3));
+        }
+    }
+
+    pub(super) fn note_decision(&mut self, now: Instant, reason: &Reason) {
+        match reason {
+            Reason::LockFree if self.lock_free.is_none() => {
+                self.lock_free = Some((now, self.outage_at(now)));
+            }
+            Reason::LockElsewhere | Reason::Activated { .. } => self.lock_free = None,
+            Reason::Leaving { .. } => *self = Self::default(),
+            _ => {}
+        }
+    }
+
+    pub(super) fn at(&self, now: Instant) -> Duration {
+        match self.lock_free {
+            Some((since, outage)) => now.saturating_duration_since(since) + outage,
+            None => self.outage_at(now),
+        }
+    }
+
+    fn outage_at(&self, now: Instant) -> Duration {
+        let recent = self.outage.filter(|(_, counts_until)| now < *counts_until);
+        recent.map_or(Duration::ZERO, |(length, _)| length.min(MAX_OUTAGE))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_recent_outages_and_the_wait_for_a_free_lock_count() {
+        let (start, seconds) = (Instant::now(), Duration::from_secs);
+        let at = |second| start + seconds(second);
+        let mut delay = TakeoverDelay::default();
+        [0, 2, 4].into_iter().for_each(|second| delay.note_contact(at(second), seconds(10)));
+        assert_eq!(delay.at(at(5)), Duration::ZERO);
+        delay.note_contact(at(16), seconds(10));
+        assert_eq!((delay.at(at(20)), delay.at(at(46))), (seconds(12), Duration::ZERO));
+        delay.note_decision(at(26), &Reason::LockFree);
+        delay.note_decision(at(50), &Reason::LockFree);
+        assert_eq!(delay.at(at(56)), seconds(42));
+        delay.note_decision(at(57), &Reason::LockElsewhere);
+        assert_eq!(delay.at(at(57)), Duration::ZERO);
+    }
+}

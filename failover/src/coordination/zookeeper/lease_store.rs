@@ -1,0 +1,238 @@
+//! The znodes of self-fencing: the lease record of the active NameNode's controller, and one
+//! ephemeral znode for each controller that could rely on that record.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use hadoop_common::mutant;
+use serde::{Deserialize, Serialize};
+
+use super::{CreateMode, Znode, Znodes};
+use crate::coordination::LockError;
+use crate::coordination::ledger::LedgerError;
+use crate::types::{ActiveNode, NameNodeId, as_text};
+
+/// The interval at which the release 1aeaab30 renews its record. Its records do not state it.
+const UNSTATED_RENEWAL_INTERVAL: Duration = Duration::from_secs(10);
+
+/// A controller's commitment to suspend its NameNode when the lease expires. It is valid for one
+/// breadcrumb.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LeaseRecord {
+    #[serde(with = "as_text")]
+    namenode: NameNodeId,
+    hostname: String,
+    /// The transaction that wrote the breadcrumb.
+    breadcrumb_mzxid: i64,
+    /// Whether another controller relies on the record. If so, the record cannot be withdrawn.
+    #[serde(default)]
+    is_relied_on: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) terms: Option<LeaseTerms>,
+}
+
+/// What a restarted controller needs to continue a lease.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LeaseTerms {
+    pub(crate) renewal_interval_ms: u64,
+    /// The PID of the NameNode, and its start time in clock ticks since boot.
+    pub(crate) process: (i32, u64),
+    /// The JournalNodes, and the epoch that each had promised.
+    pub(crate) journal_nodes: Vec<String>,
+    pub(crate) epochs: Vec<Option<u64>>,
+}
+
+impl LeaseRecord {
+    fn is_of(&self, node: &ActiveNode) -> bool {
+        self.namenode == node.id && self.hostname == node.hostname
+    }
+
+    /// Returns the highest age that the record can have when the lock becomes free, if its controller
+    /// renewed it until it lost contact with ZooKeeper. One renewal may be late, and ZooKeeper expires
+    /// sessions at its next tick, which is at most half a session timeout later.
+    fn max_age(&self, session_timeout: Duration) -> Duration {
+        if mutant::is("trust-an-old-lease-record") {
+            return Duration::from_secs(60) + session_timeout * 2;
+        }
+        let stated = self.terms.as_ref().map(|terms| terms.renewal_interval_ms);
+        let interval = stated.map_or(UNSTATED_RENEWAL_INTERVAL, Duration::from_millis);
+        interval.saturating_mul(2).saturating_add(session_timeout * 3 / 2)
+    }
+}
+
+/// Access to the znodes of self-fencing over one session.
+#[derive(Clone, Debug)]
+pub struct LeaseStore {
+    znodes: Znodes,
+    path: String,
+}
+
+impl LeaseStore {
+    pub(super) fn new(znodes: Znodes) -> Self {
+        Self { path: format!("{}/self-fencing", znodes.paths().ledger()), znodes }
+    }
+
+    /// Writes or renews the record. Call it only while holding the lock.
+    pub(crate) async fn offer(
+        &self,
+        own: &ActiveNode,
+        terms: Option<LeaseTerms>,
+    ) -> Result<(), LedgerError> {
+        let breadcrumb = self.breadcrumb_of(own).await?.ok_or(LedgerError::BreadcrumbChanged)?;
+        let data = encode(&LeaseRecord {
+            namenode: own.id.clone(),
+            hostname: own.hostname.clone(),
+            breadcrumb_mzxid: breadcrumb.mzxid,
+            is_relied_on: false,
+            terms,
+        });
+        let written = match self.znodes.write(&self.path, data.clone(), None).await {
+            Err(LockError::NoNode) => {
+                self.znodes.create_in_ledger(&self.path, &data, CreateMode::Persistent).await
+            }
+            written => written,
+        };
+        written.map_err(|error| LedgerError::znode("write", &self.path, error))
+    }
+
+    /// Withdraws the record, with or without the lock. Returns true if the lease may end: no other
+    /// NameNode has become active, and no other controller relies on the record or can begin to.
+    pub(crate) async fn withdraw(&self, own: &ActiveNode) -> Result<bool, LedgerError> {
+        let mut relied_on_mzxid = None;
+        match self.find(own).await? {
+            Some((record, _)) if record.is_relied_on => {
+                relied_on_mzxid = Some(record.breadcrumb_mzxid);
+            }
+            Some((_, znode)) => match self.znodes.delete(&self.path, Some(znode.version)).await {
+                Ok(()) | Err(LockError::NoNode) => {}
+                Err(LockError::BadVersion) => return Ok(false),
+                Err(error) => return Err(LedgerError::znode("delete", &self.path, error)),
+            },
+            None => {}
+        }
+        let breadcrumb = self.breadcrumb_of(own).await?;
+        Ok(breadcrumb.is_some_and(|found| Some(found.mzxid) != relied_on_mzxid))
+    }
+
+    /// Deletes the record, whoever wrote it.
+    pub(super) async fn delete(&self) -> Result<(), LedgerError> {
+        match self.znodes.delete(&self.path, None).await {
+            Ok(()) | Err(LockError::NoNode) => Ok(()),
+            Err(error) => Err(LedgerError::znode("delete", &self.path, error)),
+        }
+    }
+
+    /// Returns the record of this NameNode, however old it is.
+    pub(crate) async fn record_of(
+        &self,
+        node: &ActiveNode,
+    ) -> Result<Option<LeaseRecord>, LedgerError> {
+        Ok(self.find(node).await?.map(|(record, _)| record))
+    }
+
+    /// Marks the record of the old active as relied on, and returns whether it is valid. `delay` is the
+    /// time by which outages have delayed the caller's request for the lock, which it must hold.
+    pub(crate) async fn rely(
+        &self,
+        old: &ActiveNode,
+        delay: Duration,
+    ) -> Result<bool, LedgerError> {
+        let Some((mut record, znode)) = self.find(old).await? else { return Ok(false) };
+        let breadcrumb = self.read(&self.znodes.paths().breadcrumb).await?;
+        if breadcrumb.is_none_or(|found| found.mzxid != record.breadcrumb_mzxid) {
+            return Ok(false);
+        }
+        if record.is_relied_on {
+            return Ok(true);
+        }
+        // Both times are ZooKeeper's.
+        let Some(lock) = self.read(&self.znodes.paths().lock).await? else { return Ok(false) };
+        let age = Duration::from_millis(lock.mtime_ms.saturating_sub(znode.mtime_ms));
+        if age.saturating_sub(delay) > record.max_age(self.znodes.session_timeout()) {
+            return Ok(false);
+        }
+        record.is_relied_on = true;
+        // The version decides a race with a withdrawal.
+        match self.znodes.write(&self.path, encode(&record), Some(znode.version)).await {
+            Ok(()) => Ok(true),
+            Err(LockError::NoNode | LockError::BadVersion) => Ok(false),
+            Err(error) => Err(LedgerError::znode("write", &self.path, error)),
+        }
+    }
+
+    /// Announces, for the life of this session, that this controller could rely on a lease.
+    pub(crate) async fn register_candidate(&self, own: &NameNodeId) -> Result<(), LedgerError> {
+        if self.is_candidate(own).await? {
+            return Ok(());
+        }
+        let path = self.candidate_path(own);
+        match self.znodes.create_in_ledger(&path, b"", CreateMode::Ephemeral).await {
+            Ok(()) | Err(LockError::NodeExists) => Ok(()),
+            Err(error) => Err(LedgerError::znode("create", &path, error)),
+        }
+    }
+
+    /// Whether the controller of this NameNode could rely on a lease.
+    pub(crate) async fn is_candidate(&self, namenode: &NameNodeId) -> Result<bool, LedgerError> {
+        let path = self.candidate_path(namenode);
+        let found = self.znodes.client.exists(&path).await;
+        Ok(found.map_err(|error| LedgerError::znode("read", &path, error))?.is_some())
+    }
+
+    fn candidate_path(&self, namenode: &NameNodeId) -> String {
+        format!("{}/candidate-{}", self.znodes.paths().ledger(), namenode.namenode)
+    }
+
+    async fn find(&self, node: &ActiveNode) -> Result<Option<(LeaseRecord, Znode)>, LedgerError> {
+        let Some(znode) = self.read(&self.path).await? else { return Ok(None) };
+        let record = serde_json::from_slice::<LeaseRecord>(&znode.data).ok();
+        Ok(record.filter(|record| record.is_of(node)).map(|record| (record, znode)))
+    }
+
+    /// Returns the breadcrumb if it names this NameNode.
+    async fn breadcrumb_of(&self, own: &ActiveNode) -> Result<Option<Znode>, LedgerError> {
+        let breadcrumb = self.read(&self.znodes.paths().breadcrumb).await?;
+        Ok(breadcrumb.filter(|found| {
+            ActiveNode::decode(&found.data)
+                .is_ok_and(|node| node.id == own.id && node.hostname == own.hostname)
+        }))
+    }
+
+    async fn read(&self, path: &str) -> Result<Option<Znode>, LedgerError> {
+        self.znodes.read(path).await.map_err(|error| LedgerError::znode("read", path, error))
+    }
+}
+
+fn encode(record: &LeaseRecord) -> Bytes {
+    // Texts and numbers always have a JSON form.
+    serde_json::to_vec(record).unwrap_or_default().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
+
+    const RELEASED_RECORD: &str =
+        r#"{"namenode":"ns1/nn1","hostname":"nn01","breadcrumb_mzxid":7,"is_relied_on":false}"#;
+
+    #[test]
+    fn a_record_of_the_last_release_is_read_and_written_unchanged() {
+        let record: LeaseRecord = serde_json::from_str(RELEASED_RECORD).unwrap();
+        assert_eq!(encode(&record), RELEASED_RECORD);
+        assert_eq!(record.max_age(SESSION_TIMEOUT), Duration::from_secs(35));
+    }
+
+    #[test]
+    fn a_record_counts_for_two_renewals_and_the_expiry_of_a_session() {
+        let mut record: LeaseRecord = serde_json::from_str(RELEASED_RECORD).unwrap();
+        record.terms = Some(LeaseTerms {
+            renewal_interval_ms: 2000,
+            process: (7, 9),
+            journal_nodes: Vec::new(),
+            epochs: Vec::new(),
+        });
+        assert_eq!(record.max_age(SESSION_TIMEOUT), Duration::from_secs(19));
+    }
+}

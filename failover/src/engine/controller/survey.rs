@@ -1,0 +1,119 @@
+//! The checks of other servers before this controller starts a failover.
+
+use std::time::Duration;
+
+use hadoop_common::mutant;
+
+use super::{AfterRelease, Controller, Task};
+use crate::engine::{
+    CallId, ElectorState, Fault, Note, Reason, Refusal, Survey, SurveyPurpose, Time, Timer,
+};
+use crate::types::ServiceState;
+
+/// The interval between two surveys while no majority of JournalNodes is reachable.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time for which a NameNode that is not ready leaves a free lock to a ready standby.
+const READY_STANDBY_HEAD_START: Duration = Duration::from_secs(3);
+
+/// The state of the checks that precede a request for the lock.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct TakeoverChecks {
+    survey: Option<CallId>,
+    /// Whether the missing quorum was logged.
+    awaits_quorum: bool,
+    /// The end of the head start of a ready standby.
+    yields_until: Option<Time>,
+}
+
+impl Controller {
+    /// Requests the lock, after a survey if the local NameNode would have to be promoted.
+    ///
+    /// The survey precedes the lock, because the old active's controller demotes its NameNode as soon
+    /// as it sees another holder.
+    pub(super) fn request_lock(&mut self) {
+        let is_active = self.namenode.reported == Some(ServiceState::Active);
+        if !self.has_surveys || is_active {
+            return self.create_lock();
+        }
+        let elector = &mut self.elector;
+        if elector.want && elector.create.is_none() && elector.checks.survey.is_none() {
+            elector.checks.survey = Some(self.out.survey(SurveyPurpose::Takeover));
+        }
+    }
+
+    /// Steps down, after a survey if the local NameNode is active.
+    pub(super) fn request_step_down(&mut self, after: AfterRelease) {
+        if !self.has_surveys || self.elector.state != ElectorState::Active {
+            return self.hand_over(after);
+        }
+        let survey = self.out.survey(SurveyPurpose::StepDown);
+        self.work.task = Some(Task::CheckStepDown(survey, after));
+    }
+
+    pub(super) fn surveyed(&mut self, call: CallId, survey: Survey) {
+        match self.work.task {
+            Some(Task::CheckStepDown(awaited, after)) if awaited == call => {
+                self.work.task = None;
+                self.step_down_surveyed(survey, after);
+            }
+            _ if self.elector.checks.survey == Some(call) => self.takeover_surveyed(survey),
+            _ => self.out.explain(Reason::StaleAnswer(call)),
+        }
+    }
+
+    fn takeover_surveyed(&mut self, survey: Survey) {
+        let (now, checks) = (self.out.now, &mut self.elector.checks);
+        checks.survey = None;
+        if let Err(why) = survey.journal_quorum
+            && !mutant::is("promote-without-a-journal-quorum")
+        {
+            if !std::mem::replace(&mut checks.awaits_quorum, true) {
+                self.out.note(Note::NoJournalQuorum(why));
+            }
+            checks.yields_until = None;
+            return self.out.set_timer(Timer::RetryLock, now.after(RETRY_INTERVAL));
+        }
+        checks.awaits_quorum = false;
+        // In a graceful failover, an operator has chosen this NameNode.
+        let yields = !survey.is_ready && self.graceful.is_none();
+        let ready = survey.standbys.into_iter().find(|standby| standby.is_ready);
+        if let Some(standby) = ready.filter(|_| yields && !mutant::is("ignore-a-ready-standby")) {
+            let until = *checks.yields_until.get_or_insert(now.after(READY_STANDBY_HEAD_START));
+            if now < until {
+                let wait = until.since(now);
+                self.out.note(Note::YieldingToReadyStandby { peer: standby.id, wait });
+                return self.out.set_timer(Timer::RetryLock, until);
+            }
+        }
+        // A pause may have begun during the survey.
+        if self.is_held_by_pause() {
+            return self.stay_paused();
+        }
+        self.create_lock();
+    }
+
+    fn step_down_surveyed(&mut self, survey: Survey, after: AfterRelease) {
+        let obstacle = match (survey.journal_quorum, after) {
+            (Err(why), _) => format!("it would abort during the transition to standby: {why}"),
+            _ if !survey.has_zookeeper && !mutant::is("step-down-without-zookeeper") => {
+                "ZooKeeper does not respond, so no other NameNode could take over".to_owned()
+            }
+            // The caller of `cedeActive` is the successor.
+            (Ok(()), AfterRelease::Stop) if survey.standbys.is_empty() => {
+                "no other NameNode is standby and has a running controller".to_owned()
+            }
+            _ => return self.hand_over(after),
+        };
+        self.out.note(Note::NotSteppingDown(obstacle.clone()));
+        match after {
+            AfterRelease::Stop => self.detach(),
+            AfterRelease::Cede { request, .. } => {
+                let java_class = "org.apache.hadoop.ha.ServiceFailedException".to_owned();
+                let fault = Fault { java_class, message: obstacle };
+                let peer = self.settings.own.id.clone();
+                self.out.reply(request, Err(Refusal::NotCeded { peer, fault }));
+            }
+        }
+    }
+}

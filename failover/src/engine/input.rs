@@ -1,0 +1,103 @@
+//! The daemon's interface to the engine. It extends the released [`Event`] and [`Step`], which
+//! cannot get new variants or fields.
+
+use std::time::Duration;
+
+use super::{CallId, Event, Step, Time};
+use crate::types::NameNodeId;
+
+/// An input of the engine.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum EngineInput {
+    /// An event of the released interface.
+    Event(Event),
+    /// Self-fencing has suspended the local NameNode.
+    Suspended,
+    /// The local NameNode is no longer suspended: it was resumed, or it has exited.
+    SuspensionEnded,
+    /// A health check that began at this time has timed out. Unlike [`Event::Health`], this is sent
+    /// for every timeout, because the engine may ignore some of them.
+    HealthCheckTimedOut { since: Time },
+    /// `transitionToActive` got no response in time, and may still be running.
+    PromotionTimedOut(CallId, String),
+    /// The result of a survey.
+    Surveyed(CallId, Survey),
+}
+
+/// The result of an input.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct EngineOutput {
+    /// The commands and decisions that the released interface can express.
+    pub(crate) step: Step,
+    /// The surveys to start. Each is answered by [`EngineInput::Surveyed`].
+    pub(crate) surveys: Vec<(CallId, SurveyPurpose)>,
+    /// Further decisions, for the log.
+    pub(crate) notes: Vec<Note>,
+}
+
+/// The decision for which the engine needs a [`Survey`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum SurveyPurpose {
+    /// Whether to request the lock. The other NameNodes matter only if the local one is not ready.
+    Takeover,
+    /// Whether to transition the active local NameNode to standby.
+    StepDown,
+}
+
+/// The current state of the other servers that a failover depends on.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Survey {
+    /// An error if no majority of JournalNodes is reachable.
+    pub(crate) journal_quorum: Result<(), String>,
+    /// False if ZooKeeper did not respond just now. It is only checked before a step-down.
+    pub(crate) has_zookeeper: bool,
+    /// False if the local NameNode reports that it is not ready, for example in safe mode.
+    pub(crate) is_ready: bool,
+    /// The other NameNodes that are standby and have a running controller.
+    pub(crate) standbys: Vec<Standby>,
+}
+
+/// Another NameNode that could become active.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Standby {
+    pub(crate) id: NameNodeId,
+    pub(crate) is_ready: bool,
+}
+
+/// What the engine knows about the role of the local NameNode. Self-fencing depends on it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) enum LocalRole {
+    /// The NameNode is active, this controller holds the lock, and the breadcrumb names it.
+    Active,
+    /// This controller has the lock again, and no other NameNode was active in between.
+    Reclaiming,
+    /// The NameNode has confirmed that it is standby or observer.
+    SteppedDown,
+    /// The NameNode may be active, and another controller may hold the lock.
+    #[default]
+    Unknown,
+}
+
+/// A decision that [`Reason`](super::Reason) has no variant for. Its text is the log line.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, derive_more::Display)]
+pub(crate) enum Note {
+    #[display(
+        "not taking over, because a promotion would fail: {_0}. The failover continues when a \
+         majority of JournalNodes is reachable"
+    )]
+    NoJournalQuorum(String),
+    #[display(
+        "the NameNode is not ready to become active, so {peer} may take the lock first for {} ms",
+        wait.as_millis()
+    )]
+    YieldingToReadyStandby { peer: NameNodeId, wait: Duration },
+    #[display("the NameNode stays active: {_0}")]
+    NotSteppingDown(String),
+    #[display("ignoring a health check that timed out, because {_0}")]
+    TimeoutExcused(&'static str),
+    #[display(
+        "releasing the lock: the NameNode is suspended, and another NameNode may have been active \
+         since then"
+    )]
+    SuspendedAndPossiblyStale,
+}

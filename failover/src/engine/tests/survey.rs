@@ -1,0 +1,110 @@
+//! The checks before a takeover and before a step-down.
+
+use super::*;
+use crate::engine::{Standby, Stop, Survey};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+fn survey(has_quorum: bool, is_ready: bool, standby_is_ready: Option<bool>) -> Survey {
+    let standby = standby_is_ready.map(|is_ready| Standby { id: node("nn2").id, is_ready });
+    let journal_quorum = has_quorum.then_some(()).ok_or_else(|| "2 of 3 are down".to_owned());
+    Survey {
+        journal_quorum,
+        has_zookeeper: true,
+        is_ready,
+        standbys: standby.into_iter().collect(),
+    }
+}
+
+impl Sim {
+    fn with_surveys(mut self) -> Self {
+        self.controller = self.controller.with_surveys();
+        self
+    }
+
+    fn surveyed(&mut self, survey: Survey) -> &mut Self {
+        let call = self.survey.take().expect("no survey is waited for");
+        self.handle(EngineInput::Surveyed(call, survey))
+    }
+
+    fn sees_free_lock() -> Self {
+        let mut sim = Self::standby().with_surveys();
+        sim.session(SessionEvent::LockDeleted).does(["survey Takeover"]);
+        sim
+    }
+
+    fn retries_lock_after(&mut self, wait: Duration) -> &mut Self {
+        self.rings(Timer::RetryLock, wait).owner(Ok(None)).does(["survey Takeover"])
+    }
+}
+
+#[test]
+fn a_standby_leaves_the_lock_free_until_a_majority_of_journalnodes_is_back() {
+    let mut sim = Sim::sees_free_lock();
+    sim.surveyed(survey(false, true, None)).does(["RetryLock in 1000 ms"]).logs("2 of 3 are down");
+    sim.retries_lock_after(SECOND).surveyed(survey(false, true, None));
+    assert_eq!(sim.logged, [""; 0], "the outage is logged once");
+    sim.retries_lock_after(SECOND).surveyed(survey(true, true, None)).does(["create"]);
+}
+
+#[test]
+fn an_active_namenode_takes_its_lock_back_without_journalnodes() {
+    let mut sim = Sim::active().with_surveys();
+    sim.on(Event::Reported(ServiceState::Active));
+    sim.session(SessionEvent::LockDeleted).does(["create"]);
+}
+
+#[test]
+fn a_ready_standby_goes_before_a_namenode_in_safe_mode() {
+    let mut sim = Sim::sees_free_lock();
+    sim.surveyed(survey(true, false, Some(true))).does(["RetryLock in 3000 ms"]).logs("ns1/nn2");
+    // The ready standby has taken the lock and lost it again, so it gets a new head start.
+    sim.rings(Timer::RetryLock, SECOND * 3).owner(Ok(Some(OTHER)));
+    sim.session(SessionEvent::LockDeleted);
+    sim.surveyed(survey(true, false, Some(true))).does(["RetryLock in 3000 ms"]);
+    sim.retries_lock_after(SECOND * 3).surveyed(survey(true, false, Some(true))).does(["create"]);
+}
+
+#[test]
+fn a_namenode_in_safe_mode_takes_over_at_once_if_no_standby_is_ready() {
+    for standby in [None, Some(false)] {
+        Sim::sees_free_lock().surveyed(survey(true, false, standby)).does(["create"]);
+    }
+}
+
+#[test]
+fn a_stopping_controller_hands_over_only_if_another_namenode_can_take_over() {
+    for (found, did) in [
+        (survey(true, true, Some(true)), &["to standby"][..]),
+        (survey(true, true, None), &["detach 0", "exit 0"]),
+        (survey(false, true, Some(true)), &["detach 0", "exit 0"]),
+        (
+            Survey { has_zookeeper: false, ..survey(true, true, Some(true)) },
+            &["detach 0", "exit 0"],
+        ),
+    ] {
+        let mut sim = Sim::active().with_surveys();
+        sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms", "survey StepDown"]);
+        assert_eq!(sim.surveyed(found).did, did);
+    }
+    let mut sim = Sim::active().with_surveys();
+    sim.on(Event::Stop(Stop::HandOver));
+    sim.rings(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
+}
+
+#[test]
+fn the_active_namenode_does_not_cede_without_a_journal_quorum() {
+    let mut sim = Sim::active().with_surveys();
+    let cede = Event::CedeActive { request: RequestId(1), period_ms: 9, caller: String::new() };
+    sim.on(cede.clone()).surveyed(survey(false, true, Some(true))).does(["reply"]);
+    sim.is(ElectorState::Active).logs("the NameNode stays active");
+    assert!(sim.replies[0].1.as_ref().unwrap_err().contains("2 of 3 are down"));
+    sim.on(cede).surveyed(survey(true, true, None)).does(["to standby"]);
+}
+
+#[test]
+fn a_controller_that_stops_during_a_promotion_leaves_its_lock() {
+    let mut sim = Sim::promoting().with_surveys();
+    sim.on(Event::Stop(Stop::HandOver));
+    sim.rings(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
+}

@@ -1,0 +1,33 @@
+//! What the `zkfc-rs` binary needs beyond the public API. Unsupported: it may change in any release.
+
+use hadoop_common::conf::{Configuration, Environment, GenericOptions};
+
+use crate::cli::{Arguments, run_with, watch_lease};
+use crate::self_fencing::watchdog;
+use crate::settings::StartFailure;
+
+/// Does the same as [`crate::cli::run`], and lets the controller start this binary again as its lease
+/// watchdog. `generic_options` are the options from which `conf` was read.
+pub async fn run(
+    conf: &Configuration,
+    arguments: &Arguments,
+    generic_options: &[String],
+) -> Result<u8, StartFailure> {
+    run_with(conf, arguments, Some(generic_options)).await
+}
+
+/// Whether a controller has started this process as its lease watchdog.
+pub fn is_watchdog() -> bool {
+    std::env::args_os().next().is_some_and(|name| name == watchdog::PROGRAM_NAME)
+}
+
+/// Runs this process as a lease watchdog.
+pub fn run_watchdog() -> anyhow::Result<()> {
+    let options = GenericOptions::parse(watchdog::generic_options())?;
+    let conf = options.read(Environment::of_process())?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let result = runtime.block_on(watch_lease(&conf));
+    // A DNS lookup that hangs must not keep the process alive.
+    runtime.shutdown_background();
+    result
+}

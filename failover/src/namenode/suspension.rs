@@ -1,0 +1,81 @@
+use std::fmt;
+
+use hadoop_common::tools::time::utc;
+use serde::{Deserialize, Serialize};
+
+use super::NameNodeProcess;
+
+/// A NameNode process that is in the stopped state. Its text says who stopped it and how to resume it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Suspension {
+    pid: i32,
+    by: SuspendedBy,
+    /// When it began, in milliseconds since 1970, if that is known.
+    since_ms: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum SuspendedBy {
+    Controller,
+    OtherProgram,
+    #[serde(other)]
+    Unknown,
+}
+
+impl Suspension {
+    /// Describes a suspension by self-fencing.
+    pub(crate) fn by_controller(process: NameNodeProcess, since_ms: u64) -> Self {
+        Self { pid: process.identity().0, by: SuspendedBy::Controller, since_ms: Some(since_ms) }
+    }
+
+    /// Describes a suspension that the running controller did not cause.
+    pub(crate) fn by_other_program(process: NameNodeProcess) -> Self {
+        Self { pid: process.identity().0, by: SuspendedBy::OtherProgram, since_ms: None }
+    }
+
+    /// Describes a suspension while the controller does not respond.
+    pub(crate) fn without_controller(process: NameNodeProcess) -> Self {
+        Self { pid: process.identity().0, by: SuspendedBy::Unknown, since_ms: None }
+    }
+
+    /// Returns the state and its cause.
+    pub(crate) fn description(&self) -> String {
+        let since = self.since_ms.map(|at| format!(" at {}", utc(at))).unwrap_or_default();
+        match self.by {
+            SuspendedBy::Controller => format!(
+                "suspended by its controller{since}, which reaches neither ZooKeeper nor a majority \
+                 of JournalNodes"
+            ),
+            SuspendedBy::OtherProgram => {
+                "suspended by SIGSTOP from a program other than its controller".to_owned()
+            }
+            SuspendedBy::Unknown => {
+                "suspended, by an operator or by its controller, which no longer responds"
+                    .to_owned()
+            }
+        }
+    }
+
+    /// Returns the way to resume the NameNode.
+    pub(crate) fn remedy(&self) -> String {
+        let by_hand = format!("run `kill -CONT {}` on its host", self.pid);
+        let if_alone = "if you are sure that no other NameNode is active";
+        match self.by {
+            SuspendedBy::Controller => format!(
+                "it resumes by itself when ZooKeeper or the JournalNodes are reachable; to resume \
+                 it now, {by_hand} {if_alone}"
+            ),
+            SuspendedBy::OtherProgram => format!("to resume it, {by_hand} {if_alone}"),
+            SuspendedBy::Unknown => format!(
+                "start its controller, which resumes what it has suspended, or {by_hand} {if_alone}"
+            ),
+        }
+    }
+}
+
+impl fmt::Display for Suspension {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.description(), self.remedy())
+    }
+}

@@ -1,0 +1,346 @@
+//! The shell around the lease that sends signals to the local NameNode.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use hadoop_common::tools::time::now_ms;
+use rustix::process::Signal;
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+use tracing::{error, info, warn};
+
+use super::lease::{EpochVerdict, Epochs, Lease, LeaseAction};
+use crate::clock::since_boot;
+use crate::coordination::LockSession;
+use crate::engine::LocalRole;
+use crate::namenode::{NameNodeProcess, Suspension};
+use crate::types::locked;
+
+/// The time in which SIGSTOP must have taken effect.
+const SIGNAL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The part of the controller's state that self-fencing depends on.
+#[derive(Clone, Default)]
+pub(crate) struct ElectionState {
+    pub(crate) role: LocalRole,
+    pub(crate) is_paused: bool,
+    pub(crate) is_in_election: bool,
+    pub(crate) session: Option<Arc<dyn LockSession>>,
+    /// The time of the last promotion. Each promotion has a new breadcrumb, and may have a new epoch.
+    pub(crate) promoted_at: Option<Instant>,
+}
+
+impl ElectionState {
+    /// Whether no other controller can hold the lock, and no other NameNode has been active.
+    fn holds_lock(&self) -> bool {
+        matches!(self.role, LocalRole::Active | LocalRole::Reclaiming)
+            && self.session.as_ref().is_some_and(|session| !session.lease_left().is_zero())
+    }
+
+    /// Whether this controller holds the lock, and its NameNode is active.
+    pub(super) fn is_active_holder(&self) -> bool {
+        self.role == LocalRole::Active && self.holds_lock()
+    }
+}
+
+/// A NameNode process with its lease.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct LeasedNameNode {
+    pub(super) process: NameNodeProcess,
+    /// The JournalNodes, in the order of the lease's epochs.
+    pub(super) journal_nodes: Vec<String>,
+    pub(super) lease: Lease,
+}
+
+/// Applies the lease of the local NameNode. Clones share one state.
+#[derive(Clone, Default)]
+pub(crate) struct LeaseEnforcer {
+    state: Arc<Mutex<EnforcerState>>,
+    /// Changes with the role, the pause or the session.
+    election_changes: watch::Sender<()>,
+}
+
+#[derive(Default)]
+struct EnforcerState {
+    leased: Option<LeasedNameNode>,
+    suspension: Option<SentSuspension>,
+    election: ElectionState,
+    /// The reason why the active NameNode has no lease.
+    obstacle: Option<String>,
+    /// A process that SIGSTOP did not suspend.
+    unsuspendable: Option<NameNodeProcess>,
+    on_suspension: Option<Box<dyn Fn(bool) + Send>>,
+    on_heartbeat: Option<HeartbeatSink>,
+}
+
+/// The receiver of the current lease, at every tick and before every suspension.
+pub(super) type HeartbeatSink = Box<dyn FnMut(Option<&LeasedNameNode>) + Send>;
+
+struct SentSuspension {
+    at: Duration,
+    /// Whether the process was seen in the stopped state.
+    is_verified: bool,
+}
+
+impl LeaseEnforcer {
+    /// Calls `listener` with true before each suspension and with false after it. It is called at once
+    /// if the NameNode is suspended now.
+    pub(crate) fn on_suspension(&self, listener: impl Fn(bool) + Send + 'static) {
+        let mut state = locked(&self.state);
+        if state.suspension.is_some() {
+            listener(true);
+        }
+        state.on_suspension = Some(Box::new(listener));
+    }
+
+    pub(super) fn on_heartbeat(&self, sink: HeartbeatSink) {
+        locked(&self.state).on_heartbeat = Some(sink);
+    }
+
+    /// Takes the state of the election after a step of the engine.
+    pub(crate) fn update(&self, election: ElectionState) {
+        let summary = |state: &ElectionState| {
+            let session = state.session.as_ref().map(|session| session.id());
+            (state.role, state.is_paused, state.is_in_election, session)
+        };
+        let mut state = locked(&self.state);
+        let has_changed = summary(&state.election) != summary(&election);
+        state.election = election;
+        if has_changed {
+            state.enforce();
+            self.election_changes.send_replace(());
+        }
+    }
+
+    pub(super) fn election(&self) -> ElectionState {
+        locked(&self.state).election.clone()
+    }
+
+    pub(super) fn election_changes(&self) -> watch::Receiver<()> {
+        self.election_changes.subscribe()
+    }
+
+    /// Sends the signal that is due, if any.
+    pub(super) fn tick(&self) {
+        let mut state = locked(&self.state);
+        state.enforce();
+        state.send_heartbeat();
+    }
+
+    /// Starts or updates the lease with epochs that were read since `election`. Returns false, and does
+    /// nothing, if this controller has not held the lock all that time.
+    pub(super) fn grant(
+        &self,
+        election: &ElectionState,
+        process: NameNodeProcess,
+        (journal_nodes, epochs): (Vec<String>, Epochs),
+    ) -> bool {
+        let mut state = locked(&self.state);
+        if !state.election.is_active_holder() || state.election.promoted_at != election.promoted_at
+        {
+            return false;
+        }
+        state.obstacle = None;
+        match state.leased.as_mut().filter(|leased| leased.process == process) {
+            Some(leased) => {
+                leased.journal_nodes = journal_nodes;
+                leased.lease.learn_epochs(epochs, true);
+            }
+            None => {
+                state.end("the NameNode was restarted");
+                info!("the NameNode is guarded: it is suspended if this host is partitioned");
+                let lease = Lease::new(since_boot(), epochs);
+                state.leased = Some(LeasedNameNode { process, journal_nodes, lease });
+            }
+        }
+        state.send_heartbeat();
+        true
+    }
+
+    /// Continues the lease of a previous process.
+    pub(super) fn adopt(&self, leased: LeasedNameNode) {
+        let mut state = locked(&self.state);
+        if leased.lease.is_suspended() {
+            warn!(
+                "the previous controller has suspended the NameNode; checking whether it may serve"
+            );
+            let is_verified = leased.process.is_halted();
+            state.suspension = Some(SentSuspension { at: since_boot(), is_verified });
+        }
+        state.leased = Some(leased);
+    }
+
+    /// Ends the lease, and resumes the NameNode if it is suspended.
+    pub(super) fn end(&self, why: &str) {
+        locked(&self.state).end(why);
+    }
+
+    /// Whether there is a lease that the lock does not renew at the moment.
+    pub(super) fn needs_epochs(&self) -> bool {
+        let state = locked(&self.state);
+        state.leased.is_some() && !state.election.holds_lock()
+    }
+
+    pub(super) fn would_renew(&self, epochs: &Epochs) -> bool {
+        let state = locked(&self.state);
+        state.leased.as_ref().is_some_and(|one| one.lease.judge(epochs) == EpochVerdict::Unchanged)
+    }
+
+    pub(super) fn record_epochs(&self, requested_at: Duration, nodes: &[String], epochs: &Epochs) {
+        let mut state = locked(&self.state);
+        if let Some(leased) = state.leased.as_mut().filter(|one| one.journal_nodes == nodes) {
+            leased.lease.record_epochs(requested_at, since_boot(), epochs);
+            state.enforce();
+        }
+    }
+
+    pub(super) fn record_active(&self) {
+        let mut state = locked(&self.state);
+        if let Some(leased) = &mut state.leased {
+            leased.lease.record_active();
+            state.enforce();
+        }
+    }
+
+    /// Returns the process that has the lease.
+    pub(super) fn process(&self) -> Option<NameNodeProcess> {
+        locked(&self.state).leased.as_ref().map(|leased| leased.process)
+    }
+
+    pub(super) fn has_ignored_sigstop(&self, process: NameNodeProcess) -> bool {
+        locked(&self.state).unsuspendable == Some(process)
+    }
+
+    /// Stores the reason why no lease is offered, and returns whether it is a new reason.
+    pub(super) fn set_obstacle(&self, why: &str) -> bool {
+        locked(&self.state).obstacle.replace(why.to_owned()).is_none_or(|before| before != why)
+    }
+
+    /// Whether the NameNode has a lease, or the reason why not; `None` if it needs no lease.
+    pub(crate) fn status(&self) -> Option<Result<(), String>> {
+        let state = locked(&self.state);
+        match state.leased {
+            Some(_) => Some(Ok(())),
+            None => state.obstacle.clone().map(Err),
+        }
+    }
+
+    /// Returns the current suspension by self-fencing.
+    pub(crate) fn suspension(&self) -> Option<Suspension> {
+        let state = locked(&self.state);
+        let age = since_boot().saturating_sub(state.suspension.as_ref()?.at);
+        let since_ms = now_ms().saturating_sub(age.as_millis() as u64);
+        Some(Suspension::by_controller(state.leased.as_ref()?.process, since_ms))
+    }
+}
+
+impl EnforcerState {
+    fn enforce(&mut self) {
+        // Before the clock is read: the renewal must not be dated after the check of the session.
+        let now = since_boot();
+        let holds_lock = self.election.holds_lock();
+        if self.election.role == LocalRole::SteppedDown {
+            self.obstacle = None;
+            return self.end("the NameNode has stepped down");
+        }
+        let Some(leased) = &mut self.leased else { return };
+        let process = leased.process;
+        if !process.is_running() {
+            return self.end("the NameNode has exited");
+        }
+        if holds_lock {
+            leased.lease.renew_by_lock(now);
+        }
+        match leased.lease.advance(now, || process.has_open_segment()) {
+            Some(LeaseAction::Suspend) => self.suspend(process, now),
+            Some(LeaseAction::Resume) => self.resume(process),
+            Some(LeaseAction::Kill) => self.kill(process),
+            None => self.verify_suspension(process, now),
+        }
+    }
+
+    fn suspend(&mut self, process: NameNodeProcess, now: Duration) {
+        self.suspension = Some(SentSuspension { at: now, is_verified: false });
+        // Both must know of the suspension before they can notice its effect.
+        self.send_heartbeat();
+        self.notify(true);
+        send(process, Signal::STOP);
+        warn!("the lease has expired: sent SIGSTOP to the NameNode");
+    }
+
+    /// Checks that a suspended process is in the stopped state. The kernel drops some signals silently.
+    fn verify_suspension(&mut self, process: NameNodeProcess, now: Duration) {
+        let Some(suspension) = &mut self.suspension else { return };
+        match (suspension.is_verified, process.is_halted()) {
+            (true, true) => {}
+            (false, true) => {
+                suspension.is_verified = true;
+                error!(
+                    "the NameNode is suspended: neither ZooKeeper nor a majority of JournalNodes \
+                     confirms that it is still the active one. It is resumed as soon as either does"
+                );
+            }
+            (true, false) => {
+                warn!("another program has resumed the NameNode; it may serve stale reads");
+                self.leased.iter_mut().for_each(|one| one.lease.record_resumed_by_operator());
+                self.suspension = None;
+                self.notify(false);
+            }
+            (false, false) if now.saturating_sub(suspension.at) < SIGNAL_TIMEOUT => {
+                send(process, Signal::STOP);
+            }
+            (false, false) => {
+                error!(
+                    "SIGSTOP did not suspend the NameNode, so it may serve stale reads. If another \
+                     NameNode is active, stop this NameNode by hand"
+                );
+                self.unsuspendable = Some(process);
+                self.end("the NameNode cannot be suspended");
+            }
+        }
+    }
+
+    fn resume(&mut self, process: NameNodeProcess) {
+        let Some(suspension) = self.suspension.take() else { return };
+        if process.is_running() && send(process, Signal::CONT) {
+            let length = since_boot().saturating_sub(suspension.at);
+            warn!("the NameNode is resumed after {:.1} s", length.as_secs_f32());
+        }
+        self.notify(false);
+    }
+
+    fn kill(&mut self, process: NameNodeProcess) {
+        error!(
+            "killing the NameNode: the JournalNodes have promised a higher epoch, so another \
+             NameNode has superseded it. Start it again; it comes back as a standby"
+        );
+        send(process, Signal::KILL);
+        self.leased = None;
+        if self.suspension.take().is_some() {
+            self.notify(false);
+        }
+    }
+
+    fn end(&mut self, why: &str) {
+        let Some(leased) = self.leased.take() else { return };
+        self.resume(leased.process);
+        self.send_heartbeat();
+        info!("the NameNode is no longer guarded by self-fencing: {why}");
+    }
+
+    fn notify(&self, is_suspended: bool) {
+        self.on_suspension.iter().for_each(|listener| listener(is_suspended));
+    }
+
+    fn send_heartbeat(&mut self) {
+        if let Some(sink) = &mut self.on_heartbeat {
+            sink(self.leased.as_ref());
+        }
+    }
+}
+
+/// Sends a signal, logs a failure, and returns whether it was sent.
+fn send(process: NameNodeProcess, signal: Signal) -> bool {
+    let sent = process.signal(signal);
+    sent.inspect_err(|problem| error!("cannot send {signal:?} to the NameNode: {problem}")).is_ok()
+}

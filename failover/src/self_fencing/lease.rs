@@ -1,0 +1,268 @@
+//! The decisions of self-fencing. All times count from the boot of the host, including suspends.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
+use std::time::Duration;
+
+use hadoop_common::mutant;
+use serde::{Deserialize, Serialize};
+
+/// The time for which a NameNode may serve after the last renewal.
+pub(super) const LEASE_TTL: Duration = Duration::from_secs(3);
+
+/// The TTL, plus a tenth for clocks of different speed, plus a second for a late enforcer.
+const EXPIRY_WAIT: Duration = Duration::from_millis(4300);
+
+/// Returns the time that another controller waits after it has raised the epoch.
+pub(crate) fn expiry_wait() -> Duration {
+    if mutant::is("rely-on-self-fencing-too-early") { LEASE_TTL } else { EXPIRY_WAIT }
+}
+
+/// The promised epoch of each JournalNode; `None` if the node did not respond.
+pub(super) type Epochs = Vec<Option<u64>>;
+
+/// The right of an active NameNode to serve.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) struct Lease {
+    /// The last moment at which certainly no other controller had raised the epoch.
+    renewed_at: Duration,
+    /// The promised epochs at a time when this controller held the lock.
+    own_epochs: Epochs,
+    /// Whether a majority of JournalNodes has promised a higher epoch since.
+    is_superseded: bool,
+    phase: Phase,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+enum Phase {
+    Serving,
+    Suspended,
+    /// The NameNode runs although the lease has expired: an operator has resumed it, or it seems to
+    /// be standby. It is killed if it is superseded and reports that it is active.
+    OnProbation {
+        has_reported_active: bool,
+    },
+}
+
+/// A signal for the NameNode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LeaseAction {
+    Suspend,
+    Resume,
+    Kill,
+}
+
+/// The conclusion from the epochs that the JournalNodes report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum EpochVerdict {
+    /// No majority has promised a higher epoch.
+    Unchanged,
+    /// A majority has promised a higher epoch, so this NameNode can never write again.
+    Superseded,
+    /// Too few JournalNodes agree.
+    Unknown,
+}
+
+impl Lease {
+    /// Starts a lease for a NameNode whose controller held the lock while it read `epochs`.
+    pub(super) fn new(now: Duration, epochs: Epochs) -> Self {
+        let own_epochs = fill_in_missing(epochs);
+        Self { renewed_at: now, own_epochs, is_superseded: false, phase: Phase::Serving }
+    }
+
+    /// Continues the expired lease of a NameNode that a previous process has suspended.
+    pub(super) fn of_suspended(epochs: Epochs) -> Self {
+        let is_superseded = mutant::is("kill-a-suspended-namenode-at-a-restart");
+        Self { phase: Phase::Suspended, is_superseded, ..Self::new(Duration::ZERO, epochs) }
+    }
+
+    /// Replaces the own epochs. Without the lock they could include another controller's epoch.
+    pub(super) fn learn_epochs(&mut self, epochs: Epochs, holds_lock: bool) {
+        if holds_lock || mutant::is("learn-epochs-without-the-lock") {
+            self.own_epochs = fill_in_missing(epochs);
+        }
+    }
+
+    /// Renews the lease, because this controller holds the lock and no other NameNode was active.
+    pub(super) fn renew_by_lock(&mut self, now: Duration) {
+        self.renewed_at = self.renewed_at.max(now);
+        self.is_superseded = false;
+    }
+
+    /// Records the responses to a request that was sent to the JournalNodes at `requested_at`.
+    pub(super) fn record_epochs(&mut self, requested_at: Duration, now: Duration, epochs: &Epochs) {
+        match self.judge(epochs) {
+            EpochVerdict::Unchanged => {
+                let is_bug = mutant::is("count-self-fencing-from-the-answer");
+                self.renewed_at = self.renewed_at.max(if is_bug { now } else { requested_at });
+            }
+            EpochVerdict::Superseded => self.is_superseded = true,
+            EpochVerdict::Unknown => {}
+        }
+    }
+
+    /// Returns what these epochs prove. Some responses may still be outstanding.
+    pub(super) fn judge(&self, epochs: &Epochs) -> EpochVerdict {
+        let majority = self.own_epochs.len() / 2 + 1;
+        let pairs = || self.own_epochs.iter().zip(epochs).filter_map(|(own, new)| own.zip(*new));
+        let is_same = |(own, new): &(u64, u64)| own == new || mutant::is("ignore-new-epochs");
+        if pairs().filter(is_same).count() >= majority {
+            EpochVerdict::Unchanged
+        } else if pairs().filter(|(own, new)| new > own).count() >= majority {
+            EpochVerdict::Superseded
+        } else {
+            EpochVerdict::Unknown
+        }
+    }
+
+    /// Records that the NameNode has reported that it is active.
+    pub(super) fn record_active(&mut self) {
+        if let Phase::OnProbation { has_reported_active } = &mut self.phase {
+            *has_reported_active = self.is_superseded;
+        }
+    }
+
+    /// Records that somebody else has resumed the NameNode.
+    pub(super) fn record_resumed_by_operator(&mut self) {
+        self.phase = Phase::OnProbation { has_reported_active: false };
+    }
+
+    /// Moves to the phase that is due, and returns the signal that this requires.
+    ///
+    /// `has_open_segment` is only called for a superseded NameNode. Another controller may have made it
+    /// standby just before the suspension, and a suspended process cannot report that. But only an
+    /// active NameNode has an in-progress segment open.
+    pub(super) fn advance(
+        &mut self,
+        now: Duration,
+        has_open_segment: impl FnOnce() -> bool,
+    ) -> Option<LeaseAction> {
+        let (phase, action) = match (self.phase, self.is_expired(now)) {
+            (Phase::Suspended, false) => (Phase::Serving, Some(LeaseAction::Resume)),
+            (_, false) => (Phase::Serving, None),
+            (Phase::Serving, true) => (Phase::Suspended, Some(LeaseAction::Suspend)),
+            (Phase::Suspended, true) if self.is_superseded => match has_open_segment() {
+                true => (self.phase, Some(LeaseAction::Kill)),
+                false => {
+                    (Phase::OnProbation { has_reported_active: false }, Some(LeaseAction::Resume))
+                }
+            },
+            (Phase::OnProbation { has_reported_active: true }, true) => {
+                (self.phase, Some(LeaseAction::Kill))
+            }
+            (phase, true) => (phase, None),
+        };
+        self.phase = phase;
+        action
+    }
+
+    pub(super) fn is_expired(&self, now: Duration) -> bool {
+        now.saturating_sub(self.renewed_at) >= LEASE_TTL
+    }
+
+    pub(super) fn is_suspended(&self) -> bool {
+        self.phase == Phase::Suspended
+    }
+}
+
+/// Whether a majority of JournalNodes has responded.
+pub(super) fn is_majority(epochs: &Epochs) -> bool {
+    epochs.iter().flatten().count() > epochs.len() / 2
+}
+
+/// Gives each silent node the highest epoch that a majority has reached, so that the node can renew
+/// the lease when it is back. Another controller reads a majority first, so its epoch is higher.
+fn fill_in_missing(epochs: Epochs) -> Epochs {
+    let mut descending: Vec<u64> = epochs.iter().flatten().copied().collect();
+    descending.sort_unstable_by(|one, other| other.cmp(one));
+    let reached_by_majority = descending.get(epochs.len() / 2).copied();
+    epochs.into_iter().map(|epoch| epoch.or(reached_by_majority)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::LeaseAction::{Kill, Resume, Suspend};
+    use super::*;
+
+    const OWN: [Option<u64>; 3] = [Some(4); 3];
+    const HIGHER: [Option<u64>; 3] = [Some(5); 3];
+
+    fn at(second: u64) -> Duration {
+        Duration::from_secs(1000 + second)
+    }
+
+    fn suspended() -> Lease {
+        let mut lease = Lease::new(at(0), OWN.to_vec());
+        assert_eq!(lease.advance(at(2), || true), None);
+        assert_eq!(lease.advance(at(3), || true), Some(Suspend));
+        lease
+    }
+
+    #[test]
+    fn only_a_majority_proves_anything() {
+        let lease = Lease::new(at(0), vec![Some(4), Some(4), None]);
+        for (epochs, verdict) in [
+            ([Some(4), Some(4), None], EpochVerdict::Unchanged),
+            ([Some(4), None, Some(4)], EpochVerdict::Unchanged),
+            ([Some(4), Some(5), None], EpochVerdict::Unknown),
+            ([Some(4), Some(5), Some(5)], EpochVerdict::Superseded),
+            ([Some(5), Some(5), None], EpochVerdict::Superseded),
+            ([Some(0), Some(0), None], EpochVerdict::Unknown),
+            ([None; 3], EpochVerdict::Unknown),
+        ] {
+            assert_eq!(lease.judge(&epochs.to_vec()), verdict, "{epochs:?}");
+        }
+        assert!(is_majority(&vec![Some(1), Some(1), None]));
+        assert!(!is_majority(&vec![Some(1), None]));
+        assert!(!is_majority(&Vec::new()));
+    }
+
+    #[test]
+    fn a_silent_node_does_not_inherit_the_epoch_of_a_minority() {
+        assert_eq!(fill_in_missing(vec![Some(5), Some(4), None]), [Some(5), Some(4), Some(4)]);
+        assert_eq!(fill_in_missing(vec![Some(5), None, None]), [Some(5), None, None]);
+    }
+
+    #[test]
+    fn a_suspended_namenode_is_resumed_by_the_lock_or_by_unchanged_epochs() {
+        let mut lease = suspended();
+        assert_eq!(lease.advance(at(600), || true), None);
+        lease.renew_by_lock(at(600));
+        assert_eq!(lease.advance(at(600), || true), Some(Resume));
+        let mut lease = suspended();
+        lease.record_epochs(at(20), at(20), &OWN.to_vec());
+        assert_eq!(lease.advance(at(20), || true), Some(Resume));
+    }
+
+    #[test]
+    fn a_restarted_controller_kills_only_a_superseded_namenode() {
+        let mut lease = Lease::of_suspended(OWN.to_vec());
+        assert_eq!(lease.advance(at(0), || true), None);
+        let mut superseded = lease.clone();
+        lease.record_epochs(at(1), at(1), &OWN.to_vec());
+        assert_eq!(lease.advance(at(1), || true), Some(Resume));
+        superseded.record_epochs(at(1), at(1), &HIGHER.to_vec());
+        assert_eq!(superseded.advance(at(1), || true), Some(Kill));
+    }
+
+    #[test]
+    fn a_superseded_namenode_without_an_open_segment_may_show_that_it_is_standby() {
+        let mut lease = suspended();
+        lease.record_epochs(at(4), at(4), &HIGHER.to_vec());
+        assert_eq!(lease.advance(at(4), || false), Some(Resume));
+        assert_eq!(lease.advance(at(60), || false), None);
+        lease.record_active();
+        assert_eq!(lease.advance(at(60), || false), Some(Kill));
+    }
+
+    #[test]
+    fn a_namenode_that_an_operator_has_resumed_runs_until_it_is_superseded() {
+        let mut lease = suspended();
+        lease.record_resumed_by_operator();
+        lease.record_active();
+        assert_eq!(lease.advance(at(60), || true), None);
+        lease.record_epochs(at(61), at(61), &HIGHER.to_vec());
+        assert_eq!(lease.advance(at(61), || true), None);
+        lease.record_active();
+        assert_eq!(lease.advance(at(61), || true), Some(Kill));
+    }
+}

@@ -1,0 +1,179 @@
+//! A child process that keeps the lease honest when the controller crashes or hangs.
+//!
+//! Another controller cannot tell a dead controller from a partitioned host, so it would rely on a
+//! lease that nobody enforces. The controller therefore sends the lease to the watchdog's standard
+//! input at every tick.
+//!
+//! - If these heartbeats pause, the watchdog withdraws the lease record from ZooKeeper.
+//! - If the pipe closes, the watchdog also enforces the lease, until the record is withdrawn or the
+//!   NameNode has stepped down or exited. Then the watchdog exits.
+
+use std::io::{self, BufRead, Write};
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use hadoop_common::mutant;
+use rustix::fs::{OFlags, fcntl_setfl};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use tracing::{debug, info, warn};
+
+use super::enforcer::LeasedNameNode;
+use super::keeper::start_ticker;
+use super::lease::LEASE_TTL;
+use super::{LeaseEnforcer, LeaseKeeper};
+use crate::coordination::LockService;
+
+/// The name under which the binary runs as the watchdog. It has no part in common with the
+/// controller's name, so that `pkill` and process monitors see only the controller.
+pub(crate) const PROGRAM_NAME: &str = "hdfs-lease-watchdog";
+
+/// The variable that passes Hadoop's generic options to the watchdog, as a JSON array.
+const OPTIONS_VARIABLE: &str = "ZKFC_RS_WATCHDOG_OPTIONS";
+
+/// The shortest interval between two starts of the watchdog.
+const RESTART_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The interval between two attempts to withdraw the lease record.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The controller's end of the watchdog. It starts the process when the first lease begins.
+struct WatchdogProcess {
+    generic_options: String,
+    child: Option<Child>,
+    started: Option<Instant>,
+    has_sent_lease: bool,
+}
+
+/// Makes the enforcer send its lease to a watchdog that reads its configuration with these options.
+pub(crate) fn attach(enforcer: &LeaseEnforcer, generic_options: &[String]) {
+    if mutant::is("rely-on-a-dead-controller") {
+        return;
+    }
+    let generic_options = serde_json::Value::from(generic_options).to_string();
+    let mut process =
+        WatchdogProcess { generic_options, child: None, started: None, has_sent_lease: false };
+    enforcer.on_heartbeat(Box::new(move |leased| process.send(leased)));
+}
+
+impl WatchdogProcess {
+    fn send(&mut self, leased: Option<&LeasedNameNode>) {
+        if leased.is_none() && !self.has_sent_lease {
+            return;
+        }
+        self.has_sent_lease = leased.is_some();
+        self.keep_running();
+        let Some(pipe) = self.child.as_mut().and_then(|child| child.stdin.as_mut()) else { return };
+        let line = serde_json::to_string(&leased).unwrap_or_default() + "\n";
+        // The pipe does not block. If it is full or broken, the watchdog cannot help anyway.
+        if let Err(problem) = pipe.write_all(line.as_bytes()) {
+            debug!("cannot send a heartbeat to the lease watchdog: {problem}");
+        }
+    }
+
+    fn keep_running(&mut self) {
+        if let Some(Ok(Some(status))) = self.child.as_mut().map(Child::try_wait) {
+            warn!("the lease watchdog has exited ({status}); starting it again");
+            self.child = None;
+        }
+        if self.child.is_some() || self.started.is_some_and(|at| at.elapsed() < RESTART_INTERVAL) {
+            return;
+        }
+        self.started = Some(Instant::now());
+        match self.spawn() {
+            Ok(child) => self.child = Some(child),
+            Err(problem) => warn!(
+                "cannot start the lease watchdog: {problem}. If this controller crashes during a \
+                 network partition, the NameNode may serve stale reads"
+            ),
+        }
+    }
+
+    fn spawn(&self) -> io::Result<Child> {
+        // This path works even after an upgrade has replaced the binary.
+        let mut command = Command::new("/proc/self/exe");
+        command.arg0(PROGRAM_NAME).env(OPTIONS_VARIABLE, &self.generic_options);
+        // A signal to the controller's process group must not reach the watchdog.
+        let child = command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::null()).spawn()?;
+        if let Some(pipe) = &child.stdin {
+            fcntl_setfl(pipe, OFlags::NONBLOCK)?;
+        }
+        Ok(child)
+    }
+}
+
+/// Returns the generic options that the controller has passed to this watchdog.
+pub(crate) fn generic_options() -> Vec<String> {
+    let options = std::env::var(OPTIONS_VARIABLE).unwrap_or_default();
+    serde_json::from_str(&options).unwrap_or_default()
+}
+
+/// Runs the watchdog on the heartbeats from standard input.
+pub(crate) async fn run(keeper: LeaseKeeper, lock: Arc<dyn LockService>) -> io::Result<()> {
+    let mut heartbeats = read_heartbeats()?;
+    loop {
+        match timeout(LEASE_TTL, heartbeats.changed()).await {
+            Ok(Ok(())) => {}
+            Ok(Err(_closed)) => break,
+            Err(_) if heartbeats.borrow().is_none() => {}
+            Err(_) => {
+                warn!("the controller does not respond; withdrawing the NameNode's lease");
+                let withdraw = async {
+                    while !withdraw(&keeper, lock.as_ref()).await {
+                        sleep(RETRY_INTERVAL).await;
+                    }
+                    std::future::pending::<()>().await;
+                };
+                tokio::select! {
+                    () = withdraw => {}
+                    _ = heartbeats.changed() => {}
+                }
+            }
+        }
+    }
+    let Some(leased) = heartbeats.borrow().clone() else { return Ok(()) };
+    info!("the controller has exited; the lease watchdog guards the NameNode meanwhile");
+    keeper.enforcer.adopt(leased);
+    let _ticker = start_ticker(keeper.enforcer.clone())?;
+    let withdraw = async {
+        loop {
+            withdraw(&keeper, lock.as_ref()).await;
+            sleep(RETRY_INTERVAL).await;
+        }
+    };
+    let ended = async {
+        while keeper.enforcer.process().is_some() {
+            sleep(RETRY_INTERVAL / 10).await;
+        }
+    };
+    tokio::select! {
+        () = keeper.poll_forever() => {}
+        () = withdraw => {}
+        () = ended => {}
+    }
+    Ok(())
+}
+
+/// Tries to withdraw the lease record in a new session, and returns whether the lease has ended.
+async fn withdraw(keeper: &LeaseKeeper, lock: &dyn LockService) -> bool {
+    let Ok(session) = lock.open().await else { return false };
+    let Some(store) = session.lease_store() else { return false };
+    let has_ended = keeper.withdraw(&store, "the watchdog has withdrawn the lease").await;
+    session.close().await;
+    has_ended
+}
+
+/// Returns the latest heartbeat. The channel closes when the controller has exited.
+fn read_heartbeats() -> io::Result<watch::Receiver<Option<LeasedNameNode>>> {
+    let (sender, receiver) = watch::channel(None);
+    thread::Builder::new().name("heartbeats".to_owned()).spawn(move || {
+        let lines = io::stdin().lock().lines().map_while(Result::ok);
+        for leased in lines.filter_map(|line| serde_json::from_str(&line).ok()) {
+            sender.send_replace(leased);
+        }
+    })?;
+    Ok(receiver)
+}

@@ -1,0 +1,219 @@
+//! `zkfc-rs failover`: a planned failover to a standby that has caught up first.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, bail};
+use clap::Args;
+use hadoop_cluster::internal::roll_edits;
+use hadoop_cluster::namenode::NameNodePages;
+use hadoop_common::tools::ToolExit;
+use hadoop_common::tools::terminal::line;
+use hadoop_ipc::client::ClientError;
+use serde_json::json;
+use tokio::time::sleep;
+
+use super::Context;
+use super::cluster::{NameNodeView, NameserviceView, read_view};
+use crate::cluster::PATIENCE;
+use crate::namenode::{CallOptions, longest_transition, rpc_target};
+use crate::rpc::PeerController;
+use crate::settings::{NameNodeSettings, timing};
+use crate::types::{NameNodeId, ServiceState};
+
+/// A standby replays this many transactions in well under a second.
+const MAX_LAG_TXNS: u64 = 5000;
+
+/// The interval between two rolls. By default a standby reads only finalized segments.
+const ROLL_INTERVAL: Duration = Duration::from_secs(5);
+
+const LAG_POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Make a standby NameNode active, with the shortest possible pause for writers.
+///
+/// A standby must replay the edits that it lacks before it can serve. So this first rolls the edit log
+/// until the standby has caught up, and then asks its controller for a graceful failover. It also
+/// works with Hadoop's ZKFC. Run it as the HDFS superuser.
+///
+/// Exit status: 0 if the NameNode is active, 1 if the failover was refused or failed, 2 if the command
+/// line or the configuration is wrong.
+#[derive(Clone, Debug, Args)]
+#[command(after_help = "\
+Example:
+  sudo -u hdfs zkfc-rs failover nn2")]
+pub(super) struct FailoverOptions {
+    /// The NameNode to make active: nn2, or nameservice/nn2.
+    namenode: String,
+    /// The longest time to wait for the standby to catch up. The failover then starts anyway.
+    #[arg(long, value_name = "SECONDS", default_value_t = 300)]
+    wait: u64,
+    /// One JSON object on standard output.
+    #[arg(long)]
+    json: bool,
+}
+
+pub(super) async fn run(context: &Context, options: &FailoverOptions) -> anyhow::Result<ToolExit> {
+    let (settings, target) = context.namenode(&options.namenode)?;
+    let find = |id: &NameNodeId| settings.good_namenodes().find(|one| one.id == *id);
+    let names = || settings.good_namenodes().map(|one| one.id.namenode.as_str());
+    let target = find(&target).with_context(|| {
+        format!(
+            "{target} is not configured; choose one of {}",
+            names().collect::<Vec<_>>().join(", ")
+        )
+    })?;
+    let calls = match context.calls() {
+        Ok(calls) => calls,
+        Err(why) => bail!("cannot authenticate: {why}"),
+    };
+    let result = match check_target(&read_view(context, settings).await, &target.id) {
+        Ok(active) => match active.and_then(|active| find(&active)) {
+            Some(active) => fail_over(context, options, &calls, active, target).await?,
+            None => Ok(format!("{} is active already", target.id)),
+        },
+        Err(refusal) => Err(refusal),
+    };
+    let (is_active, text) = (result.is_ok(), result.unwrap_or_else(|failure| failure));
+    if options.json {
+        let namenode = target.id.to_string();
+        println!("{}", json!({ "namenode": namenode, "active": is_active, "message": text }));
+    } else if is_active {
+        print!("{}", line(text));
+    } else {
+        eprint!("{}", line(format_args!("zkfc-rs: {text}")));
+    }
+    Ok(if is_active { ToolExit::Clean } else { ToolExit::Found })
+}
+
+/// Returns the NameNode to fail over from, `None` if the target is active, or the reason to refuse.
+fn check_target(view: &NameserviceView, target: &NameNodeId) -> Result<Option<NameNodeId>, String> {
+    let refuse = |why: String| Err(format!("not failing over to {target}: {why}"));
+    let Some(standby) = view.namenodes.iter().find(|one| one.id == *target) else {
+        return refuse("it is not in the site files".to_owned());
+    };
+    let status = match &standby.status {
+        Ok(status) => status,
+        Err(why) => return refuse(format!("its state is unknown: {why}")),
+    };
+    match (status.state, &status.not_ready_reason, &standby.controller) {
+        (ServiceState::Active, ..) => Ok(None),
+        (ServiceState::Observer, ..) => {
+            refuse("it is an observer. Run `hdfs haadmin -transitionToStandby` first".to_owned())
+        }
+        (_, Some(why), _) => refuse(format!(
+            "it is not ready, so writes would fail: {}. Try again when `zkfc-rs status` shows it \
+             as ready",
+            why.trim().trim_end_matches('.')
+        )),
+        (_, _, Err(why)) => refuse(format!("its controller is unreachable: {why}")),
+        _ => match view.namenodes.iter().find(|one| NameNodeView::is_active(one)) {
+            Some(active) => Ok(Some(active.id.clone())),
+            None => refuse("no other NameNode is active. See `zkfc-rs status`".to_owned()),
+        },
+    }
+}
+
+async fn fail_over(
+    context: &Context,
+    options: &FailoverOptions,
+    calls: &CallOptions,
+    active: &NameNodeSettings,
+    target: &NameNodeSettings,
+) -> anyhow::Result<Result<String, String>> {
+    let transitions = timing::transitions(&context.conf)?;
+    let wait = Duration::from_secs(options.wait);
+    if let Err(why) = warm_up(context, calls, active, target, wait).await {
+        progress(format_args!("{why}; failing over anyway"));
+    }
+    progress(format_args!("failing over from {} to {}", active.id, target.id));
+    let begun = Instant::now();
+    // The controller's own timeouts end the call earlier.
+    let limit =
+        longest_transition(transitions.new_active_timeout + transitions.graceful_fence_timeout);
+    let controller = PeerController::new(rpc_target(&target.zkfc_address()), calls);
+    Ok(match controller.graceful_failover(limit).await {
+        Ok(()) => {
+            let seconds = begun.elapsed().as_secs_f32();
+            Ok(format!("{} is active; the failover took {seconds:.1} s", target.id))
+        }
+        Err(fault) => Err(format!(
+            "the failover to {} failed: {fault}. See `zkfc-rs status` for the current state",
+            target.id
+        )),
+    })
+}
+
+/// Rolls the edit log until the target has caught up. The error is the reason to stop earlier.
+async fn warm_up(
+    context: &Context,
+    calls: &CallOptions,
+    active: &NameNodeSettings,
+    target: &NameNodeSettings,
+    wait: Duration,
+) -> Result<(), String> {
+    let credentials = context.credentials();
+    let pages = [active, target]
+        .map(|one| NameNodePages::new(one.web_servers().collect(), PATIENCE, &credentials));
+    let (name, begun, mut rolled) = (&target.id.namenode, Instant::now(), None::<Instant>);
+    loop {
+        let lag =
+            lag_of(&pages).await.map_err(|why| format!("cannot read the lag of {name}: {why}"))?;
+        if lag < MAX_LAG_TXNS {
+            progress(format_args!("{name} has caught up; its lag in transactions is {lag}"));
+            return Ok(());
+        }
+        if begun.elapsed() >= wait {
+            return Err(format!(
+                "{name} still lags by {lag} transactions after {} s",
+                wait.as_secs()
+            ));
+        }
+        if rolled.is_none_or(|at| at.elapsed() >= ROLL_INTERVAL) {
+            progress(format_args!("{name} lags by {lag} transactions; rolling the edit log"));
+            rolled = Some(Instant::now());
+            let address = rpc_target(&active.service_address);
+            let failed = |error: ClientError| {
+                format!("cannot roll the edit log: {}", hadoop_cluster::reason(&error))
+            };
+            roll_edits(address, calls.identity.clone()).await.map_err(failed)?;
+        }
+        sleep(LAG_POLL_INTERVAL).await;
+    }
+}
+
+async fn lag_of([active, target]: &[NameNodePages; 2]) -> Result<u64, String> {
+    let (active, target) = tokio::try_join!(active.figures(), target.figures())?;
+    let lag = target.shown(false, Some(&active)).lag_txns;
+    lag.ok_or_else(|| "a NameNode does not report its last transaction".to_owned())
+}
+
+/// Progress goes to standard error, so that standard output holds only the result.
+fn progress(text: impl std::fmt::Display) {
+    eprint!("{}", line(text));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::tests::healthy;
+
+    #[test]
+    fn only_a_ready_standby_with_a_controller_is_a_target() {
+        let [nn1, nn2] = [0, 1].map(|index| healthy().namenodes[index].id.clone());
+        assert_eq!(check_target(&healthy(), &nn2), Ok(Some(nn1.clone())));
+        assert_eq!(check_target(&healthy(), &nn1), Ok(None));
+        let refusal = |change: fn(&mut NameserviceView)| {
+            let mut view = healthy();
+            change(&mut view);
+            check_target(&view, &nn2).unwrap_err()
+        };
+        let safe_mode = refusal(|view| {
+            let status = view.namenodes[1].status.as_mut().unwrap();
+            status.not_ready_reason = Some("The NameNode is in safemode. ".to_owned());
+        });
+        assert!(safe_mode.contains("is in safemode. Try again"), "{safe_mode}");
+        let unreachable = refusal(|view| view.namenodes[1].controller = Err("refused".to_owned()));
+        assert!(unreachable.contains("controller is unreachable"), "{unreachable}");
+        let alone = refusal(|view| view.namenodes[0].status = Err("refused".to_owned()));
+        assert!(alone.contains("no other NameNode is active"), "{alone}");
+    }
+}
