@@ -36,6 +36,16 @@ mod lost_active {
     mod user_hosts;
 }
 
+/// Situations in which the controller must leave a healthy NameNode alone, with default timeouts.
+mod no_harm {
+    mod fixture;
+    mod outages;
+    mod partitions;
+    mod pauses;
+    mod slow_transitions;
+    mod upgrade;
+}
+
 mod first_start;
 mod haadmin;
 mod ladder;

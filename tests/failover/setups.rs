@@ -56,7 +56,10 @@ fn kerberos() {
         ensure!(asked.logged()?.contains("3 of 3 answer"), "JournalNodes: {}", asked.logged()?);
         cluster.namenodes[0].kill()?;
         cluster.await_active(1)?;
-        // Its keeper asks the JournalNodes.
+        cluster.controllers[0].kill()?;
+        cluster.controllers[0].become_kind(or_java(Rust));
+        cluster.recover(0)?;
+        // Its keeper asks the JournalNodes, once another controller could rely on that.
         wait_until("the NameNode to be guarded", LIMIT, || {
             let log = cluster.controllers[1].logged()?;
             let is_guarded = log.contains("the NameNode is guarded") || or_java(Rust) == Java;

@@ -6,6 +6,7 @@
 pub mod bench;
 pub mod chaos;
 pub mod cluster;
+pub mod compare;
 mod formatted;
 pub mod fuzz;
 pub mod ha;

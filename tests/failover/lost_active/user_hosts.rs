@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use hadoop_common::overview::{JournalNodeState, Overview};
 use system_tests::cluster::Load;
-use system_tests::ha::{JOURNALS, UserHosts, UserProcess};
+use system_tests::ha::{JOURNALS, NAMENODES, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::hadoop::{JournalNodeKind, Site, http_body};
 use system_tests::inspect::JournalDir;
@@ -86,13 +86,13 @@ fn a_namenode_that_is_cut_off_is_stopped_by_its_controller() {
         hosts.await_logged("nn01", "killing the NameNode: the JournalNodes have promised")?;
         await_standby(&mut hosts, "nn01", "nn1")?;
 
-        // Nobody may take over, so it continues where it was.
-        hosts.tool("nn01", &["pause"])?;
+        // Nobody can take over, so it continues where it was.
         hosts.await_logged("nn02", "the NameNode is guarded")?;
-        hosts.lab.cut("nn02")?;
-        hosts.await_logged("nn02", "the NameNode is stopped: neither ZooKeeper nor")?;
+        NAMENODES.into_iter().try_for_each(|host| hosts.lab.cut(host))?;
+        hosts.await_logged("nn02", "the NameNode is suspended: neither ZooKeeper nor")?;
         hosts.lab.heal("nn02")?;
-        hosts.await_logged("nn02", "the NameNode continues after")?;
+        hosts.await_logged("nn02", "the NameNode is resumed after")?;
+        hosts.lab.heal("nn01")?;
         conclude(&hosts, &load, "nn02")
     });
 }

@@ -1,15 +1,18 @@
 //! `scripts/chaos`: rounds of faults that follow a seed against a whole cluster under load.
 
 use std::fs;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail, ensure};
 use system_tests::chaos::{Kept, Report, Run};
+use system_tests::compare::{Comparison, compare};
 use system_tests::process::cache_dir;
 
 const DEFAULT_ROUNDS: usize = 2;
 const DEFAULT_SEED: u64 = 1;
+const DEFAULT_PAIRS: usize = 2;
 
 /// The options of the command line.
 struct Options {
@@ -18,6 +21,10 @@ struct Options {
     report: Option<PathBuf>,
     /// No new run, but what a failed one has kept.
     judge: Option<PathBuf>,
+    /// The number of schedules to compare with Hadoop's daemons, instead of running rounds.
+    schedules: Option<u64>,
+    /// The number of pairs of clusters that run schedules at the same time.
+    pairs: usize,
 }
 
 fn main() -> ExitCode {
@@ -32,8 +39,14 @@ fn main() -> ExitCode {
 }
 
 fn options() -> Result<Options> {
-    let mut options =
-        Options { rounds: DEFAULT_ROUNDS, seed: DEFAULT_SEED, report: None, judge: None };
+    let mut options = Options {
+        rounds: DEFAULT_ROUNDS,
+        seed: DEFAULT_SEED,
+        report: None,
+        judge: None,
+        schedules: None,
+        pairs: DEFAULT_PAIRS,
+    };
     let mut words = std::env::args().skip(1);
     while let Some(word) = words.next() {
         let value = words.next().with_context(|| format!("{word} wants a value"))?;
@@ -42,7 +55,18 @@ fn options() -> Result<Options> {
             "--seed" => options.seed = value.parse().context("--seed wants a number")?,
             "--report" => options.report = Some(value.into()),
             "--judge" => options.judge = Some(value.into()),
-            _ => bail!("the options are --rounds N, --seed S, --report FILE and --judge FOLDER"),
+            "--compare" => {
+                options.schedules = Some(value.parse().context("--compare wants a number")?)
+            }
+            "--pairs" => {
+                let pairs: NonZeroUsize =
+                    value.parse().context("--pairs wants a positive number")?;
+                options.pairs = pairs.get();
+            }
+            _ => bail!(
+                "the options are --rounds N, --seed S, --report FILE, --judge FOLDER, --compare N \
+                 and --pairs N"
+            ),
         }
     }
     Ok(options)
@@ -50,6 +74,9 @@ fn options() -> Result<Options> {
 
 fn run(options: &Options) -> Result<bool> {
     ensure!(rustix::process::geteuid().is_root(), "network namespaces need root: run this as root");
+    if let Some(schedules) = options.schedules {
+        return run_comparison(options, schedules);
+    }
     let report = match &options.judge {
         Some(folder) => Kept::at(folder).judge()?,
         None => new_run(options)?,
@@ -59,6 +86,31 @@ fn run(options: &Options) -> Result<bool> {
     }
     sum_up(&report);
     Ok(report.passed)
+}
+
+/// A comparison that shows any harm keeps its folder, even if the harm did not recur.
+fn run_comparison(options: &Options, schedules: u64) -> Result<bool> {
+    let seeds: Vec<u64> = (options.seed..options.seed.saturating_add(schedules)).collect();
+    let folder = cache_dir()?.join(format!("compare-{}-{}", options.seed, std::process::id()));
+    fs::create_dir_all(&folder)?;
+    let results = compare(&folder, &seeds, options.pairs);
+    let results = results.with_context(|| format!("logs are in {}", folder.display()))?;
+    let seeds_with = |is_it: fn(&Comparison) -> bool| -> Vec<u64> {
+        results.iter().filter(|one| is_it(one)).map(|one| one.seed).collect()
+    };
+    let harmful = seeds_with(|one| !one.confirmed.is_empty());
+    let doubtful = seeds_with(|one| one.confirmed.is_empty() && !one.verdict.harms.is_empty());
+    let accepted = seeds_with(|one| !one.verdict.accepted.is_empty()).len();
+    println!("\nschedules: {}; with an accepted difference: {accepted}", results.len());
+    println!("harm in both runs: {harmful:?}; harm in one of two runs: {doubtful:?}");
+    if harmful.is_empty() && doubtful.is_empty() {
+        fs::remove_dir_all(&folder)?;
+    } else {
+        println!("logs: {}", folder.display());
+        println!("one schedule again: scripts/chaos --compare 1 --seed SEED");
+    }
+    println!("{}", if harmful.is_empty() { "passed" } else { "FAILED" });
+    Ok(harmful.is_empty())
 }
 
 /// A run that fails keeps its folder.

@@ -349,7 +349,8 @@ mod tests {
         for (faults, is_due) in [
             ([Fault::FreezeZooKeeper, Fault::KillJournalNode(one)], false),
             ([Fault::KillAllButOne(one), Fault::KillController(Role::Active)], false),
-            ([Fault::FreezeController(Role::Active), Fault::RestartControllers], false),
+            ([Fault::KillController(Role::Active), Fault::RestartControllers], false),
+            ([Fault::FreezeController(Role::Active), Fault::RestartControllers], true),
             ([Fault::FreezeZooKeeper, Fault::CutFromJournals(Role::Active)], true),
             ([Fault::IsolateNode(one), Fault::FreezeJournalNode(two)], true),
             ([Fault::FillDisk(one), Fault::Isolate(Role::Active)], true),

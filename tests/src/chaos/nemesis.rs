@@ -293,7 +293,9 @@ impl Fault {
                 | Self::LoseRequests(_)
                 | Self::LoseAnswers(_)
                 | Self::LoseShare(_)
-                | Self::Delay(_),
+                | Self::Delay(_)
+                // A controller that wakes up suspends its NameNode first, and checks afterwards.
+                | Self::FreezeController(_),
                 _,
             )
             // One server is enough here: it may have the session, or be the leader.
@@ -304,8 +306,7 @@ impl Fault {
                 | Self::LoseBursts(_)
                 | Self::LoseNodeShare(_)
                 | Self::DelayNode(_)
-                // Its controller gives the lock up, or loses it.
-                | Self::FreezeController(_)
+                // Its controller gives the lock up.
                 | Self::FreezeNameNode(_),
                 Service::ZooKeeper,
             )

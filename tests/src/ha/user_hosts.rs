@@ -62,6 +62,15 @@ impl UserHosts {
     /// Creates the hosts and starts sshd and ZooKeeper. The files are the user's byte for byte,
     /// unless there is something to add to them. `/root/.ssh/id_rsa` is a key of that kind.
     pub fn create(root: &Path, key: KeyKind, more: &Site) -> Result<Self> {
+        Self::create_with_ticks(root, key, more, SHORT_TICKS)
+    }
+
+    /// Does the same with ZooKeeper's usual tick of two seconds.
+    pub fn create_with_default_ticks(root: &Path, key: KeyKind, more: &Site) -> Result<Self> {
+        Self::create_with_ticks(root, key, more, DEFAULT_TICKS)
+    }
+
+    fn create_with_ticks(root: &Path, key: KeyKind, more: &Site, ticks: &str) -> Result<Self> {
         let conf = root.join("conf");
         write_conf(&conf, more)?;
         let hosts = [&QUORUM[..], &NAMENODES, &["client"]].concat();
@@ -90,7 +99,7 @@ impl UserHosts {
             _sshds: sshds,
             lab,
         };
-        hosts.start_zookeeper()?;
+        hosts.set_up_zookeeper(ticks)?;
         Ok(hosts)
     }
 
@@ -113,17 +122,30 @@ impl UserHosts {
         self.client.clone()
     }
 
-    fn start_zookeeper(&mut self) -> Result<()> {
+    /// Starts all ZooKeeper servers and does not wait.
+    pub fn start_zookeeper(&mut self) -> Result<()> {
+        for name in ZOOKEEPERS {
+            let mut command = zookeeper(&self.lab.host(name)?.launcher(), &self.conf)?;
+            command.arg("/var/hadoop/zoo.cfg");
+            self.zookeepers.push(self.spawn(name, "zookeeper", command)?);
+        }
+        Ok(())
+    }
+
+    /// Kills all ZooKeeper servers with SIGKILL.
+    pub fn kill_zookeeper(&mut self) -> Result<()> {
+        self.zookeepers.drain(..).try_for_each(Daemon::kill)
+    }
+
+    fn set_up_zookeeper(&mut self, ticks: &str) -> Result<()> {
         for (index, name) in ZOOKEEPERS.into_iter().enumerate() {
             let host = self.lab.host(name)?;
             let data = host.var_hadoop().join("zookeeper");
             fs::create_dir_all(&data)?;
             fs::write(data.join("myid"), (index + 1).to_string())?;
-            fs::write(host.var_hadoop().join("zoo.cfg"), zoo_cfg(&ZOOKEEPERS))?;
-            let mut command = zookeeper(&host.launcher(), &self.conf)?;
-            command.arg("/var/hadoop/zoo.cfg");
-            self.zookeepers.push(self.spawn(name, "zookeeper", command)?);
+            fs::write(host.var_hadoop().join("zoo.cfg"), zoo_cfg(&ZOOKEEPERS, ticks))?;
         }
+        self.start_zookeeper()?;
         for (name, daemon) in ZOOKEEPERS.into_iter().zip(&mut self.zookeepers) {
             // A server listens before it has a leader, and a controller tries to connect once.
             let role = || zookeeper_role(&self.lab, name).map(Some);
@@ -148,7 +170,8 @@ impl UserHosts {
         self.start_journalnode_of(JournalNodeKind::Rust, name)
     }
 
-    fn start_journalnode_of(&mut self, kind: JournalNodeKind, name: &str) -> Result<()> {
+    /// Starts one JournalNode of this kind, and does not wait.
+    pub fn start_journalnode_of(&mut self, kind: JournalNodeKind, name: &str) -> Result<()> {
         let host = self.lab.host(name)?;
         let launcher = HostClock::of(host).launcher(&JournalDisk::of(host).launcher()?);
         let command = kind.command(&launcher, &self.conf)?;
@@ -288,6 +311,15 @@ impl UserHosts {
         Ok(())
     }
 
+    /// Starts another build of `zkfc-rs` as the controller of a host, and does not wait.
+    pub fn start_controller_binary(&mut self, name: &str, binary: &Path) -> Result<()> {
+        let mut command = self.lab.host(name)?.launcher().command(binary);
+        command.arg("--config").arg(&self.conf);
+        let daemon = self.spawn(name, "zkfc", command)?;
+        self.controllers.insert(name.to_owned(), daemon);
+        Ok(())
+    }
+
     fn spawn(&self, name: &str, process: &str, command: Command) -> Result<Daemon> {
         let log = self.lab.host(name)?.log(process);
         let daemon = Daemon::spawn(&format!("{process} of {name}"), command, &log)?;
@@ -319,11 +351,11 @@ impl UserHosts {
         waited.map_err(|error| self.explain(error))
     }
 
-    /// Returns how often the controllers have stopped their NameNodes.
+    /// Returns how often the controllers have suspended their NameNodes.
     pub fn count_stops(&self) -> Result<usize> {
         let count = |name| {
             let log = fs::read_to_string(self.lab.host(name)?.log("zkfc"))?;
-            Ok(log.matches("the NameNode is stopped: neither ZooKeeper nor").count())
+            Ok(log.matches("the lease has expired: sent SIGSTOP").count())
         };
         NAMENODES.into_iter().map(count).sum()
     }
@@ -378,10 +410,16 @@ fn write_conf(conf: &Path, more: &Site) -> Result<()> {
     write_log4j(conf)
 }
 
-/// Returns the user's lines, and ticks short enough for one machine. The last of `hosts` observes.
-fn zoo_cfg(hosts: &[&str]) -> String {
-    let mut text = String::from(
-        "tickTime=200\ninitLimit=50\nsyncLimit=10\nmaxSessionTimeout=60000\n\
+/// ZooKeeper's timing, short enough for sessions of a few seconds.
+const SHORT_TICKS: &str = "tickTime=200\ninitLimit=50\nsyncLimit=10\n";
+
+/// The timing of `zoo_sample.cfg`.
+const DEFAULT_TICKS: &str = "tickTime=2000\ninitLimit=10\nsyncLimit=5\n";
+
+/// Returns the user's lines with this timing. The last of `hosts` observes.
+fn zoo_cfg(hosts: &[&str], ticks: &str) -> String {
+    let mut text = format!(
+        "{ticks}maxSessionTimeout=60000\n\
          dataDir=/var/hadoop/zookeeper\nadmin.enableServer=false\nclientPort=2181\n",
     );
     for (index, name) in hosts.iter().enumerate() {

@@ -326,6 +326,13 @@ impl LabHost {
         self.root.join("home")
     }
 
+    /// Gives processes that start from now on resolver files of this host's own, which use only the
+    /// hosts file. [`Self::ask_dead_name_server`] then also affects them while they run.
+    pub fn ask_hosts_file_only(&self) -> Result<()> {
+        fs::write(self.root.join("resolv.conf"), "")?;
+        Ok(fs::write(self.root.join("nsswitch.conf"), "hosts: files\n")?)
+    }
+
     /// Lets processes that start from now on ask a dead name server before they read the hosts file.
     pub fn ask_dead_name_server(&self) -> Result<()> {
         let dead = format!("nameserver {NO_HOST}\noptions timeout:3 attempts:1\n");

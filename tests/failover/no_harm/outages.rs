@@ -1,0 +1,129 @@
+//! ZooKeeper and the JournalNodes are down, so the controller suspends its NameNode.
+
+use anyhow::{Result, ensure};
+use system_tests::compare::Fault::{ControllerDown, JournalNodesDown, ZooKeeperDown};
+use system_tests::compare::Outage::{Frozen, Killed};
+use system_tests::compare::Role::{Active, Standby};
+use system_tests::compare::{Schedule, Shutdown, Testbed, TimedFault};
+use system_tests::ha::{JOURNALS, UserProcess};
+use system_tests::hadoop::{FailoverControllerKind, Site};
+use system_tests::process::wait_until;
+
+use super::fixture::{
+    LIMIT, SUSPENDED, ensure_logged, ensure_unharmed, idle, on_testbed, run_unharmed,
+};
+
+/// Both services fail at once, and return at these seconds.
+fn outage(zookeeper_until: u64, journalnodes_until: u64) -> Schedule {
+    idle(&[
+        TimedFault(ZooKeeperDown(Frozen), 0..zookeeper_until),
+        TimedFault(JournalNodesDown(Frozen), 0..journalnodes_until),
+    ])
+}
+
+#[test]
+fn both_namenodes_survive_when_zookeeper_returns_before_the_journalnodes() {
+    on_testbed("zookeeper_first", &Site::new(), |testbed| {
+        ensure_logged(&run_unharmed(testbed, &outage(20, 23))?, SUSPENDED, true)?;
+        let schedule = idle(&[
+            TimedFault(ZooKeeperDown(Killed), 0..20),
+            TimedFault(JournalNodesDown(Killed), 0..50),
+            // Now only the standby's controller could take the lock.
+            TimedFault(ControllerDown(Active, Shutdown::Stop), 30..48),
+        ]);
+        let outcome = run_unharmed(testbed, &schedule)?;
+        ensure_logged(&outcome, "not taking over, because a promotion would fail", true)
+    });
+}
+
+#[test]
+fn a_suspended_namenode_survives_a_restart_of_its_controller() {
+    on_testbed("restart", &Site::new(), |testbed| {
+        let restarts =
+            [(Shutdown::Reload, 13..14), (Shutdown::Crash, 13..14), (Shutdown::Stop, 13..30)];
+        for (shutdown, seconds) in restarts {
+            let mut schedule = outage(17, 17);
+            schedule.faults.push(TimedFault(ControllerDown(Active, shutdown), seconds));
+            ensure_logged(&run_unharmed(testbed, &schedule)?, SUSPENDED, true)?;
+        }
+        Ok(())
+    });
+}
+
+/// In a container, the watchdog dies with the controller.
+#[test]
+fn a_new_controller_resumes_the_namenode_without_the_watchdog_and_the_tools_explain_it() {
+    on_testbed("tools", &Site::new(), |testbed| {
+        let (active, standby) = (testbed.host(Active), testbed.host(Standby));
+        // The outage lasts for as long as the observer runs.
+        let (schedule, mut has_observed) = (outage(12, 12), false);
+        let outcome = testbed.run_observed(&schedule, |testbed, now| {
+            if now.as_secs() < 10 || std::mem::replace(&mut has_observed, true) {
+                return Ok(());
+            }
+            testbed.hosts.await_logged(active, "the NameNode is suspended")?;
+            let status = testbed.hosts.tool_output(standby, "zkfc-rs", &["status"])?;
+            ensure_names_suspension(&status, "suspended by its controller at")?;
+            ensure!(status.contains("SUSPENDED") && !status.contains("UNHEALTHY"), "{status}");
+            testbed.signal_watchdog(Active, rustix::process::Signal::KILL)?;
+            testbed.hosts.kill(active, UserProcess::Controller)?;
+            let doctor = testbed.hosts.tool_output(active, "zkfc-rs", &["doctor", "--json"])?;
+            ensure_names_suspension(&doctor, "by its controller, which no longer responds")
+        })?;
+        ensure_unharmed(&schedule, &outcome)?;
+        ensure_logged(&outcome, "the previous controller has suspended the NameNode", true)
+    });
+}
+
+fn ensure_names_suspension(output: &str, cause: &str) -> Result<()> {
+    ensure!(output.contains(cause) && output.contains("kill -CONT"), "{output}");
+    Ok(())
+}
+
+#[test]
+fn nothing_is_suspended_during_a_pause_or_next_to_hadoops_zkfc() {
+    on_testbed("unneeded", &Site::new(), |testbed| {
+        let (active, standby) = (testbed.host(Active), testbed.host(Standby));
+        testbed.hosts.tool(standby, &["pause"])?;
+        testbed.hosts.await_logged(active, "self-fencing: automatic failover is paused")?;
+        ensure_never_suspended(testbed)?;
+        wait_until("the pause to end", LIMIT, || {
+            testbed.hosts.tool(standby, &["resume"]).map(Some)
+        })?;
+        testbed.recover()?;
+        let (active, standby) = (testbed.host(Active), testbed.host(Standby));
+        testbed.hosts.end(standby, UserProcess::Controller)?;
+        testbed.hosts.start_controller(standby, FailoverControllerKind::Java)?;
+        testbed.hosts.await_logged(standby, "to standby state")?;
+        wait_until("the lease to end", LIMIT, || Ok((!testbed.has_lease(active)?).then_some(())))?;
+        ensure_never_suspended(testbed)
+    });
+}
+
+fn ensure_never_suspended(testbed: &mut Testbed) -> Result<()> {
+    let schedule = outage(13, 13);
+    let outcome = testbed.run(&schedule)?;
+    ensure_unharmed(&schedule, &outcome)?;
+    ensure_logged(&outcome, SUSPENDED, false)
+}
+
+#[test]
+fn nothing_is_suspended_while_zookeeper_and_dns_are_down_and_the_journalnodes_respond() {
+    // With one name for all JournalNodes, every renewal looks that name up.
+    let mut site = Site::new();
+    site.set("dfs.namenode.shared.edits.dir", format!("qjournal://{JOURNALS}:8485/nsd1907"))
+        .set("dfs.namenode.edits.qjournals.resolution-enabled", true);
+    on_testbed("dns", &site, |testbed| {
+        let active = testbed.host(Active);
+        // The controller sees later changes of the files that exist when it starts.
+        testbed.hosts.lab.host(active)?.ask_hosts_file_only()?;
+        testbed.hosts.restart(active, UserProcess::Controller)?;
+        testbed.recover()?;
+        testbed.hosts.lab.host(active)?.ask_dead_name_server()?;
+        let schedule = idle(&[TimedFault(ZooKeeperDown(Frozen), 0..20)]);
+        let outcome = testbed.run(&schedule)?;
+        ensure_unharmed(&schedule, &outcome)?;
+        ensure_logged(&outcome, "check the name servers", true)?;
+        ensure_logged(&outcome, SUSPENDED, false)
+    });
+}

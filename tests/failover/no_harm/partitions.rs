@@ -1,0 +1,84 @@
+//! Self-fencing must never leave two NameNodes that serve reads.
+
+use std::fs;
+
+use anyhow::{Result, ensure};
+use rustix::process::Signal;
+use system_tests::compare::Fault::{
+    ActivePartitioned, ControllerDown, ControllerFrozen, NameNodeFrozen, NameNodeHostsPartitioned,
+};
+use system_tests::compare::Role::{Active, Standby};
+use system_tests::compare::{Shutdown, Testbed, TimedFault};
+use system_tests::ha::UserProcess;
+use system_tests::hadoop::{NameNode, Site, java_words};
+use system_tests::process::{Daemon, built_binary};
+
+use super::fixture::{ensure_logged, idle, on_testbed};
+
+#[test]
+fn the_lease_of_a_dead_or_frozen_controller_is_not_relied_on() {
+    on_testbed("dead_controller", &Site::new(), |testbed| {
+        for fault in [ControllerDown(Active, Shutdown::Crash), ControllerFrozen(Active)] {
+            let partition = TimedFault(NameNodeHostsPartitioned, 0..26);
+            testbed.recover()?;
+            let outcome = testbed.run(&idle(&[partition, TimedFault(fault, 3..26)]))?;
+            println!("{fault:?}: {outcome}");
+            ensure!(outcome.stale_reads == 0 && outcome.has_recovered, "{outcome}");
+            ensure_logged(&outcome, "its controller has no current lease record", true)?;
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn a_partitioned_or_paused_host_is_replaced_and_its_namenode_is_killed() {
+    on_testbed("lost_host", &Site::new(), |testbed| {
+        let outcome = testbed.run(&idle(&[TimedFault(ActivePartitioned, 0..22)]))?;
+        println!("partition: {outcome}; the standby served after {:?}", outcome.failover_at);
+        ensure!(outcome.stale_reads == 0 && outcome.failovers == 1, "{outcome}");
+        ensure_logged(&outcome, "by self-fencing", true)?;
+        testbed.recover()?;
+        pause_host(testbed)
+    });
+}
+
+/// Freezes all processes of the active's host, as a paused VM does. The host stays partitioned after it
+/// wakes up, so only the clock tells the controller that the lease has expired.
+fn pause_host(testbed: &mut Testbed) -> Result<()> {
+    let (frozen, mut is_awake) = ([ControllerFrozen(Active), NameNodeFrozen(Active)], false);
+    let mut faults = frozen.map(|fault| TimedFault(fault, 0..22)).to_vec();
+    faults.push(TimedFault(ActivePartitioned, 0..28));
+    testbed.signal_watchdog(Active, Signal::STOP)?;
+    let outcome = testbed.run_observed(&idle(&faults), |testbed, now| {
+        match now.as_secs() >= 22 && !std::mem::replace(&mut is_awake, true) {
+            true => testbed.signal_watchdog(Active, Signal::CONT),
+            false => Ok(()),
+        }
+    })?;
+    println!("paused host: {outcome}");
+    // The NameNode and its controller wake up together, so one waiting read may still win the race.
+    ensure!(outcome.stale_reads <= 1 && outcome.has_recovered, "{outcome}");
+    ensure_logged(&outcome, "killing the NameNode", true)
+}
+
+#[test]
+fn a_namenode_that_is_pid_1_gets_no_lease() {
+    on_testbed("pid_1", &Site::new(), |testbed| {
+        let name = testbed.host(Standby);
+        testbed.hosts.kill(name, UserProcess::Controller)?;
+        testbed.hosts.kill(name, UserProcess::NameNode)?;
+        let (host, conf) = (testbed.hosts.lab.host(name)?, testbed.hosts.conf());
+        fs::write(host.log("zkfc"), "")?;
+        let container = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"];
+        let mut command = host.launcher().then(container).command("sh");
+        command.args(["-c", r#""$1" --config "$2" 2>>"$3" & shift 3; exec "$@""#, "sh"]);
+        command.args([built_binary("zkfc-rs")?, conf.to_owned(), host.log("zkfc")]);
+        command.args(java_words(conf)?).arg(NameNode::CLASS);
+        let _container = Daemon::spawn("container", command, &host.log("namenode"))?;
+        testbed.hosts.await_logged(name, "another node holds the lock")?;
+        testbed.hosts.client().fail_over("nn1", "nn2")?;
+        testbed.hosts.await_logged(name, "the NameNode is PID 1 of its container")?;
+        ensure!(!testbed.has_lease(name)?);
+        Ok(())
+    });
+}

@@ -1,0 +1,66 @@
+//! A rolling upgrade of the controllers from the latest release, and back.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Result, ensure};
+use rustix::process::Signal;
+use system_tests::compare::Fault::ActivePartitioned;
+use system_tests::compare::Role::{Active, Standby};
+use system_tests::compare::{Role, Testbed, TimedFault};
+use system_tests::ha::UserProcess;
+use system_tests::hadoop::Site;
+use system_tests::process::{built_binary, wait_until};
+
+use super::fixture::{LIMIT, ensure_logged, idle, on_testbed};
+
+#[test]
+fn controllers_are_upgraded_and_downgraded_without_a_failover() {
+    let released = released_binary().unwrap();
+    on_testbed("upgrade", &Site::new(), |testbed| {
+        let current = built_binary("zkfc-rs")?;
+        let active = testbed.host(Active);
+        for (role, binary) in [
+            (Standby, &released),
+            (Active, &released),
+            (Active, &current),
+            (Standby, &current),
+            (Active, &released),
+        ] {
+            reload(testbed, role, binary)?;
+            ensure!(testbed.hosts.settled()? == Some(active), "{role:?} with {}", binary.display());
+        }
+        // The current standby relies on a lease record of the release.
+        testbed.hosts.await_logged(active, "the NameNode is guarded")?;
+        let outcome = testbed.run(&idle(&[TimedFault(ActivePartitioned, 0..20)]))?;
+        ensure!(outcome.stale_reads == 0 && outcome.failovers == 1, "{outcome}");
+        ensure_logged(&outcome, "by self-fencing", true)
+    });
+}
+
+/// Does what `systemctl reload` does after a package was replaced.
+fn reload(testbed: &mut Testbed, role: Role, binary: &Path) -> Result<()> {
+    let (host, hosts) = (testbed.host(role), &mut testbed.hosts);
+    hosts.signal(host, UserProcess::Controller, Signal::USR2)?;
+    wait_until("the controller to exit", LIMIT, || {
+        Ok((!hosts.is_running(host, UserProcess::Controller)?).then_some(()))
+    })?;
+    let log = hosts.lab.host(host)?.log("zkfc");
+    fs::rename(&log, log.with_extension("before.log"))?;
+    hosts.start_controller_binary(host, binary)?;
+    match role {
+        Active => {
+            hosts.await_logged(host, "took over the lock of the previous process")?;
+            hosts.await_logged(host, "the NameNode is active")
+        }
+        Standby => hosts.await_logged(host, "another node holds the lock"),
+    }
+}
+
+fn released_binary() -> Result<PathBuf> {
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/release");
+    let output = Command::new(script).arg("packages").stderr(Stdio::inherit()).output()?;
+    ensure!(output.status.success(), "scripts/release packages: {}", output.status);
+    Ok(Path::new(String::from_utf8(output.stdout)?.trim()).join("root/usr/bin/zkfc-rs"))
+}
