@@ -3,6 +3,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use hadoop_common::mutant;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -128,13 +129,14 @@ impl Executor {
         });
     }
 
-    /// Requests the lock. Only the first session of a process can find a lock that the previous
-    /// process left behind.
+    /// Requests the lock, which an earlier session of this controller may still hold.
     fn create_lock(&mut self, no: CallId, seq: SessionSeq, data: Bytes) {
         let namenodes = Arc::clone(&self.namenodes);
-        self.ask(no, seq, Answer::LockCreated, async move |session| match seq {
-            SessionSeq::FIRST => LockTakeover { session, namenodes, data }.run().await,
-            _ => session.create_lock(data).await,
+        self.ask(no, seq, Answer::LockCreated, async move |session| {
+            if seq != SessionSeq::FIRST && mutant::is("step-down-for-the-own-old-session") {
+                return session.create_lock(data).await;
+            }
+            LockTakeover { session, namenodes, data }.run().await
         });
     }
 

@@ -121,15 +121,16 @@ impl Sessions {
     }
 }
 
-/// A request for the lock that can also take over the lock of the previous process.
+/// A request for the lock that can also take over the lock of an earlier session of this controller.
 ///
 /// A controller that was killed, or that left its session on purpose, still holds the lock until
-/// the session expires. In Java, the next process sees a foreign lock, transitions its active
-/// NameNode to standby, and there is no active until the session expires. Here the lock moves to
-/// the new process in one transaction, and the NameNode stays active, if all of this holds:
+/// the session expires. So does a session that a ZooKeeper leader has reported as expired just before
+/// it lost its quorum. Hadoop's ZKFC then sees a foreign lock, transitions its active NameNode to
+/// standby, and there is no active until the session expires. Here the lock moves to the new session
+/// in one transaction, and the NameNode stays active, if all of this holds:
 ///
 /// - The lock names this NameNode and the RPC port of this process, byte for byte. The process that
-///   wrote it had this port bound. This process has it bound now, so the other one has ended.
+///   wrote it had this port bound, so it has exited or it is this process.
 /// - The breadcrumb names this NameNode, so the next winner fences it.
 /// - The NameNode reports that it is active, or self-fencing has suspended it.
 /// - The lock is marked: its holder wrote it twice. A fresh lock, which another node may have taken
@@ -159,7 +160,7 @@ impl LockTakeover {
             // The lock may be ours: its owner is checked before the NameNode changes its state.
             Err(LockError::ConnectionLoss) => Err(LockError::ConnectionLoss),
             Err(error) => {
-                warn!("cannot take over the lock of the previous process: {error}");
+                warn!("cannot take over the lock of the previous session: {error}");
                 Err(LockError::NodeExists)
             }
         }
@@ -177,7 +178,9 @@ impl LockTakeover {
         let data = self.data.clone();
         match self.session.take_over(data, breadcrumb.version).await {
             Ok(()) => {
-                info!("took over the lock of the previous process; the NameNode stays active");
+                info!(
+                    "took over the lock of the previous process or session; the NameNode stays active"
+                );
                 Ok(true)
             }
             Err(LockError::BadVersion | LockError::NoNode) => Ok(false),

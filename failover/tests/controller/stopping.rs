@@ -81,6 +81,19 @@ async fn the_next_process_takes_the_lock_over_and_the_namenode_stays_active() {
 }
 
 #[tokio::test]
+async fn a_new_session_takes_over_the_lock_of_a_session_that_was_reported_as_expired() {
+    let world = World::new(LONG).await;
+    let first = world.run_until("nn1", "ACTIVE").await;
+    until("the lock is marked", || world.ensemble.is_marked()).await;
+    let (old, _) = world.ensemble.lock().unwrap();
+    world.ensemble.report_expiry(old);
+    let has_moved = || world.ensemble.lock().is_some_and(|(owner, _)| owner != old);
+    until("the new session has the lock", has_moved).await;
+    first.is("ACTIVE").await;
+    assert!(world.nn1.transitions().iter().all(|transition| transition == "transitionToActive"));
+}
+
+#[tokio::test]
 async fn what_another_port_left_behind_is_not_taken_over() {
     let world = World::new(LONG).await;
     let (_, second) = left_behind(&world).await;

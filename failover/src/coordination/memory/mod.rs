@@ -38,6 +38,14 @@ impl MemoryEnsemble {
         state.sessions.remove(&session);
     }
 
+    /// Tells the client that its session has expired, but keeps its lock. A leader that loses its
+    /// quorum does that, and the next leader expires the session one timeout later.
+    pub fn report_expiry(&self, session: SessionId) {
+        let mut state = self.state();
+        state.notify(session, SessionEvent::Expired);
+        state.sessions.remove(&session);
+    }
+
     /// Disconnects the session: its requests are not carried out and return `ConnectionLoss`.
     pub fn disconnect(&self, session: SessionId) {
         let mut state = self.state();
