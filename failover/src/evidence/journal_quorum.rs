@@ -260,7 +260,7 @@ mod tests {
         assert_eq!(check().await, Ok(()));
 
         drop(stop);
-        let _ = serving.await.unwrap();
+        serving.await.unwrap();
         let problem = check().await.unwrap_err();
         assert!(problem.starts_with("1 of 1 JournalNodes are unreachable"), "{problem}");
     }

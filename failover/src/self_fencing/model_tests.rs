@@ -185,6 +185,14 @@ impl World {
         epochs
     }
 
+    fn promise_to_other(&mut self, node: usize) {
+        let Other::Promised(mut by) = self.other else { return };
+        self.epochs[node] += 1;
+        by[node] = true;
+        let is_majority = by.iter().filter(|promised| **promised).count() > 1;
+        self.other = if is_majority { Other::Waiting(self.now) } else { Other::Promised(by) };
+    }
+
     fn act(&mut self, action: Action) {
         match action {
             Action::Pass => {
@@ -226,14 +234,7 @@ impl World {
                 self.lease.record_epochs(at(asked), at(self.now), &answers);
             }
             Action::OtherTakesLock => self.other = Other::Promised([false; 3]),
-            Action::OtherAsks(node) => {
-                let Other::Promised(mut by) = self.other else { return };
-                self.epochs[node] += 1;
-                by[node] = true;
-                let is_majority = by.iter().filter(|promised| **promised).count() > 1;
-                self.other =
-                    if is_majority { Other::Waiting(self.now) } else { Other::Promised(by) };
-            }
+            Action::OtherAsks(node) => self.promise_to_other(node),
             Action::OtherRelies => self.other = Other::Active,
             Action::OtherEnds => {
                 self.other = Other::Without;
