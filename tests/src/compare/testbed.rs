@@ -16,6 +16,7 @@ use crate::ha::{NAMENODES, QUORUM, UserHosts, UserProcess};
 use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site, http_body};
 use crate::process::{Daemon, Launcher, wait_until};
 use crate::ssh::KeyKind;
+use crate::zookeeper::mode;
 
 const ZOOKEEPER_CLIENT_PORT: u16 = 2181;
 const CONTROLLER_HTTP_PORT: u16 = 8029;
@@ -105,10 +106,11 @@ impl Testbed {
         self.set_transition_seconds(schedule.transition_seconds)?;
         let logged = self.controller_logs()?.map(|log| log.len());
         let probe = Probe::start(&self.hosts.lab, schedule.is_busy)?;
-        let mut second = 0;
+        let (mut second, mut measured) = (0, schedule.clone());
         loop {
             while second <= probe.start.elapsed().as_secs() {
                 self.apply(schedule, second, &probe)?;
+                self.extend_while_zookeeper_starts(&mut measured, second);
                 second += 1;
             }
             self.restart_controllers(schedule.faults_at(second - 1))?;
@@ -118,7 +120,7 @@ impl Testbed {
             }
             sleep(STEP_INTERVAL);
         }
-        let outcome = Outcome::of(schedule, &probe.samples(), self.active, probe.start.elapsed());
+        let outcome = Outcome::of(&measured, &probe.samples(), self.active, probe.start.elapsed());
         let is_killed = schedule.faults.iter().any(|one| one.0 == Fault::ActiveKilled);
         let mut lost = self.dead_namenodes()?;
         lost.retain(|host| !is_killed || *host != self.host(Role::Active));
@@ -126,6 +128,22 @@ impl Testbed {
         let controller_logs = [&logs[0][logged[0]..], &logs[1][logged[1]..]].concat();
         self.set_transition_seconds(0)?;
         Ok(Outcome { lost, controller_logs, ..outcome })
+    }
+
+    /// Extends an outage that ends in this second until ZooKeeper serves again. On a busy machine the
+    /// servers need more than ten seconds to start.
+    fn extend_while_zookeeper_starts(&self, measured: &mut Schedule, second: u64) {
+        let serves = |name| {
+            let server = SocketAddrV4::new(Ipv4Addr::LOCALHOST, ZOOKEEPER_CLIENT_PORT);
+            self.hosts.lab.host(name).and_then(|host| host.inside(|| mode(server))).is_ok()
+        };
+        for TimedFault(fault, seconds) in &mut measured.faults {
+            let is_starting =
+                *fault == Fault::ZooKeeperDown(Outage::Killed) && seconds.end == second;
+            if is_starting && !QUORUM.into_iter().any(serves) {
+                seconds.end += 1;
+            }
+        }
     }
 
     fn has_settled(&mut self, schedule: &Schedule, probe: &Probe) -> Result<bool> {
