@@ -106,7 +106,7 @@ impl Testbed {
         self.set_transition_seconds(schedule.transition_seconds)?;
         let logged = self.controller_logs()?.map(|log| log.len());
         let probe = Probe::start(&self.hosts.lab, schedule.is_busy)?;
-        let (mut second, mut measured) = (0, schedule.clone());
+        let (mut second, mut measured, mut earliest_end) = (0, schedule.clone(), probe.start);
         loop {
             while second <= probe.start.elapsed().as_secs() {
                 self.apply(schedule, second, &probe)?;
@@ -115,7 +115,12 @@ impl Testbed {
             }
             self.restart_controllers(schedule.faults_at(second - 1))?;
             observe(self, probe.start.elapsed())?;
-            if second > schedule.end() && self.has_settled(schedule, &probe)? {
+            // An observer that took long has run a tool, whose effects must be observed too.
+            if probe.start.elapsed().as_secs() > second {
+                earliest_end = Instant::now() + SETTLE_TIME;
+            }
+            let may_end = second > schedule.end() && Instant::now() >= earliest_end;
+            if may_end && self.has_settled(schedule, &probe)? {
                 break;
             }
             sleep(STEP_INTERVAL);
