@@ -321,7 +321,10 @@ impl State {
     }
 
     fn close(&mut self, session: SessionId) {
-        self.end(session);
+        // A client does not close a session that it believes to have expired.
+        if self.sessions.contains_key(&session) {
+            self.end(session);
+        }
         self.sessions.remove(&session);
     }
 

@@ -1,6 +1,8 @@
 //! The part of the model in which healthy servers do not respond: a NameNode that is becoming active
 //! or is suspended, and JournalNodes that are away.
 
+use std::time::Duration;
+
 use super::NameNode;
 use super::world::World;
 use crate::engine::{Answer, Call, CallId, EngineInput, Event, LocalRole, Survey, Time};
@@ -21,7 +23,11 @@ pub(super) enum Unresponsive {
 
 /// A health check that began long ago has timed out.
 const TIMED_OUT: EngineInput =
-    EngineInput::HealthCheckTimedOut { since: Time::from_start(std::time::Duration::ZERO) };
+    EngineInput::HealthCheckTimedOut { since: Time::from_start(Duration::ZERO) };
+
+/// A health check that began after all earlier events has timed out.
+const LATEST_TIMED_OUT: EngineInput =
+    EngineInput::HealthCheckTimedOut { since: Time::from_start(Duration::from_secs(86_400)) };
 
 impl World {
     pub(super) fn unresponsive_actions(&self) -> Vec<Unresponsive> {
@@ -82,6 +88,7 @@ impl World {
                 self.cut_off(n);
                 self.nodes[n].is_suspended = true;
                 self.handle(n, EngineInput::Suspended);
+                self.handle(n, LATEST_TIMED_OUT);
                 self.nodes[n].from_namenode.push_back(TIMED_OUT);
             }
             Unresponsive::Resume(n) => self.resume(n),
