@@ -45,7 +45,8 @@ fn a_partitioned_or_paused_host_is_replaced_and_its_namenode_is_killed() {
 /// Freezes all processes of the active's host, as a paused VM does. The host stays partitioned after it
 /// wakes up, so only the clock tells the controller that the lease has expired.
 fn pause_host(testbed: &mut Testbed) -> Result<()> {
-    let (frozen, mut is_awake) = ([ControllerFrozen(Active), NameNodeFrozen(Active)], false);
+    // The NameNode wakes up first. Otherwise its SIGCONT could undo the controller's SIGSTOP.
+    let (frozen, mut is_awake) = ([NameNodeFrozen(Active), ControllerFrozen(Active)], false);
     let mut faults = frozen.map(|fault| TimedFault(fault, 0..22)).to_vec();
     faults.push(TimedFault(ActivePartitioned, 0..28));
     testbed.signal_watchdog(Active, Signal::STOP)?;
