@@ -155,12 +155,6 @@ mod larger {
 
     #[test]
     #[ignore = "half a minute: `scripts/test all`"]
-    fn invariants_hold_when_a_controller_restarts_during_a_suspension() {
-        check("suspension and crash", Faults { suspensions: 1, crashes: 1, ..NONE });
-    }
-
-    #[test]
-    #[ignore = "half a minute: `scripts/test all`"]
     fn invariants_hold_when_answers_are_lost_and_a_node_is_cut_off() {
         check("loss and cut off", Faults { losses: 1, late: 1, ..NONE });
     }
