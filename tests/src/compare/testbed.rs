@@ -16,7 +16,6 @@ use crate::ha::{NAMENODES, QUORUM, UserHosts, UserProcess};
 use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site, http_body};
 use crate::process::{Daemon, Launcher, wait_until};
 use crate::ssh::KeyKind;
-use crate::zookeeper::mode;
 
 const ZOOKEEPER_CLIENT_PORT: u16 = 2181;
 const CONTROLLER_HTTP_PORT: u16 = 8029;
@@ -138,14 +137,10 @@ impl Testbed {
     /// Extends an outage that ends in this second until ZooKeeper serves again. On a busy machine the
     /// servers need more than ten seconds to start.
     fn extend_while_zookeeper_starts(&self, measured: &mut Schedule, second: u64) {
-        let serves = |name| {
-            let server = SocketAddrV4::new(Ipv4Addr::LOCALHOST, ZOOKEEPER_CLIENT_PORT);
-            self.hosts.lab.host(name).and_then(|host| host.inside(|| mode(server))).is_ok()
-        };
         for TimedFault(fault, seconds) in &mut measured.faults {
             let is_starting =
                 *fault == Fault::ZooKeeperDown(Outage::Killed) && seconds.end == second;
-            if is_starting && !QUORUM.into_iter().any(serves) {
+            if is_starting && !self.hosts.has_zookeeper() {
                 seconds.end += 1;
             }
         }

@@ -132,6 +132,11 @@ impl UserHosts {
         Ok(())
     }
 
+    /// Whether any ZooKeeper server serves clients.
+    pub(crate) fn has_zookeeper(&self) -> bool {
+        QUORUM.into_iter().any(|name| zookeeper_role(&self.lab, name).is_ok())
+    }
+
     /// Kills all ZooKeeper servers with SIGKILL.
     pub fn kill_zookeeper(&mut self) -> Result<()> {
         self.zookeepers.drain(..).try_for_each(Daemon::kill)
