@@ -26,6 +26,8 @@ const SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
 const WRITE_LIMIT: &str = "dfs.qjournal.write-txns.timeout.ms";
 /// The key by which a controller stops a NameNode that is cut off with it.
 const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";
+/// The controller logs this when it kills a superseded NameNode.
+const KILLED: &str = "killing the NameNode: the JournalNodes have promised";
 
 /// Java's JournalNodes are used: our controller has to ask them for evidence, too.
 // FC-042, FC-103, FC-111
@@ -83,11 +85,11 @@ fn a_namenode_that_is_cut_off_is_stopped_by_its_controller() {
         ensure!(read.is_err(), "nn1 answers beside an active nn2: {read:?}");
         load.await_more(30)?;
         ["nn01"].iter().chain(&others).try_for_each(|host| hosts.lab.deliver(host))?;
-        hosts.await_logged("nn01", "killing the NameNode: the JournalNodes have promised")?;
+        hosts.await_logged("nn01", KILLED)?;
         await_standby(&mut hosts, "nn01", "nn1")?;
 
         // Nobody can take over, so it continues where it was.
-        hosts.await_logged("nn02", "the NameNode is guarded")?;
+        await_lease_after_the_kill(&hosts)?;
         NAMENODES.into_iter().try_for_each(|host| hosts.lab.cut(host))?;
         hosts.await_logged("nn02", "the NameNode is suspended: neither ZooKeeper nor")?;
         hosts.lab.heal("nn02")?;
@@ -95,6 +97,17 @@ fn a_namenode_that_is_cut_off_is_stopped_by_its_controller() {
         hosts.lab.heal("nn01")?;
         conclude(&hosts, &load, "nn02")
     });
+}
+
+/// Waits until nn2 has a lease that lasts. It only has a lease while nn1 is in the election, and nn1
+/// is there briefly before it is killed.
+fn await_lease_after_the_kill(hosts: &UserHosts) -> Result<()> {
+    let log = hosts.lab.host("nn01")?.log("zkfc");
+    wait_until("nn1 to rejoin the election, and nn2 to have a lease", LIMIT, || {
+        let log = fs::read_to_string(&log)?;
+        let has_rejoined = log.rfind("the NameNode is standby") > log.rfind(KILLED);
+        Ok((has_rejoined && hosts.has_lease("nn02")?).then_some(()))
+    })
 }
 
 /// They have no report of ours. Their pages and their protocol have enough.

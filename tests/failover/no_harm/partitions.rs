@@ -79,7 +79,7 @@ fn a_namenode_that_is_pid_1_gets_no_lease() {
         testbed.hosts.await_logged(name, "another node holds the lock")?;
         testbed.hosts.client().fail_over("nn1", "nn2")?;
         testbed.hosts.await_logged(name, "the NameNode is PID 1 of its container")?;
-        ensure!(!testbed.has_lease(name)?);
+        ensure!(!testbed.hosts.has_lease(name)?);
         Ok(())
     });
 }

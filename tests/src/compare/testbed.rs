@@ -1,6 +1,5 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
@@ -13,12 +12,11 @@ use super::judge::gaps;
 use super::probe::Probe;
 use super::{Fault, Outage, Outcome, Role, Schedule, Shutdown, TimedFault};
 use crate::ha::{NAMENODES, QUORUM, UserHosts, UserProcess};
-use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site, http_body};
+use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use crate::process::{Daemon, Launcher, wait_until};
 use crate::ssh::KeyKind;
 
 const ZOOKEEPER_CLIENT_PORT: u16 = 2181;
-const CONTROLLER_HTTP_PORT: u16 = 8029;
 const STEP_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A cluster has settled when it has served for this long after the last fault. That is enough for a
@@ -197,20 +195,11 @@ impl Testbed {
     fn are_controllers_ready(&self, active: &str) -> Result<bool> {
         if self.daemons == Daemons::Ours {
             // The lease is only offered once the other controller is in the election.
-            return self.has_lease(active);
+            return self.hosts.has_lease(active);
         }
         let standby = self.controller_log(NAMENODES[usize::from(active == NAMENODES[0])])?;
         let left = ["STARTUP_MSG", "Quitting master election"].map(|text| standby.rfind(text));
         Ok(standby.rfind("to standby state") > left.into_iter().max().flatten())
-    }
-
-    /// Whether the controller of this host guards its NameNode by self-fencing.
-    pub fn has_lease(&self, host: &str) -> Result<bool> {
-        let page = SocketAddrV4::new(Ipv4Addr::LOCALHOST, CONTROLLER_HTTP_PORT);
-        let metrics = self.hosts.lab.host(host)?.inside(|| http_body(page, "/metrics"))?;
-        let metrics = String::from_utf8(metrics)?;
-        let is_gauge = |line: &&str| line.contains("_self_fencing") && !line.starts_with('#');
-        Ok(metrics.lines().find(is_gauge).is_some_and(|line| line.ends_with(" 1")))
     }
 
     /// Sends a signal to the lease watchdog of a running controller.

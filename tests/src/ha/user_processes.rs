@@ -1,5 +1,5 @@
 use std::collections::BTreeMap;
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 use std::{fmt, fs};
 
@@ -14,6 +14,8 @@ use crate::process::{Daemon, wait_until};
 const END_LIMIT: Duration = Duration::from_secs(20);
 
 const JOURNALNODE_HTTP_PORT: u16 = 8480;
+
+const CONTROLLER_HTTP_PORT: u16 = 8029;
 
 /// A process of a user's cluster that can be ended and started again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -136,6 +138,15 @@ impl UserHosts {
         let host = self.lab.host(node)?;
         let address = SocketAddrV4::new(host.address().parse()?, JOURNALNODE_HTTP_PORT);
         Ok(host.inside(|| http_body(address, "/ready")).is_ok())
+    }
+
+    /// Whether the controller of this host guards its NameNode by self-fencing.
+    pub fn has_lease(&self, host: &str) -> Result<bool> {
+        let page = SocketAddrV4::new(Ipv4Addr::LOCALHOST, CONTROLLER_HTTP_PORT);
+        let metrics = self.lab.host(host)?.inside(|| http_body(page, "/metrics"))?;
+        let metrics = String::from_utf8(metrics)?;
+        let is_gauge = |line: &&str| line.contains("_self_fencing") && !line.starts_with('#');
+        Ok(metrics.lines().find(is_gauge).is_some_and(|line| line.ends_with(" 1")))
     }
 
     /// Waits until a JournalNode listens, asked from its own host: others may be cut off.
