@@ -1,7 +1,6 @@
 //! Settings per nameservice and NameNode: `key`, `key.NS`, `key.NS.NN`.
 //!
-//! Java: `DFSUtil`, `DFSUtilClient`, `HAUtil`, and for the shared edits
-//! `JournalNodeSyncer.getOtherJournalNodeAddrs`.
+//! Java: `DFSUtil`, `DFSUtilClient`, `HAUtil`.
 
 use super::{
     address::{HostPort, QuorumJournalUri, QuorumJournalUriError},
@@ -132,28 +131,26 @@ pub fn namenode_web_servers(
     })
 }
 
-/// The directory of a nameservice's shared edits: `dfs.namenode.shared.edits.dir`, else the same
-/// with `.NS`, else the one value that all of its `.NS.NN` agree on. `None` if there is none.
+/// The directory of a nameservice's shared edits, as its NameNodes find it:
+/// `dfs.namenode.shared.edits.dir.NS.NN`, else the key with `.NS`, else the plain key. If the NameNodes'
+/// own values differ, the more general key counts. `None` if there is none.
 pub fn shared_edits_dir(
     conf: &Configuration,
     nameservice: Option<&str>,
 ) -> Result<Option<String>, SharedEditsError> {
     let read = |key: String| Ok::<_, ConfError>(conf.trimmed(&key)?.filter(|v| !v.is_empty()));
-    if let Some(plain) = read(SHARED_EDITS_DIR.to_owned())? {
-        return Ok(Some(plain));
-    }
-    let Some(nameservice) = nameservice else { return Ok(None) };
-    if let Some(own) = read(suffixed_key(SHARED_EDITS_DIR, Some(nameservice), None))? {
-        return Ok(Some(own));
-    }
+    let plain = read(SHARED_EDITS_DIR.to_owned())?;
+    let Some(nameservice) = nameservice else { return Ok(plain) };
+    let general = read(suffixed_key(SHARED_EDITS_DIR, Some(nameservice), None))?.or(plain);
     let mut found: Vec<Option<String>> = Vec::new();
     for namenode in namenode_ids(conf, nameservice)? {
         found.push(read(suffixed_key(SHARED_EDITS_DIR, Some(nameservice), Some(&namenode)))?);
     }
-    if found.windows(2).any(|pair| pair[0] != pair[1]) {
-        return Err(SharedEditsError::Differing { nameservice: nameservice.to_owned(), found });
+    if found.windows(2).all(|pair| pair[0] == pair[1]) {
+        return Ok(found.into_iter().next().flatten().or(general));
     }
-    Ok(found.into_iter().next().flatten())
+    let differing = || SharedEditsError::Differing { nameservice: nameservice.to_owned(), found };
+    general.map(Some).ok_or_else(differing)
 }
 
 /// [`shared_edits_dir`] read as a `qjournal://` address. To reach the JournalNodes or to count them,
@@ -224,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn shared_edits_are_looked_up_from_plain_to_special() {
+    fn shared_edits_are_looked_up_as_namenodes_do() {
         let uri = "qjournal://n1/j";
         let mut conf = conf(&[
             ("dfs.ha.namenodes.ns", "nn1,nn2"),
@@ -240,10 +237,12 @@ mod tests {
         conf.set("dfs.namenode.shared.edits.dir.ns", "qjournal://n3/j", "test");
         assert_eq!(shared_journal(&conf, Some("ns")).unwrap().unwrap().journal_id, "j");
         conf.set("dfs.namenode.shared.edits.dir", " qjournal://n4/k ", "test");
-        assert_eq!(
-            shared_edits_dir(&conf, Some("ns")).unwrap().as_deref(),
-            Some("qjournal://n4/k")
-        );
+        let found =
+            |conf: &Configuration, name| shared_edits_dir(conf, Some(name)).unwrap().unwrap();
+        assert_eq!(found(&conf, "ns"), "qjournal://n3/j");
+        assert_eq!(found(&conf, "other"), "qjournal://n4/k");
+        conf.set("dfs.namenode.shared.edits.dir.ns.nn2", uri, "test");
+        assert_eq!(found(&conf, "ns"), uri);
         conf.set("dfs.namenode.shared.edits.dir", "file:///x", "test");
         assert!(matches!(shared_journal(&conf, None), Err(SharedEditsError::Uri(_))));
     }
