@@ -24,6 +24,12 @@ const MANY_BY_HADOOP_P99: &[Goal] = &[AtMost(1.0, Java), Shown(Bare)];
 
 const MANY_BY_HADOOP_CPU: &[Goal] = &[AtMost(0.5, Java), Shown(Bare)];
 
+const ON_TMPFS: &[Goal] = &[AtLeast(1.0, Java), Shown(Bare)];
+
+const ON_TMPFS_P99: &[Goal] = &[AtMost(1.1, Java), Shown(Bare)];
+
+const ON_TMPFS_CPU: &[Goal] = &[AtMost(0.8, Java), Shown(Bare)];
+
 const CPU: &[Goal] = &[AtMost(0.33, Java), Shown(Bare)];
 
 const US: &str = "µs";
@@ -86,6 +92,7 @@ pub const LINES: &[Line] = &[
         US,
         MANY_BY_HADOOP_CPU,
     ),
+    line(HadoopJournals, "hadoop-journals-4-switches", "context switches per batch", "", SHOWN),
     line(
         HadoopJournals,
         "hadoop-journals-16",
@@ -101,6 +108,7 @@ pub const LINES: &[Line] = &[
         US,
         MANY_BY_HADOOP_CPU,
     ),
+    line(HadoopJournals, "hadoop-journals-16-switches", "context switches per batch", "", SHOWN),
     line(
         HadoopJournals,
         "hadoop-journals-64",
@@ -116,6 +124,27 @@ pub const LINES: &[Line] = &[
         US,
         MANY_BY_HADOOP_CPU,
     ),
+    line(HadoopJournals, "hadoop-journals-64-switches", "context switches per batch", "", SHOWN),
+    line(
+        HadoopJournals,
+        "hadoop-tmpfs-4",
+        "4 journals by IPCLoggerChannel, tmpfs",
+        "batches/s",
+        ON_TMPFS,
+    ),
+    line(HadoopJournals, "hadoop-tmpfs-4-p99", "the same, p99", US, ON_TMPFS_P99),
+    line(HadoopJournals, "hadoop-tmpfs-4-cpu", "server CPU for a batch of it", US, ON_TMPFS_CPU),
+    line(HadoopJournals, "hadoop-tmpfs-4-switches", "context switches per batch", "", SHOWN),
+    line(
+        HadoopJournals,
+        "hadoop-tmpfs-64",
+        "64 journals by IPCLoggerChannel, tmpfs",
+        "batches/s",
+        ON_TMPFS,
+    ),
+    line(HadoopJournals, "hadoop-tmpfs-64-p99", "the same, p99", US, ON_TMPFS_P99),
+    line(HadoopJournals, "hadoop-tmpfs-64-cpu", "server CPU for a batch of it", US, ON_TMPFS_CPU),
+    line(HadoopJournals, "hadoop-tmpfs-64-switches", "context switches per batch", "", SHOWN),
     line(Cpu, "cpu-disk", "server CPU for a batch of 1 KB, disk", US, CPU),
     line(Cpu, "cpu-tmpfs", "server CPU for a batch of 1 KB, tmpfs", US, CPU),
     line(Cpu, "cpu-disk-p50", "round trip meanwhile, disk, p50", US, SHOWN_WITH_BARE),

@@ -19,7 +19,7 @@ mod report;
 mod server;
 mod stream;
 
-use machine::Usage;
+use machine::{ContextSwitches, Usage};
 use measurements::floor::{Floor, Floors};
 use server::{BareServer, Server};
 use stream::{OP_BYTES, Stream, Window, turns, warm_up};

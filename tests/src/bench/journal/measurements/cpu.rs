@@ -96,10 +96,10 @@ impl Subject {
 }
 
 /// Removed when dropped: what lies there takes memory.
-struct TmpfsFolder(PathBuf);
+pub(super) struct TmpfsFolder(pub(super) PathBuf);
 
 impl TmpfsFolder {
-    fn create() -> Result<Self> {
+    pub(super) fn create() -> Result<Self> {
         let path = Path::new(TMPFS).join(format!("journal-bench-{}", std::process::id()));
         fs::create_dir_all(&path)?;
         Ok(Self(path))
