@@ -19,7 +19,7 @@ use tracing::warn;
 use super::execute::{Executor, Gauge, Limits};
 use super::gate::{ACCEPTING, HandOverGate, Mode};
 use super::options::{Usage, connection_to_replace, connections_to_close};
-use super::session::{MAX_THREADS, Session, SessionState, Shared};
+use super::session::{MAX_LOANS, Session, SessionState, Shared};
 use super::{
     CarriedProtection, Connection, ConnectionSettings, ExportedConnection, HandOverControl,
     Protocol, Router, RpcMetrics, ServerOptions,
@@ -321,7 +321,8 @@ impl Shared {
             calls: TaskTracker::new(),
             stopping: CancellationToken::new(),
             gate: HandOverGate::default(),
-            threads: Arc::new(Semaphore::new(MAX_THREADS)),
+            call_threads: Arc::default(),
+            loans: Arc::new(Semaphore::new(MAX_LOANS)),
             started: Instant::now(),
         }
     }

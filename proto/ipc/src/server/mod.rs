@@ -2,11 +2,12 @@
 //! sockets, tasks and limits.
 
 mod authorize;
+mod call_threads;
 mod connection;
-mod dedicated_thread;
 mod execute;
 mod gate;
 mod hand_over;
+mod lent_connection;
 mod listener;
 pub mod metrics;
 mod options;

@@ -17,6 +17,7 @@ use tokio::{
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{debug, error, info, warn};
 
+use super::call_threads::CallThreads;
 use super::execute::{Executor, Limits, QueuedCall};
 use super::gate::{ExportedConnection, HandOverGate, Mode, Parked};
 use super::metrics::CountedUser;
@@ -37,10 +38,17 @@ pub(super) struct Session {
     pub(super) steady_reads: u32,
 }
 
+/// What a session needs to lend its connection.
+pub(super) struct Loan {
+    /// A second descriptor of the socket.
+    pub(super) socket: OwnedFd,
+    pub(super) permit: OwnedSemaphorePermit,
+}
+
 /// The reason why a session ends, or continues elsewhere.
 enum End {
-    /// Its client asks one call after the other: a thread of its own is to serve it.
-    Steady(OwnedFd, OwnedSemaphorePermit),
+    /// Its client asks one call after the other: the call threads are to serve it.
+    Steady(Loan),
     /// The server refused the client, and the last reply should arrive.
     Refused(CloseReason),
     /// The client hung up, or is to be hung up on.
@@ -71,8 +79,7 @@ impl Session {
     pub(super) async fn run(mut self) {
         let end = loop {
             match self.serve().await {
-                Ok(End::Steady(socket, thread)) => match self.serve_on_thread(socket, thread).await
-                {
+                Ok(End::Steady(loan)) => match self.lend(loan).await {
                     Ok(session) => self = session,
                     Err(error) => return debug!(%error, "connection lost"),
                 },
@@ -118,8 +125,8 @@ impl Session {
                 Ok(0) => return Ok(End::Gone),
                 Ok(read) => {
                     self.touch(read);
-                    if let Some((socket, thread)) = self.try_dedicated_thread() {
-                        return Ok(End::Steady(socket, thread));
+                    if let Some(loan) = self.try_loan() {
+                        return Ok(End::Steady(loan));
                     }
                 }
                 Err(mode) => {
@@ -233,8 +240,8 @@ async fn read_some(reader: &mut OwnedReadHalf, connection: &mut Connection) -> i
     reader.read_buf(&mut connection.room()).await
 }
 
-/// Threads that serve one connection each. Further connections stay with the workers.
-pub(super) const MAX_THREADS: usize = 128;
+/// Connections that are lent to the call threads. Further connections stay with the workers.
+pub(super) const MAX_LOANS: usize = 128;
 
 /// The state shared by all sessions of a server.
 pub(super) struct Shared {
@@ -251,8 +258,9 @@ pub(super) struct Shared {
     pub(super) stopping: CancellationToken,
     /// Stops the sessions so that another process can take over.
     pub(super) gate: HandOverGate,
-    /// Permits of the threads that serve one connection each.
-    pub(super) threads: Arc<Semaphore>,
+    pub(super) call_threads: Arc<CallThreads>,
+    /// Permits of the connections that are lent to those threads.
+    pub(super) loans: Arc<Semaphore>,
     pub(super) started: tokio::time::Instant,
 }
 

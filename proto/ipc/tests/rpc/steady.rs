@@ -1,8 +1,9 @@
-//! Clients that send one call after the other: a dedicated thread serves each, unnoticed.
+//! Clients that send one call after the other: the call threads serve them, unnoticed.
 
 use std::{collections::BTreeSet, time::Duration};
 
 use bytes::Bytes;
+use futures_util::future::join_all;
 use hadoop_ipc::server::ServerOptions;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -165,4 +166,43 @@ async fn a_stop_is_heard_and_so_is_the_end_of_the_client() {
     server.stop.send(()).unwrap();
     server.task.await.unwrap();
     assert_eq!(stream.read(&mut [0]).await.unwrap_or(0), 0);
+}
+
+/// More connections than threads, which then share the threads.
+#[tokio::test(flavor = "multi_thread")]
+async fn many_busy_connections_are_all_served_beside_stuck_ones_and_hand_overs() {
+    let server = start(ServerOptions::default()).await;
+    let mut stuck = Vec::new();
+    for method in ["slow", "big"].repeat(9) {
+        let mut stream = server.open().await;
+        let next = until_steady(&mut stream).await;
+        stream.write_all(&call(next, method, b"")).await.unwrap();
+        stuck.push((stream, next, method));
+    }
+    let write = async |mut stream: TcpStream| {
+        for id in 0..300 {
+            let body = vec![id as u8; if id % 100 == 99 { 200_000 } else { 10 }];
+            stream.write_all(&call(id, "echo", &body)).await.unwrap();
+            expect(&mut stream, id, &body).await;
+        }
+    };
+    let open_all = async || join_all((0..40).map(|_| server.open())).await;
+    join_all(open_all().await.into_iter().map(write)).await;
+    server.stub.gate.add_permits(9);
+    for (mut stream, id, method) in stuck {
+        expect(&mut stream, id, &vec![1; if method == "big" { 4 << 20 } else { 0 }]).await;
+    }
+
+    let writing = join_all(open_all().await.into_iter().map(write));
+    let halt_repeatedly = async {
+        loop {
+            server.control.halt(LONG).await.unwrap();
+            server.control.resume();
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::select! {
+        _ = writing => {}
+        () = halt_repeatedly => {}
+    }
 }
