@@ -55,6 +55,8 @@ spec:
             httpGet: {path: /live, port: http}
           readinessProbe:
             httpGet: {path: /ready, port: http}
+            # A node without the journal polls its peers before it responds.
+            timeoutSeconds: 5
           resources:
             requests: {cpu: 100m, memory: 128Mi}
             limits: {memory: 512Mi}

@@ -3,8 +3,8 @@
 //! [`engine`] makes decisions without I/O; [`storage`] persists them in the file formats of Java's
 //! JournalNode; [`journal`] connects the two. [`rpc`] and [`http`] serve Hadoop, [`inspect`] serves
 //! operators; [`index`] remembers what was read; [`sync`] and [`scrub`] mend segments from peers;
-//! [`tools`] are the command-line tools. [`quorum`] is a client of several nodes; `archive` keeps a copy
-//! of the namespace elsewhere.
+//! [`tools`] are the command-line tools. [`quorum`] is a client of several nodes; `restart` keeps restarts
+//! from breaking the quorum; `archive` keeps a copy of the namespace elsewhere.
 //!
 //! # Invariants
 //!
@@ -42,10 +42,10 @@
 //!
 //! One tokio runtime with a worker per core. The number of calls and bytes that wait is bounded
 //! (`hadoop_ipc::server::ServerOptions`). `dfs.journalnode.handler.count` sizes the queue of calls,
-//! as in Java, but no handler threads exist that a slow recovery could use up. A client that makes
-//! one call after the other has a thread of its own, at most 128 connections at a time; the workers
-//! take the connection back when the client pauses, when a call takes longer than 100 ms, and when
-//! the server stops or hands over. At most eight journals of an edits directory write a batch at a
+//! as in Java, but no handler threads exist that a slow recovery could use up. Eight further threads
+//! serve up to 128 connections whose clients make one call after the other. The workers take such a
+//! connection back when the client pauses, when a call takes longer than 100 ms, and when the server
+//! stops or hands over. At most eight journals of an edits directory write a batch at a
 //! time.
 //!
 //! The index has one task, which checks the journals every half second (idle ones every five),
@@ -68,6 +68,7 @@ pub mod metrics;
 pub mod node;
 pub mod overview;
 pub mod quorum;
+pub(crate) mod restart;
 pub mod rpc;
 pub mod scrub;
 pub mod settings;

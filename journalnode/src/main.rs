@@ -69,8 +69,8 @@ fn parse(arguments: &[OsString]) -> Result<GenericOptions, ConfError> {
     let options = GenericOptions::parse(arguments)?;
     if let Some(first) = options.remaining.first() {
         warn!(
-            "unknown argument {first:?}: it and all that follow it are ignored; \
-             `journalnode --help` lists what there is"
+            "unknown argument {first:?}: it and all that follow it are ignored, as by Hadoop's \
+             JournalNode"
         );
     }
     Ok(options)

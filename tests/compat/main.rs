@@ -23,6 +23,13 @@ mod faults {
     mod sync;
 }
 
+/// JournalNodes that restart in any order, without an operator who rolls the edit log.
+mod restarts {
+    mod excluded;
+    mod fixture;
+    mod rolling;
+}
+
 /// Tools, clients and scanners beside a NameNode that writes.
 mod readers {
     mod inspect;

@@ -20,7 +20,7 @@ const ORDER: [(&str, &str); 5] = [
     ("proto/cluster/src", "web journal namenode internal"),
     (
         "journalnode/src",
-        "types editlog throttle engine wire storage tls fetch metrics journal index sync node logging \
+        "types editlog throttle engine wire storage tls fetch metrics journal index sync node restart logging \
          overview http scrub quorum inspect rpc settings slow_disk archive daemon tools compat",
     ),
     (

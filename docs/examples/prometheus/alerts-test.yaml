@@ -291,7 +291,7 @@ tests:
           - exp_labels: {severity: warning, journal: ns, instance: "jn1:8480"}
             exp_annotations:
               summary: The writer of ns continues without jn1:8480
-              description: Its next segment takes the JournalNode back. Run hdfs dfsadmin -rollEdits.
+              description: The JournalNode could not bring itself back in sync. Its log says why.
               manual: docs/monitoring.md#alert-journalnodeleftout
       - eval_time: 10m
         alertname: JournalNodeSlowDisk

@@ -87,7 +87,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The writer of {{ $labels.journal }} continues without {{ $labels.instance }}
-          description: Its next segment takes the JournalNode back. Run hdfs dfsadmin -rollEdits.
+          description: The JournalNode could not bring itself back in sync. Its log says why.
           manual: docs/monitoring.md#alert-journalnodeleftout
 
       - alert: JournalNodeDiskFull

@@ -1,3 +1,4 @@
+use std::future::pending;
 use std::net::SocketAddr;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
@@ -10,29 +11,28 @@ use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::{internal_nameservices, shared_edits_dir};
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
-use hadoop_ipc::client::Identity;
-use hadoop_ipc::kerberos::{Login, Service};
+use hadoop_ipc::kerberos::Service;
 use hadoop_ipc::server::{Auth, Server, ServerOptions, ServiceLevel};
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::{error, info, warn};
 
 use super::bind::{bind_inspect, bind_rpc, bind_web};
-use super::end::{HandOverTrigger, ShutdownCause, SoleOwner, until};
+use super::end::{HandOverTrigger, ShutdownCause, SoleOwner, second_signal, until};
 use super::handover::{HandOverState, Predecessor, Program, Sockets};
 use super::{Exit, HandOverRequests, StartError, handover};
-use crate::fetch::{Credentials, SegmentFetcher};
+use crate::fetch::SegmentFetcher;
 use crate::http::{Filter, HttpServer, Site};
 use crate::index::{Follower, Index};
 use crate::inspect::{InspectContext, InspectServer};
 use crate::logging::LogLevels;
 use crate::node::{EditsDirectories, JournalNode};
 use crate::overview::{OverviewRelay, take_samples};
+use crate::restart::{ClusterAccess, RestartCoordinator};
 use crate::rpc::HttpAddress;
 use crate::scrub::Scrubber;
 use crate::settings::{
-    HTTP_ADDRESS, HTTPS_ADDRESS, NAMENODE_PRINCIPAL, PRINCIPAL, Settings, SettingsError, access,
-    introduced,
+    HTTP_ADDRESS, HTTPS_ADDRESS, Settings, access, introduced, node_access, restart_options,
 };
 use crate::slow_disk::SlowDiskWatch;
 use crate::storage::disk::RealDisk;
@@ -42,6 +42,9 @@ use crate::sync::Syncers;
 const DRAIN: Duration = Duration::from_secs(3);
 /// Time limit for closing the index. It can be rebuilt; a stop cannot wait.
 const CLOSE_INDEX: Duration = Duration::from_secs(1);
+
+/// The longest time for which the report that the daemon has started waits for the node to be in sync.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A JournalNode that is bound to its ports and ready to serve.
 pub struct Daemon {
@@ -53,6 +56,7 @@ pub struct Daemon {
     follower: Arc<Follower>,
     inspect: Option<InspectServer>,
     syncers: Arc<Syncers>,
+    restarts: Arc<RestartCoordinator>,
     offer: Option<HandOverState>,
     replaceable: Option<(Program, HandOverRequests)>,
     /// Closed when the previous process has exited, if this one took over from it.
@@ -102,8 +106,8 @@ impl Daemon {
         let login = secure.as_ref().map(|secure| secure.login().clone());
         let access = access(&conf, login.as_ref())?;
         let credentials = introduced(&conf, &settings.credentials, login.as_ref())?;
-        let (node, syncers, overview) =
-            assemble_node(&conf, &settings, directories, &credentials, login.as_ref())?;
+        let (to_cluster, user) = node_access(&conf, &credentials, login.as_ref())?;
+        let (node, syncers, overview) = assemble_node(&conf, &settings, directories, &to_cluster);
         let http = bind_web(&settings, &conf, &mut sockets).await?;
         let http = http.showing(Arc::new(overview)).logged_in(login);
         if settings.web.http.is_none()
@@ -124,6 +128,9 @@ impl Daemon {
         let web = (HttpAddress::of(http.main_listener()), callers);
         let rpc = bind_rpc(asked, options, &node, web, &mut sockets).await?;
         let (inspect, inspect_reachable) = bind_inspect(&settings.inspect, &mut sockets).await;
+        let (own, options) = ((Arc::clone(&node), rpc.local_addr()), restart_options(&conf)?);
+        let restarts = Arc::new(RestartCoordinator::new(&conf, own, (&to_cluster, user), options));
+        let http = http.with_restarts(Arc::clone(&restarts));
         let offer = HandOverState::pack(&node, &rpc, sockets);
         log_configuration(&conf, &node);
         set_bound_addresses(&mut conf, &http);
@@ -150,6 +157,7 @@ impl Daemon {
             follower,
             inspect,
             syncers,
+            restarts,
             offer,
             replaceable: None,
             predecessor: None,
@@ -177,13 +185,15 @@ impl Daemon {
         Self { replaceable: Some((program, requests)), ..self }
     }
 
-    /// Serves until `stop` resolves or a new process takes over. Then finishes the requests in
-    /// flight and releases the directories, or leaves them to the new process.
+    /// Serves until `stop` resolves and the quorum can do without this node, or until a new process
+    /// takes over. Then finishes the requests in flight and releases the directories, or leaves them to
+    /// the new process.
     pub async fn serve(mut self, stop: impl Future<Output = Exit>) -> Exit {
         let mut stop = pin!(stop);
         let (stopping, stopped) = watch::channel(false);
         self.log_addresses();
         let inspected = Arc::new(self.inspected());
+        let is_hand_over = self.predecessor.is_some();
         let alone = self.start_background_tasks();
         // Dropped before the servers stop: its descriptors would keep their ports open.
         let replaceable = self.replaceable.zip(self.offer).map(|((program, requests), offer)| {
@@ -199,13 +209,11 @@ impl Daemon {
         let scrub = tokio::spawn(alone.clone().then(stopped.clone(), scrub));
         let follower = Arc::clone(&self.follower);
         let index = async move { follower.run().await };
-        let index = tokio::spawn(alone.then(stopped, index));
-        let supervisor = Supervisor::of_process();
-        supervisor.ready();
-        let end = ShutdownCause::wait(replaceable, stop.as_mut()).await;
+        let index = tokio::spawn(alone.clone().then(stopped, index));
+        let running = (self.restarts.as_ref(), &alone, is_hand_over);
+        let end = await_end(running, ShutdownCause::wait(replaceable, stop.as_mut())).await;
         self.node.stop_fetching();
         self.scrubber.stop();
-        end.announce(&supervisor);
         let _ = stopping.send(true);
         let node = &self.node;
         let wind_up = async {
@@ -270,6 +278,35 @@ impl Daemon {
     }
 }
 
+/// Keeps the node in sync until `cause` completes, and then until the quorum can do without the node.
+async fn await_end(
+    (restarts, alone, is_hand_over): (&RestartCoordinator, &SoleOwner, bool),
+    cause: impl Future<Output = ShutdownCause>,
+) -> ShutdownCause {
+    let supervisor = Supervisor::of_process();
+    let rolls = async {
+        alone.reached().await;
+        restarts.request_rolls(is_hand_over).await;
+    };
+    // `systemctl restart` returns at this report, and the next host may run Hadoop's JournalNode.
+    let report_start = async {
+        if !is_hand_over {
+            let _ = timeout(CATCH_UP_TIMEOUT, restarts.caught_up()).await;
+        }
+        supervisor.ready();
+    };
+    let end = tokio::select! {
+        biased;
+        (_, _, never) = async { tokio::join!(report_start, rolls, pending()) } => never,
+        end = cause => end,
+    };
+    end.announce(&supervisor);
+    if let ShutdownCause::Stopped(_) = end {
+        restarts.await_safe_shutdown(second_signal()).await;
+    }
+    end
+}
+
 /// Checks the edits directories that are required at start.
 fn edits_directories(settings: &Settings) -> Result<EditsDirectories, StartError> {
     let directories = settings.directories();
@@ -298,13 +335,9 @@ fn assemble_node(
     conf: &Configuration,
     settings: &Settings,
     directories: EditsDirectories,
-    credentials: &Credentials,
-    login: Option<&Login>,
-) -> Result<(Arc<JournalNode>, Arc<Syncers>, OverviewRelay), SettingsError> {
-    let identity = Identity::of(conf, login.cloned(), PRINCIPAL)?;
-    // Only the overview needs it, which must not stop a node.
-    let to_namenodes = Identity::of(conf, login.cloned(), NAMENODE_PRINCIPAL);
-    let to_namenodes = to_namenodes.unwrap_or_else(|_| identity.clone());
+    access: &ClusterAccess,
+) -> (Arc<JournalNode>, Arc<Syncers>, OverviewRelay) {
+    let ClusterAccess { to_journalnodes: (_, identity), to_namenodes, credentials } = access;
     let syncers = Syncers::new(conf.clone(), settings.sync.clone(), identity.clone());
     let syncers = Arc::new(syncers.with_credentials(credentials));
     // Recoveries fetch without a reserve of disk space: it is kept for the writer, and there is no
@@ -314,10 +347,10 @@ fn assemble_node(
     let node = JournalNode::new(directories, Arc::new(RealDisk), Arc::new(fetcher), journals);
     let node = node.with_index(Index::new(settings.index.clone()));
     let node = Arc::new(node.with_syncers(Arc::clone(&syncers)));
-    let identities = (&to_namenodes, &identity);
+    let identities = (to_namenodes, identity);
     let overview =
         OverviewRelay::with_credentials(conf, Arc::clone(&node), identities, credentials);
-    Ok((node, syncers, overview))
+    (node, syncers, overview)
 }
 
 /// Java writes the bound addresses back, and `/conf` shows them.

@@ -172,6 +172,14 @@ pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
     })
 }
 
+/// Waits for another SIGTERM or SIGINT. The handlers are only installed when the future is first polled.
+pub(super) async fn second_signal() {
+    match stop_signal() {
+        Ok(signal) => drop(signal.await),
+        Err(_) => std::future::pending().await,
+    }
+}
+
 /// Requests to hand over to a new process: SIGUSR2.
 #[derive(Debug)]
 pub struct HandOverRequests(Signal);

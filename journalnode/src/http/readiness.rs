@@ -28,7 +28,7 @@ pub(super) struct Readiness {
     in_step: Vec<String>,
     /// Journals in service without an active writer, here or elsewhere.
     idle: Vec<String>,
-    /// Journals that are not formatted yet. Normal on a new node.
+    /// Journals that are not formatted yet. Normal in a new cluster.
     waiting: Vec<String>,
     /// The reasons for not being ready.
     reasons: Vec<String>,
@@ -58,14 +58,14 @@ impl Readiness {
             WriterRelation::Idle => self.idle.push(id.clone()),
             WriterRelation::AwaitingWriter { idle_in } => return self.reasons.push(format!(
                 "journal {id} waits for the writer: no segment was started here since this node \
-                 started or the writer changed, so one may be written without it; roll the edits \
-                 (hdfs dfsadmin -rollEdits), or wait: it counts as idle if no request arrives \
-                 for {}s more",
+                 started or the writer changed, so one may be written without it. The node \
+                 requests a roll itself if it may; otherwise run hdfs dfsadmin -rollEdits. The \
+                 journal counts as idle if no request arrives for {}s more",
                 idle_in.as_secs() + 1
             )),
             WriterRelation::OutOfStep => return self.reasons.push(format!(
-                "journal {id} is out of step: the writer continues without this node, which joins \
-                 again at the next roll (hdfs dfsadmin -rollEdits)"
+                "journal {id} is out of step: the writer continues without this node until the next \
+                 roll. The node requests a roll itself if it may; otherwise run hdfs dfsadmin -rollEdits"
             )),
         }
         self.journals.push(id);
@@ -76,6 +76,14 @@ impl Readiness {
         for (id, why) in journals {
             self.seen.insert(id.to_string());
             self.reasons.push(format!("journal {id} cannot be loaded: {why}"));
+        }
+    }
+
+    /// Adds journals that the peers hold and this node has lost, each with the reason to show.
+    fn add_missing(&mut self, journals: Vec<(String, String)>) {
+        for (id, reason) in journals {
+            self.waiting.retain(|waiting| *waiting != id);
+            self.reasons.push(reason);
         }
     }
 
@@ -163,11 +171,19 @@ pub(super) async fn live() -> Response<Body> {
 /// Serves `/ready`: 200 if this node is in step with the writer, or honestly idle; else 503 with
 /// the reasons.
 pub(super) async fn ready(State(shared): State<Arc<Shared>>) -> Response<Body> {
+    for journal in shared.site.node.loaded() {
+        journal.detect_changes().await;
+    }
+    let missing = match &shared.restarts {
+        Some(restarts) => restarts.missing_journals().await,
+        None => Vec::new(),
+    };
     let reading = spawn_blocking(move || {
         let statuses: Vec<JournalStatus> =
             shared.site.node.loaded().iter().map(|journal| journal.status()).collect();
         let mut readiness = Readiness::new(&statuses);
         readiness.failed(shared.site.node.failed());
+        readiness.add_missing(missing);
         let relation = shared.site.node.relation_of_unloaded();
         for directory in shared.site.node.directories().used() {
             readiness.check_directory(&directory);

@@ -29,6 +29,7 @@ use super::site::Shared;
 use super::{HttpOptions, Site, router};
 use crate::journal::Blocking;
 use crate::overview::OverviewRelay;
+use crate::restart::RestartCoordinator;
 use crate::tls::ServerTls;
 
 /// Bound ports that do not serve yet: they are needed before the node they belong to.
@@ -40,6 +41,7 @@ pub struct HttpServer {
     options: HttpOptions,
     overview: Option<Arc<OverviewRelay>>,
     login: Option<Login>,
+    restarts: Option<Arc<RestartCoordinator>>,
 }
 
 impl HttpServer {
@@ -50,7 +52,7 @@ impl HttpServer {
 
     /// Serves on listeners that are open already. Peers are sent to the first.
     pub fn on(first: HttpListener, second: Option<HttpListener>, options: HttpOptions) -> Self {
-        Self { first, second, options, overview: None, login: None }
+        Self { first, second, options, overview: None, login: None, restarts: None }
     }
 
     /// Adds the overview of the cluster.
@@ -63,6 +65,11 @@ impl HttpServer {
     #[must_use]
     pub fn logged_in(self, login: Option<Login>) -> Self {
         Self { login, ..self }
+    }
+
+    /// Makes `/ready` check for journals that the peers hold and this node has lost.
+    pub(crate) fn with_restarts(self, restarts: Arc<RestartCoordinator>) -> Self {
+        Self { restarts: Some(restarts), ..self }
     }
 
     /// Returns the listeners, in the order in which they were given.
@@ -85,7 +92,7 @@ impl HttpServer {
     /// multi-thread runtime.
     pub async fn serve(self, site: Arc<Site>, shutdown: impl Future<Output = ()>) {
         let tls = self.listeners().find_map(|listener| listener.tls.clone());
-        let Self { first, second, options, overview, login } = self;
+        let Self { first, second, options, overview, login, restarts } = self;
         let blocking = site.node.blocking();
         let router = router::router(Arc::new(Shared {
             site,
@@ -97,6 +104,7 @@ impl HttpServer {
             overview,
             tls,
             login,
+            restarts,
         }));
         let (options, stop) = (Arc::new(options), CancellationToken::new());
         let serving = [Some(first), second].into_iter().flatten().map(|listener| {

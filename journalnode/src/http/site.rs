@@ -16,6 +16,7 @@ use super::get_journal::requestors::Requestors;
 use crate::logging::LogLevels;
 use crate::node::JournalNode;
 use crate::overview::OverviewRelay;
+use crate::restart::RestartCoordinator;
 use crate::tls::ServerTls;
 
 /// The state shown by the pages.
@@ -58,6 +59,7 @@ pub(super) struct Shared {
     /// The certificate and the ticket of this node, whose expiry is a metric.
     pub(super) tls: Option<Arc<ServerTls>>,
     pub(super) login: Option<Login>,
+    pub(super) restarts: Option<Arc<RestartCoordinator>>,
 }
 
 /// Access rules of the web server. The default allows everything, as on a cluster without Kerberos.

@@ -1,3 +1,4 @@
+use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, SystemTime};
@@ -6,7 +7,7 @@ use tokio::time::{Instant, sleep};
 use tracing::{error, warn};
 
 use super::{Journal, Owner, fault};
-use crate::engine::{Decision, Effect, Failure};
+use crate::engine::{self, Decision, Effect, Failure, Format};
 use crate::types::{Epoch, SegmentFile};
 
 /// Detects changes that an operator or another program makes in the directory of a running journal.
@@ -16,6 +17,29 @@ impl Journal {
     pub(super) fn was_changed(&self) -> bool {
         let known = *self.known_changes.lock().unwrap_or_else(PoisonError::into_inner);
         self.files.changes() != known
+    }
+
+    /// Takes over manual changes now, so that the status describes the directory as it is. A failure is
+    /// logged, and shows in the status.
+    pub(crate) async fn detect_changes(&self) {
+        let _ = self.read(|_, _| Decision::nothing()).await;
+    }
+
+    /// Formats the journal. Without `force`, a directory that an operator has emptied counts as empty
+    /// even if this process has written its files again since.
+    pub(crate) async fn format(&self, by: SocketAddr, request: Format) -> Result<(), Failure> {
+        let asked = std::time::Instant::now();
+        let mut owner = self.turn().await;
+        self.note_turn(Some(by), asked.elapsed(), asked);
+        self.refresh(&mut owner).await?;
+        let is_wiped = match &*owner {
+            Owner::Serving(storage) => {
+                self.options.blocking.run(|| storage.has_only_restored_files())
+            }
+            _ => false,
+        };
+        let request = Format { force: request.force || is_wiped, ..request };
+        self.act(&mut owner, Some(by), |state, _| engine::format(state, &request)).await
     }
 
     /// Marks the present content of `current/` as known.

@@ -2,6 +2,7 @@
 //! that order.
 
 mod by_hand;
+mod catch_up;
 mod edits;
 mod events;
 mod hand_over;
@@ -17,6 +18,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::{Duration, Instant, SystemTime};
 
+use catch_up::CatchUpSignals;
 use edits::Positions;
 use hadoop_common::mutant;
 use tokio::sync::{Mutex, MutexGuard, watch};
@@ -64,6 +66,7 @@ pub struct Journal {
     writer_watch: std::sync::Mutex<WriterWatch>,
     /// Whether the writer continues without this node.
     out_of_step: AtomicBool,
+    catch_up: CatchUpSignals,
     metrics: JournalMetrics,
     fetcher: Arc<SegmentFetcher>,
     options: JournalOptions,
@@ -140,6 +143,7 @@ impl Journal {
             waiting: Waiting::default(),
             writer_watch: std::sync::Mutex::new(WriterWatch::new(Instant::now())),
             out_of_step: AtomicBool::new(false),
+            catch_up: CatchUpSignals::default(),
             metrics: JournalMetrics::default(),
             fetcher,
             options: options.clone(),
@@ -219,13 +223,18 @@ impl Journal {
         let asked = Instant::now();
         let mut owner = self.turn().await;
         let waited = asked.elapsed();
-        match *owner {
-            Owner::Unread => self.read_directory(&mut owner).await?,
-            _ => self.reread_if_changed(&mut owner).await?,
-        }
+        self.refresh(&mut owner).await?;
         let answer = self.act(&mut owner, by, decide).await;
         self.note_turn(by, waited, asked);
         answer
+    }
+
+    /// Reads the directory if it is unread, or if another program has changed it.
+    async fn refresh(&self, owner: &mut Owner) -> Result<(), Failure> {
+        match owner {
+            Owner::Unread => self.read_directory(owner).await,
+            _ => self.reread_if_changed(owner).await,
+        }
     }
 
     async fn turn(&self) -> MutexGuard<'_, Owner> {

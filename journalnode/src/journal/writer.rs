@@ -283,18 +283,28 @@ impl Journal {
     }
 
     pub(super) fn note_step(&self, effect: &Effect) {
-        self.writer_watch().note(effect, Instant::now());
-        if matches!(effect, Effect::OpenSegment { .. }) && self.out_of_step.swap(false, Relaxed) {
+        let has_previous_segment = {
+            let mut watch = self.writer_watch();
+            let left_whole = watch.left_whole();
+            watch.note(effect, Instant::now());
+            left_whole
+        };
+        let Effect::OpenSegment { first, .. } = effect else { return };
+        if self.out_of_step.swap(false, Relaxed) {
             info!(journal = %self.id, "in step again");
             self.record_event(HistoryKind::InStep, None);
+        }
+        if !has_previous_segment && first.0 > 1 {
+            self.catch_up.sync_wanted.notify_one();
         }
     }
 
     fn note_out_of_step(&self) {
-        if !self.out_of_step.swap(true, Relaxed) {
-            warn!(journal = %self.id, "out of step: the writer continues without this node, which \
-                joins again at the next roll (hdfs dfsadmin -rollEdits), unless the line above names \
-                another remedy");
+        let was_out_of_step = self.out_of_step.swap(true, Relaxed);
+        self.catch_up.roll_wanted.notify_one();
+        if !was_out_of_step {
+            warn!(journal = %self.id, "out of step: the writer continues without this node until the \
+                next roll of the edit log, unless the line above names another cause");
             self.record_event(HistoryKind::OutOfStep, None);
         }
     }

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use tokio::sync::OnceCell;
 use tracing::{error, info, warn};
@@ -46,6 +47,19 @@ pub struct JournalNode {
     started: Instant,
     /// Another process has taken over: no journal is loaded any more.
     left: AtomicBool,
+    shutdown_phase: Mutex<ShutdownPhase>,
+}
+
+/// The progress of this process towards its exit, as its peers read it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum ShutdownPhase {
+    #[default]
+    Serving,
+    /// The process has received a signal to stop. It will poll its peers again before it exits.
+    Waiting,
+    /// The process may exit at any moment.
+    Leaving,
 }
 
 /// A place for a journal, filled when it is loaded.
@@ -95,6 +109,7 @@ impl JournalNode {
             journals: Mutex::default(),
             started: Instant::now(),
             left: AtomicBool::new(false),
+            shutdown_phase: Mutex::default(),
         }
     }
 
@@ -163,6 +178,19 @@ impl JournalNode {
     /// Returns the journals loaded so far, by name.
     pub fn loaded(&self) -> Vec<Arc<Journal>> {
         self.places().values().filter_map(|place| place.journal.get().cloned()).collect()
+    }
+
+    /// Returns the journal of this name if it is loaded.
+    pub(crate) fn loaded_by_name(&self, name: &str) -> Option<Arc<Journal>> {
+        self.loaded_journal(&JournalId::new(name).ok()?)
+    }
+
+    pub(crate) fn shutdown_phase(&self) -> ShutdownPhase {
+        *self.shutdown_phase.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn set_shutdown_phase(&self, phase: ShutdownPhase) {
+        *self.shutdown_phase.lock().unwrap_or_else(PoisonError::into_inner) = phase;
     }
 
     /// Returns the journals that could not be loaded when they were last asked for, with the

@@ -3,6 +3,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
+use hadoop_cluster::internal::HA_PROTOCOL;
 use hadoop_cluster::journal::{Caller, JournalReader};
 use hadoop_cluster::namenode::{NameNodeFigures, NameNodePages};
 use hadoop_cluster::{JAVA_LASTS, is_unknown_method, reason};
@@ -22,8 +23,6 @@ use hadoop_proto::common::{
 use crate::fetch::Credentials;
 
 const ZKFC_PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
-
-const HA_PROTOCOL: &str = "org.apache.hadoop.ha.HAServiceProtocol";
 
 const ZKFC_PORT: i32 = 8019;
 

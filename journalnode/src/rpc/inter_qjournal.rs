@@ -18,6 +18,7 @@ use super::{encode, find, read};
 use crate::http::HttpListener;
 use crate::node::JournalNode;
 use crate::overview::report;
+use crate::restart::RestartReport;
 use crate::types::TxId;
 use crate::{engine, wire};
 
@@ -109,13 +110,12 @@ pub(super) async fn journal_report(
     request: GetJournalStateRequestProto,
 ) -> Result<JsonProto, CallError> {
     let journal = find(node, &request.jid, request.name_service_id.as_deref()).await?;
+    journal.detect_changes().await;
     // It reads the free space from a disk that may hang.
-    let report = spawn_blocking(move || report(&journal)).await;
-    let mut report = report.unwrap_or_default();
+    let reported = Arc::clone(&journal);
+    let mut report = spawn_blocking(move || report(&reported)).await.unwrap_or_default();
     report.node.web_address = Some(http.url.as_str().into());
-    // A report is made of texts and numbers: it always has a JSON form.
-    let json = serde_json::to_string(&report).unwrap_or_default();
-    Ok(JsonProto { json })
+    Ok(JsonProto { json: RestartReport::of(node, &journal).added_to(&report) })
 }
 
 /// The address where this node serves segments, sent to every peer that asks. Peers take scheme and

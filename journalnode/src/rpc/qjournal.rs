@@ -325,7 +325,7 @@ impl QJournalProtocol {
             // their time always format.
             force: request.force.unwrap_or(true),
         };
-        change(&journal, by, |state, _| engine::format(state, &format)).await?;
+        journal.format(by, format).await.map_err(|failure| exception(journal.id(), &failure))?;
         Ok(FormatResponseProto {})
     }
 

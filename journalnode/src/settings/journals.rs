@@ -8,6 +8,7 @@ use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
 
 use super::{SettingsError, bandwidth, keys};
 use crate::index::IndexOptions;
+use crate::restart::RestartOptions;
 use crate::scrub::ScrubOptions;
 use crate::sync::SyncOptions;
 
@@ -101,6 +102,20 @@ pub(super) fn sync_options(
         reserve_bytes,
         rejoin: conf.boolean_or(keys::SYNC_FORMAT, true)?,
         settle: millis(keys::SYNC_FORMAT_WAIT, elections.max(recoveries))?,
+    })
+}
+
+/// systemd and Kubernetes kill a process 30 s after the signal to stop.
+const DEFAULT_SHUTDOWN_WAIT: Duration = Duration::from_secs(20);
+
+pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, ConfError> {
+    Ok(RestartOptions {
+        requests_rolls: conf.boolean_or(keys::REQUEST_ROLL, true)?,
+        shutdown_wait: conf.duration_or(
+            keys::SHUTDOWN_WAIT,
+            TimeUnit::Milliseconds,
+            DEFAULT_SHUTDOWN_WAIT,
+        )?,
     })
 }
 

@@ -86,3 +86,8 @@ pub(super) const INSPECT_TLS_CLIENT_CA: &str = "dfs.journalnode.inspect.tls.clie
 pub(super) const RESERVE: &str = "dfs.journalnode.free-space.reserve.bytes";
 /// 64 MiB: some segments' worth, so that those that are open can still grow.
 pub(super) const DEFAULT_RESERVE_BYTES: i64 = 64 << 20;
+
+/// Our own: whether a node that the writer has excluded requests a roll of the edit log.
+pub(crate) const REQUEST_ROLL: &str = "dfs.journalnode.restart.request-roll";
+/// Our own: the longest time for which a shutdown waits for the quorum; 0 for no wait.
+pub(super) const SHUTDOWN_WAIT: &str = "dfs.journalnode.restart.shutdown-wait";

@@ -1,13 +1,16 @@
 use std::path::PathBuf;
 
+use hadoop_cluster::journal::Caller;
 use hadoop_common::conf::Configuration;
 use hadoop_common::security::{Authentication, HostNames, PrincipalPattern, SecurityError};
+use hadoop_ipc::client::Identity;
 use hadoop_ipc::kerberos::{KerberosOptions, Login};
 use hadoop_ipc::sasl::QopMask;
 
 use super::access::local_users;
 use super::{SettingsError, keys};
 use crate::fetch::{Credentials, KerberosLogin};
+use crate::restart::ClusterAccess;
 
 /// Returns the credentials of a node or a tool towards JournalNodes, from this configuration.
 pub fn credentials(conf: &Configuration) -> Credentials {
@@ -30,6 +33,38 @@ pub fn user_credentials(conf: &Configuration) -> Result<Credentials, SettingsErr
     let is_secure = Authentication::from_configuration(conf)?.is_secure();
     let login = is_secure.then(Login::from_ticket_cache).transpose();
     introduced(conf, &credentials(conf), login.map_err(SecurityError::from)?.as_ref())
+}
+
+/// Returns the identities with which a JournalNode calls its peers and the NameNodes, and its user name.
+pub(crate) fn node_access(
+    conf: &Configuration,
+    credentials: &Credentials,
+    login: Option<&Login>,
+) -> Result<(ClusterAccess, String), SettingsError> {
+    let identity = Identity::of(conf, login.cloned(), keys::PRINCIPAL)?;
+    let user = login.map(Login::principal).or_else(|| conf.environment().property("user.name"));
+    let access = ClusterAccess {
+        to_namenodes: to_namenodes(conf, login, &identity),
+        to_journalnodes: (Caller::JournalNode, identity),
+        credentials: credentials.clone(),
+    };
+    Ok((access, user.unwrap_or_default().to_owned()))
+}
+
+/// Returns the identities with which a tool's user calls the JournalNodes and the NameNodes.
+pub(crate) fn user_access(conf: &Configuration) -> Result<ClusterAccess, SettingsError> {
+    let identity = Identity::of_user(conf, keys::PRINCIPAL)?;
+    let to_namenodes = Identity::of_user(conf, keys::NAMENODE_PRINCIPAL);
+    Ok(ClusterAccess {
+        to_namenodes: to_namenodes.unwrap_or_else(|_| identity.clone()),
+        to_journalnodes: (Caller::NameNode, identity),
+        credentials: user_credentials(conf)?,
+    })
+}
+
+/// A node serves without calling NameNodes, so an invalid principal of theirs must not stop it.
+fn to_namenodes(conf: &Configuration, login: Option<&Login>, own: &Identity) -> Identity {
+    Identity::of(conf, login.cloned(), keys::NAMENODE_PRINCIPAL).unwrap_or_else(|_| own.clone())
 }
 
 /// Returns the identity of a JournalNode in a secure cluster; `None` in a cluster without Kerberos

@@ -34,12 +34,14 @@ use crate::storage::StorageOptions;
 use crate::sync::SyncOptions;
 
 pub use access::access;
-pub(crate) use keys::NAMENODE_PRINCIPAL;
+pub(crate) use journals::restart_options;
 pub use keys::{
     EDITS_DIR, HTTP_ADDRESS, HTTP_BIND_HOST, HTTP_POLICY, HTTPS_ADDRESS, HTTPS_BIND_HOST,
     INSPECT_ADDRESS, INSPECT_TLS_CERTIFICATE, KEYTAB, PRINCIPAL, RPC_ADDRESS, RPC_BIND_HOST,
 };
+pub(crate) use keys::{NAMENODE_PRINCIPAL, REQUEST_ROLL};
 pub use login::{credentials, introduced, user_credentials};
+pub(crate) use login::{node_access, user_access};
 pub use servers::{HttpsOptions, WebOptions, inspect_host_port, inspect_tls};
 pub use ssl::server_store;
 
@@ -88,6 +90,8 @@ impl Settings {
         let edits_dirs_by_nameservice = suffixed_edits_dirs(conf)?;
         let edits_dir = PathBuf::from(conf.required(keys::EDITS_DIR)?);
         let index = index_options(conf, &edits_dir, &edits_dirs_by_nameservice)?;
+        // Only checked here: this struct is released, and cannot gain a field.
+        restart_options(conf)?;
         Ok(Self {
             edits_dir,
             edits_dirs_at_start: edits_dirs_at_start(conf)?,

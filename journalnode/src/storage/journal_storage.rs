@@ -52,6 +52,8 @@ pub struct JournalStorage {
     /// The segment that was closed last, if it has no padding behind its last transaction.
     trimmed: Option<PathBuf>,
     purged: Purged,
+    /// The deleted files that were written again since the last change of any name in `current`.
+    restored: BTreeSet<String>,
 }
 
 impl JournalStorage {
@@ -118,6 +120,7 @@ impl JournalStorage {
             segment,
             trimmed,
             purged,
+            restored: BTreeSet::new(),
         })
     }
 
@@ -196,6 +199,9 @@ impl JournalStorage {
 
     /// Makes one effect durable.
     pub fn apply(&mut self, effect: &Effect) -> Result<Outcome, StorageError> {
+        if effect.changes_names() {
+            self.restored.clear();
+        }
         match effect {
             Effect::NoteIpcSerial(_)
             | Effect::NoteHighestWritten(_)

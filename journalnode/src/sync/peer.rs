@@ -164,7 +164,7 @@ impl QuorumMembers {
         let mut others = Vec::new();
         for node in &uri.journal_nodes {
             let target = Target::new(node.host.clone(), node.port);
-            if !others.contains(&target) && !is_self(&target, own).await {
+            if !others.contains(&target) && !is_self(&node.host, node.port, own).await {
                 others.push(target);
             }
         }
@@ -174,13 +174,13 @@ impl QuorumMembers {
     }
 }
 
-/// Whether a target is this node. A name that cannot be resolved now is taken for another node's: a
+/// Whether an address is that of this node. A name that cannot be resolved now is taken for another node's: a
 /// request to itself is harmless.
-async fn is_self(target: &Target, own: SocketAddr) -> bool {
-    if target.port != own.port() {
+pub(crate) async fn is_self(host: &str, port: u16, own: SocketAddr) -> bool {
+    if port != own.port() {
         return false;
     }
-    let Ok(addresses) = resolve(&target.host, target.port).await else { return false };
+    let Ok(addresses) = resolve(host, port).await else { return false };
     addresses.into_iter().any(|address| serves(own.ip(), address.ip()))
 }
 
@@ -190,7 +190,7 @@ fn serves(own: IpAddr, address: IpAddr) -> bool {
 }
 
 /// Whether an address is one of this machine: only such an address can be bound.
-fn is_local(address: IpAddr) -> bool {
+pub(crate) fn is_local(address: IpAddr) -> bool {
     UdpSocket::bind((address, 0)).is_ok()
 }
 

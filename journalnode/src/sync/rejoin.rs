@@ -97,9 +97,13 @@ impl Rejoining {
             warn!(journal = %journal.id(), "edits.sync was not removed: {error}");
         }
         *self = Self::default();
+        journal.note_rejoined();
     }
 
     fn wait(&mut self, journal: &Journal, why: &RejoinBlocked) {
+        if matches!(why, RejoinBlocked::InProgress(_)) {
+            journal.note_rejoin_awaits_roll();
+        }
         self.log_once(journal, format!("not formatted, cannot rejoin yet: {why}"));
     }
 

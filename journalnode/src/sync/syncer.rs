@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::Configuration;
 use hadoop_ipc::client::Identity;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{error, info, warn};
@@ -39,6 +39,7 @@ impl Syncer<'_> {
         let mut rejoining = Rejoining::default();
         // A running node may lose its directory, too: what it answered until then still counts.
         let mut blank_since = None;
+        let mut is_woken = false;
         loop {
             let Some(journal) = members.journal.upgrade() else { return };
             if !journal.status().is_formatted() && self.options.rejoin {
@@ -54,12 +55,19 @@ impl Syncer<'_> {
                 blank_since = None;
                 // Each time: a rejoin removes it, and so does a cleaner of temporary files.
                 if create_sync_dir(&journal) {
-                    self.sync_with(&journal, next).await;
-                    next = (next + 1) % self.peers.all.len();
+                    // In a rolling restart, any one peer may be down or may lack the segment too.
+                    for _ in 0..if is_woken { self.peers.all.len() } else { 1 } {
+                        self.sync_with(&journal, next).await;
+                        next = (next + 1) % self.peers.all.len();
+                    }
                 }
             }
+            let wanted = journal.sync_wanted();
             drop(journal);
-            sleep(self.pause(formatted)).await;
+            is_woken = timeout(self.pause(formatted), wanted).await.is_ok();
+            if is_woken && let Some(journal) = members.journal.upgrade() {
+                journal.await_first_edit().await;
+            }
             if members.has_changed().await {
                 return;
             }

@@ -1,5 +1,7 @@
 //! `journalnode check`: whether a JournalNode would start here, and what to do if not.
 
+mod restarts;
+
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -38,8 +40,8 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// Find out whether a JournalNode would start here, and what to do if not.
 ///
 /// Run it as the user of the JournalNode, with its options. It reads the configuration as the
-/// daemon does and tries settings, names, ports, directories, certificates and keytabs. It starts
-/// and changes nothing, and the daemon may be running.
+/// daemon does and tries settings, names, ports, directories, certificates, keytabs and the
+/// permission to roll the edit log. It starts and changes nothing, and the daemon may be running.
 ///
 /// Exit status: 0 if nothing is bad, 1 if something is, 2 for a wrong option.
 #[derive(Clone, Debug, Args)]
@@ -182,7 +184,8 @@ fn bad(area: &'static str, conf: &Configuration, error: &StartError) -> Finding 
     }
 }
 
-/// Logs in, reads certificates and access rules, in the order of the daemon.
+/// Logs in, reads certificates and access rules, in the order of the daemon. Then checks the permission
+/// to roll the edit log.
 async fn check_security(checked: &Checked, settings: &Settings) -> Vec<Finding> {
     let (conf, mut findings) = (&checked.conf, Vec::new());
     if checked.is_wrong(PRINCIPAL) || checked.is_wrong(KEYTAB) {
@@ -226,6 +229,7 @@ async fn check_security(checked: &Checked, settings: &Settings) -> Vec<Finding> 
         let advice = remedy(conf, INSPECT_TLS_CERTIFICATE);
         findings.push(Finding::doubtful(SECURITY, "inspection service", error, advice));
     }
+    findings.extend(restarts::check(conf, settings, login.as_ref()).await);
     findings
 }
 

@@ -5,9 +5,11 @@
 
 pub mod archive;
 pub mod check;
+mod daemon_arguments;
 pub mod dump;
 pub mod history;
 mod inspection;
+mod ok_to_stop;
 pub(crate) mod progress_bar;
 pub mod restore;
 pub mod scrub;
@@ -20,6 +22,7 @@ use std::ffi::{OsStr, OsString};
 
 use clap::error::ErrorKind;
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
+use daemon_arguments::after_ignored;
 use hadoop_common::command_line::{Documents, generic_options, other_command};
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
 use hadoop_common::tools::ToolExit;
@@ -46,8 +49,8 @@ pub struct Tools {
 const LONG_ABOUT: &str = "\
 A drop-in replacement for the HDFS JournalNode, and its tools.
 
-Without a tool it serves as JournalNode, with the site files that Java's JournalNode has. Like Java's, \
-it ignores unknown options. Hadoop's generic options may stand before and behind the name of a tool.";
+Without a tool it serves as JournalNode, with the site files that Java's JournalNode has. It ignores \
+what start scripts pass to that one, such as JVM options and -rollback. Hadoop's generic options may stand before and behind the name of a tool.";
 
 const AFTER_HELP: &str = "\
 Environment:
@@ -81,6 +84,7 @@ enum Tool {
     Check(check::Options),
     Dump(dump::Options),
     Status(status::Options),
+    OkToStop(ok_to_stop::OkToStopOptions),
     History(history::Options),
     Scrub(scrub::Options),
     Tail(tail::Options),
@@ -92,11 +96,12 @@ enum Tool {
 }
 
 /// The arguments that make the binary a tool instead of the daemon.
-const NAMES: [&str; 12] = [
+const NAMES: [&str; 13] = [
     "verify",
     "check",
     "dump",
     "status",
+    "ok-to-stop",
     "history",
     "scrub",
     "tail",
@@ -107,16 +112,8 @@ const NAMES: [&str; 12] = [
     "man-pages",
 ];
 
-/// The arguments that ask what the binary is, and start nothing.
-const QUESTIONS: [&str; 5] = ["-h", "--help", "-V", "--version", "help"];
-
-/// Those that are written as `java` has them.
+/// The requests for help and for the version, as `java` spells them.
 const JAVAS_QUESTIONS: [&str; 2] = ["-help", "-version"];
-
-/// The words that ask for the daemon itself, and Java's class: a start script of Hadoop's ends with
-/// it.
-const START: [&str; 4] =
-    ["start", "run", "journalnode", "org.apache.hadoop.hdfs.qjournal.server.JournalNode"];
 
 /// Returns the command line of the whole binary, with or without a tool.
 fn definition() -> Command {
@@ -127,35 +124,42 @@ fn definition() -> Command {
     })
 }
 
-/// Returns a word that is no tool, with the command that does what it asks for.
-fn meant_by(word: &str) -> Option<(&str, String)> {
-    let command = match word {
-        "doctor" => Some("journalnode check".to_owned()),
-        "format" => Some("hdfs namenode -format".to_owned()),
-        word => other_command(word, "journalnode"),
-    };
-    Some((word, command?))
+/// Returns the command that the user probably meant, if the arguments do not begin with a tool.
+fn meant_by(arguments: &[OsString]) -> Option<String> {
+    let words: Vec<_> = arguments.iter().map(|argument| argument.to_string_lossy()).collect();
+    let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
+    match words[..] {
+        ["doctor", ..] => Some("journalnode check".to_owned()),
+        ["format" | "-format", ..] => Some("hdfs namenode -format".to_owned()),
+        ["-v", ..] => Some("journalnode --version".to_owned()),
+        ["--daemon", verb, ..] => Some(format!("hdfs --daemon {verb} journalnode")),
+        ["-h" | "--help" | "-V" | "--version", ..] | [] => None,
+        [first, ..] if first.starts_with('-') => {
+            let bare = first.trim_start_matches('-');
+            let Some(at) = words.iter().position(|word| NAMES.contains(word)) else {
+                let tool = NAMES.contains(&bare).then(|| format!("journalnode {bare}"));
+                return tool.or_else(|| other_command(bare, "journalnode"));
+            };
+            let sorted = [&words[at..=at], &words[..at], &words[at + 1..]].concat();
+            Some(format!("journalnode {}", sorted.join(" ")))
+        }
+        [first, ..] => other_command(first, "journalnode"),
+    }
 }
 
 /// Whether a tool takes Hadoop's generic options, behind its own.
 fn reads_configuration(tool: &Command) -> bool {
-    tool.get_positionals().any(clap::Arg::is_trailing_var_arg_set)
+    tool.get_positionals().any(|generic| generic.is_trailing_var_arg_set() || generic.is_last_set())
 }
 
 impl Tools {
-    /// Whether the arguments, without the program's name, are to be parsed by [`Tools::of`]: they
-    /// begin with a word, behind generic options or not, or ask for help or the version.
+    /// Whether the arguments, without the program's name, are to be parsed by [`Tools::of`].
     ///
-    /// All others are the daemon's. Java's JournalNode ignores its arguments, and start scripts pass
-    /// options such as `-rollback`, but no words. A word asks for something, and an operator who
-    /// writes `stop` must not get another JournalNode.
+    /// They are the daemon's only if they consist of Hadoop's generic options and of what start scripts
+    /// pass. An operator who mistypes a command must not get another JournalNode.
     pub fn accepts(arguments: &[OsString]) -> bool {
-        let (_, own) = GenericOptions::split(arguments);
-        own.first().and_then(|first| first.to_str()).is_some_and(|first| {
-            let is_word = !first.is_empty() && !first.starts_with('-');
-            let is_question = QUESTIONS.contains(&first) || JAVAS_QUESTIONS.contains(&first);
-            is_question || (is_word && !START.contains(&first))
-        })
+        let (_, own) = GenericOptions::split(arguments.iter().cloned());
+        !after_ignored(&own).is_empty()
     }
 
     /// Whether the first argument is the name of a tool. Only an exact match counts.
@@ -176,8 +180,12 @@ impl Tools {
         {
             *first = format!("-{}", first.display()).into();
         }
-        if let Some((word, command)) = own.get(1).and_then(|word| meant_by(word.to_str()?)) {
-            let message = format!("there is no tool '{word}'; did you mean `{command}`?");
+        let given = own.get(1..).unwrap_or_default();
+        let unknown = after_ignored(given);
+        let meant = meant_by(unknown).map(|command| format!("did you mean `{command}`?"));
+        let misplaced = (unknown.len() < given.len()).then(|| "nothing was started".to_owned());
+        if let Some((word, advice)) = unknown.first().zip(meant.or(misplaced)) {
+            let message = format!("unexpected argument '{}'; {advice}", word.display());
             return Err(definition.error(ErrorKind::InvalidSubcommand, message));
         }
         let tool = own.get(1).and_then(|name| definition.find_subcommand(name));
@@ -195,6 +203,7 @@ impl Tools {
             Tool::Check(options) => check::run(&options),
             Tool::Dump(options) => dump::run(&options),
             Tool::Status(options) => status::run(&options),
+            Tool::OkToStop(options) => ok_to_stop::run(&options),
             Tool::History(options) => history::run(&options),
             Tool::Scrub(options) => scrub::run(&options),
             Tool::Tail(options) => tail::run(&options),
@@ -260,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn tools_and_questions_are_known_behind_hadoops_options_and_all_else_is_the_daemons() {
+    fn only_what_start_scripts_pass_starts_the_daemon() {
         for line in [
             "status",
             "--config d status --json",
@@ -276,6 +285,20 @@ mod tests {
             "stop",
             "--config d restart",
             "anything else",
+            "--json status",
+            "--daemon stop",
+            "--daemon",
+            "-v",
+            "--verison",
+            "-rollback status",
+            "-regular --help",
+            "-format",
+            "-tail",
+            "--verify",
+            "start --help",
+            "-- status",
+            "--confg d",
+            "-Xmx1g stop",
         ] {
             assert!(Tools::accepts(&words(line)), "{line}");
         }
@@ -285,16 +308,10 @@ mod tests {
             "--config status",
             "-D status",
             "-rollback",
-            "-rollback status",
-            "-regular --help",
-            "-format",
-            "-tail",
-            "--verify",
             "start",
-            "start --help",
-            "journalnode",
-            "org.apache.hadoop.hdfs.qjournal.server.JournalNode",
-            "-- status",
+            "--daemon start journalnode",
+            "-Dproc_journalnode -Xmx1g -server -cp a.jar --add-opens=a/b=c \
+             org.apache.hadoop.hdfs.qjournal.server.JournalNode -regular",
         ] {
             assert!(!Tools::accepts(&words(line)), "{line}");
         }
@@ -320,6 +337,8 @@ mod tests {
         ]);
         assert!(status.contains(r#"generic: ["--config", "d"]"#), "{status}");
         same(&["tail --count 3 -D a=b", "-D a=b tail --count 3", "tail -D a=b --count 3"]);
+        same(&["ok-to-stop n --wait -D a=b", "-D a=b ok-to-stop --wait n"]);
+        assert!(parsed("ok-to-stop --config d").unwrap().contains("node: None"));
         same(&["verify d", "--config c verify d", "verify --config c -Da=b d", "verify -- d"]);
         same(&["dump f --all", "-conf c dump --all f"]);
         same(&["set-cluster-id d v", "set-cluster-id d -D a=b v"]);
@@ -348,6 +367,13 @@ mod tests {
             ("man", "`man journalnode`"),
             ("format", "`hdfs namenode -format`"),
             ("anything", "--help"),
+            ("--json status", "`journalnode status --json`"),
+            ("--daemon stop", "`hdfs --daemon stop journalnode`"),
+            ("--stop", "`systemctl stop journalnode`"),
+            ("--verify", "`journalnode verify`"),
+            ("-v", "`journalnode --version`"),
+            ("--verison", "'--version'"),
+            ("start status", "nothing was started"),
         ] {
             assert!(Tools::accepts(&words(line)), "{line}");
             let problem = parsed(line).unwrap_err();

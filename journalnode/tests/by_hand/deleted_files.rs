@@ -106,3 +106,39 @@ async fn without_the_end_of_its_log_a_journal_is_not_formatted() {
     delete(&served, &["VERSION", &finalized(4, 6)]);
     assert!(!served.is_formatted().await && !served.file("VERSION").exists());
 }
+
+/// Deletes everything in `current`, as `rm -r current/*` does.
+fn wipe(served: &Served) {
+    next_tick(&served.file(""));
+    empty(&served.file(""));
+    fs::remove_dir(served.file("paxos")).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_journal_that_is_wiped_beside_a_writer_is_formatted_without_force() {
+    for batches in [0, 2] {
+        let served = writing().await;
+        wipe(&served);
+        for txid in (6..).take(batches) {
+            served.write(4, txid, 1).await.unwrap();
+        }
+        served.format().await;
+        assert_eq!(listed(&served).await, []);
+        assert_eq!(served.state().await.last_promised_epoch, 0);
+        assert!(served.write(4, 8, 1).await.is_err());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_format_is_refused_if_hadoops_journalnode_would_find_a_file() {
+    let partly_deleted = writing().await;
+    delete(&partly_deleted, &["VERSION", &in_progress(4)]);
+    let rolled_since = writing().await;
+    wipe(&rolled_since);
+    rolled_since.finalize(4, 5).await.unwrap();
+    for served in [partly_deleted, rolled_since] {
+        let refusal = served.try_format().await.unwrap_err().to_string();
+        assert!(refusal.contains("the current directory is not empty"), "{refusal}");
+        assert_eq!(listed(&served).await.last(), Some(&(4, 5)));
+    }
+}

@@ -15,16 +15,15 @@ fn edits_of(node: &Node) -> String {
 
 /// JN-147: an operator's `-rollback` has never done anything.
 #[test]
-fn unknown_arguments_are_ignored_and_end_the_options() {
+fn arguments_of_start_scripts_are_ignored_and_end_the_options() {
     let config = ConfigDir::new(&[]);
     let edits = config.edits().display().to_string();
     for arguments in [
         &["-rollback"][..],
         &["-rollback", "-D", "dfs.journalnode.edits.dir=relative"],
-        &["start", "--help", "-x=y", "", "é"],
+        &["start", ""],
         &["-regular", "-D"],
-        &["--unknown=1"],
-        &["-Hx"],
+        &["-Xmx1g", "org.apache.hadoop.hdfs.qjournal.server.JournalNode"],
         &["--", "-D", "a"],
     ] {
         let mut command = config.command();
@@ -34,11 +33,18 @@ fn unknown_arguments_are_ignored_and_end_the_options() {
 }
 
 #[test]
-fn arguments_that_are_not_utf_8_are_ignored_too() {
+fn mistyped_commands_start_nothing() {
     let config = ConfigDir::new(&[]);
-    let mut command = config.command();
-    command.arg("-rollback").arg(OsStr::from_bytes(b"\xff\xfe"));
-    Node::start(command);
+    let lines = ["--json status", "--daemon stop", "-v", "--verison", "-Hx", "start --help -x=y é"];
+    let lines = lines.map(|line| line.split(' ').map(OsStr::new).collect::<Vec<_>>());
+    let not_utf_8 = vec![OsStr::new("-rollback"), OsStr::from_bytes(b"\xff\xfe")];
+    for arguments in lines.into_iter().chain([not_utf_8]) {
+        let mut command = config.command();
+        command.args(&arguments);
+        let ended = run_to_the_end(command);
+        assert_eq!(ended.status, Some(2), "{arguments:?}: {}", ended.log);
+        assert!(ended.log.contains("unexpected argument"), "{}", ended.log);
+    }
 }
 
 #[test]
@@ -120,7 +126,7 @@ fn questions_behind_a_directory_and_misspelled_tools_start_nothing() {
 fn ignored_arguments_are_reported_once() {
     let config = ConfigDir::new(&[]);
     let mut command = config.command();
-    command.args(["-rollback", "again"]);
+    command.args(["-rollback", "-regular"]);
     let log = Node::start(command).log();
     assert_eq!(log.matches("unknown argument \"-rollback\"").count(), 1, "{log}");
     assert_eq!(log.matches("unknown argument").count(), 1, "{log}");

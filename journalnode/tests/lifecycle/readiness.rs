@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{Read, Write};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -165,4 +165,44 @@ fn a_journal_without_a_cluster_id_is_reported_with_the_remedy_and_served_once_re
     let answer = connection.call("isFormatted", &requests::is_formatted("j"));
     assert!(answer.ok::<IsFormattedResponseProto>().is_formatted);
     assert_not_ready(&node, "waits for the writer");
+}
+
+/// Starts a node whose journal `j` is kept by these peers too.
+fn start_beside(config: &ConfigDir, peers: [SocketAddr; 2]) -> Node {
+    let mut command = config.command();
+    let uri = format!("qjournal://{};{};no-such-host.invalid/j", peers[0], peers[1]);
+    command.args(["-D", &format!("dfs.namenode.shared.edits.dir={uri}")]);
+    Node::start(command)
+}
+
+#[test]
+fn an_empty_node_is_ready_in_a_new_cluster_but_not_while_its_peers_hold_the_journal() {
+    let configs = [(); 3].map(|()| ConfigDir::new(&[]));
+    let peers = [0, 1].map(|index| Node::start(configs[index].command()));
+    let addresses = peers.each_ref().map(|peer| peer.rpc);
+    let empty = start_beside(&configs[2], addresses);
+    assert!(page(&empty, "/ready").0, "the peers are not formatted");
+
+    let ensure_missing = || {
+        let (is_ready, text) = page(&empty, "/ready");
+        assert!(!is_ready && text.contains("journal j is not formatted here"), "{text}");
+    };
+    drop(begin(&peers[0]));
+    ensure_missing();
+    drop(peers.map(|peer| peer.stop(Signal::KILL)));
+    ensure_missing();
+
+    drop(empty.stop(Signal::TERM));
+    assert!(page(&start_beside(&configs[2], addresses), "/ready").0, "the peers are not started");
+}
+
+#[test]
+fn a_node_that_is_wiped_while_it_runs_is_not_ready() {
+    let configs = [(); 2].map(|()| ConfigDir::new(&[]));
+    let peer = Node::start(configs[0].command());
+    let node = start_beside(&configs[1], [peer.rpc; 2]);
+    let _writers = [begin(&peer), begin(&node)];
+    fs::remove_dir_all(configs[1].current("j")).unwrap();
+    let (is_ready, text) = page(&node, "/ready");
+    assert!(!is_ready && text.contains("journal j is not formatted here"), "{text}");
 }

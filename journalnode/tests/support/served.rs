@@ -72,7 +72,11 @@ impl Served {
     }
 
     pub async fn format(&self) {
-        self.call::<FormatResponseProto>("format", &requests::format(J, false)).await.unwrap();
+        self.try_format().await.unwrap();
+    }
+
+    pub async fn try_format(&self) -> Result<(), ClientError> {
+        self.call::<FormatResponseProto>("format", &requests::format(J, false)).await.map(drop)
     }
 
     /// Stops the daemon in order and starts it on the same directory.

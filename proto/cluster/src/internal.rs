@@ -3,8 +3,14 @@
 
 use std::time::Duration;
 
+use hadoop_ipc::call::class_name::{ACCESS_CONTROL, AUTHORIZATION};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::internal::EmptyProto;
+
+use crate::journal::{JournalBeans, JournalNodeClient};
+
+/// The protocol for the roles and the health of NameNodes.
+pub const HA_PROTOCOL: &str = "org.apache.hadoop.ha.HAServiceProtocol";
 
 /// The protocol of HDFS clients.
 pub const CLIENT_PROTOCOL: &str = "org.apache.hadoop.hdfs.protocol.ClientProtocol";
@@ -18,4 +24,20 @@ pub async fn roll_edits(namenode: Target, identity: Identity) -> Result<(), Clie
     let client = Client::new(namenode, ClientOptions::new(CLIENT_PROTOCOL, 1, identity));
     let EmptyProto {} = client.call_within(ROLL_TIMEOUT, "rollEdits", &EmptyProto {}).await?;
     Ok(())
+}
+
+/// Whether a server has refused the caller, by a permission check or by service-level authorization.
+pub fn is_access_denied(error: &ClientError) -> bool {
+    let ClientError::Remote(remote) = error else { return false };
+    [ACCESS_CONTROL, AUTHORIZATION].contains(&&*remote.exception.class)
+}
+
+/// Returns a JournalNode's report as JSON; `None` if the node is Hadoop's.
+pub async fn journal_report_json(node: &JournalNodeClient) -> Result<Option<String>, ClientError> {
+    node.report_json().await
+}
+
+/// Whether Hadoop's JournalNode has the segment of the latest writer open, as far as its metrics show.
+pub fn has_open_segment(beans: &JournalBeans) -> bool {
+    beans.has_open_segment()
 }

@@ -19,7 +19,9 @@ const READY_LIMIT: Duration = Duration::from_secs(60);
 #[test]
 fn nothing_acknowledged_is_lost() {
     WorkDir::run("kill", |root| {
-        let mut cluster = Cluster::builder(root).journalnodes(two_rust_one_java()).build()?;
+        // The scenario examines a node while the writer excludes it.
+        let builder = Cluster::builder(root).set("dfs.journalnode.restart.request-roll", false);
+        let mut cluster = builder.journalnodes(two_rust_one_java()).build()?;
         cluster.bring_up()?;
         let mut loads = Vec::new();
         // One of ours, and Java's.

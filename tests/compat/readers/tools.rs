@@ -23,6 +23,8 @@ fn they_tell_what_the_nodes_do() {
         let mut cluster = Cluster::builder(root)
             .journalnodes([Rust, Java, Java])
             .set("dfs.journalnode.scrub.interval", 0)
+            // The tools are to show a node that the writer excludes.
+            .set("dfs.journalnode.restart.request-roll", false)
             .build()?;
         let slow = root.join("slow");
         let preload = format!("LD_PRELOAD={}", slow_disk(root)?.display());

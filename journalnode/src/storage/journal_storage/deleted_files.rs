@@ -8,6 +8,8 @@
 //! meanwhile. If the end of the log is gone and cannot be written again, a missing VERSION stays
 //! away: then the node rejoins the quorum like an empty one.
 
+use std::path::Path;
+
 use super::JournalStorage;
 use crate::storage::disk::{DiskError, OpenMode, if_found};
 use crate::storage::error::StorageError;
@@ -21,6 +23,33 @@ impl JournalStorage {
     /// Writes deleted files again, and returns their names. `newest` is the last segment of the
     /// log, `committed` the last transaction that is known to be committed.
     pub fn restore_deleted(
+        &mut self,
+        newest: Option<SegmentFile>,
+        committed: Option<TxId>,
+    ) -> Result<Vec<String>, StorageError> {
+        let restored = self.write_deleted_files(newest, committed)?;
+        self.restored.extend(restored.iter().cloned());
+        Ok(restored)
+    }
+
+    /// Whether `current` would be empty if this process had not written deleted files again.
+    pub(crate) fn has_only_restored_files(&self) -> bool {
+        let is_restored = |directory: &Path, prefix: &str| {
+            if_found(self.disk.read_dir(directory)).is_ok_and(|entries| {
+                let mut names =
+                    entries.iter().flatten().map(|entry| format!("{prefix}{}", entry.name));
+                // Each batch may create the file with the committed transaction.
+                names.all(|name| {
+                    name == PAXOS || name == COMMITTED_TXID || self.restored.contains(&name)
+                })
+            })
+        };
+        self.restored.contains(VERSION)
+            && is_restored(&self.layout.current, "")
+            && is_restored(&self.layout.paxos, &format!("{PAXOS}/"))
+    }
+
+    fn write_deleted_files(
         &mut self,
         newest: Option<SegmentFile>,
         committed: Option<TxId>,

@@ -12,13 +12,13 @@ use clap::Args;
 use futures_util::future::join_all;
 use hadoop_common::tools::ToolExit;
 use hadoop_common::tools::terminal::{OutputStyle, can_erase};
-use hadoop_ipc::client::Identity;
+use probe::ExclusionCheck;
 use tokio::time::sleep;
 use view::exit;
 
 use super::{block_on, load_conf};
-use crate::fetch::Credentials;
-use crate::settings::{PRINCIPAL, user_credentials};
+use crate::restart::ClusterAccess;
+use crate::settings::user_access;
 
 pub use view::{Answer, IndexView, JmxFigures, NodeState, NodeView, Quorum, QuorumView, quorums};
 
@@ -55,15 +55,16 @@ pub fn run(options: &Options) -> ToolExit {
 async fn query(options: &Options) -> anyhow::Result<ToolExit> {
     let options = options.clone().with_trailing()?;
     let conf = load_conf(&options.generic, "status")?;
-    let identity = Identity::of_user(&conf, PRINCIPAL)?;
+    let access = user_access(&conf)?;
     let quorums = quorums(&conf)?;
     if quorums.is_empty() {
         anyhow::bail!(
             "dfs.namenode.shared.edits.dir is not set: no JournalNodes to query (--config DIR?)"
         );
     }
-    let credentials = user_credentials(&conf)?;
-    Ok(ToolExit::of("journalnode", options.repeat(&quorums, &identity, &credentials).await))
+    let with_check = |quorum| (ExclusionCheck::new(&conf, &quorum, &access), quorum);
+    let quorums: Vec<_> = quorums.into_iter().map(with_check).collect();
+    Ok(ToolExit::of("journalnode", options.repeat(&quorums, &access).await))
 }
 
 impl Options {
@@ -85,12 +86,12 @@ impl Options {
 
     async fn repeat(
         &self,
-        quorums: &[Quorum],
-        identity: &Identity,
-        credentials: &Credentials,
+        quorums: &[(Option<ExclusionCheck>, Quorum)],
+        access: &ClusterAccess,
     ) -> io::Result<ToolExit> {
         loop {
-            let surveys = quorums.iter().map(|quorum| probe::survey(quorum, identity, credentials));
+            let surveys =
+                quorums.iter().map(|(check, quorum)| probe::survey(quorum, access, check.as_ref()));
             let views = join_all(surveys).await;
             self.print(&views)?;
             let Some(seconds) = self.watch else { return Ok(exit(&views)) };

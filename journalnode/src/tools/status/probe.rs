@@ -1,16 +1,22 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hadoop_cluster::internal::has_open_segment;
 use hadoop_cluster::journal::{Caller, JournalBeans, JournalNodeClient};
 use hadoop_cluster::reason;
-use hadoop_common::conf::HostPort;
+use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use hadoop_proto::qjournal::GetEditLogManifestResponseProto;
 use serde_json::Value;
 use tokio::time::sleep;
 
+use super::view::to_txid;
 use super::{Answer, IndexView, JmxFigures, NodeState, NodeView, Quorum, QuorumView};
 use crate::fetch::{Credentials, HttpClient};
+use crate::journal::WriterRelation;
+use crate::restart::{
+    ClusterAccess, ConfiguredJournal, MemberState, NameNodes, QuorumProbe, WriterState,
+};
 use crate::types::{Epoch, TxId};
 
 /// Time limit for one answer.
@@ -20,22 +26,73 @@ const PATIENCE: Duration = Duration::from_secs(5);
 const NO_CLUSTER_ID: &str =
     "Put it back there from the VERSION of a NameNode: journalnode set-cluster-id DIR VERSION";
 
+const AWAITING_WRITER: &str = "awaiting-writer";
+
 /// A node that is in step receives committed transactions within this time.
 const RECHECK_DELAY: Duration = Duration::from_millis(500);
 
 /// Queries all JournalNodes of a journal in parallel.
 pub(super) async fn survey(
     quorum: &Quorum,
-    identity: &Identity,
-    credentials: &Credentials,
+    access: &ClusterAccess,
+    exclusions: Option<&ExclusionCheck>,
 ) -> QuorumView {
+    let ClusterAccess { to_journalnodes: (_, identity), credentials, .. } = access;
     let nodes = quorum.uri.journal_nodes.iter();
     let probes: Vec<_> =
         nodes.map(|node| Probe::new(quorum, node, identity, credentials)).collect();
     let mut nodes = join_all(probes.iter().map(Probe::view)).await;
-    let committed = QuorumView::committed_of(&nodes);
-    recheck(&probes, &mut nodes, committed).await;
+    let expected = QuorumView::expected_of(&nodes);
+    recheck(&probes, &mut nodes, to_txid(expected.highest())).await;
+    let committed = QuorumView::committed_of(&nodes, expected);
+    if let Some(exclusions) = exclusions {
+        exclusions.correct(&mut nodes).await;
+    }
     QuorumView { quorum: quorum.clone(), committed, nodes }
+}
+
+/// Finds the nodes that have every edit, but would refuse the next one. After a restart on a quiet
+/// cluster, only the NameNodes' roles show whether such a node has a writer.
+pub(super) struct ExclusionCheck {
+    probe: QuorumProbe,
+    namenodes: NameNodes,
+}
+
+impl ExclusionCheck {
+    pub(super) fn new(
+        conf: &Configuration,
+        quorum: &Quorum,
+        access: &ClusterAccess,
+    ) -> Option<Self> {
+        let mut journals = ConfiguredJournal::all(conf).ok()?.into_iter();
+        let journal = journals.find(|journal| journal.nameservice == quorum.nameservice)?;
+        let namenodes = NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone());
+        Some(Self { probe: QuorumProbe::new(conf, journal, access), namenodes })
+    }
+
+    async fn correct(&self, nodes: &mut [NodeView]) {
+        let doubtful = nodes.iter_mut().filter_map(|node| {
+            let jmx = node.answer.as_mut().ok()?.jmx.as_mut().ok()?;
+            let is_doubtful = matches!(jmx.standing.as_deref()?, "idle" | AWAITING_WRITER);
+            is_doubtful.then_some((&node.address, jmx))
+        });
+        let doubtful: Vec<_> = doubtful.collect();
+        if doubtful.is_empty() {
+            return;
+        }
+        let has_writer = matches!(self.namenodes.writer().await, WriterState::Active(_));
+        for (address, jmx) in doubtful {
+            match self.probe.poll_one(address).await.state {
+                MemberState::Excluded if has_writer => {
+                    jmx.standing = Some(WriterRelation::OutOfStep.word().to_owned());
+                }
+                MemberState::InSync if jmx.standing.as_deref() == Some(AWAITING_WRITER) => {
+                    jmx.standing = None;
+                }
+                _ => {}
+            }
+        }
+    }
 }
 
 /// Queries nodes that seem to be behind again after a delay. The nodes answer at different times
@@ -145,6 +202,7 @@ fn advised(error: &ClientError) -> String {
 
 fn figures(beans: &JournalBeans) -> JmxFigures {
     let info = beans.info();
+    let standing = beans.text("Standing").or((!has_open_segment(beans)).then_some(AWAITING_WRITER));
     let signed = |name| beans.number(name).and_then(|value| i64::try_from(value).ok());
     JmxFigures {
         version: info["Version"].as_str().map(str::to_owned),
@@ -159,7 +217,7 @@ fn figures(beans: &JournalBeans) -> JmxFigures {
         damaged_segments: beans.number("DamagedSegments"),
         stalled_ms: beans.number("StalledMillis"),
         last_write_ms: beans.positive("LastJournalTimestamp"),
-        standing: beans.text("Standing").map(str::to_owned),
+        standing: standing.map(str::to_owned),
         last_writer: beans.text("LastWriter").map(str::to_owned),
         index: index(info),
         index_seconds_left: info["IndexRebuildSecondsLeft"].as_u64(),

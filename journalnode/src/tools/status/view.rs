@@ -2,6 +2,7 @@ use std::fmt;
 
 use hadoop_common::conf::nameservices::{SharedEditsError, internal_nameservices, shared_journal};
 use hadoop_common::conf::{Configuration, HostPort, QuorumJournalUri};
+use hadoop_common::internal::ExpectedTxids;
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::overview::{Journal, JournalNode, JournalNodeState, JournalReport};
 use hadoop_common::tools::ToolExit;
@@ -13,7 +14,7 @@ use crate::types::{Epoch, TxId};
 pub struct QuorumView {
     /// The nodes that were queried.
     pub quorum: Quorum,
-    /// The highest transaction that any node reported as committed. It is read before the nodes
+    /// The highest transaction that is known to be committed. It is read before the nodes
     /// that are compared with it, so a node in step never counts as behind.
     pub committed: Option<TxId>,
     /// The nodes, in the order of the configuration.
@@ -52,12 +53,19 @@ impl QuorumView {
         self.in_step() >= self.majority()
     }
 
-    /// Returns the highest transaction that these nodes show to be committed.
-    pub(super) fn committed_of(nodes: &[NodeView]) -> Option<TxId> {
-        let reports: Vec<_> = nodes.iter().map(NodeView::report).collect();
-        let committed = JournalReport::committed(&reports)?;
-        i64::try_from(committed).ok().filter(|txid| *txid > 0).map(TxId)
+    /// Returns the transactions that these nodes should all have.
+    pub(super) fn expected_of(nodes: &[NodeView]) -> ExpectedTxids {
+        ExpectedTxids::of(&nodes.iter().map(NodeView::report).collect::<Vec<_>>())
     }
+
+    /// Returns the committed transaction to compare these nodes with.
+    pub(super) fn committed_of(nodes: &[NodeView], expected: ExpectedTxids) -> Option<TxId> {
+        to_txid(expected.committed(&nodes.iter().map(NodeView::report).collect::<Vec<_>>()))
+    }
+}
+
+pub(super) fn to_txid(number: Option<u64>) -> Option<TxId> {
+    i64::try_from(number?).ok().filter(|txid| *txid > 0).map(TxId)
 }
 
 /// Returns the exit status for these views.
@@ -332,7 +340,8 @@ mod tests {
 
     fn view(nodes: [NodeView; 3]) -> QuorumView {
         let quorum = Quorum { nameservice: None, uri: QuorumJournalUri::parse(URI).unwrap() };
-        let committed = QuorumView::committed_of(&nodes);
+        let committed = JournalReport::committed(&nodes.each_ref().map(NodeView::report));
+        let committed = to_txid(committed);
         QuorumView { quorum, committed, nodes: nodes.into() }
     }
 

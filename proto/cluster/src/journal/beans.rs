@@ -57,10 +57,18 @@ impl JournalBeans {
         &self.info
     }
 
+    /// Every segment begins with an edit, so a node that has written no batch since its start has no
+    /// segment open. A promise to a new writer closes the segment of the old one.
+    pub(crate) fn has_open_segment(&self) -> bool {
+        self.positive("BatchesWritten").is_some()
+            && self.number("LastWriterEpoch") == self.number("LastPromisedEpoch")
+    }
+
     /// Returns what the overview shows of Java's node.
     pub(super) fn shown(&self) -> JournalNode {
         JournalNode {
             state: Some(JournalNodeState::Ok),
+            standing: (!self.has_open_segment()).then(|| "awaiting-writer".into()),
             // 0 before the first write since its start.
             last_txid: self.positive("LastWrittenTxId"),
             last_write_ms: self.positive("LastJournalTimestamp"),

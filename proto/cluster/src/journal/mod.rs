@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::ExpectedTxids;
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::overview::{
     Hours, Journal, JournalNode, JournalNodeState, JournalReport, Sources, Text,
@@ -84,7 +85,8 @@ impl JournalReader {
     pub async fn read(&self, sources: &Sources) -> (Journal, Option<Hours>) {
         let nodes = self.nodes().await;
         let mut reports = join_all(nodes.iter().map(|node| node.ask(0, sources))).await;
-        let committed = JournalReport::committed(&reports);
+        let expected = ExpectedTxids::of(&reports);
+        let committed = expected.highest();
         let is_behind =
             |report: &JournalReport| committed.is_some_and(|committed| report.is_behind(committed));
         if reports.iter().any(is_behind) {
@@ -95,6 +97,7 @@ impl JournalReader {
             };
             join_all(again.map(ask)).await;
         }
+        let committed = expected.committed(&reports);
         Journal::of_reports(reports, committed)
     }
 }

@@ -101,13 +101,17 @@ impl JournalNodeClient {
 
     /// Returns the report of one of our own; `None` if it is Java's.
     pub async fn report(&self) -> Result<Option<JournalReport>, ClientError> {
+        Ok(self.report_json().await?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
+    }
+
+    pub(crate) async fn report_json(&self) -> Result<Option<String>, ClientError> {
         let request = self.state_request();
         let answer: Result<JsonProto, _> = match &self.peers {
             Some(PeerClients { inter, .. }) => inter.call(JournalReport::METHOD, &request).await,
             None => self.writers.call(JournalReport::METHOD, &request).await,
         };
         match answer {
-            Ok(JsonProto { json }) => Ok(Some(serde_json::from_str(&json).unwrap_or_default())),
+            Ok(JsonProto { json }) => Ok(Some(json)),
             Err(error) if is_unknown_method(&error) || is_of_hadoop_2(&error) => Ok(None),
             Err(error) => Err(error),
         }

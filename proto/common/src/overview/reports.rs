@@ -85,11 +85,15 @@ impl JournalReport {
     /// majority has. Compare the nodes with it that answer later, as a writer does not wait.
     pub fn committed(reports: &[Self]) -> Option<u64> {
         let reported = reports.iter().filter_map(|report| report.committed_txid).max();
-        reported.or_else(|| {
-            let mut last: Vec<_> = reports.iter().map(|report| report.node.last_txid).collect();
-            last.sort_unstable_by(|one, other| other.cmp(one));
-            last.get(last.len() / 2).copied().flatten()
-        })
+        reported.or_else(|| Self::held_by_majority(reports))
+    }
+
+    /// The highest transaction that a majority has. It is committed, although the nodes only learn that
+    /// from the next batch.
+    pub(crate) fn held_by_majority(reports: &[Self]) -> Option<u64> {
+        let mut last: Vec<_> = reports.iter().map(|report| report.node.last_txid).collect();
+        last.sort_unstable_by(|one, other| other.cmp(one));
+        last.get(last.len() / 2).copied().flatten()
     }
 
     /// Whether the last transaction of the node is below this one.

@@ -1,0 +1,83 @@
+//! The signals between a journal, its syncer, and the task that requests rolls for it.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use tokio::sync::Notify;
+use tokio::time::timeout;
+
+use super::Journal;
+
+/// A NameNode writes the first edit of a segment right after it has started the segment.
+const FIRST_EDIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Debug, Default)]
+pub(super) struct CatchUpSignals {
+    pub(super) roll_wanted: Notify,
+    pub(super) sync_wanted: Arc<Notify>,
+    is_rejoin_awaiting_roll: AtomicBool,
+}
+
+impl Journal {
+    /// Whether a segment is open and the writer has shown no sign of excluding this node.
+    pub(crate) fn accepts_edits(&self) -> bool {
+        self.state().open.is_some() && !self.out_of_step.load(Relaxed)
+    }
+
+    /// Whether a writer may be counting on this node. Unlike [`accepts_edits`](Self::accepts_edits),
+    /// this is also true in the middle of a roll or of a failover.
+    pub(crate) fn may_be_in_quorum(&self) -> bool {
+        let (is_usable, is_open) = {
+            let state = self.state();
+            (state.info.is_some() && state.out_of_service.is_none(), state.open.is_some())
+        };
+        is_usable && !self.out_of_step.load(Relaxed) && (is_open || self.writer().is_some())
+    }
+
+    /// Waits for a sign that this node needs a new segment.
+    pub(crate) async fn roll_wanted(&self) {
+        self.catch_up.roll_wanted.notified().await;
+    }
+
+    /// Records that this empty node cannot rejoin before the in-progress segment is finalized.
+    pub(crate) fn note_rejoin_awaits_roll(&self) {
+        self.catch_up.is_rejoin_awaiting_roll.store(true, Relaxed);
+        self.catch_up.roll_wanted.notify_one();
+    }
+
+    /// Records that this node has rejoined, and only lacks an open segment.
+    pub(crate) fn note_rejoined(&self) {
+        self.catch_up.is_rejoin_awaiting_roll.store(false, Relaxed);
+        self.catch_up.roll_wanted.notify_one();
+    }
+
+    pub(crate) fn is_rejoin_awaiting_roll(&self) -> bool {
+        self.catch_up.is_rejoin_awaiting_roll.load(Relaxed)
+    }
+
+    /// Lets a rejoin that waited for a roll continue at once.
+    pub(crate) fn note_roll_requested(&self) {
+        if self.catch_up.is_rejoin_awaiting_roll.swap(false, Relaxed) {
+            self.catch_up.sync_wanted.notify_one();
+        }
+    }
+
+    /// Waits until the peers have a segment that this node is known to lack. The future does not keep
+    /// the journal in memory.
+    pub(crate) fn sync_wanted(&self) -> impl Future<Output = ()> + use<> {
+        Arc::clone(&self.catch_up.sync_wanted).notified_owned()
+    }
+
+    /// Waits for the first edit of a segment that is being started.
+    pub(crate) async fn await_first_edit(&self) {
+        // The owner may not have added the new segment to the state yet.
+        drop(self.turn().await);
+        // Only committed segments are fetched, and the first edit of the new segment brings the news.
+        let Some(first) = self.state().open.map(|open| open.first) else { return };
+        let mut progress = self.progress();
+        let has_first_edit = progress.wait_for(|progress| progress.highest_written >= first);
+        let _ = timeout(FIRST_EDIT_TIMEOUT, has_first_edit).await;
+    }
+}

@@ -1,0 +1,105 @@
+//! The journals that the site files name, each with its NameNodes.
+
+use hadoop_cluster::journal::Caller;
+use hadoop_common::conf::nameservices::{
+    SharedEditsError, internal_nameservices, namenode_rpc_addresses, shared_journal,
+};
+use hadoop_common::conf::{Configuration, HostPort, QuorumJournalUri};
+use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_ipc::client::Identity;
+
+use crate::fetch::Credentials;
+
+/// The identities with which this process calls the other servers.
+#[derive(Clone, Debug)]
+pub(crate) struct ClusterAccess {
+    pub(crate) to_journalnodes: (Caller, Identity),
+    pub(crate) to_namenodes: Identity,
+    pub(crate) credentials: Credentials,
+}
+
+/// A journal of the cluster.
+#[derive(Clone, Debug)]
+pub(crate) struct ConfiguredJournal {
+    pub(crate) nameservice: Option<String>,
+    pub(crate) address: SharedJournal,
+    /// The NameNodes that write the journal. Empty if the site files do not show which ones do.
+    pub(crate) namenodes: Vec<HostPort>,
+}
+
+impl ConfiguredJournal {
+    /// Returns all journals, in the order of their nameservices.
+    pub(crate) fn all(conf: &Configuration) -> Result<Vec<Self>, SharedEditsError> {
+        let mut nameservices: Vec<_> = internal_nameservices(conf)?.into_iter().map(Some).collect();
+        if nameservices.is_empty() {
+            nameservices.push(None);
+        }
+        let mut journals: Vec<(QuorumJournalUri, Vec<Option<String>>)> = Vec::new();
+        for nameservice in nameservices {
+            let Some(uri) = shared_journal(conf, nameservice.as_deref())? else { continue };
+            match journals.iter_mut().find(|(known, _)| *known == uri) {
+                Some((_, users)) => users.push(nameservice),
+                None => journals.push((uri, vec![nameservice])),
+            }
+        }
+        Ok(journals.into_iter().map(|(uri, users)| Self::new(conf, uri, &users)).collect())
+    }
+
+    /// A key without a suffix applies to every nameservice in `users`, but only one of them can own the
+    /// journal. A roll on another one would be requested without a check of its quorum.
+    fn new(conf: &Configuration, uri: QuorumJournalUri, users: &[Option<String>]) -> Self {
+        let named =
+            |name: Option<String>| users.iter().find(|user| name.is_some() && **user == name);
+        let owner = match users {
+            [only] => Some(only),
+            _ => named(Some(uri.journal_id.clone()))
+                .or_else(|| named(conf.trimmed("dfs.nameservice.id").ok().flatten())),
+        };
+        let namenodes = namenode_rpc_addresses(conf).unwrap_or_default().into_iter();
+        let namenodes = namenodes.filter(|namenode| Some(&namenode.nameservice) == owner);
+        Self {
+            nameservice: owner.or(users.first()).cloned().flatten(),
+            address: SharedJournal::new(conf, uri),
+            namenodes: namenodes.map(|namenode| namenode.address).collect(),
+        }
+    }
+
+    pub(crate) fn id(&self) -> &str {
+        &self.address.written.journal_id
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::conf_of;
+
+    /// Returns each journal with the hosts of its NameNodes.
+    fn journals(more: &[(&str, &str)]) -> Vec<String> {
+        let federation = [
+            ("dfs.nameservices", "a,b"),
+            ("dfs.namenode.rpc-address.a", "nn-a:8020"),
+            ("dfs.namenode.rpc-address.b", "nn-b:8020"),
+        ];
+        let all = ConfiguredJournal::all(&conf_of(&[&federation, more].concat())).unwrap();
+        let describe = |journal: &ConfiguredJournal| {
+            let hosts = journal.namenodes.iter().map(|namenode| namenode.host.as_str());
+            format!("{}:{}", journal.id(), hosts.collect::<String>())
+        };
+        all.iter().map(describe).collect()
+    }
+
+    #[test]
+    fn each_journal_has_the_namenodes_of_its_own_nameservice() {
+        let plain = |uri| ("dfs.namenode.shared.edits.dir", uri);
+        let of_b = ("dfs.namenode.shared.edits.dir.b", "qjournal://n/y");
+        assert_eq!(journals(&[plain("qjournal://n/x"), of_b]), ["x:nn-a", "y:nn-b"]);
+        assert_eq!(journals(&[plain("qjournal://n/b")]), ["b:nn-b"]);
+        assert_eq!(journals(&[plain("qjournal://n/x"), ("dfs.nameservice.id", "b")]), ["x:nn-b"]);
+    }
+
+    #[test]
+    fn a_journal_that_may_belong_to_several_nameservices_has_no_namenodes() {
+        assert_eq!(journals(&[("dfs.namenode.shared.edits.dir", "qjournal://n/x")]), ["x:"]);
+    }
+}

@@ -1,0 +1,175 @@
+//! Runs the roll requests, the shutdown guard and the readiness check for all configured journals.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use hadoop_common::conf::Configuration;
+use tokio::task::spawn_blocking;
+use tokio::time::sleep;
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use super::configured::{ClusterAccess, ConfiguredJournal};
+use super::missing_journal::MissingJournal;
+use super::namenodes::NameNodes;
+use super::probe::QuorumProbe;
+use super::roll_requester::RollRequester;
+use super::shutdown_guard::{GuardedJournal, await_safe_shutdown};
+use crate::journal::Journal;
+use crate::node::JournalNode;
+use crate::sync::is_self;
+use crate::types::JournalId;
+
+/// The interval at which a journal that this node did not expect to keep is looked for.
+const LOAD_POLL_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The settings for safe restarts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct RestartOptions {
+    /// `dfs.journalnode.restart.request-roll`.
+    pub(crate) requests_rolls: bool,
+    /// `dfs.journalnode.restart.shutdown-wait`. Zero turns the wait off.
+    pub(crate) shutdown_wait: Duration,
+}
+
+/// Makes restarts of this JournalNode safe.
+#[derive(derive_more::Debug)]
+#[debug("RestartCoordinator({options:?})")]
+pub(crate) struct RestartCoordinator {
+    node: Arc<JournalNode>,
+    /// The address of this node's RPC server.
+    own: SocketAddr,
+    /// The name under which the NameNodes know this process.
+    user: String,
+    options: RestartOptions,
+    journals: Vec<CoordinatedJournal>,
+}
+
+struct CoordinatedJournal {
+    probe: QuorumProbe,
+    namenodes: NameNodes,
+    missing: MissingJournal,
+    /// Cancelled when the journal no longer delays the report that the daemon has started.
+    caught_up: CancellationToken,
+}
+
+impl RestartCoordinator {
+    /// Creates the coordinator without calling any server. If the journals' addresses cannot be read,
+    /// the coordinator does nothing: `journalnode check` reports that.
+    pub(crate) fn new(
+        conf: &Configuration,
+        (node, own): (Arc<JournalNode>, SocketAddr),
+        (access, user): (&ClusterAccess, String),
+        options: RestartOptions,
+    ) -> Self {
+        let coordinated = |journal: ConfiguredJournal| CoordinatedJournal {
+            namenodes: NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone()),
+            probe: QuorumProbe::new(conf, journal, access),
+            missing: MissingJournal::default(),
+            caught_up: CancellationToken::new(),
+        };
+        let journals = ConfiguredJournal::all(conf).unwrap_or_default();
+        Self { node, own, user, options, journals: journals.into_iter().map(coordinated).collect() }
+    }
+
+    fn with_namenodes(&self) -> impl Iterator<Item = &CoordinatedJournal> {
+        self.journals.iter().filter(|journal| !journal.probe.journal.namenodes.is_empty())
+    }
+
+    fn requester<'a>(&'a self, journal: &'a CoordinatedJournal) -> Option<RollRequester<'a>> {
+        let CoordinatedJournal { probe, namenodes, .. } = journal;
+        self.options.requests_rolls.then(|| RollRequester::new(probe, namenodes, &self.user))
+    }
+
+    /// Requests a roll whenever this node is excluded. After a hand-over the node is still in sync, so
+    /// the start of the process is no reason for a roll.
+    pub(crate) async fn request_rolls(&self, is_hand_over: bool) {
+        let follow = async |journal: &CoordinatedJournal| {
+            let caught_up = journal.caught_up.clone().drop_guard();
+            let Some(mut requester) = self.requester(journal) else { return };
+            let mut caught_up = Some(caught_up);
+            let local = self.load(&journal.probe, &mut caught_up).await;
+            if !is_hand_over {
+                requester.catch_up_after_start(&local).await;
+            }
+            drop(caught_up);
+            requester.follow(&local).await;
+        };
+        join_all(self.with_namenodes().map(follow)).await;
+    }
+
+    /// Waits until the first check of every journal has brought this node in sync or has failed.
+    pub(crate) async fn caught_up(&self) {
+        join_all(self.with_namenodes().map(|journal| journal.caught_up.cancelled())).await;
+    }
+
+    /// Loads a journal that this node keeps. For any other journal, releases `caught_up` and waits until
+    /// a request has loaded the journal.
+    async fn load(&self, probe: &QuorumProbe, caught_up: &mut Option<DropGuard>) -> Arc<Journal> {
+        let ConfiguredJournal { nameservice, .. } = &probe.journal;
+        if (self.has_version_file(probe).await || self.is_listed(probe).await)
+            && let Ok(journal) = self.node.journal(probe.journal.id(), nameservice.as_deref()).await
+        {
+            return journal;
+        }
+        caught_up.take();
+        loop {
+            match self.node.loaded_by_name(probe.journal.id()) {
+                Some(journal) => return journal,
+                None => sleep(LOAD_POLL_INTERVAL).await,
+            }
+        }
+    }
+
+    async fn has_version_file(&self, probe: &QuorumProbe) -> bool {
+        let Ok(id) = JournalId::new(probe.journal.id()) else { return false };
+        let node = Arc::clone(&self.node);
+        let look = move || {
+            let base = node.directories().existing(&id);
+            base.is_some_and(|base| base.join(id.as_str()).join("current/VERSION").is_file())
+        };
+        spawn_blocking(look).await.unwrap_or(false)
+    }
+
+    /// Whether the journal's address names this node.
+    async fn is_listed(&self, probe: &QuorumProbe) -> bool {
+        let addresses = probe.addresses().await;
+        let checks = addresses.iter().map(|address| is_self(&address.host, address.port, self.own));
+        join_all(checks).await.contains(&true)
+    }
+
+    /// Delays a shutdown while it would break a quorum, until `interrupt` completes at the latest.
+    pub(crate) async fn await_safe_shutdown(&self, interrupt: impl Future<Output = ()>) {
+        let is_on = !self.options.shutdown_wait.is_zero();
+        let journals = self.with_namenodes().filter(|_| is_on).map(|journal| {
+            GuardedJournal::new(&journal.probe, &journal.namenodes, self.requester(journal))
+        });
+        await_safe_shutdown(&self.node, journals.collect(), self.options.shutdown_wait, interrupt)
+            .await;
+    }
+
+    /// Returns each journal that this node should keep and has lost, with an explanation.
+    pub(crate) async fn missing_journals(&self) -> Vec<(String, String)> {
+        let check = async |journal: &CoordinatedJournal| {
+            let id = journal.probe.journal.id();
+            let is_missing = match self.node.loaded_by_name(id) {
+                Some(loaded) => !loaded.status().is_formatted(),
+                None => {
+                    !self.has_version_file(&journal.probe).await && self.is_expected(journal).await
+                }
+            };
+            let reason =
+                if is_missing { journal.missing.check(&journal.probe).await } else { None };
+            Some((id.to_owned(), reason?))
+        };
+        join_all(self.journals.iter().map(check)).await.into_iter().flatten().collect()
+    }
+
+    /// Whether this node is meant to keep a journal. A node that finds itself in no list, for example
+    /// behind address translation, may be meant to keep any journal.
+    async fn is_expected(&self, journal: &CoordinatedJournal) -> bool {
+        let lists = self.journals.iter().map(|other| self.is_listed(&other.probe));
+        self.is_listed(&journal.probe).await || !join_all(lists).await.contains(&true)
+    }
+}

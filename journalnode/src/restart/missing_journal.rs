@@ -1,0 +1,50 @@
+//! Detects a journal that the peers hold and this node has lost, for `/ready`.
+
+use std::sync::{Mutex, PoisonError};
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+
+use super::probe::QuorumProbe;
+use super::quorum::MemberState;
+
+/// Remembers why an unformatted journal is not simply new. A wiped node must not become ready because
+/// its peers are briefly unreachable.
+#[derive(Debug, Default)]
+pub(super) struct MissingJournal(Mutex<Option<String>>);
+
+impl MissingJournal {
+    /// Polls the peers of a journal that is not formatted here, and returns the reason why this node is
+    /// not ready. Returns `None` for a new cluster, in which the peers are unformatted or not started.
+    pub(super) async fn check(&self, probe: &QuorumProbe) -> Option<String> {
+        let (journal, addresses) = (probe.journal.id(), probe.addresses().await);
+        let mut polls: FuturesUnordered<_> =
+            addresses.iter().map(|address| probe.poll_one(address)).collect();
+        let (mut doubt, mut are_all_empty) = (None, true);
+        while let Some(member) = polls.next().await {
+            match member.state {
+                MemberState::NotFormatted => continue,
+                MemberState::Unreachable(_) => {}
+                MemberState::Unknown(_) => doubt = Some(member.describe()),
+                _ => {
+                    return self.remember(Some(format!(
+                        "journal {journal} is not formatted here, but {} has it: wait until this \
+                         node has fetched it",
+                        member.address
+                    )));
+                }
+            }
+            are_all_empty = false;
+        }
+        if are_all_empty {
+            return self.remember(None);
+        }
+        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        known.or(doubt.map(|doubt| format!("journal {journal} is not formatted here, and {doubt}")))
+    }
+
+    fn remember(&self, reason: Option<String>) -> Option<String> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&reason);
+        reason
+    }
+}

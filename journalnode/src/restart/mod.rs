@@ -1,0 +1,29 @@
+//! Lets JournalNodes restart in any order without aborting the active NameNode.
+//!
+//! After one failed write, a NameNode excludes a JournalNode until the next segment starts
+//! (HDFS-15060). If that leaves no majority, the NameNode aborts. So an excluded node requests a roll
+//! of the edit log, and a node that is stopped waits until the quorum can do without it.
+//! `docs/decisions.md` has the safety argument.
+//!
+//! [`quorum`] and [`schedule`] make the decisions without I/O. [`probe`] and [`namenodes`] poll the
+//! other servers. [`roll_requester`], [`shutdown_guard`] and [`missing_journal`] connect the two.
+
+mod configured;
+mod coordinator;
+mod missing_journal;
+#[cfg(test)]
+mod model_tests;
+mod namenodes;
+mod probe;
+mod quorum;
+mod report;
+mod roll_requester;
+mod schedule;
+mod shutdown_guard;
+
+pub(crate) use configured::{ClusterAccess, ConfiguredJournal};
+pub(crate) use coordinator::{RestartCoordinator, RestartOptions};
+pub(crate) use namenodes::{NameNodes, RollError};
+pub(crate) use probe::QuorumProbe;
+pub(crate) use quorum::{MemberState, QuorumState, WriterState};
+pub(crate) use report::RestartReport;

@@ -1,0 +1,185 @@
+//! Calls the NameNodes of one nameservice: for their roles, and for a roll.
+
+use std::io::ErrorKind;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use hadoop_cluster::internal::{CLIENT_PROTOCOL, HA_PROTOCOL, is_access_denied, roll_edits};
+use hadoop_cluster::reason;
+use hadoop_common::conf::HostPort;
+use hadoop_ipc::call::class_name::{RETRIABLE, STANDBY};
+use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
+use hadoop_proto::Message;
+use hadoop_proto::common::{
+    GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
+};
+use hadoop_proto::internal::EmptyProto;
+
+use super::quorum::WriterState;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+const CALL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The NameNodes of one journal.
+#[derive(Clone, Debug)]
+pub(crate) struct NameNodes {
+    addresses: Vec<HostPort>,
+    identity: Identity,
+}
+
+/// The reason why a NameNode did not roll the edit log.
+#[derive(Debug, derive_more::Display)]
+pub(crate) enum RollError {
+    /// The caller is not an HDFS superuser.
+    Denied(String),
+    /// The NameNode has certainly not rolled, and may accept the request later.
+    Unavailable(String),
+    /// The NameNode may have rolled.
+    Failed(String),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Role {
+    Active,
+    /// The NameNode is stopped, starting, standby or observer.
+    NotActive,
+    /// The NameNode accepts connections, but does not report its role.
+    Unresponsive,
+    Unreachable,
+}
+
+/// `GetDatanodeReportRequestProto`.
+#[derive(Clone, Copy, PartialEq, Message)]
+struct DatanodeReportRequest {
+    #[prost(int32, required, tag = "1")]
+    kind: i32,
+}
+
+/// The kind of DataNode report that is usually empty.
+const DECOMMISSIONING: i32 = 4;
+
+impl NameNodes {
+    pub(crate) fn new(addresses: Vec<HostPort>, identity: Identity) -> Self {
+        Self { addresses, identity }
+    }
+
+    /// Polls all NameNodes for their roles.
+    pub(crate) async fn writer(&self) -> WriterState {
+        let roles = join_all(self.addresses.iter().map(|address| self.role(address))).await;
+        writer_among(&self.addresses, &roles)
+    }
+
+    async fn role(&self, address: &HostPort) -> Role {
+        let client = self.client(HA_PROTOCOL, address);
+        let status: Result<GetServiceStatusResponseProto, _> =
+            client.call("getServiceStatus", &GetServiceStatusRequestProto {}).await;
+        let error = match status {
+            Ok(status) if status.state == HaServiceStateProto::Active as i32 => {
+                return Role::Active;
+            }
+            Ok(_) => return Role::NotActive,
+            Err(error) => error,
+        };
+        if !matches!(error, ClientError::Remote(_)) {
+            return role_after(&error);
+        }
+        // Hadoop 2 reserves the status for superusers, and a NameNode without HA has no status. Every
+        // user may make this call, and a standby refuses it.
+        let client = self.client(CLIENT_PROTOCOL, address);
+        match client.call("getServerDefaults", &EmptyProto {}).await {
+            Ok(EmptyProto {}) => Role::Active,
+            Err(error) => role_after(&error),
+        }
+    }
+
+    /// Requests a roll. The NameNode aborts if no majority of JournalNodes is in sync.
+    pub(super) async fn roll(&self, active: &HostPort) -> Result<(), RollError> {
+        roll_edits(target(active), self.identity.clone()).await.map_err(|error| roll_error(&error))
+    }
+
+    /// Finds out whether a roll would be allowed, with a call that only a superuser may make and that
+    /// changes nothing.
+    pub(crate) async fn check_roll_permission(&self, active: &HostPort) -> Result<(), RollError> {
+        let (client, kind) = (self.client(CLIENT_PROTOCOL, active), DECOMMISSIONING);
+        match client.call("getDatanodeReport", &DatanodeReportRequest { kind }).await {
+            Ok(EmptyProto {}) => Ok(()),
+            Err(error) => Err(roll_error(&error)),
+        }
+    }
+
+    fn client(&self, protocol: &str, address: &HostPort) -> Client {
+        let options = ClientOptions {
+            connect_timeout: CONNECT_TIMEOUT,
+            call_timeout: CALL_TIMEOUT,
+            ..ClientOptions::new(protocol, 1, self.identity.clone())
+        };
+        Client::new(target(address), options)
+    }
+}
+
+fn target(address: &HostPort) -> Target {
+    Target::new(address.host.clone(), address.port)
+}
+
+/// Whether the NameNode is standby or is starting.
+fn is_not_active(error: &ClientError) -> bool {
+    let ClientError::Remote(remote) = error else { return false };
+    [STANDBY, RETRIABLE].contains(&&*remote.exception.class)
+}
+
+fn role_after(error: &ClientError) -> Role {
+    match error {
+        ClientError::Connect { source, .. } if source.kind() == ErrorKind::ConnectionRefused => {
+            Role::NotActive
+        }
+        ClientError::Connect { .. } => Role::Unreachable,
+        _ if is_not_active(error) => Role::NotActive,
+        _ => Role::Unresponsive,
+    }
+}
+
+fn roll_error(error: &ClientError) -> RollError {
+    let why = reason(error);
+    match error {
+        ClientError::Remote(remote) if remote.exception.simple_name() == "SafeModeException" => {
+            RollError::Unavailable(why)
+        }
+        ClientError::Connect { .. } => RollError::Unavailable(why),
+        _ if is_not_active(error) => RollError::Unavailable(why),
+        _ if is_access_denied(error) => RollError::Denied(why),
+        _ => RollError::Failed(why),
+    }
+}
+
+fn writer_among(addresses: &[HostPort], roles: &[Role]) -> WriterState {
+    let mut active = addresses.iter().zip(roles).filter(|(_, role)| **role == Role::Active);
+    match (active.next(), active.next()) {
+        (Some((address, _)), None) => WriterState::Active(address.clone()),
+        (Some(_), Some(_)) => WriterState::Uncertain,
+        _ if roles.contains(&Role::Unresponsive) => WriterState::Uncertain,
+        _ if roles.contains(&Role::Unreachable) || roles.is_empty() => WriterState::NoneReachable,
+        _ => WriterState::None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::quorum::tests::address;
+    use super::Role::{Active, NotActive, Unreachable, Unresponsive};
+    use super::*;
+
+    #[test]
+    fn a_roll_has_a_target_only_if_exactly_one_namenode_is_active() {
+        for (roles, writer) in [
+            (&[NotActive, Active][..], WriterState::Active(address(1))),
+            (&[Active, Unresponsive], WriterState::Active(address(0))),
+            (&[Active, Active], WriterState::Uncertain),
+            (&[NotActive, Unresponsive], WriterState::Uncertain),
+            (&[NotActive, Unreachable], WriterState::NoneReachable),
+            (&[], WriterState::NoneReachable),
+            (&[NotActive, NotActive], WriterState::None),
+        ] {
+            assert_eq!(writer_among(&[address(0), address(1)], roles), writer, "{roles:?}");
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! Requests a roll whenever the writer has excluded this node from a journal.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tracing::{debug, info, warn};
+
+use super::namenodes::{NameNodes, RollError};
+use super::probe::QuorumProbe;
+use super::quorum::{QuorumState, WriterState};
+use super::schedule::{RollCheck, RollSchedule};
+use crate::journal::Journal;
+
+/// A NameNode tries to connect to a stopped JournalNode once a second, and the new segment waits in
+/// the queue behind those attempts.
+const NEW_SEGMENT_TIMEOUT: Duration = Duration::from_secs(3);
+const NEW_SEGMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Requests the rolls of one journal, with a back-off.
+pub(super) struct RollRequester<'a> {
+    probe: &'a QuorumProbe,
+    namenodes: &'a NameNodes,
+    /// The name under which the NameNodes know this process.
+    user: &'a str,
+    schedule: RollSchedule,
+    started: Instant,
+    has_logged_denial: bool,
+    has_helped: bool,
+    /// The reason why the last check postponed the roll.
+    last_obstacle: String,
+}
+
+impl<'a> RollRequester<'a> {
+    pub(super) fn new(probe: &'a QuorumProbe, namenodes: &'a NameNodes, user: &'a str) -> Self {
+        let (schedule, started, last_obstacle) =
+            (RollSchedule::new(), Instant::now(), String::new());
+        Self {
+            probe,
+            namenodes,
+            user,
+            schedule,
+            started,
+            has_logged_denial: false,
+            has_helped: false,
+            last_obstacle,
+        }
+    }
+
+    /// Makes the first check after the start of the process, and waits for the new segment. An idle
+    /// NameNode gives no sign that it would exclude the node.
+    pub(super) async fn catch_up_after_start(&mut self, journal: &Arc<Journal>) {
+        if self.check(journal).await == RollCheck::Requested && !self.has_logged_denial {
+            await_new_segment(journal).await;
+        }
+    }
+
+    /// Checks again after each sign that the node is excluded. Never returns.
+    pub(super) async fn follow(&mut self, journal: &Arc<Journal>) {
+        loop {
+            let check_at = self.schedule.check_at().map(|at| self.started + at);
+            tokio::select! {
+                biased;
+                () = sleep_until(check_at.unwrap_or(self.started)), if check_at.is_some() => {
+                    self.check(journal).await;
+                }
+                () = journal.roll_wanted() => self.schedule.record_exclusion(self.started.elapsed()),
+            }
+        }
+    }
+
+    /// Requests a roll for a peer that cannot request one. One roll is enough, although Hadoop's metrics
+    /// may show the peer as excluded for another ten seconds.
+    pub(super) async fn help_peer(&mut self, writer: &WriterState, quorum: &QuorumState) {
+        if !self.has_helped {
+            self.has_helped = self.request(writer, quorum).await == RollCheck::Requested;
+        }
+    }
+
+    async fn check(&mut self, journal: &Arc<Journal>) -> RollCheck {
+        let check = self.request_if_needed(journal).await;
+        self.schedule.record_check(self.started.elapsed(), check);
+        if check == RollCheck::Requested {
+            journal.note_roll_requested();
+        }
+        check
+    }
+
+    async fn request_if_needed(&mut self, journal: &Arc<Journal>) -> RollCheck {
+        if !needs_roll(journal).await {
+            return RollCheck::NotNeeded;
+        }
+        let writer = self.namenodes.writer().await;
+        if !matches!(writer, WriterState::Active(_)) {
+            debug!(journal = %journal.id(), "no roll is requested: no single NameNode is active");
+            return RollCheck::Postponed;
+        }
+        // The peers are polled last, so that their state is as fresh as possible.
+        let quorum = self.probe.poll().await;
+        if journal.accepts_edits() {
+            return RollCheck::NotNeeded;
+        }
+        self.request(&writer, &quorum).await
+    }
+
+    async fn request(&mut self, writer: &WriterState, quorum: &QuorumState) -> RollCheck {
+        let WriterState::Active(namenode) = writer else { return RollCheck::Postponed };
+        if !quorum.allows_roll() {
+            let missing = quorum.describe_missing();
+            return self.postpone(format!("the NameNode would abort without a quorum: {missing}"));
+        }
+        let (journal, user) = (self.probe.journal.id(), self.user);
+        match self.namenodes.roll(namenode).await {
+            Ok(()) => {
+                info!(%journal, "NameNode {namenode} rolled the edit log at this node's request")
+            }
+            Err(RollError::Unavailable(why)) => {
+                return self.postpone(format!("NameNode {namenode} cannot roll now: {why}"));
+            }
+            Err(RollError::Denied(_)) if self.has_logged_denial => {}
+            Err(RollError::Denied(why)) => {
+                self.has_logged_denial = true;
+                warn!(%journal, "user {user} may not roll the edit log ({why}). Make that user an \
+                    HDFS superuser. Until then, run `hdfs dfsadmin -rollEdits` after each restart of \
+                    a JournalNode");
+            }
+            Err(RollError::Failed(why)) => {
+                warn!(%journal, "the request to NameNode {namenode} for a roll failed: {why}");
+            }
+        }
+        self.last_obstacle.clear();
+        RollCheck::Requested
+    }
+
+    fn postpone(&mut self, obstacle: String) -> RollCheck {
+        if obstacle != self.last_obstacle {
+            info!(journal = %self.probe.journal.id(), "postponing the roll, because {obstacle}");
+            self.last_obstacle = obstacle;
+        }
+        RollCheck::Postponed
+    }
+}
+
+/// Whether a roll would bring this node closer to being in sync.
+async fn needs_roll(journal: &Arc<Journal>) -> bool {
+    let status = journal.status();
+    if !status.is_formatted() {
+        return journal.is_rejoin_awaiting_roll();
+    }
+    if status.out_of_service.is_some() || journal.accepts_edits() {
+        return false;
+    }
+    // The disk may hang.
+    spawn_blocking(move || status.full_disk().is_none()).await.unwrap_or(false)
+}
+
+async fn await_new_segment(journal: &Journal) {
+    let opened = async {
+        while !journal.accepts_edits() {
+            sleep(NEW_SEGMENT_POLL_INTERVAL).await;
+        }
+    };
+    let _ = timeout(NEW_SEGMENT_TIMEOUT, opened).await;
+}

@@ -1,0 +1,127 @@
+//! Decides when an excluded node checks whether it may request a roll. It does no I/O. All times
+//! count from the start of the process.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
+use std::time::Duration;
+
+/// A roll holds the NameNode's write lock, so a node with a bad disk must not request many.
+const FIRST_BACKOFF: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(120);
+
+/// The interval between two checks that found a roll impossible.
+const FIRST_RETRY_INTERVAL: Duration = Duration::from_millis(100);
+const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(30);
+
+/// The result of one check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum RollCheck {
+    /// The node is in sync, or a roll would not help it.
+    NotNeeded,
+    /// A roll is needed, but is unsafe or impossible at the moment.
+    Postponed,
+    /// A request was sent. It counts even if it failed, because the NameNode may have executed it.
+    Requested,
+}
+
+/// The times of one journal's requests.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct RollSchedule {
+    /// The time of the next check; `None` until there is a sign that the node is excluded.
+    check_at: Option<Duration>,
+    retry_interval: Duration,
+    last_request: Option<Duration>,
+    /// The time that must pass after the last request.
+    backoff: Duration,
+}
+
+impl RollSchedule {
+    pub(super) fn new() -> Self {
+        let (retry_interval, backoff) = (FIRST_RETRY_INTERVAL, Duration::ZERO);
+        Self { check_at: None, retry_interval, last_request: None, backoff }
+    }
+
+    pub(super) fn check_at(&self) -> Option<Duration> {
+        self.check_at
+    }
+
+    /// Records a sign that the node is excluded: the start of the process, a heartbeat, or a rejected
+    /// batch.
+    pub(super) fn record_exclusion(&mut self, now: Duration) {
+        let last_request = self.last_request.unwrap_or_default();
+        if self.check_at.is_none() && now >= last_request + MAX_BACKOFF {
+            self.backoff = Duration::ZERO;
+        }
+        self.check_at = Some(now.max(last_request + self.backoff));
+    }
+
+    pub(super) fn record_check(&mut self, now: Duration, check: RollCheck) {
+        if check == RollCheck::Postponed {
+            self.check_at = Some(now + self.retry_interval);
+            self.retry_interval = (self.retry_interval * 2).min(MAX_RETRY_INTERVAL);
+            return;
+        }
+        (self.check_at, self.retry_interval) = (None, FIRST_RETRY_INTERVAL);
+        if check == RollCheck::Requested {
+            self.last_request = Some(now);
+            self.backoff = (self.backoff * 2).clamp(FIRST_BACKOFF, MAX_BACKOFF);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the seconds at which a node requests a roll, if it gets a sign in each of these seconds.
+    fn requests(seconds: u64, is_excluded: impl Fn(u64) -> bool) -> Vec<u64> {
+        let mut schedule = RollSchedule::new();
+        let request = |second: &u64| {
+            let now = Duration::from_secs(*second);
+            if is_excluded(*second) {
+                schedule.record_exclusion(now);
+            }
+            let is_due = schedule.check_at().is_some_and(|at| at <= now);
+            if is_due {
+                schedule.record_check(now, RollCheck::Requested);
+            }
+            is_due
+        };
+        (0..=seconds).filter(request).collect()
+    }
+
+    #[test]
+    fn a_node_that_fails_every_write_for_ten_minutes_requests_eleven_rolls() {
+        assert_eq!(requests(600, |_| true), [0, 1, 3, 7, 15, 31, 63, 127, 247, 367, 487]);
+    }
+
+    #[test]
+    fn no_request_follows_without_a_new_sign() {
+        assert_eq!(requests(600, |second| second == 0), [0]);
+    }
+
+    #[test]
+    fn two_minutes_in_sync_reset_the_backoff() {
+        let first = [0, 1, 3, 7, 15];
+        let again = |from| requests(from + 3, |second| second <= 15 || second >= from);
+        assert_eq!(again(135), [&first[..], &[135, 136, 138]].concat());
+        assert_eq!(again(134), [&first[..], &[134]].concat());
+    }
+
+    #[test]
+    fn a_postponed_roll_is_checked_again_without_a_sign_and_at_once_after_one() {
+        let (mut schedule, mut now) = (RollSchedule::new(), Duration::ZERO);
+        let mut intervals = Vec::new();
+        for _ in 0..12 {
+            schedule.record_check(now, RollCheck::Postponed);
+            let next = schedule.check_at().unwrap();
+            intervals.push(next.saturating_sub(now));
+            now = next;
+        }
+        assert_eq!((intervals[0], intervals[11]), (FIRST_RETRY_INTERVAL, MAX_RETRY_INTERVAL));
+        schedule.record_check(now, RollCheck::Postponed);
+        schedule.record_exclusion(now);
+        assert_eq!(schedule.check_at(), Some(now));
+        schedule.record_check(now, RollCheck::NotNeeded);
+        assert_eq!(schedule.check_at(), None);
+    }
+}

@@ -1,0 +1,135 @@
+//! Delays the shutdown of this node while the shutdown would break a quorum.
+//!
+//! The node announces that it is leaving, and only then polls its peers. Of two nodes that stop
+//! together, the later one therefore sees the other's announcement or finds the other gone.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::time::{sleep, timeout};
+use tracing::{error, info, warn};
+
+use super::namenodes::NameNodes;
+use super::probe::QuorumProbe;
+use super::quorum::QuorumState;
+use super::roll_requester::RollRequester;
+use crate::node::{JournalNode, ShutdownPhase};
+
+/// The pause between two attempts. It is random, so that one of several waiting nodes goes first.
+const PAUSE_MS: std::ops::Range<u64> = 50..500;
+
+/// One journal that the shutdown may have to wait for.
+pub(super) struct GuardedJournal<'a> {
+    probe: &'a QuorumProbe,
+    namenodes: &'a NameNodes,
+    /// `None` if this node may not request rolls.
+    requester: Option<RollRequester<'a>>,
+    /// The last poll of all nodes.
+    quorum: Option<QuorumState>,
+    /// Whether the last poll of the NameNodes found none that could be writing.
+    has_no_writer: bool,
+    /// The reason why the shutdown waits for this journal.
+    obstacle: Option<String>,
+}
+
+/// Returns when the node may exit: as soon as that is safe, after `limit`, or when `interrupt` completes.
+pub(super) async fn await_safe_shutdown(
+    node: &JournalNode,
+    mut journals: Vec<GuardedJournal<'_>>,
+    limit: Duration,
+    interrupt: impl Future<Output = ()>,
+) {
+    let waited = tokio::select! {
+        biased;
+        waited = timeout(limit, leave_when_safe(node, &mut journals, limit)) => Some(waited),
+        () = interrupt => None,
+    };
+    node.set_shutdown_phase(ShutdownPhase::Leaving);
+    let obstacles = journals.iter().filter_map(|journal| journal.obstacle.as_deref());
+    let obstacles: Vec<_> = obstacles.collect();
+    let why = match obstacles.is_empty() {
+        true => "the other servers did not respond".to_owned(),
+        false => obstacles.join("; "),
+    };
+    match waited {
+        Some(Ok(())) => {}
+        Some(Err(_)) => error!(
+            "stopping after {limit:?} although the active NameNode may lose its quorum and abort: {why}"
+        ),
+        None => warn!("stopping at once because of a second signal, although {why}"),
+    }
+}
+
+async fn leave_when_safe(node: &JournalNode, journals: &mut [GuardedJournal<'_>], limit: Duration) {
+    let mut has_logged = false;
+    loop {
+        node.set_shutdown_phase(ShutdownPhase::Waiting);
+        join_all(journals.iter_mut().map(|journal| journal.poll(node))).await;
+        node.set_shutdown_phase(ShutdownPhase::Leaving);
+        let allowed = join_all(journals.iter().map(|journal| journal.allows_exit(node))).await;
+        if !allowed.contains(&false) {
+            return;
+        }
+        node.set_shutdown_phase(ShutdownPhase::Waiting);
+        let updates = journals.iter_mut().zip(allowed);
+        join_all(updates.map(|(journal, is_allowed)| journal.record_attempt(is_allowed))).await;
+        let Some(obstacle) = journals.iter().find_map(|journal| journal.obstacle.as_ref()) else {
+            continue;
+        };
+        if !std::mem::replace(&mut has_logged, true) {
+            info!(
+                "delaying the shutdown for up to {limit:?}, because {obstacle}. A second signal \
+                stops this node at once"
+            );
+        }
+        // A NameNode may become active during the pause.
+        journals.iter_mut().for_each(|journal| journal.has_no_writer = false);
+        sleep(Duration::from_millis(rand::random_range(PAUSE_MS))).await;
+    }
+}
+
+impl<'a> GuardedJournal<'a> {
+    pub(super) fn new(
+        probe: &'a QuorumProbe,
+        namenodes: &'a NameNodes,
+        requester: Option<RollRequester<'a>>,
+    ) -> Self {
+        Self { probe, namenodes, requester, quorum: None, has_no_writer: false, obstacle: None }
+    }
+
+    /// Whether a writer may be counting on this node.
+    fn is_needed(&self, node: &JournalNode) -> bool {
+        let journal = node.loaded_by_name(self.probe.journal.id());
+        !self.has_no_writer && journal.is_some_and(|journal| journal.may_be_in_quorum())
+    }
+
+    /// Finds the nodes that are in sync. This may take seconds, so it precedes the announcement.
+    async fn poll(&mut self, node: &JournalNode) {
+        self.quorum = if self.is_needed(node) { Some(self.probe.poll().await) } else { None };
+    }
+
+    /// Whether the quorum survives without this node, which has announced that it is leaving.
+    async fn allows_exit(&self, node: &JournalNode) -> bool {
+        match &self.quorum {
+            _ if !self.is_needed(node) => true,
+            Some(quorum) => self.probe.confirm(quorum).await.has_lasting_majority(),
+            None => false,
+        }
+    }
+
+    /// Finds out whether a journal that did not allow the exit has a writer, and helps its peers.
+    async fn record_attempt(&mut self, is_allowed: bool) {
+        self.obstacle = None;
+        let Some(quorum) = self.quorum.as_ref().filter(|_| !is_allowed) else { return };
+        let (journal, missing) = (self.probe.journal.id(), quorum.describe_missing());
+        self.obstacle = Some(format!("journal {journal} needs this node: {missing}"));
+        let writer = self.namenodes.writer().await;
+        if !writer.delays_shutdown() {
+            (self.has_no_writer, self.obstacle) = (true, None);
+        } else if let Some(requester) = &mut self.requester
+            && quorum.has_node_that_needs_help()
+        {
+            requester.help_peer(&writer, &self.probe.confirm(quorum).await).await;
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! Checks whether this node could bring itself back in sync after a restart.
+
+use hadoop_common::conf::Configuration;
+use hadoop_common::tools::finding::Finding;
+use hadoop_ipc::kerberos::Login;
+
+use crate::restart::{ConfiguredJournal, NameNodes, RollError, WriterState};
+use crate::settings::{REQUEST_ROLL, Settings, node_access, restart_options};
+
+const AREA: &str = "restarts";
+
+/// Returns one row for each journal. No roll is requested.
+pub(super) async fn check(
+    conf: &Configuration,
+    settings: &Settings,
+    login: Option<&Login>,
+) -> Vec<Finding> {
+    let is_on = restart_options(conf).is_ok_and(|options| options.requests_rolls);
+    let journals = ConfiguredJournal::all(conf).ok().filter(|_| is_on).unwrap_or_default();
+    let Ok((access, user)) = node_access(conf, &settings.credentials, login) else {
+        return Vec::new();
+    };
+    let mut findings = Vec::new();
+    for journal in journals {
+        let subject = format!("journal {}", journal.id());
+        findings.push(if journal.namenodes.is_empty() {
+            let found = "its NameNodes are unknown, so this node cannot make restarts safe";
+            let remedy = "set dfs.nameservices, dfs.ha.namenodes and dfs.namenode.rpc-address as on \
+                the NameNodes, and give each nameservice its own dfs.namenode.shared.edits.dir";
+            Finding::doubtful(AREA, subject, found, remedy)
+        } else {
+            let namenodes = NameNodes::new(journal.namenodes, access.to_namenodes.clone());
+            check_permission(&subject, &namenodes, &user).await
+        });
+    }
+    findings
+}
+
+async fn check_permission(subject: &str, namenodes: &NameNodes, user: &str) -> Finding {
+    let unknown = |why| {
+        Finding::unknown(
+            AREA,
+            subject,
+            format!("cannot check whether {user} may roll the edit log: {why}"),
+        )
+    };
+    let WriterState::Active(active) = namenodes.writer().await else {
+        return unknown("no active NameNode responds".to_owned());
+    };
+    match namenodes.check_roll_permission(&active).await {
+        Ok(()) => Finding::good(AREA, subject, format!("{user} may roll the edit log")),
+        Err(RollError::Denied(why)) => Finding::doubtful(
+            AREA,
+            subject,
+            format!("{user} may not roll the edit log: {why}"),
+            format!(
+                "make {user} an HDFS superuser, or set {REQUEST_ROLL} to false and run `hdfs dfsadmin \
+                 -rollEdits` after each restart of a JournalNode"
+            ),
+        ),
+        Err(error) => unknown(error.to_string()),
+    }
+}

@@ -1,0 +1,56 @@
+//! The arguments that start scripts pass to Hadoop's JournalNode, which ignores them. Any other
+//! argument is a mistake, and must not start a server.
+
+use std::ffi::OsString;
+
+/// Words that ask for the daemon, Hadoop's main class, and the start options of HDFS daemons. An
+/// unset shell variable in quotes is an empty argument.
+const EXACT: [&str; 11] = [
+    "start",
+    "run",
+    "journalnode",
+    "org.apache.hadoop.hdfs.qjournal.server.JournalNode",
+    "-regular",
+    "-rollback",
+    "-upgrade",
+    "-server",
+    "-ea",
+    "--",
+    "",
+];
+
+/// The beginnings of JVM options, for scripts in which this program has replaced `java`.
+const JVM_PREFIXES: [&str; 7] = [
+    "-X",
+    "-verbose:",
+    "-javaagent:",
+    "-agentlib:",
+    "-agentpath:",
+    "--add-opens=",
+    "--add-exports=",
+];
+
+/// JVM options whose value is the next argument.
+const JVM_OPTIONS_WITH_VALUE: [&str; 4] = ["-cp", "-classpath", "--add-opens", "--add-exports"];
+
+/// Returns the arguments from the first one on that no start script passes. `arguments` has neither
+/// the program's name nor Hadoop's generic options.
+pub(super) fn after_ignored(mut arguments: &[OsString]) -> &[OsString] {
+    loop {
+        let text = |index: usize| arguments.get(index).map(|argument| argument.to_string_lossy());
+        let Some(first) = text(0) else { return arguments };
+        let has_value = match text(1) {
+            Some(value) if first == "--daemon" => value == "start",
+            Some(_) => JVM_OPTIONS_WITH_VALUE.contains(&&*first),
+            None => false,
+        };
+        if has_value {
+            arguments = &arguments[2..];
+        } else if EXACT.contains(&&*first) || JVM_PREFIXES.iter().any(|jvm| first.starts_with(jvm))
+        {
+            arguments = &arguments[1..];
+        } else {
+            return arguments;
+        }
+    }
+}

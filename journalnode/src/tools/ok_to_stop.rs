@@ -1,0 +1,231 @@
+//! `journalnode ok-to-stop`: whether every quorum survives without one JournalNode.
+
+use std::io::{self, Write};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use clap::Args;
+use futures_util::future::join_all;
+use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_common::tools::ToolExit;
+use hadoop_common::tools::terminal::line;
+use hadoop_ipc::net::resolve;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+
+use super::{block_on, failed, load_conf};
+use crate::restart::{ConfiguredJournal, NameNodes, QuorumProbe, QuorumState, WriterState};
+use crate::settings::{RPC_ADDRESS, user_access};
+use crate::sync::is_local;
+
+const DEFAULT_PORT: u16 = 8485;
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Check that HDFS survives if a JournalNode is stopped now.
+///
+/// A majority of all JournalNodes must be in sync without this one, in every journal that it keeps. If
+/// no NameNode is active, that majority only has to be running and formatted. The nodes may be Hadoop's.
+///
+/// Exit status: 0 if the node can be stopped, 1 if it cannot, 2 if the node or the configuration is
+/// unknown.
+#[derive(Clone, Debug, Args)]
+#[command(after_help = "\
+Examples:
+  journalnode ok-to-stop --wait && systemctl restart journalnode
+  journalnode ok-to-stop node2")]
+pub(super) struct OkToStopOptions {
+    /// The JournalNode, as HOST or HOST:PORT. The default is the JournalNode of this host.
+    node: Option<String>,
+    /// Wait until the node can be stopped.
+    #[arg(long)]
+    wait: bool,
+    /// The longest time to wait.
+    #[arg(long, value_name = "SECONDS", default_value_t = 300, requires = "wait")]
+    timeout: u32,
+    /// Print one JSON object instead of text.
+    #[arg(long)]
+    json: bool,
+    /// Hadoop's: --config DIR, -conf FILE, -D KEY=VALUE.
+    #[arg(last = true, hide = true)]
+    generic: Vec<String>,
+}
+
+/// A journal that the node keeps.
+struct KeptJournal {
+    probe: QuorumProbe,
+    namenodes: NameNodes,
+    /// The address under which the journal lists the node.
+    node: HostPort,
+}
+
+/// The result for one journal.
+struct JournalVerdict<'a> {
+    journal: &'a KeptJournal,
+    quorum: QuorumState,
+    writer: WriterState,
+}
+
+pub(super) fn run(options: &OkToStopOptions) -> ToolExit {
+    block_on(check(options)).unwrap_or_else(failed)
+}
+
+async fn check(options: &OkToStopOptions) -> anyhow::Result<ToolExit> {
+    let conf = load_conf(&options.generic, "ok-to-stop")?;
+    let journals = journals_of(&conf, options.node.as_deref()).await?;
+    let deadline = Instant::now() + Duration::from_secs(options.timeout.into());
+    let mut has_announced_wait = options.json;
+    loop {
+        let verdicts = join_all(journals.iter().map(KeptJournal::judge)).await;
+        let is_ok = verdicts.iter().all(JournalVerdict::is_ok);
+        if is_ok || !options.wait || Instant::now() >= deadline {
+            let exit = if is_ok { ToolExit::Clean } else { ToolExit::Found };
+            return Ok(ToolExit::of("journalnode", print(&verdicts, options.json).map(|()| exit)));
+        }
+        if !std::mem::replace(&mut has_announced_wait, true) {
+            let text: String = verdicts.iter().map(JournalVerdict::to_text).collect();
+            eprintln!("{text}Waiting for up to {} s.", options.timeout);
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn journals_of(conf: &Configuration, node: Option<&str>) -> anyhow::Result<Vec<KeptJournal>> {
+    let (access, mut kept, mut listed) = (user_access(conf)?, Vec::new(), Vec::new());
+    let wanted = WantedNode::new(conf, node).await?;
+    for journal in ConfiguredJournal::all(conf)? {
+        let namenodes = NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone());
+        let probe = QuorumProbe::new(conf, journal, &access);
+        let addresses = probe.addresses().await;
+        listed.extend(addresses.iter().map(HostPort::to_string));
+        if let Some(node) = wanted.find_in(&addresses).await? {
+            kept.push(KeptJournal { probe, namenodes, node });
+        }
+    }
+    ensure!(
+        !listed.is_empty(),
+        "dfs.namenode.shared.edits.dir is not set, so the JournalNodes are unknown. Name the \
+         directory of the site files with --config"
+    );
+    ensure!(
+        !kept.is_empty(),
+        "{} is not in dfs.namenode.shared.edits.dir. Name one of these JournalNodes: {}",
+        node.unwrap_or("this host"),
+        listed.join(", ")
+    );
+    Ok(kept)
+}
+
+/// The node that the command line names.
+struct WantedNode {
+    /// The name and its addresses; `None` for this host.
+    host: Option<(String, Vec<IpAddr>)>,
+    /// `None` if any port will do.
+    port: Option<u16>,
+}
+
+impl WantedNode {
+    async fn new(conf: &Configuration, node: Option<&str>) -> anyhow::Result<Self> {
+        let Some(node) = node else {
+            let own = conf.socket_address(RPC_ADDRESS, DEFAULT_PORT)?;
+            return Ok(Self { host: None, port: Some(own.port) });
+        };
+        let HostPort { host, port } =
+            HostPort::parse(node, 0).context("cannot read the JournalNode's address")?;
+        let addresses = addresses_of(&host).await;
+        Ok(Self { host: Some((host, addresses)), port: (port != 0).then_some(port) })
+    }
+
+    async fn find_in(&self, nodes: &[HostPort]) -> anyhow::Result<Option<HostPort>> {
+        let mut found = Vec::new();
+        for node in nodes.iter().filter(|node| self.port.is_none_or(|port| port == node.port)) {
+            if self.is_host(&node.host).await {
+                found.push(node.clone());
+            }
+        }
+        let names: Vec<_> = found.iter().map(HostPort::to_string).collect();
+        ensure!(
+            found.len() < 2,
+            "several JournalNodes match. Name one of them: {}",
+            names.join(", ")
+        );
+        Ok(found.pop())
+    }
+
+    async fn is_host(&self, host: &str) -> bool {
+        match &self.host {
+            Some((name, _)) if name.eq_ignore_ascii_case(host) => true,
+            Some((_, wanted)) => addresses_of(host).await.iter().any(|one| wanted.contains(one)),
+            None => addresses_of(host).await.into_iter().any(is_local),
+        }
+    }
+}
+
+async fn addresses_of(host: &str) -> Vec<IpAddr> {
+    let addresses = resolve(host, DEFAULT_PORT).await.unwrap_or_default();
+    addresses.into_iter().map(|address| address.ip()).collect()
+}
+
+impl KeptJournal {
+    async fn judge(&self) -> JournalVerdict<'_> {
+        let writer = self.namenodes.writer().await;
+        JournalVerdict { journal: self, quorum: self.probe.poll().await, writer }
+    }
+}
+
+impl JournalVerdict<'_> {
+    fn remaining(&self) -> usize {
+        self.quorum.remaining_without(&self.journal.node, &self.writer)
+    }
+
+    fn is_ok(&self) -> bool {
+        self.remaining() >= self.quorum.majority()
+    }
+
+    /// Describes the other nodes that do not count.
+    fn problems(&self) -> Vec<String> {
+        let others =
+            self.quorum.members.iter().filter(|member| member.address != self.journal.node);
+        others
+            .filter(|member| !member.is_dependable(&self.writer))
+            .map(|member| member.describe())
+            .collect()
+    }
+
+    fn to_text(&self) -> String {
+        let (node, journal) = (&self.journal.node, self.journal.probe.journal.id());
+        let verdict = if self.is_ok() { "can be stopped" } else { "must NOT be stopped" };
+        let (remaining, size, needed) =
+            (self.remaining(), self.quorum.size, self.quorum.majority());
+        let mut text = line(format_args!(
+            "{node} {verdict}: journal {journal} would keep {remaining} of {size} JournalNodes and \
+             needs {needed}."
+        ));
+        text.extend(self.problems().iter().map(|problem| line(format_args!("  {problem}"))));
+        text
+    }
+
+    fn to_json(&self) -> Value {
+        json!({
+            "nameservice": self.journal.probe.journal.nameservice,
+            "journal": self.journal.probe.journal.id(),
+            "node": self.journal.node.to_string(),
+            "ok_to_stop": self.is_ok(),
+            "remaining": self.remaining(),
+            "needed": self.quorum.majority(),
+            "problems": self.problems(),
+        })
+    }
+}
+
+fn print(verdicts: &[JournalVerdict<'_>], as_json: bool) -> io::Result<()> {
+    let mut out = io::stdout().lock();
+    if as_json {
+        let journals: Vec<_> = verdicts.iter().map(JournalVerdict::to_json).collect();
+        let is_ok = verdicts.iter().all(JournalVerdict::is_ok);
+        writeln!(out, "{}", json!({ "ok_to_stop": is_ok, "journals": journals }))?;
+    } else {
+        verdicts.iter().try_for_each(|verdict| write!(out, "{}", verdict.to_text()))?;
+    }
+    out.flush()
+}
