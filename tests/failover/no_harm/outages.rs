@@ -95,7 +95,9 @@ fn nothing_is_suspended_during_a_pause_or_next_to_hadoops_zkfc() {
         testbed.hosts.end(standby, UserProcess::Controller)?;
         testbed.hosts.start_controller(standby, FailoverControllerKind::Java)?;
         testbed.hosts.await_logged(standby, "to standby state")?;
-        wait_until("the lease to end", LIMIT, || Ok((!testbed.hosts.has_lease(active)?).then_some(())))?;
+        wait_until("the lease to end", LIMIT, || {
+            Ok((!testbed.hosts.has_lease(active)?).then_some(()))
+        })?;
         ensure_never_suspended(testbed)
     });
 }

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail, ensure};
 use system_tests::chaos::{Kept, Report, Run};
-use system_tests::compare::{Comparison, compare};
+use system_tests::compare::{Comparison, Daemons, Schedule, compare};
 use system_tests::process::cache_dir;
 
 const DEFAULT_ROUNDS: usize = 2;
@@ -25,6 +25,10 @@ struct Options {
     schedules: Option<u64>,
     /// The number of pairs of clusters that run schedules at the same time.
     pairs: usize,
+    /// Returns the schedule of a seed.
+    schedule_of: fn(u64) -> Schedule,
+    /// The daemons that are compared with Hadoop's.
+    daemons: Daemons,
 }
 
 fn main() -> ExitCode {
@@ -46,6 +50,8 @@ fn options() -> Result<Options> {
         judge: None,
         schedules: None,
         pairs: DEFAULT_PAIRS,
+        schedule_of: Schedule::of,
+        daemons: Daemons::Ours,
     };
     let mut words = std::env::args().skip(1);
     while let Some(word) = words.next() {
@@ -63,9 +69,11 @@ fn options() -> Result<Options> {
                     value.parse().context("--pairs wants a positive number")?;
                 options.pairs = pairs.get();
             }
+            "--faults" if value == "restarts" => options.schedule_of = Schedule::of_restarts,
+            "--journalnodes" if value == "mixed" => options.daemons = Daemons::Mixed,
             _ => bail!(
-                "the options are --rounds N, --seed S, --report FILE, --judge FOLDER, --compare N \
-                 and --pairs N"
+                "the options are --rounds N, --seed S, --report FILE, --judge FOLDER, --compare N, \
+                 --pairs N, --faults restarts and --journalnodes mixed"
             ),
         }
     }
@@ -90,10 +98,11 @@ fn run(options: &Options) -> Result<bool> {
 
 /// A comparison that shows any harm keeps its folder, even if the harm did not recur.
 fn run_comparison(options: &Options, schedules: u64) -> Result<bool> {
-    let seeds: Vec<u64> = (options.seed..options.seed.saturating_add(schedules)).collect();
+    let seeds = options.seed..options.seed.saturating_add(schedules);
+    let seeds: Vec<_> = seeds.map(|seed| (seed, (options.schedule_of)(seed))).collect();
     let folder = cache_dir()?.join(format!("compare-{}-{}", options.seed, std::process::id()));
     fs::create_dir_all(&folder)?;
-    let results = compare(&folder, &seeds, options.pairs);
+    let results = compare(&folder, &seeds, options.daemons, options.pairs);
     let results = results.with_context(|| format!("logs are in {}", folder.display()))?;
     let seeds_with = |is_it: fn(&Comparison) -> bool| -> Vec<u64> {
         results.iter().filter(|one| is_it(one)).map(|one| one.seed).collect()
@@ -107,7 +116,7 @@ fn run_comparison(options: &Options, schedules: u64) -> Result<bool> {
         fs::remove_dir_all(&folder)?;
     } else {
         println!("logs: {}", folder.display());
-        println!("one schedule again: scripts/chaos --compare 1 --seed SEED");
+        println!("one schedule again: the same command with --compare 1 --seed SEED");
     }
     println!("{}", if harmful.is_empty() { "passed" } else { "FAILED" });
     Ok(harmful.is_empty())

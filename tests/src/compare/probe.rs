@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use failover::namenode::CallOptions;
 use failover::rpc::PeerController;
+use hadoop_cluster::internal::CLIENT_PROTOCOL;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::internal::EmptyProto;
 use prost::Message;
@@ -16,7 +17,6 @@ use tokio::time::sleep;
 use crate::ha::NAMENODES;
 use crate::lab::Lab;
 
-const CLIENT_PROTOCOL: &str = "org.apache.hadoop.hdfs.protocol.ClientProtocol";
 const NAMENODE_PORT: u16 = 8020;
 const CONTROLLER_PORT: u16 = 8019;
 const CALL_INTERVAL: Duration = Duration::from_millis(200);

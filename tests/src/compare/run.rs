@@ -21,14 +21,20 @@ pub struct Comparison {
     pub confirmed: Vec<Harm>,
 }
 
-/// Runs the schedules of these seeds on `pairs` pairs of clusters at a time, and prints each result.
-/// The controllers' logs of every run that shows harm are kept in `root`.
-pub fn compare(root: &Path, seeds: &[u64], pairs: usize) -> Result<Vec<Comparison>> {
-    let queue = Mutex::new(seeds.iter().copied());
+/// Compares `ours` with Hadoop's daemons under these schedules, each given with its seed, on `pairs`
+/// pairs of clusters at a time, and prints each result. The controllers' logs of every run that shows
+/// harm are kept in `root`.
+pub fn compare(
+    root: &Path,
+    seeds: &[(u64, Schedule)],
+    ours: Daemons,
+    pairs: usize,
+) -> Result<Vec<Comparison>> {
+    let queue = Mutex::new(seeds.iter());
     let next_seed = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
     let results = thread::scope(|scope| {
         let work = |pair| {
-            let clusters = [Daemons::Hadoop, Daemons::Ours].map(|daemons| {
+            let clusters = [Daemons::Hadoop, ours].map(|daemons| {
                 ClusterThread::spawn(scope, root.join(format!("{daemons:?}-{pair}")), daemons)
             });
             scope.spawn(move || {
@@ -44,13 +50,16 @@ pub fn compare(root: &Path, seeds: &[u64], pairs: usize) -> Result<Vec<Compariso
     Ok(results.concat())
 }
 
-fn compare_one(root: &Path, clusters: &[ClusterThread; 2], seed: u64) -> Result<Comparison> {
-    let schedule = Schedule::of(seed);
+fn compare_one(
+    root: &Path,
+    clusters: &[ClusterThread; 2],
+    (seed, schedule): &(u64, Schedule),
+) -> Result<Comparison> {
     let run = |attempt: &str| -> Result<Verdict> {
         clusters.iter().try_for_each(|cluster| cluster.schedules.send(schedule.clone()))?;
         let [hadoop, ours] = clusters.each_ref().map(|cluster| cluster.outcomes.recv());
         let (hadoop, ours) = (hadoop?.context("Hadoop's daemons")?, ours?.context("our daemons")?);
-        let verdict = judge(&schedule, &hadoop, &ours);
+        let verdict = judge(schedule, &hadoop, &ours);
         let mut text =
             format!("{seed}{attempt}: {schedule}\n    Hadoop   {hadoop}\n    zkfc-rs  {ours}");
         text.extend(verdict.accepted.iter().map(|why| format!("\n    accepted: {why}")));
@@ -68,7 +77,7 @@ fn compare_one(root: &Path, clusters: &[ClusterThread; 2], seed: u64) -> Result<
         let again = run("-again").with_context(|| format!("schedule {seed}, repeated"))?;
         confirmed.retain(|harm| again.harms.contains(harm));
     }
-    Ok(Comparison { seed, verdict, confirmed })
+    Ok(Comparison { seed: *seed, verdict, confirmed })
 }
 
 /// A cluster in a thread of its own. The cluster's processes die with the thread that started them.

@@ -1,7 +1,7 @@
 use std::fmt;
 use std::ops::Range;
 
-use rand::seq::IndexedRandom;
+use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
@@ -23,14 +23,14 @@ pub enum Outage {
     Frozen,
 }
 
-/// The way in which a controller stops.
+/// The way in which a daemon stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shutdown {
     /// SIGTERM.
     Stop,
     /// SIGKILL.
     Crash,
-    /// SIGUSR2 for `zkfc-rs`, and SIGTERM for Hadoop's ZKFC, which cannot reload.
+    /// SIGUSR2 for `zkfc-rs`, and SIGTERM for Hadoop's ZKFC, which cannot reload. Controllers only.
     Reload,
 }
 
@@ -41,6 +41,10 @@ pub enum Fault {
     ZooKeeperDown(Outage),
     /// All JournalNodes fail.
     JournalNodesDown(Outage),
+    /// The JournalNode with this index stops, and is started again afterwards or when it has exited.
+    JournalNodeDown(usize, Shutdown),
+    /// The JournalNode with this index gets SIGSTOP.
+    JournalNodeFrozen(usize),
     /// The controller stops, and is started again afterwards.
     ControllerDown(Role, Shutdown),
     /// The controller gets SIGSTOP.
@@ -94,6 +98,20 @@ impl Schedule {
             }
         };
         schedule
+    }
+
+    /// Returns a schedule in which single JournalNodes restart, crash and hang, often at the same time.
+    pub fn of_restarts(seed: u64) -> Self {
+        let mut dice = Dice(ChaCha8Rng::seed_from_u64(seed));
+        let mut nodes = [0, 1, 2];
+        nodes.shuffle(&mut dice.0);
+        let count = dice.pick(&[2, 2, 3]);
+        let mut faults: Vec<_> =
+            nodes[..count].iter().map(|node| dice.journalnode_fault(*node)).collect();
+        if dice.0.random_bool(0.3) {
+            faults.push(if dice.0.random_bool(0.5) { dice.failover() } else { dice.gc_pause() });
+        }
+        Self { is_busy: seed.is_multiple_of(2), transition_seconds: 0, faults }
     }
 
     /// Returns the second at which the last fault ends.
@@ -168,6 +186,15 @@ impl Dice {
             _ => (Fault::ControllerFrozen(role), 4..20),
         };
         self.timed(fault, starts, lengths)
+    }
+
+    fn journalnode_fault(&mut self, node: usize) -> TimedFault {
+        let (fault, lengths) = match self.0.random_range(0..5) {
+            0 | 1 => (Fault::JournalNodeDown(node, Shutdown::Stop), 1..5),
+            2 | 3 => (Fault::JournalNodeDown(node, Shutdown::Crash), 1..5),
+            _ => (Fault::JournalNodeFrozen(node), 3..26),
+        };
+        self.timed(fault, 0..10, lengths)
     }
 
     fn failover(&mut self) -> TimedFault {

@@ -11,12 +11,11 @@ use rustix::process::{Pid, Signal, kill_process};
 use super::judge::gaps;
 use super::probe::Probe;
 use super::{Fault, Outage, Outcome, Role, Schedule, Shutdown, TimedFault};
-use crate::ha::{NAMENODES, QUORUM, UserHosts, UserProcess};
+use crate::ha::{NAMENODES, QUORUM, UserHosts, UserProcess, ZOOKEEPER_PORT};
 use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use crate::process::{Daemon, Launcher, wait_until};
 use crate::ssh::KeyKind;
 
-const ZOOKEEPER_CLIENT_PORT: u16 = 2181;
 const STEP_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A cluster has settled when it has served for this long after the last fault. That is enough for a
@@ -38,10 +37,12 @@ pub enum Daemons {
     Hadoop,
     /// `journalnode` and `zkfc-rs`.
     Ours,
+    /// `zkfc-rs`, `journalnode` on the first host, and Hadoop's JournalNode on the two others.
+    Mixed,
 }
 
 /// A user's cluster with a DataNode, `sshfence` and default timeouts, that runs one schedule after the
-/// other. Like systemd, it restarts a controller that exits. It restarts NameNodes only between
+/// other. Like systemd, it restarts a controller or a JournalNode that exits. It restarts NameNodes only between
 /// schedules.
 #[derive(Debug)]
 pub struct Testbed {
@@ -70,17 +71,28 @@ impl Testbed {
         site.set("dfs.namenode.plugins", "LargeClusterPlugin").extend(more);
         let hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?;
         let mut testbed = Self { hosts, daemons, active: 0, heap_dumps: BTreeMap::new() };
-        let (controller, journalnode) = testbed.kinds();
+        let (controller, journalnode) = (testbed.controller_kind(), testbed.journalnode_kind(1));
         testbed.hosts.format_and_start([controller; 2], journalnode, &[])?;
+        if daemons == Daemons::Mixed {
+            testbed.hosts.end(QUORUM[0], UserProcess::JournalNode)?;
+            testbed.restart_journalnodes(std::iter::empty())?;
+        }
         testbed.hosts.start_datanode(QUORUM[0])?;
         testbed.recover()?;
         Ok(testbed)
     }
 
-    fn kinds(&self) -> (FailoverControllerKind, JournalNodeKind) {
+    fn controller_kind(&self) -> FailoverControllerKind {
         match self.daemons {
-            Daemons::Hadoop => (FailoverControllerKind::Java, JournalNodeKind::Java),
-            Daemons::Ours => (FailoverControllerKind::Rust, JournalNodeKind::Rust),
+            Daemons::Hadoop => FailoverControllerKind::Java,
+            Daemons::Ours | Daemons::Mixed => FailoverControllerKind::Rust,
+        }
+    }
+
+    fn journalnode_kind(&self, index: usize) -> JournalNodeKind {
+        match (self.daemons, index) {
+            (Daemons::Ours, _) | (Daemons::Mixed, 0) => JournalNodeKind::Rust,
+            _ => JournalNodeKind::Java,
         }
     }
 
@@ -111,6 +123,7 @@ impl Testbed {
                 second += 1;
             }
             self.restart_controllers(schedule.faults_at(second - 1))?;
+            self.restart_journalnodes(schedule.faults_at(second - 1))?;
             observe(self, probe.start.elapsed())?;
             // An observer that took long has run a tool, whose effects must be observed too.
             if probe.start.elapsed().as_secs() > second {
@@ -179,6 +192,7 @@ impl Testbed {
                     .try_for_each(|host| self.hosts.kill(host, UserProcess::Controller))?;
             }
             self.restart_controllers(std::iter::empty())?;
+            self.restart_journalnodes(std::iter::empty())?;
             let Some(active) = self.hosts.settled()? else { return Ok(None) };
             self.hosts.client().dfsadmin(&[
                 "-fs",
@@ -193,7 +207,7 @@ impl Testbed {
 
     /// Whether the standby's controller is in the election, and the active NameNode has its lease.
     fn are_controllers_ready(&self, active: &str) -> Result<bool> {
-        if self.daemons == Daemons::Ours {
+        if self.daemons != Daemons::Hadoop {
             // The lease is only offered once the other controller is in the election.
             return self.hosts.has_lease(active);
         }
@@ -235,7 +249,21 @@ impl Testbed {
         let kept_down: Vec<_> = kept_down.collect();
         for host in NAMENODES.into_iter().filter(|host| !kept_down.contains(host)) {
             if !self.hosts.is_running(host, UserProcess::Controller)? {
-                self.hosts.start_controller(host, self.kinds().0)?;
+                self.hosts.start_controller(host, self.controller_kind())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn restart_journalnodes(&mut self, faults: impl Iterator<Item = Fault>) -> Result<()> {
+        let faults: Vec<_> = faults.collect();
+        for (index, host) in QUORUM.into_iter().enumerate() {
+            let is_kept_down = faults.iter().any(|fault| match fault {
+                Fault::JournalNodeDown(down, _) => *down == index,
+                other => *other == Fault::JournalNodesDown(Outage::Killed),
+            });
+            if !is_kept_down && !self.hosts.is_running(host, UserProcess::JournalNode)? {
+                self.hosts.start_journalnode_of(self.journalnode_kind(index), host)?;
             }
         }
         Ok(())
@@ -259,10 +287,14 @@ impl Testbed {
             Fault::JournalNodesDown(Outage::Killed) => {
                 QUORUM.iter().try_for_each(|host| self.hosts.kill(host, UserProcess::JournalNode))
             }
+            Fault::JournalNodeDown(index, shutdown) => {
+                let signal = if shutdown == Shutdown::Crash { Signal::KILL } else { Signal::TERM };
+                self.hosts.signal(QUORUM[index], UserProcess::JournalNode, signal)
+            }
             Fault::ControllerDown(role, shutdown) => {
                 let signal = match (shutdown, self.daemons) {
                     (Shutdown::Crash, _) => Signal::KILL,
-                    (Shutdown::Reload, Daemons::Ours) => Signal::USR2,
+                    (Shutdown::Reload, Daemons::Ours | Daemons::Mixed) => Signal::USR2,
                     _ => Signal::TERM,
                 };
                 self.hosts.signal(self.host(role), UserProcess::Controller, signal)
@@ -275,9 +307,7 @@ impl Testbed {
             }
             Fault::ActivePartitioned => self.partition(active, &[&QUORUM[..], &[standby]].concat()),
             Fault::NameNodeHostsPartitioned => self.partition(active, &[standby]),
-            Fault::ActiveCutFromZooKeeper => {
-                self.hosts.lab.lose_ports(active, &[ZOOKEEPER_CLIENT_PORT])
-            }
+            Fault::ActiveCutFromZooKeeper => self.hosts.lab.lose_ports(active, &[ZOOKEEPER_PORT]),
             frozen => self.signal_frozen(frozen, Signal::STOP),
         }
     }
@@ -285,10 +315,6 @@ impl Testbed {
     fn heal(&mut self, fault: Fault) -> Result<()> {
         match fault {
             Fault::ZooKeeperDown(Outage::Killed) => self.hosts.start_zookeeper(),
-            Fault::JournalNodesDown(Outage::Killed) => {
-                let kind = self.kinds().1;
-                QUORUM.iter().try_for_each(|host| self.hosts.start_journalnode_of(kind, host))
-            }
             Fault::GcPause(role) => self.end_heap_dump(self.host(role)),
             Fault::ActivePartitioned | Fault::NameNodeHostsPartitioned => {
                 QUORUM.iter().chain(&NAMENODES).try_for_each(|host| self.hosts.lab.deliver(host))
@@ -303,6 +329,7 @@ impl Testbed {
         let (hosts, process) = match fault {
             Fault::ZooKeeperDown(Outage::Frozen) => return self.hosts.signal_zookeeper(signal),
             Fault::JournalNodesDown(Outage::Frozen) => (QUORUM.to_vec(), UserProcess::JournalNode),
+            Fault::JournalNodeFrozen(index) => (vec![QUORUM[index]], UserProcess::JournalNode),
             Fault::ControllerFrozen(role) => (vec![self.host(role)], UserProcess::Controller),
             Fault::NameNodeFrozen(role) => (vec![self.host(role)], UserProcess::NameNode),
             _ => return Ok(()),

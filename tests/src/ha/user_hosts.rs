@@ -34,7 +34,7 @@ const ZOOKEEPERS: [&str; 4] = ["node1", "node2", "node3", "nn01"];
 /// The hosts with a NameNode, its controller and an sshd.
 pub const NAMENODES: [&str; 2] = ["nn01", "nn02"];
 
-const ZOOKEEPER_PORT: u16 = 2181;
+pub(crate) const ZOOKEEPER_PORT: u16 = 2181;
 
 const DATANODE: &str = "org.apache.hadoop.hdfs.server.datanode.DataNode";
 
