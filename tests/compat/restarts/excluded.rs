@@ -6,7 +6,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use rustix::process::Signal;
+use rustix::process::{Resource, Rlimit, Signal, prlimit};
 use system_tests::cluster::Cluster;
 use system_tests::hadoop::{Release, Version, http_body};
 use system_tests::process::{Launcher, WorkDir, wait_until};
@@ -136,14 +136,19 @@ fn a_node_that_fails_every_write_requests_few_rolls() {
         let mut cluster = builder(root).build()?;
         cluster.bring_up()?;
         let load = start_load(&cluster, "failing")?;
+        let node = &mut cluster.journalnodes[0];
+        node.terminate()?;
+        node.launch_through(Launcher::through(["sh", "-c", r#"trap '' XFSZ; exec "$@""#, "sh"]));
+        node.start()?;
+        await_in_sync(node, LIMIT)?;
         // No file may reach the size of a new segment.
-        let limited = ["sh", "-c", r#"trap '' XFSZ; ulimit -f 1900; exec "$@""#, "sh"];
-        cluster.journalnodes[0].terminate()?;
-        cluster.journalnodes[0].launch_through(Launcher::through(limited));
-        cluster.journalnodes[0].start()?;
+        let limit = Rlimit { current: Some(900_000), maximum: None };
+        prlimit(Some(node.daemon()?.pid()), Resource::Fsize, limit)?;
+        cluster.roll()?;
+        let before = rolls(&cluster)?;
         // The length of the fault is part of the requirement.
         sleep(Duration::from_secs(600));
-        let rolls = rolls(&cluster)?;
+        let rolls = rolls(&cluster)? - before;
         println!("{rolls} rolls in ten minutes");
         ensure!((2..=12).contains(&rolls), "{rolls} rolls");
         conclude(&cluster, &load, "beside a failing node")
