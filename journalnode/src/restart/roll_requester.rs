@@ -113,7 +113,7 @@ impl<'a> RollRequester<'a> {
         let (journal, user) = (self.probe.journal.id(), self.user);
         match self.namenodes.roll(namenode).await {
             Ok(()) => {
-                info!(%journal, "NameNode {namenode} rolled the edit log at this node's request")
+                info!(%journal, "NameNode {namenode} rolled the edit log at this node's request");
             }
             Err(RollError::Unavailable(why)) => {
                 return self.postpone(format!("NameNode {namenode} cannot roll now: {why}"));

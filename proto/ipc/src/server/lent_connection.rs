@@ -165,7 +165,7 @@ impl LentConnection {
             match connection.read_from(socket) {
                 Ok(read @ 1..) => drop(self.shared.touch(&self.state, read)),
                 Err(error) if is_timeout(&error) && SOCKET_TIMEOUT * timeouts < RETURN_TIMEOUT => {
-                    timeouts += 1
+                    timeouts += 1;
                 }
                 // The session finds an end or a failure again.
                 _ => return Step::Return,
