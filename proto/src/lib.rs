@@ -4,6 +4,7 @@
 //! Hadoop protocol. They keep Hadoop's `required` labels; prost does not enforce those, so
 //! [`decode`] checks them first, as Java does. [`inspect`] is our own, and no other's.
 
+mod client_protocol;
 mod required;
 
 pub use bytes::Bytes;
@@ -43,6 +44,8 @@ pub mod inspect {
 #[doc(hidden)]
 pub mod internal {
     use super::{Message, Required, Schema};
+
+    pub use crate::client_protocol::*;
 
     /// A request without fields, or a response whose fields are ignored.
     #[derive(Clone, Copy, PartialEq, Eq, Message)]

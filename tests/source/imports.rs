@@ -17,7 +17,7 @@ const ORDER: [(&str, &str); 5] = [
          prometheus tools command_line overview internal compat",
     ),
     ("proto/ipc/src", "class_name exception frame call sasl kerberos net client server compat"),
-    ("proto/cluster/src", "web journal namenode internal"),
+    ("proto/cluster/src", "web journal namenode file_system internal"),
     (
         "journalnode/src",
         "types editlog throttle engine wire storage tls fetch metrics journal index sync node restart logging \

@@ -8,12 +8,12 @@ use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::internal::EmptyProto;
 
 use crate::journal::{JournalBeans, JournalNodeClient};
+use crate::namenode::{NameNodeFigures, NameNodePages};
+
+pub use crate::file_system::{CLIENT_PROTOCOL, DirectoryEntry, FileSystemClient, HOLD_FILE_PREFIX};
 
 /// The protocol for the roles and the health of NameNodes.
 pub const HA_PROTOCOL: &str = "org.apache.hadoop.ha.HAServiceProtocol";
-
-/// The protocol of HDFS clients.
-pub const CLIENT_PROTOCOL: &str = "org.apache.hadoop.hdfs.protocol.ClientProtocol";
 
 /// A roll waits for the namespace lock and for the JournalNodes.
 const ROLL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -40,4 +40,23 @@ pub async fn journal_report_json(node: &JournalNodeClient) -> Result<Option<Stri
 /// Whether Hadoop's JournalNode has the segment of the latest writer open, as far as its metrics show.
 pub fn has_open_segment(beans: &JournalBeans) -> bool {
     beans.has_open_segment()
+}
+
+/// Makes a JournalNode keep a copy of its journal, and returns the directory of the copy; `None` if the
+/// node is Hadoop's.
+pub async fn keep_journal(
+    node: &JournalNodeClient,
+    restore_ms: u64,
+) -> Result<Option<String>, ClientError> {
+    node.keep_journal(restore_ms).await
+}
+
+/// Returns the text with which a NameNode explains its safe mode.
+pub async fn safe_mode_text(pages: &NameNodePages) -> Result<String, String> {
+    pages.safe_mode_text().await
+}
+
+/// Returns the last transaction that a NameNode has written or applied.
+pub fn last_txid(figures: &NameNodeFigures) -> Option<u64> {
+    figures.shown(false, None).last_txid
 }

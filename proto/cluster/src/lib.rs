@@ -1,6 +1,7 @@
 //! Clients that read the state of a cluster: its JournalNodes and the web pages of all
 //! daemons, Java's and ours. The public clients change nothing.
 
+mod file_system;
 #[doc(hidden)]
 pub mod internal;
 pub mod journal;

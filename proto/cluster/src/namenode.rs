@@ -11,6 +11,7 @@ use crate::web::{Credentials, HttpClient};
 const STATE_SINCE: &str = "NameNodeStatus::LastHATransitionTime";
 const TRANSACTIONS: &str = "NameNodeInfo::JournalTransactionInfo";
 const LAST_CHECKPOINT: &str = "FSNamesystem::LastCheckpointTime";
+const SAFE_MODE: &str = "NameNodeInfo::Safemode";
 
 /// A client for the web server of one NameNode.
 pub struct NameNodePages {
@@ -52,6 +53,11 @@ impl NameNodePages {
             checkpoint_txid: txid("MostRecentCheckpointTxId"),
             checkpoint_ms: time(checkpoint?),
         })
+    }
+
+    pub(crate) async fn safe_mode_text(&self) -> Result<String, String> {
+        let text = self.figure(SAFE_MODE).await?;
+        Ok(text.as_ref().and_then(Value::as_str).unwrap_or_default().to_owned())
     }
 
     /// Returns one figure of a bean, `BEAN::FIGURE`.

@@ -1,7 +1,30 @@
 //! What other crates of this workspace need beyond the public API. Unsupported: it may change in any
 //! release.
 
+use serde::{Deserialize, Serialize};
+
 use crate::overview::{JournalReport, OngoingFailover};
+use crate::tools::time::utc;
+
+/// The method of `QJournalProtocol` that makes `journalnode` keep a copy of a journal before a restore
+/// replaces it. Hadoop's JournalNode does not have it.
+pub const KEEP_JOURNAL_METHOD: &str = "keepJournal";
+
+/// The request of [`KEEP_JOURNAL_METHOD`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeepJournalRequest {
+    /// The journal to copy.
+    pub journal: String,
+    /// The journal's nameservice.
+    pub nameservice: Option<String>,
+    /// The start of the restore, which names the copy. A repeated request keeps the first copy.
+    pub restore_ms: u64,
+}
+
+/// Formats milliseconds since 1970 for use in a name, as `20261224T091500Z`.
+pub fn compact_utc(at_ms: u64) -> String {
+    utc(at_ms).replace(['-', ':'], "").replace(' ', "T")
+}
 
 /// Returns the time at which `transitionToActive` was sent, if the failover has come that far.
 pub fn transition_began_ms(failover: &OngoingFailover) -> Option<u64> {

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
 use hadoop_common::overview::{Archive, ArchiveReport, JournalReport};
 use hadoop_ipc::call::class_name::{AUTHORIZATION, RPC_NO_SUCH_PROTOCOL};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
@@ -126,6 +127,20 @@ impl JournalNodeClient {
         };
         let request = JsonProto { json: serde_json::to_string(&report).unwrap_or_default() };
         self.writers.call::<_, JsonProto>(ArchiveReport::METHOD, &request).await.map(drop)
+    }
+
+    pub(crate) async fn keep_journal(
+        &self,
+        restore_ms: u64,
+    ) -> Result<Option<String>, ClientError> {
+        let (journal, nameservice) = (self.journal.identifier.clone(), self.nameservice.clone());
+        let request = KeepJournalRequest { journal, nameservice, restore_ms };
+        let request = JsonProto { json: serde_json::to_string(&request).unwrap_or_default() };
+        match self.writers.call(KEEP_JOURNAL_METHOD, &request).await {
+            Ok(JsonProto { json }) => Ok(Some(serde_json::from_str(&json).unwrap_or_default())),
+            Err(error) if is_unknown_method(&error) => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// Returns the segments with this transaction and later ones.

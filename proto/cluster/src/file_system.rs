@@ -1,0 +1,181 @@
+//! The calls to HDFS itself that backups and restores need.
+
+use std::time::Duration;
+
+use hadoop_common::conf::HostPort;
+use hadoop_ipc::call::class_name::{RETRIABLE, STANDBY};
+use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
+use hadoop_proto::internal::{
+    BoolResponse, DeleteRequest, EmptyProto, FileInfoResponse, FileStatus, ListingRequest,
+    ListingResponse, PathRequest, SafeModeRequest, ServerDefaultsResponse, SnapshotRequest,
+    SnapshottableListingResponse,
+};
+
+/// The protocol of HDFS clients.
+pub const CLIENT_PROTOCOL: &str = "org.apache.hadoop.hdfs.protocol.ClientProtocol";
+
+/// The prefix of the hold files, which are in the root directory of a restored namespace. Their blocks do
+/// not exist, so every NameNode stays in safe mode until `journalnode restore --finish` has run.
+pub const HOLD_FILE_PREFIX: &str = "restore-in-progress-";
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// `SafeModeActionProto`.
+const SAFEMODE_LEAVE: i32 = 1;
+const SAFEMODE_GET: i32 = 3;
+
+/// A client of one NameNode.
+pub struct FileSystemClient {
+    client: Client,
+}
+
+/// A file, directory or snapshot in a listing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DirectoryEntry {
+    /// The last component of the path.
+    pub name: String,
+    /// The length of a file.
+    pub bytes: u64,
+    /// For a snapshot, the time at which this NameNode created it or replayed its creation.
+    pub modified_ms: u64,
+}
+
+impl From<FileStatus> for DirectoryEntry {
+    fn from(status: FileStatus) -> Self {
+        let name = String::from_utf8_lossy(&status.name).into_owned();
+        Self { name, bytes: status.length, modified_ms: status.modification_time }
+    }
+}
+
+impl FileSystemClient {
+    /// Creates a client that connects at the first call.
+    pub fn new(address: &HostPort, identity: Identity, call_timeout: Duration) -> Self {
+        let options = ClientOptions {
+            connect_timeout: CONNECT_TIMEOUT,
+            call_timeout,
+            ..ClientOptions::new(CLIENT_PROTOCOL, 1, identity)
+        };
+        Self { client: Client::new(Target::new(&address.host, address.port), options) }
+    }
+
+    /// Whether the NameNode is active. Every user may make this call.
+    pub async fn is_active(&self) -> Result<bool, ClientError> {
+        match self.trash_interval().await {
+            Ok(_) => Ok(true),
+            Err(ClientError::Remote(remote))
+                if [STANDBY, RETRIABLE].contains(&&*remote.exception.class) =>
+            {
+                Ok(false)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns the NameNode's `fs.trash.interval`.
+    pub async fn trash_interval(&self) -> Result<Duration, ClientError> {
+        let response: ServerDefaultsResponse =
+            self.client.call("getServerDefaults", &EmptyProto {}).await?;
+        let minutes = response.defaults.unwrap_or_default().trash_interval_minutes;
+        Ok(Duration::from_secs(minutes.saturating_mul(60)))
+    }
+
+    /// Whether a file or directory exists.
+    pub async fn exists(&self, path: &str) -> Result<bool, ClientError> {
+        let request = PathRequest { path: path.to_owned() };
+        let response: FileInfoResponse = self.client.call("getFileInfo", &request).await?;
+        Ok(response.status.is_some())
+    }
+
+    /// Returns the entries of a directory whose names begin with a prefix and are longer than it. A
+    /// directory that does not exist has none.
+    pub async fn list(&self, path: &str, prefix: &str) -> Result<Vec<DirectoryEntry>, ClientError> {
+        let mut request = ListingRequest {
+            path: path.to_owned(),
+            start_after: prefix.into(),
+            need_location: false,
+        };
+        let mut found = Vec::new();
+        loop {
+            let response: ListingResponse = self.client.call("getListing", &request).await?;
+            let page = response.listing.unwrap_or_default();
+            let has_prefix = |entry: &FileStatus| entry.name.starts_with(prefix.as_bytes());
+            let last = page.entries.last().filter(|last| has_prefix(last));
+            let next = last.filter(|_| page.remaining_entries > 0).map(|last| last.name.clone());
+            found.extend(page.entries.into_iter().filter(has_prefix).map(DirectoryEntry::from));
+            match next {
+                Some(next) => request.start_after = next,
+                None => return Ok(found),
+            }
+        }
+    }
+
+    /// Returns the hold files of restores that are not finished.
+    pub async fn hold_files(&self) -> Result<Vec<DirectoryEntry>, ClientError> {
+        self.list("/", HOLD_FILE_PREFIX).await
+    }
+
+    /// Deletes a file.
+    pub async fn delete_file(&self, path: &str) -> Result<(), ClientError> {
+        let request = DeleteRequest { path: path.to_owned(), recursive: false };
+        self.client.call::<_, BoolResponse>("delete", &request).await.map(drop)
+    }
+
+    /// Returns the snapshots of a directory; `None` if the directory is not snapshottable.
+    pub async fn snapshots(&self, root: &str) -> Result<Option<Vec<DirectoryEntry>>, ClientError> {
+        match self.list(&format!("{}/.snapshot", root.trim_end_matches('/')), "").await {
+            Err(ClientError::Remote(remote))
+                if [
+                    "SnapshotException",
+                    "FileNotFoundException",
+                    "PathIsNotDirectoryException",
+                ]
+                .contains(&remote.exception.simple_name()) =>
+            {
+                Ok(None)
+            }
+            listed => listed.map(Some),
+        }
+    }
+
+    /// Returns the number of snapshots in the caller's directories, or in all directories for a superuser.
+    pub async fn count_snapshots(&self) -> Result<u64, ClientError> {
+        let response: SnapshottableListingResponse =
+            self.client.call("getSnapshottableDirListing", &EmptyProto {}).await?;
+        let directories = response.listing.unwrap_or_default().directories;
+        Ok(directories.iter().map(|directory| u64::from(directory.snapshot_number)).sum())
+    }
+
+    /// Makes a directory snapshottable.
+    pub async fn allow_snapshots(&self, root: &str) -> Result<(), ClientError> {
+        let request = PathRequest { path: root.to_owned() };
+        self.client.call::<_, EmptyProto>("allowSnapshot", &request).await.map(drop)
+    }
+
+    /// Creates a snapshot.
+    pub async fn create_snapshot(&self, root: &str, name: &str) -> Result<(), ClientError> {
+        let request = SnapshotRequest { root: root.to_owned(), name: name.to_owned() };
+        self.client.call::<_, EmptyProto>("createSnapshot", &request).await.map(drop)
+    }
+
+    /// Deletes a snapshot.
+    pub async fn delete_snapshot(&self, root: &str, name: &str) -> Result<(), ClientError> {
+        let request = SnapshotRequest { root: root.to_owned(), name: name.to_owned() };
+        self.client.call::<_, EmptyProto>("deleteSnapshot", &request).await.map(drop)
+    }
+
+    /// Whether the NameNode is in safe mode. A standby responds too.
+    pub async fn is_in_safe_mode(&self) -> Result<bool, ClientError> {
+        self.set_safe_mode(SAFEMODE_GET).await
+    }
+
+    /// Tells the NameNode to leave safe mode, and returns whether it has left.
+    pub async fn leave_safe_mode(&self) -> Result<bool, ClientError> {
+        Ok(!self.set_safe_mode(SAFEMODE_LEAVE).await?)
+    }
+
+    async fn set_safe_mode(&self, action: i32) -> Result<bool, ClientError> {
+        let response: BoolResponse =
+            self.client.call("setSafeMode", &SafeModeRequest { action }).await?;
+        Ok(response.result)
+    }
+}
