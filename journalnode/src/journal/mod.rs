@@ -1,6 +1,7 @@
 //! The shell around the engine: one owner per journal runs decide, effects, commit, reply in
 //! that order.
 
+mod backup;
 mod by_hand;
 mod catch_up;
 mod edits;
@@ -18,6 +19,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::{Duration, Instant, SystemTime};
 
+use backup::BackupReports;
 use catch_up::CatchUpSignals;
 use edits::Positions;
 use hadoop_common::mutant;
@@ -67,6 +69,7 @@ pub struct Journal {
     /// Whether the writer continues without this node.
     out_of_step: AtomicBool,
     catch_up: CatchUpSignals,
+    backup: BackupReports,
     metrics: JournalMetrics,
     fetcher: Arc<SegmentFetcher>,
     options: JournalOptions,
@@ -144,6 +147,7 @@ impl Journal {
             writer_watch: std::sync::Mutex::new(WriterWatch::new(Instant::now())),
             out_of_step: AtomicBool::new(false),
             catch_up: CatchUpSignals::default(),
+            backup: BackupReports::default(),
             metrics: JournalMetrics::default(),
             fetcher,
             options: options.clone(),

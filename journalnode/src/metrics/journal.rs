@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use hadoop_common::overview::{Archive, Hours, JournalNodeHours};
+use hadoop_common::overview::{Hours, JournalNodeHours};
 use hadoop_common::tools::time::now_ms;
 
 use super::{LatencyHistogram, LatencyQuantiles, LatencyWindow};
@@ -24,7 +24,6 @@ pub struct JournalMetrics {
     syncs: Mutex<SyncWindows>,
     times: RequestTimes,
     samples: Mutex<Samples>,
-    archive: Mutex<Option<Archive>>,
 }
 
 /// The counters at one moment, since the process started.
@@ -72,16 +71,6 @@ impl Default for SyncWindows {
 }
 
 impl JournalMetrics {
-    /// Stores the report of an archiver on its copy.
-    pub(crate) fn set_archive(&self, archive: Archive) {
-        *self.archive.lock().unwrap_or_else(PoisonError::into_inner) = Some(archive);
-    }
-
-    /// Returns the last report of an archiver.
-    pub(crate) fn archive(&self) -> Option<Archive> {
-        self.archive.lock().unwrap_or_else(PoisonError::into_inner).clone()
-    }
-
     /// Counts a batch that was written, and synced unless it was `lagging`.
     pub fn batch_written(&self, txns: u64, bytes: u64, lagging: bool, sync: Duration) {
         self.counters.batches.fetch_add(1, Relaxed);

@@ -150,7 +150,7 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
             ..JournalNode::default()
         },
         hours: metrics.hours(),
-        archive: metrics.archive(),
+        archive: journal.backup(),
     }
 }
 

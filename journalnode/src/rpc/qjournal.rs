@@ -4,6 +4,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
 use hadoop_common::overview::{ArchiveReport, JournalReport};
 use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
@@ -109,6 +110,7 @@ impl QJournalProtocol {
                 encode(journal_report(&self.node, &self.http, decode_request(request)?).await)
             }
             ArchiveReport::METHOD => encode(self.report_archive(decode_request(request)?).await),
+            KEEP_JOURNAL_METHOD => encode(self.keep_journal(decode_request(request)?).await),
             "getJournalState" => encode(self.get_journal_state(decode_request(request)?).await),
             "getJournalCTime" => encode(self.get_journal_c_time(decode_request(request)?).await),
             "isFormatted" => encode(self.is_formatted(decode_request(request)?).await),
@@ -278,8 +280,21 @@ impl QJournalProtocol {
         })?;
         let journal = JournalIdProto { identifier: report.journal };
         let journal = self.find(&journal, report.nameservice.as_deref()).await?;
-        journal.metrics().set_archive(report.archive);
+        journal.record_backup(report.archive).await;
         Ok(JsonProto::default())
+    }
+
+    /// Keeps a copy of a journal that a restore is about to format.
+    async fn keep_journal(&self, request: JsonProto) -> Result<JsonProto, CallError> {
+        let request: KeepJournalRequest = serde_json::from_str(&request.json).map_err(|error| {
+            RpcException::new(class_name::ILLEGAL_ARGUMENT, format!("invalid request: {error}"))
+        })?;
+        let journal = JournalIdProto { identifier: request.journal };
+        let journal = self.find(&journal, request.nameservice.as_deref()).await?;
+        let copy = journal.keep_copy(request.restore_ms).await;
+        let copy =
+            copy.map_err(|error| RpcException::new(error.java_class(), error.to_string()))?;
+        Ok(JsonProto { json: serde_json::Value::from(copy.to_string_lossy()).to_string() })
     }
 
     async fn get_journal_state(

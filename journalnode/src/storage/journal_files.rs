@@ -8,7 +8,7 @@ use super::error::StorageError;
 use super::layout::{Layout, VERSION};
 use super::small_files::sync_parent;
 use super::upgrade::remove_if_there;
-use super::{layout, paxos_file, version_file};
+use super::{layout, paxos_file, small_files, version_file};
 use crate::editlog;
 use crate::editlog::{Checkpoint, EditsError, EditsReader, Position, ReadAt, Scan};
 use crate::engine::cache::CachedEdits;
@@ -40,6 +40,19 @@ impl ReadAt for dyn DiskFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> Result<usize, DiskError> {
         DiskFile::read_at(self, buffer, offset)
     }
+}
+
+fn link_tree(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), DiskError> {
+    disk.create_dir(to)?;
+    disk.set_permissions(to, 0o700)?;
+    for entry in disk.read_dir(from)? {
+        let (from, to) = (from.join(&entry.name), to.join(&entry.name));
+        match entry.kind {
+            EntryKind::Directory => link_tree(disk, &from, &to)?,
+            _ => disk.hard_link(&from, &to)?,
+        }
+    }
+    disk.sync_dir(to)
 }
 
 impl JournalFiles {
@@ -153,6 +166,31 @@ impl JournalFiles {
         let name = layout::name_of(self.disk.as_ref(), &self.layout, file)?;
         let file = self.disk.open(&self.layout.current.join(&name), OpenMode::Read)?;
         Ok(OpenedSegment { name, len: file.len_bytes()?, file })
+    }
+
+    /// Reads the stored report of an archiver.
+    pub(crate) fn backup_report(&self) -> Result<Option<Vec<u8>>, DiskError> {
+        const LIMIT_BYTES: usize = 64 << 10;
+        small_files::read(self.disk.as_ref(), &self.layout.backup_report(), LIMIT_BYTES)
+    }
+
+    /// Replaces the stored report of an archiver.
+    pub(crate) fn write_backup_report(&self, content: &[u8]) -> Result<(), DiskError> {
+        small_files::replace(self.disk.as_ref(), &self.layout.backup_report(), content)
+    }
+
+    /// Links all files of `current` into a directory beside it, unless that directory exists.
+    pub(crate) fn keep_copy(&self, restore_ms: u64) -> Result<PathBuf, StorageError> {
+        let (disk, copy) =
+            (self.disk.as_ref(), layout::before_restore(&self.layout.root, restore_ms));
+        if disk.kind(&copy)?.is_none() {
+            let unfinished = layout::with_suffix(&copy, ".tmp");
+            remove_if_there(disk, &unfinished)?;
+            link_tree(disk, &self.layout.current, &unfinished)?;
+            disk.rename(&unfinished, &copy)?;
+        }
+        sync_parent(disk, &copy)?;
+        Ok(copy)
     }
 
     /// Creates `edits.sync/`, where fetched segments wait to be installed. Answers false if it

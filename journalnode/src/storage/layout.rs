@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use hadoop_common::internal::compact_utc;
+
 use super::disk::{Disk, DiskError, if_found};
 use crate::types::{Epoch, SegmentFile, TxId};
 
@@ -76,6 +78,11 @@ impl Layout {
         self.root.join("edits.sync")
     }
 
+    /// Returns the file with the last report of an archiver.
+    pub(super) fn backup_report(&self) -> PathBuf {
+        self.root.join("backup-report.json")
+    }
+
     pub(super) fn synced(&self, file: SegmentFile) -> PathBuf {
         self.edits_sync().join(file.to_string())
     }
@@ -93,6 +100,12 @@ impl Layout {
     pub(super) fn paxos_record(&self, first: TxId) -> PathBuf {
         self.paxos.join(first.to_string())
     }
+}
+
+/// Returns the directory in which a restore keeps the `current` that it replaces, on JournalNodes and
+/// NameNodes alike.
+pub(crate) fn before_restore(root: &Path, restore_ms: u64) -> PathBuf {
+    root.join(format!("before-restore-{}", compact_utc(restore_ms)))
 }
 
 /// Returns the path with something appended to its last name.

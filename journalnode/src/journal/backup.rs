@@ -1,0 +1,75 @@
+//! What a journal keeps for backups and restores: the archiver's last report, and a copy of itself.
+
+use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use hadoop_common::overview::Archive;
+use tracing::{debug, warn};
+
+use super::Journal;
+use crate::storage::StorageError;
+
+/// After a restart without an archiver, the backup looks older than it is by at most this much.
+const STORE_INTERVAL_MS: u64 = 60_000;
+
+/// The archiver's last report. It is stored, so that a backup that has stopped is still reported after a
+/// restart of the JournalNode.
+#[derive(Debug, Default)]
+pub(super) struct BackupReports(Mutex<Reports>);
+
+#[derive(Debug, Default)]
+struct Reports {
+    newest: Option<Archive>,
+    stored: Option<Archive>,
+    was_file_read: bool,
+}
+
+impl BackupReports {
+    fn lock(&self) -> MutexGuard<'_, Reports> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Journal {
+    /// Remembers the report of an archiver.
+    pub(crate) async fn record_backup(&self, report: Archive) {
+        let content = serde_json::to_vec_pretty(&report).unwrap_or_default();
+        {
+            let mut reports = self.backup.lock();
+            reports.newest = Some(report.clone());
+            if !is_worth_storing(&report, reports.stored.as_ref()) {
+                return;
+            }
+            reports.stored = Some(report);
+        }
+        let files = self.files.clone();
+        let write = self.options.blocking.run_apart(move || files.write_backup_report(&content));
+        if let Ok(Err(error)) = write.await {
+            debug!(journal = %self.id, "cannot store the archiver's report: {error}");
+        }
+    }
+
+    /// Returns the last report of an archiver.
+    pub(crate) fn backup(&self) -> Option<Archive> {
+        if !self.backup.lock().was_file_read {
+            let content = self.files.backup_report().ok().flatten();
+            let stored = content.and_then(|content| serde_json::from_slice(&content).ok());
+            let mut reports = self.backup.lock();
+            reports.was_file_read = true;
+            reports.newest = reports.newest.take().or(stored);
+        }
+        self.backup.lock().newest.clone()
+    }
+
+    /// Keeps the present files beside `current`, and returns their directory.
+    pub(crate) async fn keep_copy(&self, restore_ms: u64) -> Result<PathBuf, StorageError> {
+        let _turn = self.turn().await;
+        let copy = self.options.blocking.run(|| self.files.keep_copy(restore_ms))?;
+        warn!(journal = %self.id, "a restore will replace the journal; its files stay in {}", copy.display());
+        Ok(copy)
+    }
+}
+
+fn is_worth_storing(report: &Archive, stored: Option<&Archive>) -> bool {
+    stored.is_none_or(|stored| report.at_ms.abs_diff(stored.at_ms) >= STORE_INTERVAL_MS)
+}
