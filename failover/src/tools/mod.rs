@@ -15,6 +15,7 @@ pub mod history;
 pub mod observe;
 pub mod operator;
 pub mod status;
+mod unfinished_restore;
 
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use hadoop_common::command_line::{Documents, generic_options, other_command, similar_name};

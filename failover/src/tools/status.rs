@@ -13,8 +13,8 @@ use hadoop_common::tools::{ToolExit, table, time};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::Context;
 use super::cluster::{ElectionView, Member, Members, NameNodeView, NameserviceView, NodeRecord};
+use super::{Context, unfinished_restore};
 use crate::overview::{Condition, Conditions, Picture, Reader};
 use crate::settings::NameserviceSettings;
 
@@ -46,7 +46,8 @@ pub struct Options {
 pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
     let collector = context.collector(NameserviceSettings::all(&context.conf)?, Reader::Tool);
     loop {
-        let picture = collector.collect_picture().await;
+        let mut picture = collector.collect_picture().await;
+        unfinished_restore::flag(context, &mut picture).await;
         let printed = options.print(&picture).map(|()| exit(&picture));
         let Some(seconds) = options.watch.filter(|_| printed.is_ok()) else {
             return Ok(ToolExit::of("zkfc-rs", printed));
@@ -114,7 +115,9 @@ fn render(
     text += &line(members(&view.members));
     if let Some(Archive { at_ms, last_txid, place, .. }) = &overview.journal.archive {
         let (age, last) = (ago(*at_ms, now_ms), last_txid.unwrap_or(0));
-        text += &line(format_args!("  backup at {place}: had all {age}, up to transaction {last}"));
+        text += &line(format_args!(
+            "  backup at {place}: up to date as of {age}, up to transaction {last}"
+        ));
     }
     let unguarded = overview.namenodes.iter().filter_map(|one| {
         let why = one.self_fencing_error.as_ref()?;

@@ -5,6 +5,7 @@
 mod certificates;
 mod clocks;
 mod configuration;
+mod deletions;
 mod fencing;
 mod journals;
 mod namenodes;
@@ -20,6 +21,7 @@ use hadoop_common::tools::{ToolExit, finding, listening, site_files};
 use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
 
 use super::cluster::read_view_and_overview;
+use super::unfinished_restore::active_file_system;
 use super::{Context, check_fence};
 use crate::daemon::listen_address;
 use crate::settings::{
@@ -30,8 +32,8 @@ pub use hadoop_common::tools::finding::{Finding, Verdict};
 
 /// Check everything that automatic failover needs.
 ///
-/// That is configuration, names, ZooKeeper, znodes, breadcrumb, JournalNodes, NameNodes, clocks and
-/// fencing.
+/// That is configuration, names, ZooKeeper, znodes, breadcrumb, JournalNodes, NameNodes, clocks, fencing,
+/// and the protection from wrong deletions.
 /// Run it on each host of a controller, as the user of the controller. Nothing is changed.
 ///
 /// Exit status: 0 if nothing is bad, 1 if something is, 2 if the configuration names nothing to
@@ -80,6 +82,9 @@ async fn examine(context: &Context, settings: &NameserviceSettings) -> Vec<Findi
     findings.extend(fences.iter().map(fencing::check_fencing));
     findings.extend(fencing::check_self_fencing(&overview));
     findings.extend(fencing::check_evidence(settings));
+    if let Some(active) = active_file_system(context, &view) {
+        findings.push(deletions::check(&context.conf, &settings.name, active).await);
+    }
     findings
 }
 
