@@ -82,6 +82,10 @@ pub(crate) mod wire;
 
 mod throttle;
 
+#[cfg(feature = "testing")]
+#[doc(hidden)]
+pub use archive::check_archive_input;
+
 /// The Hadoop release whose protocols, files and pages these are.
 const COMPATIBLE_WITH: &str = "3.4.3";
 

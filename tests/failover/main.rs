@@ -46,11 +46,18 @@ mod no_harm {
     mod upgrade;
 }
 
+/// The accidents of docs/restore.md, with default settings and a running DataNode.
+mod restore {
+    mod deletions;
+    mod fixture;
+    mod in_place;
+    mod rolling_upgrade;
+}
+
 mod first_start;
 mod haadmin;
 mod ladder;
 mod manual;
 mod overview;
 mod planned;
-mod restore;
 mod setups;

@@ -29,7 +29,7 @@ pub(crate) struct Image {
 
 /// A range of moments that can be restored: from an image on as long as no transaction is missing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Moment {
+pub(crate) struct RestorableRange {
     /// The image to begin with.
     pub(crate) image: Image,
     /// The last transaction.
@@ -51,6 +51,12 @@ const EDITS: &str = "edits/";
 const OPEN: &str = "open/";
 const IMAGES: &str = "images/";
 
+/// Reads a transaction ID only in the form in which it is written, so that a name leads back to its object.
+fn parse_txid(text: &str) -> Option<TxId> {
+    let is_canonical = text.len() == 20 && text.bytes().all(|byte| byte.is_ascii_digit());
+    text.parse().ok().filter(|txid| is_canonical && *txid < i64::MAX / 2).map(TxId)
+}
+
 impl Piece {
     /// Returns the name of its object.
     pub(crate) fn name(&self) -> String {
@@ -62,8 +68,7 @@ impl Piece {
         let finished = object.name.strip_prefix(EDITS);
         let name = finished.or_else(|| object.name.strip_prefix(OPEN))?;
         let (first, last) = name.strip_suffix(".zst")?.split_once('-')?;
-        let txid = |text: &str| text.parse().ok().map(TxId);
-        let (first, last) = (txid(first)?, txid(last)?);
+        let (first, last) = (parse_txid(first)?, parse_txid(last)?);
         let Object { bytes, written_ms, .. } = *object;
         let is_finished = finished.is_some();
         (first <= last).then_some(Self { first, last, is_finished, bytes, written_ms })
@@ -89,7 +94,7 @@ impl Image {
         let name = object.name.strip_prefix(IMAGES)?.strip_suffix(".zst")?;
         let (txid, md5) = name.split_once('-')?;
         let Object { bytes, written_ms, .. } = *object;
-        Some(Self { txid: TxId(txid.parse().ok()?), md5: md5.to_owned(), bytes, written_ms })
+        Some(Self { txid: parse_txid(txid)?, md5: md5.to_owned(), bytes, written_ms })
     }
 }
 
@@ -99,7 +104,7 @@ impl Catalog {
         Ok(Self::of(&timeline.objects().await?))
     }
 
-    fn of(objects: &[Object]) -> Self {
+    pub(super) fn of(objects: &[Object]) -> Self {
         let names: HashSet<_> = objects.iter().map(|object| &object.name).collect();
         let is_described = |image: &Image| names.contains(&image.description());
         let mut images: Vec<_> =
@@ -147,20 +152,20 @@ impl Catalog {
 
     /// Returns what can be restored, the oldest first. An image that the edits of an older one lead
     /// to only makes it quicker.
-    pub(crate) fn moments(&self) -> Vec<Moment> {
-        let mut moments: Vec<Moment> = Vec::new();
+    pub(crate) fn ranges(&self) -> Vec<RestorableRange> {
+        let mut moments: Vec<RestorableRange> = Vec::new();
         for image in &self.images {
             if moments.last().is_none_or(|before| before.last < image.txid) {
-                moments.push(self.moments_after(image));
+                moments.push(self.range_after(image));
             }
         }
         moments
     }
 
     /// Returns what can be restored from one image.
-    pub(crate) fn moments_after(&self, image: &Image) -> Moment {
+    pub(crate) fn range_after(&self, image: &Image) -> RestorableRange {
         let last = self.pieces_after(image.txid, None).pop();
-        Moment {
+        RestorableRange {
             last: last.map_or(image.txid, |piece| piece.last),
             until_ms: last.map_or(image.written_ms, |piece| piece.written_ms),
             image: image.clone(),
@@ -174,7 +179,7 @@ impl Catalog {
 
     /// Returns the ranges of transactions that cannot be restored because edits are missing.
     pub(crate) fn gaps(&self) -> Vec<(TxId, TxId)> {
-        let moments = self.moments();
+        let moments = self.ranges();
         let ends = moments.iter().skip(1).map(|next| next.image.txid.previous());
         let ends = ends.chain(self.newest().map(|piece| piece.last));
         let gaps = moments.iter().map(|moment| moment.last.next()).zip(ends);
@@ -190,7 +195,7 @@ impl Catalog {
 
     /// Returns the newest image from which a transaction can be reached, with the pieces up to it. The
     /// image has nothing of what came after `before`.
-    pub(crate) fn way_to(&self, txid: TxId, before: TxId) -> Result<(&Image, Vec<&Piece>)> {
+    pub(crate) fn route_to(&self, txid: TxId, before: TxId) -> Result<(&Image, Vec<&Piece>)> {
         let is_meant = |image: &&Image| image.txid <= txid && image.txid <= before;
         for image in self.images.iter().rev().filter(is_meant) {
             let pieces = self.pieces_after(image.txid, Some(txid));
@@ -198,8 +203,8 @@ impl Catalog {
                 return Ok((image, pieces));
             }
         }
-        let range = |one: &Moment| format!("{} to {}", one.image.txid, one.last);
-        let ranges: Vec<_> = self.moments().iter().map(range).collect();
+        let range = |one: &RestorableRange| format!("{} to {}", one.image.txid, one.last);
+        let ranges: Vec<_> = self.ranges().iter().map(range).collect();
         bail!("transaction {txid} cannot be restored; the archive has {}", ranges.join(" and "))
     }
 }
@@ -279,14 +284,18 @@ mod tests {
             &edits(40, 60),
         ]);
         let moments: Vec<_> =
-            catalog.moments().iter().map(|one| (one.image.txid.0, one.last.0)).collect();
+            catalog.ranges().iter().map(|one| (one.image.txid.0, one.last.0)).collect();
         assert_eq!(moments, [(5, 9), (50, 60)]);
         assert_eq!(catalog.gaps(), [(TxId(10), TxId(49))]);
-        assert_eq!(catalog.way_to(TxId(9), TxId(9)).unwrap().0.txid, TxId(8), "the nearest image");
-        assert_eq!(catalog.way_to(TxId(7), TxId(7)).unwrap().0.txid, TxId(5));
-        assert_eq!(catalog.way_to(TxId(50), TxId(50)).unwrap().1, Vec::<&Piece>::new());
+        assert_eq!(
+            catalog.route_to(TxId(9), TxId(9)).unwrap().0.txid,
+            TxId(8),
+            "the nearest image"
+        );
+        assert_eq!(catalog.route_to(TxId(7), TxId(7)).unwrap().0.txid, TxId(5));
+        assert_eq!(catalog.route_to(TxId(50), TxId(50)).unwrap().1, Vec::<&Piece>::new());
         for missing in [4, 20, 61] {
-            let error = catalog.way_to(TxId(missing), TxId(missing)).unwrap_err().to_string();
+            let error = catalog.route_to(TxId(missing), TxId(missing)).unwrap_err().to_string();
             assert!(error.contains("5 to 9 and 50 to 60"), "{error}");
         }
     }

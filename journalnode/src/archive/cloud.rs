@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::{env, fs};
 
+use anyhow::{Result, bail};
 use object_store::ObjectStoreScheme;
 
 type Variables = BTreeMap<String, String>;
@@ -11,8 +12,19 @@ type Variables = BTreeMap<String, String>;
 const AWS_CREDENTIALS: [&str; 3] =
     ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
 
+/// The keys of a profile that name a source of credentials which the library does not have. It would use
+/// the machine's role instead, without a word.
+const UNSUPPORTED_KEYS: [&str; 6] = [
+    "role_arn",
+    "credential_process",
+    "credential_source",
+    "source_profile",
+    "sso_session",
+    "sso_start_url",
+];
+
 /// Returns the options of the library for a store; `None` if that is of none of the three clouds.
-pub(super) fn options(scheme: &ObjectStoreScheme) -> Option<Vec<(String, String)>> {
+pub(super) fn options(scheme: &ObjectStoreScheme) -> Result<Option<Vec<(String, String)>>> {
     let variables = env::vars_os()
         .filter_map(|(key, value)| Some((key.into_string().ok()?, value.into_string().ok()?)));
     options_of(scheme, variables.collect())
@@ -21,11 +33,11 @@ pub(super) fn options(scheme: &ObjectStoreScheme) -> Option<Vec<(String, String)
 fn options_of(
     scheme: &ObjectStoreScheme,
     mut variables: Variables,
-) -> Option<Vec<(String, String)>> {
+) -> Result<Option<Vec<(String, String)>>> {
     variables.retain(|_, value| !value.is_empty());
     let prefix = match scheme {
         ObjectStoreScheme::AmazonS3 => {
-            add_amazons_files(&mut variables);
+            add_amazons_files(&mut variables)?;
             "AWS_"
         }
         ObjectStoreScheme::MicrosoftAzure => {
@@ -36,7 +48,7 @@ fn options_of(
             add_googles_key(&mut variables);
             "GOOGLE_"
         }
-        _ => return None,
+        _ => return Ok(None),
     };
     // The library would also take TOKEN, REGION or TIMEOUT, which are other programs'.
     variables.retain(|name, _| name.starts_with(prefix));
@@ -46,10 +58,12 @@ fn options_of(
     // The library's limit of 30 s for a whole request would end each download of a large image.
     let defaults = [("timeout", "24h"), ("read_timeout", "60s")].into_iter();
     let defaults = defaults.chain(is_plain.then_some(("allow_http", "true")));
-    Some(defaults.map(|(key, value)| (key.to_owned(), value.to_owned())).chain(variables).collect())
+    let defaults = defaults.map(|(key, value)| (key.to_owned(), value.to_owned()));
+    Ok(Some(defaults.chain(variables).collect()))
 }
 
-fn add_amazons_files(variables: &mut Variables) {
+fn add_amazons_files(variables: &mut Variables) -> Result<()> {
+    let uses_profile = !variables.contains_key(AWS_CREDENTIALS[0]);
     let profile = variables.get("AWS_PROFILE").map_or("default", String::as_str).to_owned();
     let home = variables.get("HOME").cloned().unwrap_or_default();
     for (alias, name) in
@@ -63,13 +77,27 @@ fn add_amazons_files(variables: &mut Variables) {
         let path =
             variables.get(variable).cloned().unwrap_or_else(|| format!("{home}/.aws/{file}"));
         let has_credentials = variables.contains_key(AWS_CREDENTIALS[0]);
-        for (key, value) in of_profile(&read_text(&path), &profile) {
+        let settings = of_profile(&read_text(&path), &profile);
+        if let Some(key) = unsupported_key(&settings).filter(|_| uses_profile) {
+            bail!(
+                "profile {profile} in {path} has {key}, which is not supported. Choose a profile with \
+                 access keys (AWS_PROFILE), or use the role of the machine or pod"
+            );
+        }
+        for (key, value) in settings {
             let name = format!("AWS_{}", key.to_ascii_uppercase().trim_start_matches("AWS_"));
             if !(has_credentials && AWS_CREDENTIALS.contains(&name.as_str())) {
                 variables.entry(name).or_insert(value);
             }
         }
     }
+    Ok(())
+}
+
+fn unsupported_key(settings: &[(String, String)]) -> Option<&'static str> {
+    let has = |name: &str| settings.iter().any(|(key, _)| key.eq_ignore_ascii_case(name));
+    // The library does assume a role with the token of a pod.
+    UNSUPPORTED_KEYS.into_iter().find(|key| has(key) && !has("web_identity_token_file"))
 }
 
 /// The command `az` has other names than the library.
@@ -141,7 +169,7 @@ mod tests {
     fn chosen(scheme: &ObjectStoreScheme, variables: &[(&str, &str)]) -> Vec<String> {
         let variables =
             variables.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
-        let options = options_of(scheme, variables.collect()).unwrap();
+        let options = options_of(scheme, variables.collect()).unwrap().unwrap();
         options[2..].iter().map(|(key, value)| format!("{key}={value}")).collect()
     }
 
@@ -159,6 +187,23 @@ mod tests {
             chosen(&ObjectStoreScheme::AmazonS3, &variables),
             ["AWS_ACCESS_KEY_ID=new", "AWS_REGION=eu-1"]
         );
+    }
+
+    #[test]
+    fn a_profile_whose_credentials_would_be_ignored_is_refused_by_name() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let options = |profile: &str, more: &[(&str, &str)]| {
+            fs::write(&file, format!("[default]\n{profile}")).unwrap();
+            let variables = [&[("AWS_CONFIG_FILE", file.path().to_str().unwrap())], more].concat();
+            let owned = variables.iter().map(|(key, value)| ((*key).into(), (*value).into()));
+            options_of(&ObjectStoreScheme::AmazonS3, owned.collect())
+        };
+        for key in UNSUPPORTED_KEYS {
+            let refusal = options(&format!("{key} = x"), &[]).unwrap_err().to_string();
+            assert!(refusal.contains(key), "{refusal}");
+            assert!(options(&format!("{key} = x"), &[("AWS_ACCESS_KEY_ID", "a")]).is_ok());
+        }
+        assert!(options("role_arn = x\nweb_identity_token_file = y", &[]).is_ok());
     }
 
     #[test]

@@ -24,7 +24,7 @@ pub(crate) struct OpStream {
 }
 
 enum Source {
-    Object(Download),
+    Object(Box<Download>),
     /// With the longest wait for the next part.
     Answer(Response<Incoming>, Duration),
 }
@@ -61,7 +61,8 @@ impl OpStream {
             }
         };
         let name = format!("{timeline}/{}", stored.name());
-        let mut ops = Self::open(Source::Object(download), stored.first, piece.last, name).await?;
+        let mut ops =
+            Self::open(Source::Object(Box::new(download)), stored.first, piece.last, name).await?;
         ops.skip_to(piece.first).await?;
         Ok(ops)
     }
@@ -151,18 +152,17 @@ impl PieceWriter {
         self.0.finish().await
     }
 
-    /// Copies all operations, and returns the last one. `known` must be as it is, if it is among them.
+    /// Copies all operations, and returns the last one. Fails at an operation that `is_expected` refuses.
     /// Nothing is kept of a copy that fails.
     pub(crate) async fn copy(
         mut self,
         mut ops: OpStream,
-        known: Option<&Op>,
+        is_expected: impl Fn(&Op) -> bool,
     ) -> Result<Option<Op>> {
         let copied = async {
             let mut last = None;
             while let Some(op) = ops.next_op().await? {
-                let is_same = known.is_none_or(|known| known.txid != op.txid || *known == op);
-                ensure!(is_same, "transaction {} differs from the archived one", op.txid);
+                ensure!(is_expected(&op), "transaction {} differs from the archived one", op.txid);
                 self.add(&op.bytes).await?;
                 last = Some(op);
             }

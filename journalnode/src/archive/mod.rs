@@ -19,17 +19,30 @@
 mod archiver;
 mod catalog;
 mod cloud;
+mod cluster;
 mod edits;
+#[cfg(feature = "testing")]
+mod fuzzing;
 mod namespace;
 mod operation;
 mod reservation;
 mod restorer;
+mod retention;
+mod snapshots;
 mod store;
 #[cfg(test)]
 mod tests;
 mod timeline;
 
 pub(crate) use archiver::{Archiver, ArchiverOptions, Progress};
-pub(crate) use operation::Change;
-pub(crate) use restorer::{Disappearance, Restored, Restorer, Target};
+pub(crate) use cluster::{Cluster, ClusterNameNode};
+#[cfg(feature = "testing")]
+pub use fuzzing::check_archive_input;
+pub(crate) use namespace::Namespace;
+pub(crate) use operation::{Change, is_within};
+pub(crate) use restorer::{
+    CURRENT, Disappearance, Hold, Loss, NameDirectory, PathQuery, RestorePlan, RestoreRequest,
+    Restorer, RollingUpgrade, SearchEvent, SearchResult, Target, UNFINISHED, ensure_free,
+};
+pub(crate) use snapshots::SnapshotPolicy;
 pub(crate) use store::Store;

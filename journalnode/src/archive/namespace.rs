@@ -18,6 +18,9 @@ pub(crate) struct Namespace {
     pub(crate) layout_version: i32,
     /// The release of the NameNode, for the reader.
     pub(crate) software_version: String,
+    /// Whether the described fsimage is the one to which a rolling upgrade can be rolled back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_rollback_image: bool,
 }
 
 impl Namespace {
@@ -29,6 +32,7 @@ impl Namespace {
             block_pool_id: info.block_pool_id,
             layout_version: info.storage_info.layout_version as i32,
             software_version: info.software_version,
+            is_rollback_image: false,
         }
     }
 

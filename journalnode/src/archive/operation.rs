@@ -48,7 +48,7 @@ impl Change {
 }
 
 /// Whether a path is the other one, or below it.
-pub(super) fn is_within(path: &str, other: &str) -> bool {
+pub(crate) fn is_within(path: &str, other: &str) -> bool {
     let rest = path.strip_prefix(other.trim_end_matches('/'));
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
@@ -78,16 +78,79 @@ pub(crate) struct Meaning {
     pub(crate) change: Option<Change>,
     /// The path that is there since then.
     pub(crate) made: Option<String>,
+    /// The path that is there instead if `made` was a directory. Hadoop 2 logs the target of a rename as
+    /// the client gave it.
+    pub(crate) made_inside: Option<String>,
+}
+
+/// What an operation did besides changing paths, as far as a restore needs to know.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Bookkeeping {
+    /// A block, or with a negative ID a group of blocks, was allocated.
+    BlockAllocated(i64),
+    GenerationStampSet(i64),
+    /// A file was closed with these blocks, each as its ID and its length.
+    FileClosed(Vec<(i64, u64)>),
+    /// The snapshot with this path was created.
+    SnapshotCreated(String),
+    RollingUpgradeStarted,
+    RollingUpgradeFinalized,
+}
+
+impl Bookkeeping {
+    pub(crate) fn of(op: &Op) -> Option<Self> {
+        let mut fields = Fields(body(op)?);
+        Some(match opcode(op) {
+            CLOSE => {
+                fields.skip(8)?;
+                fields.text()?;
+                // The replication, two times and the block size.
+                fields.skip(26)?;
+                let blocks = (0..fields.int()?).map(|_| {
+                    let block = (fields.long()?, fields.long()?.try_into().ok()?);
+                    fields.skip(8).map(|()| block)
+                });
+                Self::FileClosed(blocks.collect::<Option<_>>()?)
+            }
+            CREATE_SNAPSHOT => Self::SnapshotCreated(fields.snapshot_path()?),
+            SET_GENSTAMP_V2 => Self::GenerationStampSet(fields.long()?),
+            ALLOCATE_BLOCK_ID => Self::BlockAllocated(fields.long()?),
+            ROLLING_UPGRADE_START => Self::RollingUpgradeStarted,
+            ROLLING_UPGRADE_FINALIZE => Self::RollingUpgradeFinalized,
+            _ => return None,
+        })
+    }
+}
+
+/// `FSEditLogOpCodes`.
+pub(super) const ADD: u8 = 0;
+pub(super) const DELETE: u8 = 2;
+pub(super) const SET_OWNER: u8 = 8;
+pub(super) const CLOSE: u8 = 9;
+pub(super) const RENAME: u8 = 15;
+pub(super) const END_LOG_SEGMENT: u8 = 23;
+pub(super) const START_LOG_SEGMENT: u8 = 24;
+const CREATE_SNAPSHOT: u8 = 26;
+pub(super) const SET_GENSTAMP_V2: u8 = 31;
+pub(super) const ALLOCATE_BLOCK_ID: u8 = 32;
+const ROLLING_UPGRADE_START: u8 = 41;
+const ROLLING_UPGRADE_FINALIZE: u8 = 42;
+
+pub(super) fn opcode(op: &Op) -> u8 {
+    op.bytes.first().copied().unwrap_or(u8::MAX)
+}
+
+/// Returns the fields of an operation of a layout since -56.
+pub(super) fn body(op: &Op) -> Option<&[u8]> {
+    const PREFIX_BYTES: usize = 13;
+    const CHECKSUM_BYTES: usize = 4;
+    op.bytes.get(PREFIX_BYTES..op.bytes.len().saturating_sub(CHECKSUM_BYTES))
 }
 
 impl Meaning {
     /// Reads an operation of a layout since -56.
     pub(crate) fn of(op: &Op) -> Self {
-        const PREFIX_BYTES: usize = 13;
-        const CHECKSUM_BYTES: usize = 4;
-        let body = op.bytes.get(PREFIX_BYTES..op.bytes.len().saturating_sub(CHECKSUM_BYTES));
-        let opcode = op.bytes.first().copied().unwrap_or(u8::MAX);
-        body.and_then(|body| read(opcode, &mut Fields(body))).unwrap_or_default()
+        body(op).and_then(|body| read(opcode(op), &mut Fields(body))).unwrap_or_default()
     }
 }
 
@@ -96,7 +159,7 @@ const OVERWRITE: u8 = 1;
 
 #[expect(clippy::too_many_lines, reason = "one arm for each opcode")]
 fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
-    let mut made = None;
+    let (mut made, mut made_inside) = (None, None);
     let (at, change) = match opcode {
         // OP_ADD and OP_CLOSE
         0 | 9 => {
@@ -111,6 +174,8 @@ fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
         1 | 15 => {
             let (from, to) = (fields.text()?, fields.text()?);
             made = Some(to.clone());
+            let name = from.rsplit('/').next().filter(|_| opcode == 1);
+            made_inside = name.map(|name| format!("{}/{name}", to.trim_end_matches('/')));
             let at = fields.long()?;
             let overwrites = opcode == 15 && fields.bytes()?.contains(&OVERWRITE);
             (
@@ -147,11 +212,7 @@ fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
             (fields.long()?, Some(Change::Merged(merged, target)))
         }
         // OP_DELETE_SNAPSHOT. Only later layouts have its time.
-        27 => {
-            let (root, name) = (fields.text()?, fields.text()?);
-            let path = format!("{}/.snapshot/{name}", root.trim_end_matches('/'));
-            (0, Some(Change::SnapshotDeleted(path)))
-        }
+        27 => (0, Some(Change::SnapshotDeleted(fields.snapshot_path()?))),
         // OP_TRUNCATE
         46 => {
             let path = fields.text()?;
@@ -162,7 +223,7 @@ fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
         }
         _ => return None,
     };
-    Some(Meaning { at_ms: u64::try_from(at).ok().filter(|at| *at > 0), change, made })
+    Some(Meaning { at_ms: u64::try_from(at).ok().filter(|at| *at > 0), change, made, made_inside })
 }
 
 /// The fields of an operation, one after the other (`FSImageSerialization`).
@@ -186,6 +247,11 @@ impl Fields<'_> {
 
     fn int(&mut self) -> Option<u32> {
         self.take().map(u32::from_be_bytes)
+    }
+
+    fn snapshot_path(&mut self) -> Option<String> {
+        let (root, name) = (self.text()?, self.text()?);
+        Some(format!("{}/.snapshot/{name}", root.trim_end_matches('/')))
     }
 
     /// Hadoop's `BytesWritable`.

@@ -4,17 +4,17 @@
 
 use std::ops::RangeInclusive;
 
+use hadoop_cluster::internal::HOLD_FILE_PREFIX;
+
+use super::operation::{
+    ALLOCATE_BLOCK_ID, Change, END_LOG_SEGMENT, Meaning, SET_GENSTAMP_V2, START_LOG_SEGMENT,
+};
 use crate::editlog::{encode_header, encode_op};
 use crate::quorum::engine::Op;
 use crate::types::{LayoutVersion, TxId};
 
-pub(super) const START_LOG_SEGMENT: u8 = 24;
-const END_LOG_SEGMENT: u8 = 23;
-const SET_GENSTAMP_V2: u8 = 31;
-const ALLOCATE_BLOCK_ID: u8 = 32;
-
 /// Since then there are also groups of blocks, with negative ids.
-const ERASURE_CODING: LayoutVersion = LayoutVersion(-64);
+pub(super) const ERASURE_CODING: LayoutVersion = LayoutVersion(-64);
 
 /// No cluster makes this many blocks a second, so ids by the clock are behind those of any earlier time.
 const IDS_PER_SECOND: i64 = 1 << 20;
@@ -22,9 +22,24 @@ const IDS_PER_SECOND: i64 = 1 << 20;
 /// The number of its transactions, by layout.
 pub(super) const TXNS: RangeInclusive<i64> = 4..=5;
 
+/// Returns the ID to reserve. The clock is not enough: an earlier restore may have run on a host whose
+/// clock was ahead, and a NameNode refuses an ID that is lower than the highest one in its namespace.
+pub(super) fn choose_id(now_ms: u64, highest_id: i64) -> i64 {
+    let second = (now_ms / 1000).cast_signed().max(highest_id / IDS_PER_SECOND + 1);
+    second.saturating_mul(IDS_PER_SECOND)
+}
+
+/// Returns the position of a block ID in its sequence. IDs of block groups count up from the lowest number.
+pub(super) fn sequence_number(block_id: i64) -> i64 {
+    block_id & i64::MAX
+}
+
 /// Returns its content and its last transaction.
-pub(super) fn segment(first: TxId, layout_version: LayoutVersion, now_ms: u64) -> (Vec<u8>, TxId) {
-    let reserved = (now_ms / 1000).cast_signed() * IDS_PER_SECOND;
+pub(super) fn segment(
+    first: TxId,
+    layout_version: LayoutVersion,
+    reserved: i64,
+) -> (Vec<u8>, TxId) {
     let with_groups = layout_version.supports(ERASURE_CODING);
     let operations = [
         Some((START_LOG_SEGMENT, None)),
@@ -47,10 +62,17 @@ pub(super) fn is_reservation(op: &Op) -> bool {
     reserved_id(op).is_some()
 }
 
+/// Whether an operation creates a hold file, which an in-place restore may put before the reservation.
+pub(super) fn is_hold_file(op: &Op) -> bool {
+    let Some(Change::Created(path)) = Meaning::of(op).change else { return false };
+    path.strip_prefix('/').is_some_and(|name| name.starts_with(HOLD_FILE_PREFIX))
+}
+
 /// Returns the time by which the restore was done, if these operations are such a segment.
 pub(super) fn restored_by_ms(ops: &[Op], layout_version: LayoutVersion) -> Option<u64> {
-    let second = u64::try_from(reserved_id(ops.get(1)?)? / IDS_PER_SECOND).ok()?;
-    let (expected, _) = segment(ops.first()?.txid, layout_version, second * 1000);
+    let reserved = reserved_id(ops.get(1)?)?;
+    let second = u64::try_from(reserved / IDS_PER_SECOND).ok()?;
+    let (expected, _) = segment(ops.first()?.txid, layout_version, reserved);
     let found: Vec<u8> = ops.iter().flat_map(|op| op.bytes.iter().copied()).collect();
     expected.ends_with(&found).then_some((second + 1) * 1000)
 }

@@ -1,18 +1,29 @@
-use std::sync::Arc;
+mod backend;
+mod download;
+
+use std::path::Path as LocalPath;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 use std::{fs, io};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::Result;
 use bytes::Bytes;
-use futures_util::{StreamExt, TryStreamExt};
+use futures_util::TryStreamExt;
 use object_store::buffered::BufWriter;
-use object_store::local::LocalFileSystem;
 use object_store::path::Path;
-use object_store::{ObjectStore, ObjectStoreExt, ObjectStoreScheme, PutPayload, parse_url_opts};
+use object_store::{ObjectStore, ObjectStoreExt, PutPayload};
 use tokio::io::AsyncWriteExt;
-use url::Url;
+use tracing::info;
 
-use super::cloud;
+use self::backend::Backend;
 use crate::fetch::root_cause;
+
+pub(crate) use self::download::Download;
+
+/// A running upload writes to its file more often than this.
+const ABANDONED_UPLOAD_AGE: Duration = Duration::from_secs(3600);
 
 /// An object that is larger is sent in parts of this size.
 const PART_BYTES: usize = 8 << 20;
@@ -21,9 +32,17 @@ const PART_BYTES: usize = 8 << 20;
 #[derive(Clone, Debug, derive_more::Display)]
 #[display("{shown}")]
 pub(crate) struct Store {
-    objects: Arc<dyn ObjectStore>,
+    location: Arc<Location>,
     folder: Path,
     shown: String,
+}
+
+/// The part that all folders of a store share.
+#[derive(Debug)]
+struct Location {
+    target: String,
+    backend: Mutex<Backend>,
+    downloaded_bytes: AtomicU64,
 }
 
 /// An object in a folder.
@@ -42,56 +61,57 @@ pub(crate) struct Object {
 #[error("{0}")]
 pub(crate) struct StoreError(String);
 
+/// Whether the content of an object is at fault, and neither the store nor the local disk.
+pub(super) fn is_damage(error: &anyhow::Error) -> bool {
+    let of_disk = error.root_cause().downcast_ref::<io::Error>().and_then(io::Error::raw_os_error);
+    !error.is::<StoreError>() && of_disk.is_none()
+}
+
 impl Store {
     /// Opens a directory, or a URL such as `s3://bucket/folder`. Nothing is created: a directory that
     /// is missing may be a disk that is not mounted.
     pub(crate) fn open(target: &str) -> Result<Self> {
-        let path = target.strip_prefix("file://").unwrap_or(target);
-        let (objects, folder): (Arc<dyn ObjectStore>, _) = if path.contains("://") {
-            let authority = target.split_once("://").and_then(|(_, rest)| rest.split_once('@'));
-            ensure!(
-                !target.contains('?') && authority.is_none_or(|(user, _)| !user.contains(':')),
-                "the place must not contain credentials, which logs and process lists would show: \
-                 docs/restore.md says where they go"
-            );
-            let invalid =
-                || format!("{target} is not a valid place: use a directory, s3://, gs:// or az://");
-            let url = Url::parse(target).with_context(invalid)?;
-            let scheme = ObjectStoreScheme::parse(&url).ok();
-            let options =
-                scheme.and_then(|(scheme, _)| cloud::options(&scheme)).with_context(invalid)?;
-            let unusable =
-                format!("the credentials for {target} cannot be used (see docs/restore.md)");
-            // One for the whole process; another part of it may have chosen the same before.
-            let _ = rustls::crypto::ring::default_provider().install_default();
-            let (objects, folder) =
-                parse_url_opts(&url, options).map_err(|error| explained(&unusable, &error))?;
-            (objects.into(), folder)
-        } else {
-            let is_there = fs::metadata(path).with_context(|| {
-                format!("{path}: create it, or mount its disk; nothing is archived until then")
-            })?;
-            if !is_there.is_dir() {
-                bail!("{path} is not a directory");
-            }
-            let directory = LocalFileSystem::new_with_prefix(path);
-            let directory = directory.map_err(|error| explained(path, &error))?;
-            // As in a bucket, a folder is gone with its last object.
-            let directory = directory.with_fsync(true).with_automatic_cleanup(true);
-            (Arc::new(directory), Path::default())
+        let backend = Backend::open(target, false)?;
+        let (folder, shown) = (backend.root.clone(), target.trim_end_matches('/').to_owned());
+        let (target, backend) = (target.to_owned(), Mutex::new(backend));
+        let location = Location { target, backend, downloaded_bytes: AtomicU64::new(0) };
+        Ok(Self { location: Arc::new(location), folder, shown })
+    }
+
+    /// Replaces the client after a failure, so that rotated credentials are picked up. Returns whether
+    /// the cause of the failure is certainly gone.
+    pub(super) fn reconnect(&self, failure: &anyhow::Error) -> bool {
+        let had_checksums = self.backend().sends_checksums;
+        // A bucket with Object Lock names this header when it refuses an upload without a checksum.
+        let needs_checksums = format!("{failure:#}").to_ascii_lowercase().contains("content-md5");
+        let Ok(backend) = Backend::open(&self.location.target, had_checksums || needs_checksums)
+        else {
+            return false;
         };
-        Ok(Self { objects, folder, shown: target.trim_end_matches('/').to_owned() })
+        *self.backend() = backend;
+        needs_checksums && !had_checksums
     }
 
     /// Returns a folder in this one.
     pub(crate) fn folder(&self, name: &str) -> Self {
-        let (objects, folder) = (Arc::clone(&self.objects), self.folder.clone().join(name));
-        Self { objects, folder, shown: format!("{}/{name}", self.shown) }
+        let (location, folder) = (Arc::clone(&self.location), self.folder.clone().join(name));
+        Self { location, folder, shown: format!("{}/{name}", self.shown) }
+    }
+
+    /// Returns the compressed bytes that all downloads have received.
+    pub(crate) fn downloaded_bytes(&self) -> u64 {
+        self.location.downloaded_bytes.load(Relaxed)
+    }
+
+    /// Deletes the files that killed uploads have left in a directory. No listing shows them.
+    pub(super) fn remove_abandoned_uploads(&self) -> io::Result<()> {
+        let Some(directory) = self.backend().directory.clone() else { return Ok(()) };
+        remove_abandoned_uploads(&directory.join(self.folder.as_ref()))
     }
 
     /// Returns the names of the folders in this one, sorted.
     pub(crate) async fn folders(&self) -> Result<Vec<String>> {
-        let found = self.objects.list_with_delimiter(Some(&self.folder)).await;
+        let found = self.client().list_with_delimiter(Some(&self.folder)).await;
         let found = found.map_err(|error| self.failed("list", "", &error))?.common_prefixes;
         let mut names: Vec<_> =
             found.iter().filter_map(|path| path.filename()).map(decoded).collect();
@@ -101,7 +121,7 @@ impl Store {
 
     /// Returns all objects below this folder.
     pub(crate) async fn objects(&self) -> Result<Vec<Object>> {
-        let listed = self.objects.list(Some(&self.folder)).map_ok(|found| {
+        let listed = self.client().list(Some(&self.folder)).map_ok(|found| {
             let parts = found.location.prefix_match(&self.folder);
             let names = parts.into_iter().flatten().map(|part| decoded(part.as_ref()));
             Object {
@@ -115,7 +135,7 @@ impl Store {
 
     /// Whether an object exists.
     pub(crate) async fn has(&self, name: &str) -> Result<bool> {
-        match self.objects.head(&self.path(name)).await {
+        match self.client().head(&self.path(name)).await {
             Err(object_store::Error::NotFound { .. }) => Ok(false),
             found => found.map(|_| true).map_err(|error| self.failed("read", name, &error)),
         }
@@ -123,13 +143,13 @@ impl Store {
 
     /// Writes a small object.
     pub(crate) async fn put(&self, name: &str, content: Vec<u8>) -> Result<()> {
-        let written = self.objects.put(&self.path(name), PutPayload::from(content)).await;
+        let written = self.client().put(&self.path(name), PutPayload::from(content)).await;
         written.map(drop).map_err(|error| self.failed("write", name, &error))
     }
 
     /// Begins an object of any size. It is there once [`Upload::finish`] has returned.
     pub(crate) fn upload(&self, name: &str) -> Result<Upload> {
-        let out = BufWriter::with_capacity(Arc::clone(&self.objects), self.path(name), PART_BYTES);
+        let out = BufWriter::with_capacity(self.client(), self.path(name), PART_BYTES);
         let mut encoder = zstd::stream::write::Encoder::new(Vec::new(), LEVEL)?;
         // The header of an edits file has no checksum of its own.
         encoder.include_checksum(true)?;
@@ -142,27 +162,33 @@ impl Store {
 
     /// Opens a compressed object.
     pub(crate) async fn download(&self, name: &str) -> Result<Download> {
-        let found = self.objects.get(&self.path(name)).await;
-        let found = found.map_err(|error| self.failed("read", name, &error))?;
-        Ok(Download {
-            content: found.into_stream().boxed(),
-            decoder: zstd::stream::write::Decoder::new(Vec::new())?,
-            shown: format!("{}/{name}", self.shown),
-        })
+        Download::open(self, name).await
     }
 
     /// Reads a small object that is not compressed.
     pub(crate) async fn get(&self, name: &str) -> Result<Bytes> {
-        let found = async { self.objects.get(&self.path(name)).await?.bytes().await };
+        let found = async { self.client().get(&self.path(name)).await?.bytes().await };
         found.await.map_err(|error| self.failed("read", name, &error))
     }
 
     /// Deletes an object; one that another archiver has deleted is no error.
     pub(crate) async fn delete(&self, name: &str) -> Result<()> {
-        match self.objects.delete(&self.path(name)).await {
+        match self.client().delete(&self.path(name)).await {
             Err(object_store::Error::NotFound { .. }) => Ok(()),
             deleted => deleted.map_err(|error| self.failed("delete", name, &error)),
         }
+    }
+
+    fn backend(&self) -> MutexGuard<'_, Backend> {
+        self.location.backend.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn client(&self) -> Arc<dyn ObjectStore> {
+        Arc::clone(&self.backend().client)
+    }
+
+    fn count_download(&self, bytes: u64) {
+        self.location.downloaded_bytes.fetch_add(bytes, Relaxed);
     }
 
     fn path(&self, name: &str) -> Path {
@@ -173,6 +199,28 @@ impl Store {
         let place = format!("{}/{name}", self.shown);
         explained(place.trim_end_matches('/'), error).context(format!("cannot {what}"))
     }
+}
+
+fn remove_abandoned_uploads(directory: &LocalPath) -> io::Result<()> {
+    for entry in fs::read_dir(directory)? {
+        let entry = entry?;
+        if entry.file_type()?.is_dir() {
+            remove_abandoned_uploads(&entry.path())?;
+        } else if is_upload(&entry.file_name().to_string_lossy())
+            && entry.metadata()?.modified()?.elapsed().is_ok_and(|age| age > ABANDONED_UPLOAD_AGE)
+        {
+            fs::remove_file(entry.path())?;
+            info!("deleted {}, which an interrupted upload has left", entry.path().display());
+        }
+    }
+    Ok(())
+}
+
+/// The library writes an object as `NAME#NUMBER`, and renames the file at the end.
+fn is_upload(name: &str) -> bool {
+    name.rsplit_once('#').is_some_and(|(object, number)| {
+        (object.ends_with(".zst") || object.ends_with(".json")) && number.parse::<u32>().is_ok()
+    })
 }
 
 /// Returns a part of a path as it was before characters were replaced that a store does not take.
@@ -242,30 +290,6 @@ impl Upload {
     }
 }
 
-/// The content of a compressed object, part by part.
-pub(crate) struct Download {
-    content: futures_util::stream::BoxStream<'static, object_store::Result<Bytes>>,
-    decoder: zstd::stream::write::Decoder<'static, Vec<u8>>,
-    shown: String,
-}
-
-impl Download {
-    /// Returns the next part; `None` at the end.
-    pub(crate) async fn next(&mut self) -> Result<Option<Vec<u8>>> {
-        while let Some(part) = self.content.next().await {
-            let part = part.map_err(|error| explained(&self.shown, &error))?;
-            let decoded = io::Write::write_all(&mut self.decoder, &part)
-                .and_then(|()| io::Write::flush(&mut self.decoder));
-            decoded.with_context(|| format!("{} is damaged", self.shown))?;
-            let ready = std::mem::take(self.decoder.get_mut());
-            if !ready.is_empty() {
-                return Ok(Some(ready));
-            }
-        }
-        Ok(None)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -295,6 +319,23 @@ mod tests {
         store.delete("d/e").await.unwrap();
         store.delete("d/e").await.unwrap();
         assert!(store.objects().await.unwrap().is_empty());
+    }
+
+    #[test]
+    fn only_old_files_of_interrupted_uploads_are_deleted() {
+        let directory = tempfile::tempdir().unwrap();
+        let images = directory.path().join("images");
+        fs::create_dir(&images).unwrap();
+        let names = ["1.zst#1", "2.zst", "notes#1", "3.zst#1"];
+        for (name, age) in names.into_iter().zip([2, 2, 2, 0]) {
+            let written = std::time::SystemTime::now() - ABANDONED_UPLOAD_AGE * age;
+            fs::File::create(images.join(name)).unwrap().set_modified(written).unwrap();
+        }
+        Store::open(directory.path().to_str().unwrap())
+            .unwrap()
+            .remove_abandoned_uploads()
+            .unwrap();
+        assert_eq!(names.map(|name| images.join(name).exists()), [false, true, true, true]);
     }
 
     #[test]

@@ -10,7 +10,9 @@ use super::catalog::{Image, Piece};
 use super::edits::PieceWriter;
 use super::namespace::Namespace;
 use super::reservation;
-use super::restorer::{Restored, Restorer, Target};
+use super::restorer::{
+    NameDirectory, PathQuery, RestoreRequest, Restorer, SearchEvent, Target, ensure_free,
+};
 use super::store::Store;
 use crate::editlog::{encode_header, encode_op, verify};
 use crate::types::{LayoutVersion, TxId};
@@ -63,6 +65,18 @@ impl Archive {
         writer.finish().await.unwrap();
     }
 
+    /// Adds a part with these opcodes and fields.
+    async fn add_ops(&self, first: i64, ops: &[(u8, Vec<u8>)]) {
+        let last = TxId(first + ops.len() as i64 - 1);
+        let piece = Piece { first: TxId(first), last, is_finished: false, bytes: 0, written_ms: 0 };
+        let mut writer =
+            PieceWriter::begin(&self.timeline, &piece, LayoutVersion::CURRENT).await.unwrap();
+        for ((opcode, fields), txid) in ops.iter().zip(first..) {
+            writer.add(&encode_op(*opcode, TxId(txid), fields)).await.unwrap();
+        }
+        writer.finish().await.unwrap();
+    }
+
     async fn restorer(&self) -> Restorer {
         let store = Store::open(self.directory.path().to_str().unwrap()).unwrap();
         Restorer::open(&store, None).await.unwrap()
@@ -77,6 +91,47 @@ impl Archive {
         archive.add_edits(31, 33, false).await;
         archive.add_edits(34, 36, false).await;
         archive
+    }
+}
+
+/// The outcome of a restore.
+#[derive(Debug)]
+struct Restored {
+    timeline: u64,
+    last: TxId,
+    at_ms: u64,
+    warnings: Vec<String>,
+}
+
+fn request(target: Target, without: Option<TxId>) -> RestoreRequest {
+    let without = without.map(|txid| txid..=txid).into_iter().collect();
+    RestoreRequest { target, without, recover_into: "/".to_owned() }
+}
+
+impl Restorer {
+    async fn restore(
+        &self,
+        target: Target,
+        without: Option<TxId>,
+        into: &Path,
+    ) -> anyhow::Result<Restored> {
+        ensure_free(into)?;
+        let mut plan = self.plan(&request(target, without)).await?;
+        plan.write(into, None).await?;
+        NameDirectory::activate(into)?;
+        let (timeline, at_ms) = (plan.timeline_number(), plan.at_ms());
+        Ok(Restored { timeline, last: plan.last, at_ms, warnings: plan.warnings })
+    }
+
+    /// Returns the transactions that a search reports, with 0 for a damaged segment.
+    async fn reported(&self, path: &str, is_content: bool, is_exhaustive: bool) -> Vec<i64> {
+        let (query, mut txids) = (PathQuery { path: path.to_owned(), is_content }, Vec::new());
+        let note = |event: SearchEvent<'_>| match event {
+            SearchEvent::Found(found) => txids.push(found.txid.0),
+            SearchEvent::Skipped(_) => txids.push(0),
+        };
+        self.search(&query, is_exhaustive, note).await.unwrap();
+        txids
     }
 }
 
@@ -212,7 +267,7 @@ async fn a_time_after_a_restore_is_of_the_new_timeline_even_before_that_is_archi
     archive.add_image(10, b"ten").await;
     archive.add_edits(11, 20, true).await;
     let layout = LayoutVersion::CURRENT;
-    let (content, last) = reservation::segment(TxId(21), layout, 50_500);
+    let (content, last) = reservation::segment(TxId(21), layout, reservation::choose_id(50_500, 0));
     let piece = Piece { first: TxId(21), last, is_finished: true, bytes: 0, written_ms: 0 };
     let mut writer = PieceWriter::begin(&archive.timeline, &piece, layout).await.unwrap();
     writer.add(&content[encode_header(layout).len()..]).await.unwrap();
@@ -230,7 +285,7 @@ async fn an_older_image_stands_in_for_a_damaged_one() {
     let name = format!("images/{:020}-{}.zst", 30, hex::encode(Md5::digest(b"thirty")));
     archive.timeline.put(&name, b"rotten".to_vec()).await.unwrap();
     let restored = restored(&archive.restorer().await, Target::Newest).await.unwrap();
-    assert_eq!((restored.last, restored.at_ms), (TxId(36), Some(36_000)));
+    assert_eq!((restored.last, restored.at_ms), (TxId(36), 36_000));
     assert!(restored.warnings[0].contains(&name), "{restored:?}");
 }
 
@@ -251,22 +306,71 @@ async fn a_part_that_an_archiver_replaces_meanwhile_is_read_from_its_segment() {
 async fn what_removed_a_path_is_shown_once() {
     let archive = Archive::whole().await;
     archive.add_edits(15, 25, false).await;
-    let found = archive.restorer().await.changes("/d/17").await.unwrap();
-    assert_eq!(found.len(), 1, "{found:?}");
-    assert_eq!((found[0].txid, found[0].at_ms), (TxId(17), Some(17_000)));
+    assert_eq!(archive.restorer().await.reported("/d/17", false, true).await, [17]);
 }
 
 #[tokio::test]
-async fn a_star_finds_what_was_deleted_in_a_directory() {
+async fn a_star_finds_the_latest_deletions_in_a_directory_first() {
     let archive = Archive::whole().await;
+    archive.add_image(500, b"later").await;
+    archive.add_edits(501, 503, true).await;
     let restorer = archive.restorer().await;
-    assert!(restorer.changes("/d").await.unwrap().is_empty());
-    let found = restorer.changes("/d/*").await.unwrap();
-    assert!(found.iter().map(|one| one.txid.0).eq(11..=36), "{found:?}");
+    assert!(restorer.reported("/d", false, true).await.is_empty());
+    assert_eq!(restorer.reported("/d", true, false).await, [503, 502, 501]);
+    let all = restorer.reported("/d", true, true).await;
+    assert!(all.iter().copied().eq((11..=36).chain(501..=503).rev()), "{all:?}");
 }
 
 #[tokio::test]
-async fn one_deletion_is_left_out_if_nothing_later_depends_on_it() {
+async fn a_damaged_segment_hides_no_other_deletion() {
+    let archive = Archive::whole().await;
+    let name = format!("edits/{:020}-{:020}.zst", 21, 30);
+    archive.timeline.put(&name, b"rotten".to_vec()).await.unwrap();
+    let restorer = archive.restorer().await;
+    assert_eq!(restorer.reported("/d/35", false, false).await, [35]);
+    assert_eq!(restorer.reported("/d/12", false, false).await, [0, 12]);
+}
+
+#[tokio::test]
+async fn the_loss_counts_later_files_and_only_their_new_blocks() {
+    let archive = Archive::whole().await;
+    let file = |blocks: &[(i64, i64)]| {
+        let listed =
+            blocks.iter().flat_map(|(id, bytes)| [*id, *bytes, 1001].map(i64::to_be_bytes));
+        let (at, count) = ((40 * SECOND).to_be_bytes(), (blocks.len() as u32).to_be_bytes());
+        [
+            &[0; 8][..],
+            b"\0\x02/f\0\x01",
+            &at,
+            &[0; 16],
+            &count,
+            &listed.flatten().collect::<Vec<_>>(),
+        ]
+        .concat()
+    };
+    let allocation = (32, 8_i64.to_be_bytes().to_vec());
+    let closes = [(9, file(&[(7, 500), (8, 10)])), (9, file(&[(7, 500), (8, 30)]))];
+    archive.add_ops(37, &[&[(0, file(&[])), allocation][..], &closes].concat()).await;
+    let restorer = archive.restorer().await;
+    let plan = restorer.plan(&request(Target::Transaction(TxId(34)), None)).await.unwrap();
+    let [loss] = &restorer.losses(&plan).await.unwrap()[..] else { panic!("one timeline") };
+    assert_eq!((loss.transactions, loss.span_ms), (6, Some((35_000, 40_000))));
+    assert_eq!((loss.files, loss.bytes, loss.is_incomplete), (1, 30, false));
+}
+
+#[tokio::test]
+async fn reserved_ids_are_above_those_of_a_restore_with_a_wrong_clock() {
+    let (archive, directory) = (Archive::whole().await, tempfile::tempdir().unwrap());
+    let future = reservation::choose_id(2 * now_ms(), 0);
+    archive.add_ops(37, &[(31, (future + 5).to_be_bytes().to_vec())]).await;
+    archive.restorer().await.restore(Target::Newest, None, directory.path()).await.unwrap();
+    let segment = directory.path().join(format!("current/edits_{:019}-{:019}", 38, 42));
+    let expected = reservation::segment(TxId(38), LayoutVersion::CURRENT, future + (1 << 20));
+    assert_eq!(fs::read(segment).unwrap(), expected.0);
+}
+
+#[tokio::test]
+async fn a_deletion_is_left_out_or_becomes_a_rename_if_its_place_is_taken() {
     let archive = Archive::whole().await;
     let directory = tempfile::tempdir().unwrap();
     let restorer = archive.restorer().await;
@@ -293,13 +397,13 @@ async fn one_deletion_is_left_out_if_nothing_later_depends_on_it() {
     }
     writer.finish().await.unwrap();
     let restorer = archive.restorer().await;
-    for (without, text) in [(37, "transaction 38 makes"), (38, "deletes no file")] {
-        let directory = tempfile::tempdir().unwrap();
-        let target = Target::Transaction(TxId(38));
-        let refused = restorer.restore(target, Some(TxId(without)), directory.path()).await;
-        let refused = refused.unwrap_err().to_string();
-        assert!(refused.contains(text), "{refused}");
-    }
+    let (directory, target) = (tempfile::tempdir().unwrap(), Target::Transaction(TxId(38)));
+    let refused = restorer.restore(target, Some(TxId(38)), directory.path()).await.unwrap_err();
+    assert!(refused.to_string().contains("deletes no file"), "{refused}");
+    restorer.restore(target, Some(TxId(37)), directory.path()).await.unwrap();
+    let segment = directory.path().join(format!("current/edits_{:019}-{:019}", 37, 38));
+    let renamed = b"\0\x05/d/37\0\x0d/recovered-37";
+    assert!(fs::read(segment).unwrap().windows(renamed.len()).any(|window| window == renamed));
 }
 
 #[tokio::test]

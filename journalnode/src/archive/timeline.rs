@@ -3,7 +3,8 @@ use tracing::info;
 
 use super::catalog::{Catalog, Image, Piece};
 use super::namespace::Namespace;
-use super::store::Store;
+use super::retention::surplus_images;
+use super::store::{Store, is_damage};
 
 /// One history of a namespace in the archive. After a restore or a rollback the same transaction ids
 /// come again, in the next timeline.
@@ -81,17 +82,37 @@ impl Timeline {
     /// Deletes what is not needed for a moment since then. The newest moment always stays.
     pub(crate) async fn prune(&mut self, oldest_ms: u64) -> Result<()> {
         // A moment within the time needs the image before it.
-        let images = &mut self.catalog.images;
+        let images = &self.catalog.images;
         let needed = images.iter().rposition(|image| image.written_ms <= oldest_ms).unwrap_or(0);
-        for image in images.drain(..needed) {
-            // Without its description it counts no longer.
-            self.store.delete(&image.description()).await?;
-            self.store.delete(&image.name()).await?;
+        let expired = images[..needed].to_vec();
+        for image in &expired {
+            self.remove_image(image).await?;
         }
-        let Some(first) = images.first().map(|image| image.txid) else { return Ok(()) };
+        let Some(first) = self.catalog.images.first().map(|image| image.txid) else {
+            return Ok(());
+        };
         let old = self.catalog.pieces.iter().filter(|piece| piece.last <= first);
         self.remove(old.cloned().collect()).await?;
         self.prune_earlier_timelines(oldest_ms).await
+    }
+
+    /// Deletes the fsimages that only make a restore a little faster.
+    pub(crate) async fn thin_out_images(&mut self, now_ms: u64) -> Result<()> {
+        for image in surplus_images(&self.catalog, now_ms) {
+            match self.namespace(&image).await {
+                Ok(namespace) if namespace.is_rollback_image => {}
+                Err(error) if !is_damage(&error) => return Err(error),
+                _ => self.remove_image(&image).await?,
+            }
+        }
+        Ok(())
+    }
+
+    async fn remove_image(&mut self, image: &Image) -> Result<()> {
+        // Without its description, an image no longer counts.
+        self.store.delete(&image.description()).await?;
+        self.catalog.images.retain(|other| other != image);
+        self.store.delete(&image.name()).await
     }
 
     async fn prune_earlier_timelines(&self, oldest_ms: u64) -> Result<()> {

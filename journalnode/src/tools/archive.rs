@@ -1,5 +1,6 @@
 //! `journalnode archive`: keeps a copy of the namespace elsewhere.
 
+use std::cell::RefCell;
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
@@ -17,19 +18,22 @@ use hadoop_common::tools::{ToolExit, report};
 use rustix::fs::Mode;
 use rustix::process::umask;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::{info, warn};
 
 use super::status::{Quorum, quorums};
 use super::{block_on, failed, load_conf};
-use crate::archive::{Archiver, ArchiverOptions, Progress, Restorer, Store};
+use crate::archive::{
+    Archiver, ArchiverOptions, Cluster, Progress, Restorer, SnapshotPolicy, Store,
+};
 use crate::logging::LogLevels;
 
 /// Keep a copy of the namespace elsewhere, seconds old.
 ///
 /// Reads edits from a majority of the JournalNodes and images from the NameNodes, as a standby does,
-/// and changes nothing there. It works with Java's daemons alone. `journalnode restore` makes a
-/// NameNode's directory of any moment from it.
+/// and changes nothing there. It works with Hadoop's daemons alone. `journalnode restore` restores any
+/// point in time from it. The archive has no file contents: only --snapshot protects them from a
+/// wrong deletion.
 ///
 /// Exit status: 0 if the service was stopped, or if all is well with --once or --verify; 1 if --verify
 /// finds something missing or damaged; 2 if it could not do its work.
@@ -37,7 +41,7 @@ use crate::logging::LogLevels;
 #[command(after_help = "\
 Examples:
   journalnode archive --to /mnt/backup/hdfs
-  journalnode archive --to s3://bucket/hdfs --keep 30d
+  journalnode archive --to s3://bucket/hdfs --keep 30d --snapshot /data --snapshot /user
   journalnode archive --to s3://bucket/hdfs --verify")]
 pub struct Options {
     /// A directory, or the URL of a folder in a bucket: s3://, gs:// or az://. Credentials are those
@@ -50,9 +54,24 @@ pub struct Options {
     /// Read the whole archive, and check that each moment can be restored.
     #[arg(long, conflicts_with = "once")]
     verify: bool,
-    /// Delete what is older, such as 30d; at least 1h. The newest moment always stays.
+    /// Like --once, but check every segment that the JournalNodes still have, and copy missing and
+    /// damaged segments again. The service does that by itself.
+    #[arg(long, conflicts_with = "verify")]
+    repair: bool,
+    /// Delete what is older, such as 30d; at least 1h. Also thin out fsimages to one a day. The newest
+    /// restore point always stays.
     #[arg(long, value_name = "TIME")]
     keep: Option<String>,
+    /// Keep rolling HDFS snapshots of this directory, and make it snapshottable if necessary. Can be
+    /// repeated.
+    #[arg(long, value_name = "PATH", conflicts_with = "verify", value_parser = parse_hdfs_path)]
+    snapshot: Vec<String>,
+    /// The time between two snapshots.
+    #[arg(long, value_name = "TIME", default_value = "15m", requires = "snapshot", value_parser = humantime::parse_duration)]
+    snapshot_interval: Duration,
+    /// The time after which a snapshot is deleted. Until then, deleted files keep their disk space.
+    #[arg(long, value_name = "TIME", default_value = "24h", requires = "snapshot", value_parser = humantime::parse_duration)]
+    snapshot_keep: Duration,
     /// Write the time of the last complete copy to this file, for the textfile collector of
     /// Prometheus' node_exporter.
     #[arg(long, value_name = "FILE", conflicts_with = "verify")]
@@ -80,6 +99,16 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 /// The longest time between two passes.
 const LONGEST_INTERVAL: Duration = Duration::from_secs(60);
 
+/// The archived segments that one pass reads again: few in the service, so that new edits do not wait.
+const CHECKED_IN_SERVICE: usize = 8;
+const CHECKED_ONCE: usize = 200;
+
+/// Hadoop allows 65,536 snapshots of a directory, and becomes slow long before.
+const MAX_SNAPSHOTS: u32 = 10_000;
+
+/// The time after which a snapshot that has failed is tried again.
+const SNAPSHOT_RETRY_INTERVAL: Duration = Duration::from_secs(10);
+
 /// Archives until it is interrupted.
 pub fn run(options: &Options) -> ToolExit {
     let ended = block_on(async {
@@ -89,7 +118,7 @@ pub fn run(options: &Options) -> ToolExit {
             _ = terminate.recv() => {}
             ended = options.run() => return ended,
         }
-        if options.once || options.verify {
+        if options.is_once() || options.verify {
             bail!("interrupted before the end");
         }
         Ok(ToolExit::Clean)
@@ -106,23 +135,66 @@ impl Options {
         let conf = load_conf(&self.generic, "archive")?;
         let keep = self.keep.as_ref().map(|keep| keep_time(&conf, keep)).transpose()?;
         let quorum = chosen(quorums(&conf)?, self.journal.as_deref())?;
-        let options = ArchiverOptions { keep, is_once: self.once };
+        let checked_segments = match (self.repair, self.once) {
+            (true, _) => usize::MAX,
+            (false, true) => CHECKED_ONCE,
+            (false, false) => CHECKED_IN_SERVICE,
+        };
+        let options = ArchiverOptions { keep, is_once: self.is_once(), checked_segments };
         let nameservice = quorum.nameservice.as_deref();
-        let mut archiver = Archiver::new(&conf, nameservice, &quorum.uri, store, options)?;
+        let cluster = Cluster::new(&conf, nameservice, &quorum.uri)?;
+        let (mut archiver, policy) =
+            (Archiver::new(&cluster, store, options), self.snapshot_policy()?);
         let name = nameservice.unwrap_or(&quorum.uri.journal_id);
         LogLevels::install(LogFormat::of_process("JOURNALNODE_LOG_FORMAT"))?;
         // An archive has every name in HDFS, and the keys that sign tokens.
         umask(umask(Mode::RWXO) | Mode::RWXO);
-        if self.once {
-            let progress = self.pass(&mut archiver, name).await?;
+        let snapshots = RefCell::default();
+        if self.is_once() {
+            let taken = match &policy {
+                Some(policy) => take_snapshots(policy, &cluster, &snapshots).await,
+                None => Ok(()),
+            };
+            let progress = self.pass(&mut archiver, name, &snapshots).await?;
             println!("archived up to transaction {}", progress.last);
-            return Ok(ToolExit::Clean);
+            return taken.map(|()| ToolExit::Clean);
         }
+        tokio::join!(
+            self.keep_copying(&mut archiver, name, &snapshots),
+            keep_taking_snapshots(policy, &cluster, &snapshots),
+        );
+        Ok(ToolExit::Clean)
+    }
+
+    fn is_once(&self) -> bool {
+        self.once || self.repair
+    }
+
+    fn snapshot_policy(&self) -> Result<Option<SnapshotPolicy>> {
+        let (interval, keep) = (self.snapshot_interval, self.snapshot_keep);
+        ensure!(interval >= Duration::from_secs(1), "--snapshot-interval must be at least 1s");
+        ensure!(keep >= interval, "--snapshot-keep must not be shorter than --snapshot-interval");
+        ensure!(
+            keep / MAX_SNAPSHOTS <= interval,
+            "--snapshot-keep and --snapshot-interval would keep more than {MAX_SNAPSHOTS} snapshots of a \
+             directory; choose a longer interval"
+        );
+        let policy = SnapshotPolicy { directories: self.snapshot.clone(), interval, keep };
+        Ok(Some(policy).filter(|policy| !policy.directories.is_empty()))
+    }
+
+    /// Never returns.
+    async fn keep_copying(
+        &self,
+        archiver: &mut Archiver,
+        name: &str,
+        snapshots: &RefCell<SnapshotStatus>,
+    ) {
         let mut failure = None;
         let mut pause = INTERVAL;
         loop {
             let begun = Instant::now();
-            match self.pass(&mut archiver, name).await {
+            match self.pass(archiver, name, snapshots).await {
                 Ok(progress) => {
                     if failure.take().is_some() {
                         info!("archiving again, up to transaction {}", progress.last);
@@ -144,7 +216,12 @@ impl Options {
     }
 
     /// Copies all that is new, and reports it.
-    async fn pass(&self, archiver: &mut Archiver, nameservice: &str) -> Result<Progress> {
+    async fn pass(
+        &self,
+        archiver: &mut Archiver,
+        nameservice: &str,
+        snapshots: &RefCell<SnapshotStatus>,
+    ) -> Result<Progress> {
         let begun_ms = now_ms();
         let done = {
             let (mut copy, mut limit) = (pin!(archiver.copy()), SLOW);
@@ -160,15 +237,71 @@ impl Options {
                 limit *= 2;
             }
         };
-        if !self.once {
-            archiver.announce(begun_ms, &done).await;
+        let SnapshotStatus { taken_ms, failure } = snapshots.borrow().clone();
+        if !self.is_once() {
+            archiver.announce(begun_ms, &done, failure).await;
         }
         if let (Ok(_), Some(file)) = (&done, &self.metrics_file) {
-            write_metrics(file, nameservice, begun_ms).with_context(|| {
+            write_metrics(file, nameservice, begun_ms, taken_ms).with_context(|| {
                 format!("all is archived, but {} cannot be written", file.display())
             })?;
         }
         done
+    }
+}
+
+/// The result of the latest attempts to take snapshots.
+#[derive(Clone, Debug, Default)]
+struct SnapshotStatus {
+    /// The start of the last interval in which all snapshots were taken.
+    taken_ms: Option<u64>,
+    failure: Option<String>,
+}
+
+/// Never returns if there is a policy.
+async fn keep_taking_snapshots(
+    policy: Option<SnapshotPolicy>,
+    cluster: &Cluster,
+    status: &RefCell<SnapshotStatus>,
+) {
+    let Some(policy) = policy else { return };
+    loop {
+        let (earlier_failure, slot_ms) =
+            (status.borrow().failure.clone(), policy.slot_ms(now_ms()));
+        let taken = take_snapshots(&policy, cluster, status).await;
+        let pause =
+            policy.interval.saturating_sub(Duration::from_millis(now_ms().saturating_sub(slot_ms)));
+        match &status.borrow().failure {
+            Some(failure) if Some(failure) != earlier_failure.as_ref() => {
+                warn!("{failure}; trying again");
+            }
+            None if earlier_failure.is_some() => info!("keeping snapshots again"),
+            _ => {}
+        }
+        sleep(if taken.is_ok() { pause } else { SNAPSHOT_RETRY_INTERVAL }).await;
+    }
+}
+
+async fn take_snapshots(
+    policy: &SnapshotPolicy,
+    cluster: &Cluster,
+    status: &RefCell<SnapshotStatus>,
+) -> Result<()> {
+    let slot_ms = policy.slot_ms(now_ms());
+    let taken = policy.apply(cluster).await;
+    let mut status = status.borrow_mut();
+    status.failure = taken.as_ref().err().map(|error| format!("{error:#}"));
+    if taken.is_ok() {
+        status.taken_ms = Some(slot_ms);
+    }
+    taken
+}
+
+fn parse_hdfs_path(text: &str) -> Result<String, &'static str> {
+    let path = text.trim_end_matches('/');
+    match text.starts_with('/') {
+        true => Ok(if path.is_empty() { "/" } else { path }.to_owned()),
+        false => Err("give the whole path in HDFS, such as /data"),
     }
 }
 
@@ -184,12 +317,19 @@ async fn verify(store: &Store) -> Result<ToolExit> {
     }
     if exit == ToolExit::Clean {
         println!("{txns} transactions and all images are whole");
+    } else {
+        report("journalnode", "--repair copies segments again that the JournalNodes still have");
     }
     Ok(exit)
 }
 
 /// The metric has the controllers' name, so that the same alert holds beside Java's daemons.
-fn write_metrics(file: &Path, nameservice: &str, at_ms: u64) -> io::Result<()> {
+fn write_metrics(
+    file: &Path,
+    nameservice: &str,
+    at_ms: u64,
+    snapshots_ms: Option<u64>,
+) -> io::Result<()> {
     let mut metrics = Exposition::default();
     let kind = ("gauge", "When the backup last had everything, as Unix time.");
     metrics.add(
@@ -198,6 +338,14 @@ fn write_metrics(file: &Path, nameservice: &str, at_ms: u64) -> io::Result<()> {
         &[("nameservice", nameservice)],
         at_ms as f64 / 1e3,
     );
+    if let Some(at_ms) = snapshots_ms {
+        let kind = (
+            "gauge",
+            "When the archiver last had a new snapshot of every directory, as Unix time.",
+        );
+        let name = ("zkfc_backup_snapshot_timestamp_seconds", "");
+        metrics.add(name, kind, &[("nameservice", nameservice)], at_ms as f64 / 1e3);
+    }
     let unfinished = file.with_added_extension("new");
     fs::write(&unfinished, metrics.text())?;
     fs::set_permissions(&unfinished, Permissions::from_mode(0o644))?;

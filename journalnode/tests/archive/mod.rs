@@ -1,6 +1,8 @@
 //! `journalnode archive` on bad days.
 
+mod restores;
 mod site;
+mod upkeep;
 
 use std::fs;
 

@@ -1,5 +1,5 @@
 //! Three JournalNodes, a directory for the archive, and a server that answers the two questions that an
-//! archiver has for a NameNode. Real NameNodes are in `tests/failover/restore.rs`.
+//! archiver has for a NameNode. Real NameNodes are in `tests/failover/restore`.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -98,7 +98,7 @@ impl Site {
         self.config.path().join("archive")
     }
 
-    fn command(&self, tool: [&str; 2], arguments: &[&str]) -> Command {
+    pub fn command(&self, tool: [&str; 2], arguments: &[&str]) -> Command {
         let mut command = self.config.command();
         command.args(tool).arg(self.place()).args(arguments);
         command

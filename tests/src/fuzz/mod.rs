@@ -22,7 +22,8 @@ pub struct Target {
 }
 
 /// All of them; `tests/fuzz/targets` has a program for each.
-pub const TARGETS: [Target; 9] = [
+pub const TARGETS: [Target; 10] = [
+    Target { name: "archive", check: journalnode::check_archive_input },
     Target { name: "configuration", check: settings::check_configuration },
     Target { name: "connection", check: connection::check },
     Target { name: "edits", check: files::check_edits },

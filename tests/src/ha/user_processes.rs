@@ -122,9 +122,9 @@ impl UserHosts {
         self.zookeepers.iter().try_for_each(|server| server.signal(signal))
     }
 
-    /// Sends a signal to all DataNodes.
-    pub fn signal_datanodes(&self, signal: Signal) -> Result<()> {
-        self.datanodes.iter().try_for_each(|datanode| datanode.signal(signal))
+    /// Kills all DataNodes that still run.
+    pub fn kill_datanodes(&mut self) -> Result<()> {
+        self.datanodes.drain(..).try_for_each(Daemon::kill)
     }
 
     /// Returns its process id, if it runs.

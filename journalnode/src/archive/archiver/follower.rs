@@ -1,5 +1,6 @@
 //! Appends a journal's edits to a timeline, as long as they are of the same history.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -11,7 +12,7 @@ use super::open_segment::{OpenSegment, Part, Position, Wanted};
 use crate::archive::catalog::Piece;
 use crate::archive::edits::{OpStream, PieceWriter};
 use crate::archive::namespace::Namespace;
-use crate::archive::operation::Meaning;
+use crate::archive::operation::{DELETE, Meaning, opcode};
 use crate::archive::reservation;
 use crate::archive::timeline::Timeline;
 use crate::quorum::engine::Op;
@@ -19,6 +20,9 @@ use crate::types::TxId;
 
 /// Most pieces searched for an operation with a time: an idle cluster writes none.
 const SEARCHED_PIECES: usize = 16;
+
+/// Most parts of the open segment that are searched for deletions. A standby rolls after about sixty.
+const SEARCHED_PARTS: usize = 256;
 
 const CHANGED: &str = "the journal does not continue what was archived";
 
@@ -32,6 +36,9 @@ pub(super) struct Follower {
     last: Option<Op>,
     /// The last one with a time when the timeline was opened: others look alike in any history.
     dated: Option<Op>,
+    /// The archived deletions of the open segment. A restore that undoes one writes the same segment with
+    /// another operation in its place, and that segment must not replace the archived parts.
+    open_deletions: HashSet<TxId>,
     /// The first transaction of the open segment; `None` before the first pass.
     segment: Option<TxId>,
     /// Of `last` in that segment.
@@ -44,22 +51,28 @@ impl Follower {
         let namespace = timeline.namespace(timeline.newest_image()?).await?;
         let mut pieces: Vec<_> = timeline.catalog.pieces.iter().collect();
         pieces.sort_by_key(|piece| (piece.last, piece.is_finished));
-        let (mut last, mut dated) = (None, None);
-        for (age, piece) in pieces.into_iter().rev().take(SEARCHED_PIECES).enumerate() {
-            let mut ops = OpStream::of_piece(&timeline.store, piece).await?;
+        let (mut last, mut dated, mut open_deletions) = (None, None, HashSet::new());
+        for (age, piece) in pieces.into_iter().rev().enumerate() {
+            let is_open = !piece.is_finished && timeline.catalog.replacement(piece).is_none();
+            let is_searched = dated.is_none() && age < SEARCHED_PIECES;
+            if !(is_searched || is_open && age < SEARCHED_PARTS) {
+                break;
+            }
+            let (mut ops, mut newest_dated) =
+                (OpStream::of_piece(&timeline.store, piece).await?, None);
             while let Some(op) = ops.next_op().await? {
+                open_deletions.extend((is_open && opcode(&op) == DELETE).then_some(op.txid));
                 if Meaning::of(&op).at_ms.is_some() {
-                    dated = Some(op.clone());
+                    newest_dated = Some(op.clone());
                 }
                 if age == 0 {
                     last = Some(op);
                 }
             }
-            if dated.is_some() {
-                break;
-            }
+            dated = dated.or(newest_dated);
         }
-        Ok(Self { timeline, namespace, c_time, last, dated, segment: None, position: None })
+        let (segment, position) = (None, None);
+        Ok(Self { timeline, namespace, c_time, last, dated, open_deletions, segment, position })
     }
 
     /// Whether the journal has the last archived operations, or has purged them.
@@ -99,11 +112,13 @@ impl Follower {
     }
 
     /// A namespace that was restored without a deletion ends like the archive, but for this segment.
-    async fn is_of_restore(&self, journal: &JournalSource, segment: &Segment<'_>) -> Result<bool> {
-        if segment
-            .last
-            .is_none_or(|last| !reservation::TXNS.contains(&(last.0 - segment.first.0 + 1)))
-        {
+    async fn is_of_restore(&self, journal: &JournalSource, segment: &Segment) -> Result<bool> {
+        let txns = segment.last.map_or(0, |last| last.0 - segment.first.0 + 1);
+        if txns == 1 {
+            let only = self.read_op(journal, segment, segment.first).await?;
+            return Ok(only.is_some_and(|op| reservation::is_hold_file(&op)));
+        }
+        if !reservation::TXNS.contains(&txns) {
             return Ok(false);
         }
         let second = self.read_op(journal, segment, segment.first.next()).await?;
@@ -113,7 +128,7 @@ impl Follower {
     async fn read_op(
         &self,
         journal: &JournalSource,
-        segment: &Segment<'_>,
+        segment: &Segment,
         txid: TxId,
     ) -> Result<Option<Op>> {
         let read = segment.read_any(async |copy| {
@@ -157,7 +172,7 @@ impl Follower {
         Ok(())
     }
 
-    async fn ensure_follows(&self, journal: &JournalSource, segment: &Segment<'_>) -> Result<()> {
+    async fn ensure_follows(&self, journal: &JournalSource, segment: &Segment) -> Result<()> {
         let has_all_parts = segment.last >= self.last.as_ref().map(|op| op.txid);
         ensure!(Some(segment.first) == self.segment && has_all_parts, CHANGED);
         ensure!(!self.is_of_restore(journal, segment).await?, CHANGED);
@@ -173,7 +188,7 @@ impl Follower {
     async fn copy_finished(
         &mut self,
         journal: &JournalSource,
-        segment: &Segment<'_>,
+        segment: &Segment,
         last: TxId,
     ) -> Result<()> {
         let piece =
@@ -181,12 +196,18 @@ impl Follower {
         let copied = segment.read_any(async |copy| {
             let ops = journal.open(copy, &self.namespace).await?;
             let writer = PieceWriter::begin(&self.timeline.store, &piece, ops.layout_version());
-            writer.await?.copy(ops, self.last.as_ref()).await
+            writer.await?.copy(ops, |op| self.agrees_with_archive(op)).await
         });
         let end = copied.await?;
         self.add(piece, end);
         (self.segment, self.position) = (Some(last.next()), None);
+        self.open_deletions.retain(|txid| *txid > last);
         Ok(())
+    }
+
+    fn agrees_with_archive(&self, op: &Op) -> bool {
+        self.last.as_ref().is_none_or(|last| last.txid != op.txid || last == op)
+            && (opcode(op) == DELETE || !self.open_deletions.contains(&op.txid))
     }
 
     async fn copy_open(
@@ -218,6 +239,8 @@ impl Follower {
                     writer.add(&op.bytes).await?;
                 }
                 writer.finish().await?;
+                let deletions = ops.iter().filter(|op| opcode(op) == DELETE);
+                self.open_deletions.extend(deletions.map(|op| op.txid));
                 self.add(piece, ops.pop());
             }
             self.position = Some(position);
@@ -239,7 +262,7 @@ impl Follower {
     }
 
     /// Returns the first transaction that no finished segment has.
-    fn next_finished(&self) -> TxId {
+    pub(super) fn next_finished(&self) -> TxId {
         let catalog = &self.timeline.catalog;
         let image = catalog.images.first().map_or(TxId(0), |image| image.txid);
         catalog.newest_finished().map_or(image, |piece| piece.last).next()

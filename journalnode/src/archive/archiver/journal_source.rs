@@ -4,23 +4,21 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
-use hadoop_cluster::journal::{Caller, JournalNodeClient};
+use hadoop_cluster::journal::JournalNodeClient;
 use hadoop_cluster::{JAVA_LASTS, is_unknown_method, reason};
-use hadoop_common::conf::{Configuration, QuorumJournalUri};
 use hadoop_common::overview::Archive;
-use hadoop_ipc::client::{ClientError, Identity, Target};
-use hadoop_ipc::kerberos::Login;
+use hadoop_ipc::client::ClientError;
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
 use tokio::time::{Instant, timeout};
 
+use crate::archive::cluster::Cluster;
 use crate::archive::edits::OpStream;
 use crate::archive::namespace::Namespace;
 use crate::archive::store::StoreError;
 use crate::engine::ManifestEntry;
+use crate::fetch::HttpClient;
 use crate::fetch::segment_url::segment_url;
-use crate::fetch::{Credentials, HttpClient};
-use crate::settings::PRINCIPAL;
 use crate::types::TxId;
 use crate::wire::manifest_entry;
 
@@ -58,29 +56,30 @@ pub(crate) struct Listing {
 }
 
 /// A segment, with the copies that count: finished ones, if there are any.
-pub(crate) struct Segment<'a> {
+#[derive(Debug)]
+pub(crate) struct Segment {
     pub(crate) first: TxId,
     /// `None` while it is open.
     pub(crate) last: Option<TxId>,
-    pub(crate) copies: Vec<&'a SegmentCopy>,
+    pub(crate) copies: Vec<SegmentCopy>,
 }
 
 impl Listing {
     /// Returns the segments, the oldest first.
-    pub(crate) fn segments(&self) -> impl DoubleEndedIterator<Item = Segment<'_>> {
+    pub(crate) fn segments(&self) -> impl DoubleEndedIterator<Item = Segment> {
         self.copies.chunk_by(|one, other| one.first == other.first).map(|copies| {
             let last = copies.iter().find_map(|copy| copy.last);
             let first = copies[0].first;
             Segment {
                 first,
                 last,
-                copies: copies.iter().filter(|copy| copy.last == last).collect(),
+                copies: copies.iter().filter(|copy| copy.last == last).cloned().collect(),
             }
         })
     }
 }
 
-impl Segment<'_> {
+impl Segment {
     /// Returns the result for the first copy with which `read` succeeds.
     pub(crate) async fn read_any<T>(
         &self,
@@ -99,25 +98,13 @@ impl Segment<'_> {
 }
 
 impl JournalSource {
-    pub(crate) fn new(
-        conf: &Configuration,
-        nameservice: Option<&str>,
-        uri: &QuorumJournalUri,
-        login: Option<Login>,
-        credentials: &Credentials,
-    ) -> Result<Self> {
-        let caller = (Caller::NameNode, Identity::of(conf, login, PRINCIPAL)?);
-        let nodes = uri.journal_nodes.iter().map(|node| {
-            let (target, nameservice) =
-                (Target::new(&node.host, node.port), nameservice.map(str::to_owned));
-            JournalNodeClient::new(target, &uri.journal_id, nameservice, caller.clone(), PATIENCE)
-        });
-        Ok(Self {
-            nodes: nodes.collect(),
-            java_since: vec![None; uri.journal_nodes.len()],
-            journal: uri.journal_id.clone(),
-            http: HttpClient::new(PATIENCE, credentials),
-        })
+    pub(crate) fn new(cluster: &Cluster) -> Self {
+        Self {
+            nodes: cluster.journalnodes(PATIENCE),
+            java_since: vec![None; cluster.journal.journal_nodes.len()],
+            journal: cluster.journal.journal_id.clone(),
+            http: HttpClient::new(PATIENCE, &cluster.credentials),
+        }
     }
 
     pub(crate) fn majority(&self) -> usize {

@@ -4,18 +4,14 @@ mod follower;
 mod journal_source;
 mod namenode_source;
 mod open_segment;
+mod repair;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::conf::{Configuration, QuorumJournalUri};
 use hadoop_common::overview::Archive;
-use hadoop_common::security::{
-    Authentication, HostNames, PrincipalPattern, SecurityError, SystemHostNames,
-};
 use hadoop_common::tools::time::now_ms;
-use hadoop_ipc::kerberos::Login;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info, warn};
@@ -23,12 +19,12 @@ use tracing::{debug, info, warn};
 use self::follower::Follower;
 use self::journal_source::JournalSource;
 use self::namenode_source::NameNodeSource;
+use self::repair::Repair;
 use super::catalog::Image;
+use super::cluster::Cluster;
 use super::namespace::Namespace;
 use super::store::{Store, StoreError};
 use super::timeline::Timeline;
-use crate::fetch::{Credentials, KerberosLogin};
-use crate::settings::NAMENODE_PRINCIPAL;
 use crate::types::TxId;
 
 /// The shortest time between two requests for a newer image.
@@ -40,6 +36,9 @@ const ANNOUNCEMENT_INTERVAL: Duration = Duration::from_secs(10);
 /// Most replaced parts that a service deletes in one pass, so that a roll delays no edits.
 const REMOVALS: usize = 8;
 
+/// The time between two deletions of what is too old.
+const CLEAN_UP_INTERVAL: Duration = Duration::from_secs(600);
+
 /// The settings of an archiver.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ArchiverOptions {
@@ -47,12 +46,15 @@ pub(crate) struct ArchiverOptions {
     pub(crate) keep: Option<Duration>,
     /// Whether there is one pass only, which leaves no work to a later one.
     pub(crate) is_once: bool,
+    /// The number of archived segments that a pass may read, to replace missing and damaged ones.
+    pub(crate) checked_segments: usize,
 }
 
 /// Copies images and edits to an archive.
 pub(crate) struct Archiver {
     archive: Store,
     options: ArchiverOptions,
+    cluster: Cluster,
     journal: JournalSource,
     namenodes: Arc<NameNodeSource>,
     follower: Option<Follower>,
@@ -61,6 +63,10 @@ pub(crate) struct Archiver {
     /// An image on its way into that timeline. It may take minutes, and edits do not wait for it.
     image: Option<ImageUpload>,
     asked_for_image: Option<Instant>,
+    /// The folder of the namespace that the cluster was last seen to have.
+    folder: Option<String>,
+    cleaned_up: Option<Instant>,
+    repair: Repair,
     shown: Archive,
     announced: Option<Instant>,
 }
@@ -77,38 +83,35 @@ pub(crate) struct Progress {
 }
 
 impl Archiver {
-    pub(crate) fn new(
-        conf: &Configuration,
-        nameservice: Option<&str>,
-        uri: &QuorumJournalUri,
-        archive: Store,
-        options: ArchiverOptions,
-    ) -> Result<Self> {
-        let login = login(conf)?;
-        let mut credentials = Credentials::from_conf(conf);
-        if let Some(login) = &login {
-            // Java's JournalNodes know a NameNode by its whole principal.
-            credentials =
-                credentials.logged_in(KerberosLogin::new(login.clone(), login.principal()));
-        }
+    pub(crate) fn new(cluster: &Cluster, archive: Store, options: ArchiverOptions) -> Self {
         let shown = Archive { place: archive.to_string().into(), ..Archive::default() };
-        Ok(Self {
+        Self {
             archive,
             options,
-            journal: JournalSource::new(conf, nameservice, uri, login.clone(), &credentials)?,
-            namenodes: Arc::new(NameNodeSource::new(conf, nameservice, login, &credentials)?),
+            cluster: cluster.clone(),
+            journal: JournalSource::new(cluster),
+            namenodes: Arc::new(NameNodeSource::new(cluster)),
             follower: None,
             followed: None,
             image: None,
             asked_for_image: None,
+            folder: None,
+            cleaned_up: None,
+            repair: Repair::default(),
             shown,
             announced: None,
-        })
+        }
     }
 
-    /// Reports the result of a pass that began then to the JournalNodes.
-    pub(crate) async fn announce(&mut self, begun_ms: u64, done: &Result<Progress>) {
-        let error = done.as_ref().err().map(|error| format!("{error:#}").into());
+    /// Reports the result of a pass that began then to the JournalNodes, or else the failure of a snapshot.
+    pub(crate) async fn announce(
+        &mut self,
+        begun_ms: u64,
+        done: &Result<Progress>,
+        snapshot_failure: Option<String>,
+    ) {
+        let error = done.as_ref().err().map(|error| format!("{error:#}"));
+        let error = error.or(snapshot_failure).map(Into::into);
         let is_news = error != self.shown.error;
         self.shown.error = error;
         if let Ok(progress) = done {
@@ -123,8 +126,48 @@ impl Archiver {
         }
     }
 
-    /// Copies all that is new.
+    /// Copies all that is new, and deletes what is too old.
     pub(crate) async fn copy(&mut self) -> Result<Progress> {
+        let mut copied = self.copy_news().await;
+        let store_failure = copied.as_ref().err().filter(|error| error.is::<StoreError>());
+        let mut is_worth_retrying =
+            store_failure.is_some_and(|error| self.archive.reconnect(error));
+        // A destination that is full needs the deletions most.
+        if self.folder.is_some()
+            && self.cleaned_up.is_none_or(|at| at.elapsed() >= CLEAN_UP_INTERVAL)
+        {
+            self.cleaned_up = Some(Instant::now());
+            is_worth_retrying |= store_failure.is_some() && self.options.keep.is_some();
+            match self.clean_up().await {
+                Err(error) if self.options.is_once && copied.is_ok() => return Err(error),
+                Err(error) => warn!("cannot delete old backups: {error:#}"),
+                Ok(()) => {}
+            }
+        }
+        if is_worth_retrying {
+            copied = self.copy_news().await;
+        }
+        copied
+    }
+
+    async fn clean_up(&mut self) -> Result<()> {
+        let Some(folder) = &self.folder else { return Ok(()) };
+        let parent = self.archive.folder(folder);
+        if let Err(error) = parent.remove_abandoned_uploads() {
+            debug!("cannot search {parent} for interrupted uploads: {error}");
+        }
+        let Some(keep) = self.options.keep else { return Ok(()) };
+        let mut listed = match self.follower {
+            Some(_) => None,
+            None => Timeline::newest(&parent).await?,
+        };
+        let followed = self.follower.as_mut().map(|follower| &mut follower.timeline);
+        let Some(timeline) = followed.or(listed.as_mut()) else { return Ok(()) };
+        timeline.prune(now_ms().saturating_sub(keep.as_millis() as u64)).await?;
+        timeline.thin_out_images(now_ms()).await
+    }
+
+    async fn copy_news(&mut self) -> Result<Progress> {
         // An image counts once the journal was found to be of the same history after it.
         let is_image_ready = self.image.as_ref().is_some_and(ImageUpload::is_finished);
         let (mut follower, reading) = self.copy_edits().await?;
@@ -135,17 +178,24 @@ impl Archiver {
         if self.options.is_once {
             self.finish_image(&mut follower.timeline).await?;
         }
-        let timeline = &mut self.follower.insert(follower).timeline;
+        let follower = self.follower.insert(follower);
+        if self.options.checked_segments > 0
+            && let Err(error) =
+                self.repair.run(follower, &self.journal, self.options.checked_segments).await
+        {
+            warn!("cannot check the archived segments: {error:#}");
+        }
+        let timeline = &mut follower.timeline;
         let most = if self.options.is_once { usize::MAX } else { REMOVALS };
         // A bucket may forbid deletions, and is a backup all the same.
         if let Err(error) = timeline.remove_replaced(most).await {
             warn!("{error:#}");
         }
-        let last = timeline.catalog.moments_after(timeline.newest_image()?).last;
+        let last = timeline.catalog.range_after(timeline.newest_image()?).last;
         if timeline.catalog.newest().is_some_and(|newest| newest.last > last) {
             self.asked_for_image = None;
             bail!(
-                "edits are missing behind transaction {last}: what came later can be restored once \
+                "edits are missing after transaction {last}: what came later can be restored once \
                  the next checkpoint of a NameNode is archived"
             );
         }
@@ -164,8 +214,9 @@ impl Archiver {
         let followed = Some((follower.namespace.folder(), follower.timeline.number));
         if self.followed != followed {
             info!("archiving to {}", follower.timeline.store);
-            (self.followed, self.image) = (followed, None);
+            (self.followed, self.image, self.repair) = (followed, None, Repair::default());
         }
+        self.folder = Some(follower.namespace.folder());
         let reading = follower.copy_edits(&self.journal).await?;
         Ok((follower, reading))
     }
@@ -180,7 +231,7 @@ impl Archiver {
             self.archive
         );
         let c_time = self.journal.c_time().await?;
-        let namespace = match self.namenodes.namespace().await {
+        let namespace = match self.cluster.namespace().await {
             Ok(namespace) => namespace,
             Err(silence) => {
                 let follower = self.open_without_namenodes(&folders, c_time).await?;
@@ -190,7 +241,7 @@ impl Archiver {
             }
         };
         self.journal.ensure_serves(&namespace).await?;
-        let parent = self.archive.folder(&namespace.folder());
+        let parent = self.archive.folder(self.folder.insert(namespace.folder()));
         let newest = Timeline::newest(&parent).await?;
         // Two archivers choose the same.
         let number = newest.as_ref().map_or(1, |timeline| timeline.number + 1);
@@ -267,28 +318,11 @@ impl Archiver {
             Ok(Some((image, namespace))) => timeline.add_image(image, &namespace).await?,
             Ok(None) => {}
             // Edits go on without, and the next image may come from another NameNode.
-            Err(error) => warn!("no newer image: {error:#}"),
+            Err(error) => {
+                self.archive.reconnect(&error);
+                warn!("no newer image: {error:#}");
+            }
         }
-        let Some(keep) = self.options.keep else { return Ok(()) };
-        timeline.prune(now_ms().saturating_sub(keep.as_millis() as u64)).await
+        Ok(())
     }
-}
-
-/// Returns the login of a NameNode of this host, whose key lasts; else that of the user.
-fn login(conf: &Configuration) -> Result<Option<Login>> {
-    if !Authentication::from_configuration(conf)?.is_secure() {
-        return Ok(None);
-    }
-    let of_namenode = || -> Option<Login> {
-        let names = SystemHostNames::new();
-        let principal = PrincipalPattern::new(&conf.trimmed(NAMENODE_PRINCIPAL).ok()??);
-        let keytab = conf.trimmed("dfs.namenode.keytab.file").ok()??;
-        let principal = principal.on_host(&names.local_name(), &names);
-        Login::from_keytab(&principal, keytab.as_ref()).ok()
-    };
-    let login = of_namenode().map_or_else(Login::from_ticket_cache, Ok);
-    let login = login.map_err(SecurityError::from);
-    login
-        .map(Some)
-        .context("run this on a NameNode's host as its user, or after kinit as that user")
 }

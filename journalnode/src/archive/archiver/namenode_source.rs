@@ -1,27 +1,18 @@
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
-use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::{namenode_rpc_addresses, namenode_web_servers};
-use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
-use hadoop_ipc::kerberos::Login;
-use hadoop_proto::hdfs::{VersionRequestProto, VersionResponseProto};
+use anyhow::{Context, Result, bail, ensure};
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
 use md5::{Digest, Md5};
 use tokio::time::timeout;
 
 use crate::archive::catalog::Image;
+use crate::archive::cluster::{Cluster, ClusterNameNode};
 use crate::archive::edits::next_part;
 use crate::archive::namespace::Namespace;
 use crate::archive::store::{Store, StoreError};
-use crate::fetch::{Credentials, HttpClient};
-use crate::settings::NAMENODE_PRINCIPAL;
+use crate::fetch::HttpClient;
 use crate::types::TxId;
-
-const PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol";
 
 /// Longest wait for an answer, and for each next part of an image. A NameNode that has just saved its
 /// namespace may hold its lock.
@@ -29,70 +20,14 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The NameNodes, for their images.
 pub(crate) struct NameNodeSource {
-    namenodes: Vec<NameNode>,
+    namenodes: Vec<ClusterNameNode>,
     http: HttpClient,
 }
 
-struct NameNode {
-    name: String,
-    client: Client,
-    /// The possible addresses of its web server.
-    servers: Vec<String>,
-}
-
-impl NameNode {
-    async fn namespace(&self) -> Result<Namespace> {
-        let answer: Result<VersionResponseProto, _> =
-            self.client.call("versionRequest", &VersionRequestProto {}).await;
-        let answer =
-            answer.map_err(|error| anyhow!("{}: {}", self.name, hadoop_cluster::reason(&error)))?;
-        Ok(Namespace::of(answer.info))
-    }
-}
-
 impl NameNodeSource {
-    pub(crate) fn new(
-        conf: &Configuration,
-        nameservice: Option<&str>,
-        login: Option<Login>,
-        credentials: &Credentials,
-    ) -> Result<Self> {
-        let identity = Identity::of(conf, login, NAMENODE_PRINCIPAL)?;
-        let options = ClientOptions {
-            connect_timeout: Duration::from_secs(5),
-            call_timeout: Duration::from_secs(10),
-            ..ClientOptions::new(PROTOCOL, 1, identity)
-        };
-        let addresses = namenode_rpc_addresses(conf)?.into_iter();
-        let own = addresses.filter(|one| one.nameservice.as_deref() == nameservice);
-        let namenodes = own.map(|one| {
-            Ok(NameNode {
-                name: one.namenode.clone().unwrap_or_else(|| one.address.to_string()),
-                client: Client::new(
-                    Target::new(one.address.host.clone(), one.address.port),
-                    options.clone(),
-                ),
-                servers: namenode_web_servers(conf, &one)?,
-            })
-        });
-        let namenodes = namenodes.collect::<Result<Vec<_>>>()?;
-        ensure!(!namenodes.is_empty(), "the configuration has no NameNode (--config DIR?)");
-        Ok(Self { namenodes, http: HttpClient::new(PATIENCE, credentials) })
-    }
-
-    /// Returns the namespace, from the first NameNode that answers.
-    pub(crate) async fn namespace(&self) -> Result<Namespace> {
-        let mut answers: FuturesUnordered<_> =
-            self.namenodes.iter().map(NameNode::namespace).collect();
-        let mut failures = Vec::new();
-        while let Some(answer) = answers.next().await {
-            match answer {
-                Ok(namespace) => return Ok(namespace),
-                Err(error) => failures.push(error.to_string()),
-            }
-        }
-        failures.sort();
-        bail!("no NameNode answers: {}", failures.join("; "))
+    pub(crate) fn new(cluster: &Cluster) -> Self {
+        let http = HttpClient::new(PATIENCE, &cluster.credentials);
+        Self { namenodes: cluster.namenodes.clone(), http }
     }
 
     /// Stores the newest image that a NameNode has, unless the archive has one that is as new.
@@ -119,12 +54,21 @@ impl NameNodeSource {
 
     async fn copy_from(
         &self,
-        namenode: &NameNode,
+        namenode: &ClusterNameNode,
         timeline: &Store,
         expected: &Namespace,
         known: Option<TxId>,
     ) -> Result<Option<(Image, Namespace)>> {
-        let mut answer = self.ask(namenode).await?;
+        let mut answer = match self.request(namenode, "latest").await? {
+            Some(answer) => answer,
+            // After `-rollingUpgrade prepare`, the newest image is the rollback image, which a NameNode
+            // sends only by its number.
+            None => {
+                let txid = namenode.checkpoint_txid().await?.to_string();
+                let answer = self.request(namenode, &txid).await?;
+                answer.context("it has no finished image just now")?
+            }
+        };
         let head = Head::of(&answer)?;
         if known.is_some_and(|known| head.txid <= known) {
             return Ok(None);
@@ -151,18 +95,21 @@ impl NameNodeSource {
             return Err(error);
         }
         upload.finish().await?;
-        Ok(Some((image, namespace)))
+        Ok(Some((image, Namespace { is_rollback_image: head.is_rollback_image, ..namespace })))
     }
 
-    async fn ask(&self, namenode: &NameNode) -> Result<Response<Incoming>> {
+    /// Returns `None` if the NameNode does not find the image.
+    async fn request(
+        &self,
+        namenode: &ClusterNameNode,
+        txid: &str,
+    ) -> Result<Option<Response<Incoming>>> {
         let mut failure = None;
         for server in &namenode.servers {
-            let url = format!("{server}/imagetransfer?getimage=1&txid=latest");
+            let url = format!("{server}/imagetransfer?getimage=1&txid={txid}");
             match timeout(PATIENCE, self.http.get(url.parse()?)).await {
-                Ok(Ok(answer)) if answer.status() == StatusCode::OK => return Ok(answer),
-                Ok(Ok(answer)) if answer.status() == StatusCode::GONE => {
-                    bail!("{server} has no finished image just now")
-                }
+                Ok(Ok(answer)) if answer.status() == StatusCode::OK => return Ok(Some(answer)),
+                Ok(Ok(answer)) if answer.status() == StatusCode::GONE => return Ok(None),
                 Ok(Ok(answer)) => bail!("{server} answers {}", answer.status()),
                 Ok(Err(error)) => drop(failure.get_or_insert(format!("{server}: {error}"))),
                 Err(_) => drop(failure.get_or_insert(format!("{server}: no answer"))),
@@ -177,6 +124,7 @@ struct Head {
     txid: TxId,
     md5: String,
     bytes: u64,
+    is_rollback_image: bool,
 }
 
 impl Head {
@@ -187,13 +135,15 @@ impl Head {
             Ok(value.to_str()?.trim())
         };
         let name = header("X-Image-Edits-Name")?;
-        let txid = name.strip_prefix("fsimage_").and_then(|txid| txid.parse().ok());
+        let of_rollback = name.strip_prefix("fsimage_rollback_");
+        let txid = of_rollback.or(name.strip_prefix("fsimage_")).and_then(|txid| txid.parse().ok());
         let md5 = header("X-MD5-Digest")?.to_ascii_lowercase();
         ensure!(md5.len() == 32 && md5.bytes().all(|b| b.is_ascii_hexdigit()), "bad MD5 {md5:?}");
         Ok(Self {
             txid: TxId(txid.with_context(|| format!("an image with the name {name:?}"))?),
             md5,
             bytes: header("Content-Length")?.parse()?,
+            is_rollback_image: of_rollback.is_some(),
         })
     }
 }

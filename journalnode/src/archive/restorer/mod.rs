@@ -1,20 +1,32 @@
 //! The way out of the archive: what it has, whether that is whole, and a directory of one moment.
 
+mod epilogue;
+mod fsimage;
+mod loss;
 mod name_directory;
+mod new_op;
+mod plan;
 mod point_in_time;
-
-use std::path::{Path, PathBuf};
+mod search;
+mod undo;
 
 use anyhow::{Context, Result, bail, ensure};
 
-use self::name_directory::{NameDirectory, copy_image, ensure_free};
-use super::catalog::{Catalog, Moment, Piece};
+use self::name_directory::copy_image;
+use super::catalog::Catalog;
 use super::edits::OpStream;
 use super::namespace::Namespace;
-use super::operation::{Change, Meaning, is_within};
-use super::store::{Store, StoreError};
+use super::store::{Store, is_damage};
 use super::timeline::Timeline;
 use crate::types::TxId;
+
+pub(crate) use self::epilogue::Hold;
+#[cfg(feature = "testing")]
+pub(super) use self::fsimage::ImageFacts;
+pub(crate) use self::loss::Loss;
+pub(crate) use self::name_directory::{CURRENT, NameDirectory, UNFINISHED, ensure_free};
+pub(crate) use self::plan::{RestorePlan, RestoreRequest, RollingUpgrade};
+pub(crate) use self::search::{Disappearance, PathQuery, SearchEvent, SearchResult};
 
 /// The moment to restore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,22 +45,18 @@ pub(crate) struct Restorer {
     pub(crate) name: String,
     /// The oldest first.
     timelines: Vec<Timeline>,
+    /// The timelines after the one that the operator has chosen.
+    later_timelines: Vec<Timeline>,
 }
 
-/// The result of a restore.
+/// A range of transactions that can be restored, with the times that `--to-time` accepts for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Restored {
-    /// The directory that a NameNode starts from.
-    pub(crate) directory: PathBuf,
+pub(crate) struct RestoreWindow {
     pub(crate) timeline: u64,
-    /// The last transaction of the namespace as it was.
-    pub(crate) last: TxId,
-    /// The time of the last operation behind the image that has one.
-    pub(crate) at_ms: Option<u64>,
-    /// The namespace and its release.
-    pub(crate) namespace: Namespace,
-    /// Damage that did not prevent it.
-    pub(crate) warnings: Vec<String>,
+    pub(crate) transactions: (TxId, TxId),
+    pub(crate) times_ms: (u64, u64),
+    /// The transactions after the range that cannot be restored because edits are missing.
+    pub(crate) gap: Option<(TxId, TxId)>,
 }
 
 /// The result of reading everything.
@@ -56,15 +64,6 @@ pub(crate) struct Restored {
 pub(crate) struct Verification {
     pub(crate) txns: u64,
     pub(crate) problems: Vec<String>,
-}
-
-/// An operation that made a path disappear.
-#[derive(Debug)]
-pub(crate) struct Disappearance {
-    pub(crate) timeline: u64,
-    pub(crate) txid: TxId,
-    pub(crate) at_ms: Option<u64>,
-    pub(crate) change: Change,
 }
 
 impl Restorer {
@@ -78,7 +77,9 @@ impl Restorer {
             }
             // The first image of a timeline may be on its way.
             timelines.retain(|timeline| timeline.catalog != Catalog::default());
-            all.extend((!timelines.is_empty()).then_some(Self { name, timelines }));
+            if !timelines.is_empty() {
+                all.push(Self { name, timelines, later_timelines: Vec::new() });
+            }
         }
         ensure!(
             !all.is_empty(),
@@ -99,16 +100,48 @@ impl Restorer {
 
     /// Leaves out all timelines but one.
     pub(crate) fn choose_timeline(&mut self, number: u64) -> Result<()> {
+        self.later_timelines = self.timelines.extract_if(.., |one| one.number > number).collect();
         self.timelines.retain(|timeline| timeline.number == number);
         ensure!(!self.timelines.is_empty(), "{} has no timeline {number}; see --list", self.name);
         Ok(())
     }
 
-    /// Returns what can be restored with the number of its timeline, the oldest first.
-    pub(crate) fn moments(&self) -> impl Iterator<Item = (u64, Moment)> {
-        self.timelines
-            .iter()
-            .flat_map(|one| one.catalog.moments().into_iter().map(|range| (one.number, range)))
+    /// Returns what can be restored, the oldest first.
+    pub(crate) async fn windows(&self) -> Vec<RestoreWindow> {
+        let mut windows = Vec::new();
+        for timeline in &self.timelines {
+            let gaps = timeline.catalog.gaps();
+            for range in timeline.catalog.ranges() {
+                let from_ms = point_in_time::earliest(timeline, &range).await;
+                windows.push(RestoreWindow {
+                    timeline: timeline.number,
+                    transactions: (range.image.txid, range.last),
+                    times_ms: (from_ms, range.until_ms.max(from_ms)),
+                    gap: gaps.iter().copied().find(|(first, _)| *first == range.last.next()),
+                });
+            }
+        }
+        windows
+    }
+
+    /// Returns the number of fsimages, and the size of all objects.
+    pub(crate) fn size(&self) -> (usize, u64) {
+        let catalogs = || self.timelines.iter().map(|timeline| &timeline.catalog);
+        let images = || catalogs().flat_map(|catalog| &catalog.images);
+        let edits = catalogs().flat_map(|catalog| &catalog.pieces).map(|piece| piece.bytes);
+        (images().count(), images().map(|image| image.bytes).chain(edits).sum())
+    }
+
+    /// Returns the highest transaction that the cluster is known to have reached.
+    pub(crate) fn highest_txid(&self) -> TxId {
+        let timelines = self.timelines.iter().chain(&self.later_timelines);
+        let ends = timelines.flat_map(|Timeline { catalog, .. }| {
+            [
+                catalog.newest().map(|piece| piece.last),
+                catalog.images.last().map(|image| image.txid),
+            ]
+        });
+        ends.flatten().max().unwrap_or(TxId(0))
     }
 
     /// Reads all images and edits. Fails if the store does.
@@ -129,7 +162,7 @@ impl Restorer {
                 let read = async { OpStream::of_piece(store, piece).await?.check().await };
                 found.problems.extend(damage(store, &piece.name(), read.await).await?);
             }
-            let ranges = catalog.moments().into_iter();
+            let ranges = catalog.ranges().into_iter();
             found.txns +=
                 ranges.map(|range| range.last.0.abs_diff(range.image.txid.0)).sum::<u64>();
             found.problems.extend(catalog.gaps().into_iter().map(|gap| gap_text(store, gap)));
@@ -137,96 +170,40 @@ impl Restorer {
         Ok(found)
     }
 
-    /// Returns what made a path disappear, the oldest first; for `DIRECTORY/*`, anything in it.
-    pub(crate) async fn changes(&self, path: &str) -> Result<Vec<Disappearance>> {
-        let directory = path.strip_suffix("/*");
-        let is_wanted = |change: &Change| {
-            change.concerns(path) || directory.is_some_and(|it| change.takes_from(it))
-        };
-        let mut found = Vec::new();
-        for Timeline { store, catalog, number, .. } in &self.timelines {
-            let mut next = TxId(0);
-            for piece in &catalog.pieces {
-                let mut ops = OpStream::of_piece(store, piece).await?;
-                ops.skip_to(next).await?;
-                while let Some(op) = ops.next_op().await? {
-                    next = op.txid.next();
-                    let Meaning { at_ms, change, .. } = Meaning::of(&op);
-                    if let Some(change) = change.filter(is_wanted) {
-                        found.push(Disappearance {
-                            timeline: *number,
-                            txid: op.txid,
-                            at_ms,
-                            change,
-                        });
-                    }
-                }
-            }
-        }
-        Ok(found)
+    /// Finds the restore point, and checks that all edits up to it are whole.
+    pub(crate) async fn plan(&self, request: &RestoreRequest) -> Result<RestorePlan<'_>> {
+        let (timeline, last) = self.find(request.target).await?;
+        RestorePlan::new(timeline, last, request).await
     }
 
-    /// Makes a NameNode's directory of that moment in `into`, which must not have a namespace. One
-    /// deletion can be left out.
-    pub(crate) async fn restore(
-        &self,
-        target: Target,
-        without: Option<TxId>,
-        into: &Path,
-    ) -> Result<Restored> {
-        ensure_free(into)?;
-        let (timeline, last) = self.find(target).await?;
-        let Timeline { store, catalog, .. } = timeline;
-        // An image that has the deletion is of no use.
-        let (mut image, mut pieces) = catalog.way_to(last, without.map_or(last, TxId::previous))?;
-        if let Some(without) = without {
-            ensure_it_fits(store, &pieces, without, last).await?;
-        }
-        let later = catalog.gaps().into_iter().filter(|(first, _)| *first == last.next());
-        let mut warnings: Vec<_> = later.map(|gap| gap_text(store, gap)).collect();
-        let written = async {
-            let (mut directory, namespace) = loop {
-                let directory = NameDirectory::begin(into)?;
-                let added = async {
-                    directory.add_image(store, image).await?;
-                    timeline.namespace(image).await
-                };
-                match (added.await, catalog.way_to(last, image.txid.previous())) {
-                    (Err(error), Ok(longer)) if is_damage(&error) => {
-                        warnings.push(format!("{error:#}; an older image was taken"));
-                        (image, pieces) = longer;
-                    }
-                    (added, _) => break (directory, added?),
-                }
-            };
-            let mut next = image.txid.next();
-            for piece in pieces {
-                let until = piece.last.min(last);
-                let added = directory.add_edits(store, piece, (next, until), without).await;
-                added.map_err(|error| match is_damage(&error) {
-                    true => {
-                        anyhow::anyhow!("{error:#}; --to-txid {} needs none of it", next.previous())
-                    }
-                    false => error,
-                })?;
-                next = until.next();
+    /// Returns the work that a restore gives up, for each timeline that has some.
+    pub(crate) async fn losses(&self, plan: &RestorePlan<'_>) -> Result<Vec<Loss>> {
+        let mut losses = vec![Loss::count(plan.timeline, Some(plan.last)).await?];
+        for timeline in self.timelines.iter().chain(&self.later_timelines) {
+            if timeline.number > plan.timeline.number {
+                losses.push(Loss::count(timeline, None).await?);
             }
-            let at_ms = directory.at_ms;
-            directory.finish(last, &namespace)?;
-            let (directory, timeline) = (into.to_owned(), timeline.number);
-            anyhow::Ok(Restored { directory, timeline, last, at_ms, namespace, warnings })
-        };
-        written.await.with_context(|| format!("cannot restore to {}", into.display()))
+        }
+        losses.retain(|loss| loss.transactions > 0 || loss.is_incomplete);
+        Ok(losses)
     }
 
     async fn find(&self, target: Target) -> Result<(&Timeline, TxId)> {
         let newest = self.timelines.last().context("the archive is empty")?;
         match target {
             Target::Newest => {
-                Ok((newest, newest.catalog.moments_after(newest.newest_image()?).last))
+                let last = newest.catalog.range_after(newest.newest_image()?).last;
+                if let Some(end) = newest.catalog.newest().filter(|piece| piece.last > last) {
+                    bail!(
+                        "{}. `journalnode archive --repair` copies them again if the JournalNodes \
+                         still have them. To give them up, use --to-txid {last}",
+                        gap_text(&newest.store, (last.next(), end.last))
+                    );
+                }
+                Ok((newest, last))
             }
             Target::Transaction(txid) => {
-                let has = |timeline: &&Timeline| timeline.catalog.way_to(txid, txid).is_ok();
+                let has = |timeline: &&Timeline| timeline.catalog.route_to(txid, txid).is_ok();
                 let mut found = self.timelines.iter().filter(has);
                 let first = found.next().unwrap_or(newest);
                 if let Some(other) = found.next_back() {
@@ -243,13 +220,6 @@ impl Restorer {
     }
 }
 
-/// Whether the content of an object is at fault, and neither the store nor the local disk.
-fn is_damage(error: &anyhow::Error) -> bool {
-    let of_disk =
-        error.root_cause().downcast_ref::<std::io::Error>().and_then(std::io::Error::raw_os_error);
-    !error.is::<StoreError>() && of_disk.is_none()
-}
-
 /// Returns the damage of an object. One that `--keep` has deleted meanwhile has none.
 async fn damage(store: &Store, name: &str, read: Result<()>) -> Result<Option<String>> {
     match read {
@@ -261,37 +231,4 @@ async fn damage(store: &Store, name: &str, read: Result<()>) -> Result<Option<St
 
 fn gap_text(store: &Store, (first, last): (TxId, TxId)) -> String {
     format!("{store}: edits are missing, so transactions {first} to {last} cannot be restored")
-}
-
-/// Checks that what was done after a deletion can also be done without it.
-async fn ensure_it_fits(store: &Store, pieces: &[&Piece], without: TxId, last: TxId) -> Result<()> {
-    let (mut deleted, mut next) = (None::<String>, without);
-    for piece in pieces.iter().filter(|piece| piece.last >= without) {
-        let mut ops = OpStream::of_piece(store, piece).await?;
-        ops.skip_to(next).await?;
-        while let Some(op) = ops.next_op().await?.filter(|op| op.txid <= last) {
-            next = op.txid.next();
-            let Meaning { change, made, .. } = Meaning::of(&op);
-            let Some(path) = &deleted else {
-                let Some(Change::Deleted(path)) = change else {
-                    bail!(
-                        "transaction {without} deletes no file or directory; --deleted PATH finds the one that does"
-                    );
-                };
-                deleted = Some(path);
-                continue;
-            };
-            let is_taken = made.is_some_and(|made| is_within(&made, path));
-            let is_gone = change.is_some_and(|change| change.concerns(path));
-            ensure!(
-                !is_taken && !is_gone,
-                "{path} cannot be left alone: transaction {} makes or removes it again. Restore the \
-                 moment before {without} instead, with --to-txid {}",
-                op.txid,
-                without.previous()
-            );
-        }
-    }
-    ensure!(deleted.is_some(), "transaction {without} is not before the moment to restore");
-    Ok(())
 }

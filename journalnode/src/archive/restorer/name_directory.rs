@@ -4,24 +4,28 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_common::tools::time::now_ms;
 use md5::{Digest, Md5};
 
+use super::fsimage::ImageFacts;
+use super::new_op::NewOp;
+use super::undo::UndoneDeletion;
 use crate::archive::catalog::{Image, Piece};
 use crate::archive::edits::OpStream;
 use crate::archive::namespace::Namespace;
-use crate::archive::operation::Meaning;
-use crate::archive::reservation::{self, START_LOG_SEGMENT};
+use crate::archive::reservation;
 use crate::archive::store::Store;
-use crate::editlog::{encode_header, encode_op};
+use crate::editlog::encode_header;
 use crate::types::{LayoutVersion, TxId};
 
 /// The directory while it is written, so that half of it is never taken for a whole one.
-const UNFINISHED: &str = "restoring";
-const CURRENT: &str = "current";
+pub(crate) const UNFINISHED: &str = "restoring";
+pub(crate) const CURRENT: &str = "current";
+
+/// The length of the longest segment that a restore makes up.
+const SEGMENT_TXNS: usize = 1_000_000;
 
 /// Refuses a directory with a namespace.
-pub(super) fn ensure_free(into: &Path) -> Result<()> {
+pub(crate) fn ensure_free(into: &Path) -> Result<()> {
     let current = into.join(CURRENT);
     let shown = current.display();
     ensure!(
@@ -43,73 +47,152 @@ pub(super) async fn copy_image(store: &Store, image: &Image, out: &mut impl Writ
     Ok(())
 }
 
-/// `current` of a NameNode (`NNStorage`).
-pub(super) struct NameDirectory {
+/// `current` of a NameNode (`NNStorage`), while it has the name [`UNFINISHED`].
+pub(crate) struct NameDirectory {
     parent: PathBuf,
     path: PathBuf,
-    /// Of the last edits.
-    layout_version: Option<LayoutVersion>,
-    /// The time of the last operation that has one.
-    pub(super) at_ms: Option<u64>,
+    /// The last transaction so far.
+    last: TxId,
+    /// The layout of the last edits.
+    layout_version: LayoutVersion,
 }
 
 impl NameDirectory {
-    /// Begins an empty one, in the place of what an interrupted restore left.
-    pub(super) fn begin(parent: &Path) -> Result<Self> {
+    /// Begins an empty directory, in the place of what an interrupted restore left.
+    pub(super) fn begin(parent: &Path, last: TxId, layout_version: LayoutVersion) -> Result<Self> {
         let path = parent.join(UNFINISHED);
         if path.exists() {
             fs::remove_dir_all(&path)?;
         }
         fs::create_dir_all(&path)?;
         fs::set_permissions(&path, fs::Permissions::from_mode(0o700))?;
-        Ok(Self { parent: parent.to_owned(), path, layout_version: None, at_ms: None })
+        Ok(Self { parent: parent.to_owned(), path, last, layout_version })
     }
 
-    pub(super) async fn add_image(&self, store: &Store, image: &Image) -> Result<()> {
-        let name = format!("fsimage_{:019}", image.txid.0);
+    pub(super) fn last(&self) -> TxId {
+        self.last
+    }
+
+    pub(super) fn layout_version(&self) -> LayoutVersion {
+        self.layout_version
+    }
+
+    /// Adds an image under a name such as `fsimage_rollback`, which its transaction completes.
+    pub(super) async fn add_image(
+        &self,
+        store: &Store,
+        image: &Image,
+        kind: &str,
+    ) -> Result<ImageFacts> {
+        let name = image_name(image, kind);
         let mut file = self.create(&name)?;
         copy_image(store, image, &mut file).await?;
         finish(file)?;
-        self.write(&format!("{name}.md5"), format!("{} *{name}\n", image.md5).as_bytes())
+        self.write(&format!("{name}.md5"), format!("{} *{name}\n", image.md5).as_bytes())?;
+        Ok(ImageFacts::read(File::open(self.path.join(name))?)?)
     }
 
-    /// Writes these transactions of a piece as a finished segment.
+    pub(super) fn remove_image(&self, image: &Image, kind: &str) -> Result<()> {
+        let path = self.path.join(image_name(image, kind));
+        fs::remove_file(path.with_extension("md5"))?;
+        Ok(fs::remove_file(path)?)
+    }
+
+    /// Writes the next transactions, up to `last`, from a piece as a finalized segment.
     pub(super) async fn add_edits(
         &mut self,
         store: &Store,
         piece: &Piece,
-        (first, last): (TxId, TxId),
-        without: Option<TxId>,
+        last: TxId,
+        undone: &[UndoneDeletion],
     ) -> Result<()> {
         let mut ops = OpStream::of_piece(store, piece).await?;
-        let layout_version = ops.layout_version();
-        let mut file = self.create(&segment(first, last))?;
-        file.write_all(&encode_header(layout_version))?;
-        ops.skip_to(first).await?;
+        self.layout_version = ops.layout_version();
+        let mut file = self.begin_segment(last)?;
+        ops.skip_to(self.last.next()).await?;
         while let Some(op) = ops.next_op().await?.filter(|op| op.txid <= last) {
-            self.at_ms = Meaning::of(&op).at_ms.or(self.at_ms);
-            if Some(op.txid) == without {
-                // Does nothing, and keeps the numbers together.
-                file.write_all(&encode_op(START_LOG_SEGMENT, op.txid, &[]))?;
-            } else {
+            let Ok(index) = undone.binary_search_by_key(&op.txid, |deletion| deletion.txid) else {
                 file.write_all(&op.bytes)?;
-            }
+                continue;
+            };
+            let replacement = match &undone[index] {
+                UndoneDeletion { is_renamed: true, restored_path, .. } => {
+                    NewOp::rename_instead_of(&op, restored_path)
+                        .context("an unreadable deletion")?
+                }
+                _ => NewOp::nothing(),
+            };
+            file.write_all(&replacement.encode(op.txid))?;
         }
-        self.layout_version = Some(layout_version);
+        self.last = last;
         finish(file)
     }
 
-    /// Ends the log behind a transaction, and gives the directory its name.
-    pub(super) fn finish(self, last: TxId, namespace: &Namespace) -> Result<()> {
-        let layout_version = self.layout_version.unwrap_or(LayoutVersion(namespace.layout_version));
-        let (content, end) = reservation::segment(last.next(), layout_version, now_ms());
-        self.write(&segment(last.next(), end), &content)?;
-        self.write("seen_txid", format!("{end}\n").as_bytes())?;
+    pub(super) fn add_reservation(&mut self, reserved_id: i64) -> Result<()> {
+        let (content, last) =
+            reservation::segment(self.last.next(), self.layout_version, reserved_id);
+        self.write(&segment(self.last.next(), last), &content)?;
+        self.last = last;
+        Ok(())
+    }
+
+    /// Appends operations as finalized segments of their own.
+    pub(super) fn add_operations(&mut self, ops: impl IntoIterator<Item = NewOp>) -> Result<()> {
+        let mut ops = ops.into_iter().peekable();
+        while ops.peek().is_some() {
+            let (mut content, mut last) = (Vec::new(), self.last);
+            for op in ops.by_ref().take(SEGMENT_TXNS) {
+                last = last.next();
+                content.extend(op.encode(last));
+            }
+            let mut file = self.begin_segment(last)?;
+            file.write_all(&content)?;
+            finish(file)?;
+            self.last = last;
+        }
+        Ok(())
+    }
+
+    /// Writes the files that make the directory valid.
+    pub(super) fn complete(&self, namespace: &Namespace) -> Result<()> {
+        self.write("seen_txid", format!("{}\n", self.last).as_bytes())?;
         self.write("VERSION", namespace.version_file().as_bytes())?;
+        self.hand_over()
+    }
+
+    /// Copies the complete directory into another parent. A directory for edits alone needs no images.
+    pub(crate) fn copy_to(&self, parent: &Path, with_images: bool) -> Result<()> {
+        let copied = || {
+            let copy = Self::begin(parent, self.last, self.layout_version)?;
+            for entry in fs::read_dir(&self.path)? {
+                let name = entry?.file_name();
+                if with_images || !name.to_string_lossy().starts_with("fsimage") {
+                    fs::copy(self.path.join(&name), copy.path.join(&name))?;
+                    File::open(copy.path.join(&name))?.sync_all()?;
+                }
+            }
+            copy.hand_over()
+        };
+        copied().with_context(|| format!("cannot restore to {}", parent.display()))
+    }
+
+    /// Gives the complete directory in `parent` the name `current`.
+    pub(crate) fn activate(parent: &Path) -> Result<()> {
+        fs::rename(parent.join(UNFINISHED), parent.join(CURRENT))
+            .and_then(|()| File::open(parent)?.sync_all())
+            .with_context(|| format!("cannot rename {}", parent.join(UNFINISHED).display()))
+    }
+
+    fn hand_over(&self) -> Result<()> {
         self.give_to_owner_of(&self.parent)?;
         File::open(&self.path)?.sync_all()?;
-        fs::rename(&self.path, self.parent.join(CURRENT))?;
         Ok(File::open(&self.parent)?.sync_all()?)
+    }
+
+    fn begin_segment(&self, last: TxId) -> Result<BufWriter<File>> {
+        let mut file = self.create(&segment(self.last.next(), last))?;
+        file.write_all(&encode_header(self.layout_version))?;
+        Ok(file)
     }
 
     fn create(&self, name: &str) -> Result<BufWriter<File>> {
@@ -133,6 +216,10 @@ impl NameDirectory {
         }
         Ok(chown(&self.path, user, group)?)
     }
+}
+
+fn image_name(image: &Image, kind: &str) -> String {
+    format!("{kind}_{:019}", image.txid.0)
 }
 
 fn segment(first: TxId, last: TxId) -> String {

@@ -6,7 +6,7 @@
 use anyhow::{Result, bail, ensure};
 use hadoop_common::tools::time::{now_ms, utc};
 
-use crate::archive::catalog::{Moment, Piece};
+use crate::archive::catalog::{Piece, RestorableRange};
 use crate::archive::edits::OpStream;
 use crate::archive::operation::Meaning;
 use crate::archive::reservation;
@@ -30,7 +30,7 @@ pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timelin
     );
     let mut best: Option<(&Timeline, Candidate)> = None;
     for timeline in timelines {
-        for range in timeline.catalog.moments() {
+        for range in timeline.catalog.ranges() {
             // A restored timeline repeats the end of the one before: of two equals, the older one.
             if let Some(found) = search(timeline, &range, at_ms).await?
                 && best.as_ref().is_none_or(|(_, best)| best.seen_ms < found.seen_ms)
@@ -50,7 +50,21 @@ pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timelin
     Ok((timeline, last))
 }
 
-async fn search(timeline: &Timeline, range: &Moment, at_ms: u64) -> Result<Option<Candidate>> {
+/// Returns the earliest time that can be restored in a range.
+pub(super) async fn earliest(timeline: &Timeline, range: &RestorableRange) -> u64 {
+    // An idle cluster writes no times, and reading all of its segments would take long.
+    const SEARCHED_PIECES: usize = 16;
+    let mut pieces = timeline.catalog.pieces_after(range.image.txid, None);
+    pieces.truncate(SEARCHED_PIECES);
+    let first = first_time(&timeline.store, &pieces).await.ok().flatten();
+    first.map_or(u64::MAX, |(_, at_ms)| at_ms).min(range.image.written_ms)
+}
+
+async fn search(
+    timeline: &Timeline,
+    range: &RestorableRange,
+    at_ms: u64,
+) -> Result<Option<Candidate>> {
     let (store, image) = (&timeline.store, &range.image);
     let pieces = timeline.catalog.pieces_after(image.txid, None);
     let begun = count_begun(store, &pieces, at_ms).await?;

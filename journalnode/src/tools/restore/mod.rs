@@ -1,60 +1,101 @@
-//! `journalnode restore`: makes a NameNode's directory from an archive.
+//! `journalnode restore`: gets deleted files, or the whole namespace, back from an archive.
 
-use std::path::PathBuf;
+mod console;
+mod deleted;
+mod finish;
+mod in_place;
+mod join;
+mod local_namenode;
+mod point;
+mod shared_journal;
+mod shell;
+mod statement;
+mod time_input;
 
-use anyhow::{Context, Result, ensure};
-use clap::Args;
-use hadoop_common::tools::terminal::line;
-use hadoop_common::tools::time::{parse_utc, utc};
+use std::ffi::{OsStr, OsString};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use clap::{ArgGroup, Args};
+use hadoop_common::conf::Configuration;
 use hadoop_common::tools::{ToolExit, report};
 
-use super::{block_on, failed};
-use crate::archive::{Change, Disappearance, Restored, Restorer, Store, Target};
-use crate::types::TxId;
+use self::console::{say, with_progress};
+use self::deleted::RunningHdfs;
+use self::in_place::InPlaceRestore;
+use self::local_namenode::{LocalNameNode, parse_directories};
+use self::point::RestorePoint;
+use self::shell::quote;
+use super::archive::chosen;
+use super::status::{Quorum, quorums};
+use super::{block_on, failed, load_conf};
+use crate::archive::{Cluster, NameDirectory, Restorer, Store, ensure_free};
 
-/// Make a NameNode's directory of any moment from an archive.
+/// Get deleted files, or the whole namespace, back from an archive.
 ///
-/// Needs nothing but the archive that `journalnode archive` keeps. Read docs/restore.md first: it says
-/// what to stop, and what to check before a DataNode may delete a block.
+/// After a wrong deletion, begin with --deleted and stop nothing: the trash or a snapshot may have the
+/// files. A restore of the cluster is --in-place on one NameNode host, --join on the others, and
+/// --finish. docs/restore.md shows both procedures.
 ///
 /// Exit status: 0 if it did what was asked, 1 if nothing was found, 2 if it failed.
 #[derive(Clone, Debug, Args)]
+#[command(group = ArgGroup::new("restores").args(["into", "in_place", "dry_run"]).multiple(true))]
 #[command(after_help = "\
 Examples:
-  journalnode restore --from /mnt/backup/hdfs --list
   journalnode restore --from /mnt/backup/hdfs --deleted /user/anna
-  journalnode restore --from /mnt/backup/hdfs --without 5082 --into /var/hadoop/dfs/name
-  journalnode restore --from s3://bucket/hdfs --to-txid 5081 --into /var/hadoop/dfs/name
-  journalnode restore --from s3://bucket/hdfs --to-time '2026-12-24 09:11' --into /var/hadoop/dfs/name")]
+  journalnode restore --from /mnt/backup/hdfs --list
+  journalnode restore --from s3://bucket/hdfs --to-time '10 minutes ago' --dry-run
+  journalnode restore --from s3://bucket/hdfs --without 5082 --in-place
+  journalnode restore --join
+  journalnode restore --finish
+  journalnode restore --from s3://bucket/hdfs --to-txid 5081 --into /tmp/practice")]
 pub struct Options {
-    /// The archive: what --to of `journalnode archive` is.
-    #[arg(long, value_name = "PLACE")]
-    from: String,
-    /// Show what can be restored.
+    /// The archive: the value of --to in `journalnode archive`.
+    #[arg(long, value_name = "PLACE", required_unless_present_any = ["join", "finish"])]
+    from: Option<String>,
+    /// Show the times that can be restored.
     #[arg(long, group = "task")]
     list: bool,
-    /// Show what made this path disappear; with 'DIRECTORY/*', anything in that directory.
+    /// Show what made this path disappear, and the cheapest way back. 'DIRECTORY/*' stands for anything
+    /// in that directory.
     #[arg(long, value_name = "PATH", group = "task")]
     deleted: Option<String>,
-    /// The directory of dfs.namenode.name.dir to fill.
+    /// Search the whole archive, and do not stop at the latest deletion.
+    #[arg(long, requires = "deleted")]
+    all: bool,
+    /// Replace the journal and the directories of this host's NameNode. The old ones are kept.
+    #[arg(long, group = "task")]
+    in_place: bool,
+    /// After --in-place on another host, give this host's NameNode the restored namespace.
+    #[arg(long, group = "task")]
+    join: bool,
+    /// Check the restored cluster, and let it leave safe mode.
+    #[arg(long, group = "task")]
+    finish: bool,
+    /// Practise: write the namespace into these empty directories, and change nothing else. Takes a value
+    /// of dfs.namenode.name.dir.
     #[arg(long, value_name = "DIRECTORY", group = "task")]
-    into: Option<PathBuf>,
-    /// Restore the last transaction at this time instead of the newest one. In UTC, or with an offset
-    /// such as +02:00.
-    #[arg(long, value_name = "TIME", requires = "into", conflicts_with = "to_txid")]
-    to_time: Option<String>,
-    /// Restore this transaction instead of the newest one.
-    #[arg(long, value_name = "TXID", requires = "into", value_parser = clap::value_parser!(i64).range(1..))]
-    to_txid: Option<i64>,
-    /// Leave out this deletion, and keep all that was done later.
-    #[arg(long, value_name = "TXID", requires = "into", value_parser = clap::value_parser!(i64).range(1..))]
-    without: Option<i64>,
-    /// The namespace; required if there are several.
-    #[arg(long, value_name = "NAMESPACE")]
-    namespace: Option<String>,
-    /// The history to use, as --list shows it. After a restore, transaction ids come a second time.
-    #[arg(long, value_name = "NUMBER", conflicts_with = "list")]
-    timeline: Option<u64>,
+    into: Option<OsString>,
+    /// Show the restore point and what a restore gives up, and write nothing.
+    #[arg(long, conflicts_with_all = ["list", "deleted", "join", "finish"])]
+    dry_run: bool,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    yes: bool,
+    /// Go on after a check that has failed and has named this option.
+    #[arg(long)]
+    force: bool,
+    /// The journal of the nameservice; required if the site files leave a choice.
+    #[arg(long, value_name = "JOURNAL")]
+    journal: Option<String>,
+    /// Hadoop's command, for --join.
+    #[arg(long, value_name = "PROGRAM", default_value = "hdfs")]
+    hdfs: PathBuf,
+    #[command(flatten)]
+    point: RestorePoint,
+    /// Hadoop's: --config DIR, -conf FILE, -D KEY=VALUE.
+    #[arg(last = true, hide = true)]
+    generic: Vec<String>,
 }
 
 /// Does what was asked and prints to standard output.
@@ -64,103 +105,132 @@ pub fn run(options: &Options) -> ToolExit {
 
 impl Options {
     async fn run(&self) -> Result<ToolExit> {
-        let store = Store::open(&self.from)?;
         if self.list {
-            return self.list(&store).await;
+            return self.list().await;
+        } else if let Some(path) = &self.deleted {
+            return self.find_deleted(path).await;
+        } else if self.dry_run {
+            self.point.announce(&self.point.open(&self.store()?).await?).await?;
+            say(
+                "Nothing was changed. To restore the cluster, use --in-place instead of --dry-run.",
+            );
+        } else if let Some(into) = &self.into {
+            self.restore_into(into).await?;
+        } else if self.in_place || self.join {
+            self.replace_local_namespace().await?;
+        } else if self.finish {
+            let conf = self.conf()?;
+            let cluster = cluster(&conf, &chosen(quorums(&conf)?, self.journal.as_deref())?)?;
+            finish::run(&cluster, self.yes, self.force).await?;
+        } else {
+            bail!(
+                "say what to do: --deleted PATH, --list, --dry-run, --in-place or --into DIRECTORY"
+            );
         }
-        let mut restorer = Restorer::open(&store, self.namespace.as_deref()).await?;
-        if let Some(number) = self.timeline {
-            restorer.choose_timeline(number)?;
-        }
-        if let Some(path) = &self.deleted {
-            return show_changes(&restorer, path).await;
-        }
-        let into = self
-            .into
-            .as_ref()
-            .context("say what to do: --list, --deleted PATH or --into DIRECTORY")?;
-        let restored = restorer.restore(self.target()?, self.without.map(TxId), into).await?;
-        restored.warnings.iter().for_each(|warning| report("journalnode", warning));
-        print!("{}", next_steps(&restored));
         Ok(ToolExit::Clean)
     }
 
-    async fn list(&self, store: &Store) -> Result<ToolExit> {
-        let all = match &self.namespace {
-            Some(name) => vec![Restorer::open(store, Some(name)).await?],
-            None => Restorer::open_all(store).await?,
+    async fn list(&self) -> Result<ToolExit> {
+        let namespaces = match self.point.names_namespace() {
+            true => vec![self.point.open(&self.store()?).await?],
+            false => Restorer::open_all(&self.store()?).await?,
         };
-        let ranges = all.iter().flat_map(|one| one.moments().map(|range| (&one.name, range)));
-        let mut ranges: Vec<_> = ranges.collect();
-        ranges.sort_by_key(|(_, (_, range))| range.image.written_ms);
-        for (name, (timeline, range)) in &ranges {
-            let (since, until) = (utc(range.image.written_ms), utc(range.until_ms));
-            let text = format!(
-                "namespace {name}, timeline {timeline}: transactions {} to {}, archived from {since} until {until}",
-                range.image.txid, range.last
-            );
-            print!("{}", line(text));
-        }
-        Ok(if ranges.is_empty() { ToolExit::Found } else { ToolExit::Clean })
+        Ok(if statement::list(&namespaces).await { ToolExit::Clean } else { ToolExit::Found })
     }
 
-    fn target(&self) -> Result<Target> {
-        Ok(match (&self.to_time, self.to_txid) {
-            (Some(time), _) => Target::Time(parse_utc(time).with_context(|| {
-                format!("--to-time {time:?}: write it as '2026-12-24 09:11', in UTC")
-            })?),
-            (None, Some(txid)) => Target::Transaction(TxId(txid)),
-            (None, None) => Target::Newest,
-        })
-    }
-}
-
-async fn show_changes(restorer: &Restorer, path: &str) -> Result<ToolExit> {
-    // As `hdfs dfs` takes it.
-    let plain =
-        path.split_once("://").map_or(path, |(_, rest)| rest.trim_start_matches(|c| c != '/'));
-    ensure!(plain.starts_with('/'), "--deleted {path}: give the whole path, such as /user/anna");
-    let plain = plain.trim_end_matches('/');
-    let changes = restorer.changes(plain).await?;
-    for Disappearance { timeline, txid, at_ms, change } in &changes {
-        let at = at_ms.map_or_else(|| "at an unknown time".to_owned(), utc);
-        print!("{}", line(format_args!("timeline {timeline}, transaction {txid}, {at}: {change}")));
-    }
-    let is_content = plain.ends_with("/*");
-    let Some(Disappearance { timeline, txid, change, .. }) = changes.last() else {
-        println!("nothing in the archive made {path} disappear");
-        if !is_content {
-            println!("--deleted '{plain}/*' shows what was deleted in it");
+    async fn find_deleted(&self, path: &str) -> Result<ToolExit> {
+        let (query, store) = (deleted::parse_query(path)?, self.store()?);
+        let restorer = self.point.open(&store).await?;
+        let found = deleted::search(&restorer, &query, self.all).await?;
+        let mut restore = format!("journalnode restore --from {}", quote(&store.to_string()));
+        if self.point.names_namespace() {
+            restore += &format!(" --namespace {}", quote(&restorer.name));
         }
-        return Ok(ToolExit::Found);
-    };
-    if is_content && changes.len() > 1 {
-        println!(
-            "--to-txid with one less than the first wrong one restores the moment before them"
+        Ok(deleted::advise(&query, &found, self.running_hdfs(&restorer.name).await, &restore).await)
+    }
+
+    /// Finds the nameservice that has the archive's namespace.
+    async fn running_hdfs(&self, namespace: &str) -> Result<RunningHdfs> {
+        let conf = self.conf()?;
+        let clusters = self.clusters(&conf)?;
+        for cluster in &clusters {
+            let is_meant =
+                async || cluster.namespace().await.is_ok_and(|it| it.folder() == namespace);
+            if clusters.len() == 1 || is_meant().await {
+                let uri = cluster.nameservice.as_ref().map(|name| format!("hdfs://{name}"));
+                let default = conf.trimmed("fs.defaultFS")?.unwrap_or_default();
+                let other = uri.filter(|uri| uri != default.trim_end_matches('/'));
+                let option = other.map_or_else(String::new, |uri| format!(" -fs {}", quote(&uri)));
+                return Ok(RunningHdfs::new(cluster.active().await?, format!("hdfs dfs{option}")));
+            }
+        }
+        bail!("no NameNode has namespace {namespace}; name its journal with --journal")
+    }
+
+    async fn restore_into(&self, into: &OsStr) -> Result<()> {
+        // The name of an existing directory may contain a comma.
+        let is_directory = |value: &str| !value.starts_with("file:") && Path::new(value).is_dir();
+        let directories = match into.to_str().filter(|value| !is_directory(value)) {
+            Some(value) => parse_directories("--into", value)?,
+            None => vec![into.into()],
+        };
+        directories.iter().try_for_each(|directory| ensure_free(directory))?;
+        let store = self.store()?;
+        let restorer = self.point.open(&store).await?;
+        let (mut plan, _) = self.point.announce(&restorer).await?;
+        let written =
+            with_progress(&store, plan.download_bytes(), plan.write(&directories[0], None)).await?;
+        plan.warnings.iter().for_each(|warning| report("journalnode", warning));
+        directories[1..].iter().try_for_each(|other| written.directory.copy_to(other, true))?;
+        for directory in &directories {
+            NameDirectory::activate(directory)?;
+            let (shown, version) = (directory.display(), &written.namespace.software_version);
+            say(format_args!(
+                "{shown} holds the namespace as of transaction {}, of Hadoop {version}.",
+                plan.last
+            ));
+        }
+        statement::upgrade_advice(written.rolling_upgrade).into_iter().for_each(say);
+        say(
+            "This is a copy for practice. A NameNode that starts from it lets the DataNodes delete all later",
         );
-        return Ok(ToolExit::Clean);
+        say(
+            "blocks, so keep it away from them. To restore the cluster, use --in-place instead of --into.",
+        );
+        Ok(())
     }
-    println!(
-        "--to-txid {} --timeline {timeline} restores the moment before the last one",
-        txid.previous()
-    );
-    if matches!(change, Change::Deleted(_)) {
-        println!("--without {txid} --timeline {timeline} keeps what was done later");
+
+    async fn replace_local_namespace(&self) -> Result<()> {
+        let conf = self.conf()?;
+        let local = LocalNameNode::find(&conf, &self.clusters(&conf)?).await?;
+        if self.join {
+            return join::run(&conf, &local, &self.hdfs, self.force).await;
+        }
+        let (store, has_agreed, is_forced) = (self.store()?, self.yes, self.force);
+        InPlaceRestore { conf: &conf, local, store, point: &self.point, has_agreed, is_forced }
+            .run()
+            .await
     }
-    Ok(ToolExit::Clean)
+
+    fn store(&self) -> Result<Store> {
+        Store::open(self.from.as_deref().context("name the archive with --from")?)
+    }
+
+    fn conf(&self) -> Result<Configuration> {
+        load_conf(&self.generic, "restore")
+    }
+
+    /// Returns the nameservice of `--journal`, or else all nameservices.
+    fn clusters(&self, conf: &Configuration) -> Result<Vec<Cluster>> {
+        let mut quorums = quorums(conf)?;
+        if self.journal.is_some() {
+            quorums = vec![chosen(quorums, self.journal.as_deref())?];
+        }
+        ensure!(!quorums.is_empty(), "the site files name no JournalNodes (--config DIR?)");
+        quorums.iter().map(|quorum| cluster(conf, quorum)).collect()
+    }
 }
 
-fn next_steps(restored: &Restored) -> String {
-    let Restored { directory, timeline, last, at_ms, namespace, .. } = restored;
-    let at = at_ms.map_or_else(String::new, |at_ms| format!(" ({})", utc(at_ms)));
-    format!(
-        "{} holds the namespace as of transaction {last}{at} in timeline {timeline}, of Hadoop {}.\n\
-         Next, while all NameNodes and controllers are off (docs/restore.md):\n\
-         \x20 1. on each JournalNode, stop it, move the journal's directory aside, and start it\n\
-         \x20 2. here: hdfs namenode -initializeSharedEdits\n\
-         \x20 3. start this NameNode, in safe mode until its files were checked\n\
-         \x20 4. on the others: move `current` aside, hdfs namenode -bootstrapStandby -force, start\n",
-        directory.display(),
-        namespace.software_version,
-    )
+fn cluster(conf: &Configuration, quorum: &Quorum) -> Result<Cluster> {
+    Cluster::new(conf, quorum.nameservice.as_deref(), &quorum.uri)
 }

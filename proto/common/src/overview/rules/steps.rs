@@ -55,12 +55,17 @@ const OLD_BACKUP_MS: u64 = 600_000;
 fn backup(situation: &Situation<'_>) -> Option<Step> {
     let archive = situation.ns.journal.archive.as_ref()?;
     let old_ms = situation.overview.at_ms.saturating_sub(archive.at_ms);
-    (old_ms > OLD_BACKUP_MS).then(|| {
-        let old = span(Duration::from_millis(old_ms));
-        let why = archive.error.as_deref().unwrap_or("its archiver does not run");
-        let text = format!("The backup is {old} old: {}. Try it:", why.trim_end_matches('.'));
-        step(text, format!("journalnode archive --to {} --once", archive.place), None)
-    })
+    if old_ms <= OLD_BACKUP_MS {
+        // The only error that does not stop the copy of the edits is that of a snapshot.
+        let why = archive.error.as_deref()?.strip_prefix("cannot keep snapshots")?;
+        let text =
+            format!("The archiver cannot keep snapshots{}. Check:", why.trim_end_matches('.'));
+        return Some(step(text, "hdfs lsSnapshottableDir", None));
+    }
+    let old = span(Duration::from_millis(old_ms));
+    let why = archive.error.as_deref().unwrap_or("its archiver does not run");
+    let text = format!("The backup is {old} old: {}. Try it:", why.trim_end_matches('.'));
+    Some(step(text, format!("journalnode archive --to {} --once", archive.place), None))
 }
 
 fn journalnodes(situation: &Situation<'_>, active: Option<&NameNode>) -> Vec<Step> {

@@ -1,0 +1,188 @@
+//! One nameservice, as the archiver and the restore commands reach it.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use hadoop_cluster::internal::FileSystemClient;
+use hadoop_cluster::journal::{Caller, JournalNodeClient};
+use hadoop_cluster::reason;
+use hadoop_common::conf::nameservices::{
+    NameNodeAddress, namenode_rpc_addresses, namenode_web_servers,
+};
+use hadoop_common::conf::{Configuration, QuorumJournalUri};
+use hadoop_common::security::{
+    Authentication, HostNames, PrincipalPattern, SecurityError, SystemHostNames,
+};
+use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
+use hadoop_ipc::kerberos::Login;
+use hadoop_proto::hdfs::{VersionRequestProto, VersionResponseProto};
+use hadoop_proto::internal::{EmptyProto, TxIdResponse};
+
+use super::namespace::Namespace;
+use crate::fetch::{Credentials, KerberosLogin};
+use crate::settings::{NAMENODE_PRINCIPAL, PRINCIPAL};
+use crate::types::TxId;
+
+const NAMENODE_PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol";
+
+/// A change of the namespace waits for its lock, which a large deletion can hold for a while.
+const FILE_SYSTEM_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The daemons of a nameservice, and the identities with which to call them.
+#[derive(Clone)]
+pub(crate) struct Cluster {
+    pub(crate) nameservice: Option<String>,
+    pub(crate) journal: QuorumJournalUri,
+    pub(crate) namenodes: Vec<ClusterNameNode>,
+    pub(crate) to_journalnodes: Identity,
+    pub(crate) to_namenodes: Identity,
+    pub(crate) credentials: Credentials,
+}
+
+/// A NameNode of the nameservice.
+#[derive(Clone)]
+pub(crate) struct ClusterNameNode {
+    /// The NameNode's ID, or else its address.
+    pub(crate) name: String,
+    pub(crate) configured: NameNodeAddress,
+    /// The possible URLs of its web server.
+    pub(crate) servers: Vec<String>,
+    identity: Identity,
+}
+
+impl Cluster {
+    pub(crate) fn new(
+        conf: &Configuration,
+        nameservice: Option<&str>,
+        journal: &QuorumJournalUri,
+    ) -> Result<Self> {
+        let login = login(conf)?;
+        let mut credentials = Credentials::from_conf(conf);
+        if let Some(login) = &login {
+            // Hadoop's JournalNodes know a NameNode by its whole principal.
+            credentials =
+                credentials.logged_in(KerberosLogin::new(login.clone(), login.principal()));
+        }
+        let to_namenodes = Identity::of(conf, login.clone(), NAMENODE_PRINCIPAL)?;
+        let addresses = namenode_rpc_addresses(conf)?.into_iter();
+        let own = addresses.filter(|one| one.nameservice.as_deref() == nameservice);
+        let namenodes = own.map(|configured| {
+            let name =
+                configured.namenode.clone().unwrap_or_else(|| configured.address.to_string());
+            let servers = namenode_web_servers(conf, &configured)?;
+            Ok(ClusterNameNode { name, configured, servers, identity: to_namenodes.clone() })
+        });
+        let namenodes = namenodes.collect::<Result<Vec<_>>>()?;
+        ensure!(!namenodes.is_empty(), "the configuration has no NameNode (--config DIR?)");
+        Ok(Self {
+            nameservice: nameservice.map(str::to_owned),
+            journal: journal.clone(),
+            namenodes,
+            to_journalnodes: Identity::of(conf, login, PRINCIPAL)?,
+            to_namenodes,
+            credentials,
+        })
+    }
+
+    /// Returns a client for each JournalNode.
+    pub(crate) fn journalnodes(&self, timeout: Duration) -> Vec<JournalNodeClient> {
+        let clients = self.journal.journal_nodes.iter().map(|node| {
+            let caller = (Caller::NameNode, self.to_journalnodes.clone());
+            let (target, id) = (Target::new(&node.host, node.port), &self.journal.journal_id);
+            JournalNodeClient::new(target, id, self.nameservice.clone(), caller, timeout)
+        });
+        clients.collect()
+    }
+
+    /// Returns a client of the active NameNode.
+    pub(crate) async fn active(&self) -> Result<FileSystemClient> {
+        let calls = self.namenodes.iter().map(async |namenode| {
+            let client = namenode.file_system();
+            match client.is_active().await {
+                Ok(true) => Ok(client),
+                Ok(false) => Err(format!("{}: not active", namenode.name)),
+                Err(error) => Err(format!("{}: {}", namenode.name, reason(&error))),
+            }
+        });
+        first_success(calls, "no NameNode is active").await
+    }
+
+    /// Returns the namespace, from the first NameNode that responds.
+    pub(crate) async fn namespace(&self) -> Result<Namespace> {
+        let calls = self.namenodes.iter().map(async |namenode| {
+            namenode.namespace().await.map_err(|error| format!("{}: {error}", namenode.name))
+        });
+        first_success(calls, "no NameNode answers").await
+    }
+}
+
+async fn first_success<T>(
+    calls: impl Iterator<Item = impl Future<Output = Result<T, String>>>,
+    failure: &str,
+) -> Result<T> {
+    let mut calls: FuturesUnordered<_> = calls.collect();
+    let mut failures = Vec::new();
+    while let Some(result) = calls.next().await {
+        match result {
+            Ok(found) => return Ok(found),
+            Err(error) => failures.push(error),
+        }
+    }
+    // The same fault gives the same text, and is logged once.
+    failures.sort();
+    bail!("{failure}: {}", failures.join("; "))
+}
+
+impl ClusterNameNode {
+    pub(crate) fn file_system(&self) -> FileSystemClient {
+        FileSystemClient::new(&self.configured.address, self.identity.clone(), FILE_SYSTEM_TIMEOUT)
+    }
+
+    pub(crate) fn target(&self) -> Target {
+        Target::new(&self.configured.address.host, self.configured.address.port)
+    }
+
+    pub(super) async fn namespace(&self) -> Result<Namespace> {
+        let response = self.client().call("versionRequest", &VersionRequestProto {}).await;
+        let VersionResponseProto { info } =
+            response.map_err(|error| anyhow::anyhow!(reason(&error)))?;
+        Ok(Namespace::of(info))
+    }
+
+    /// Returns the transaction of the newest fsimage, which may be the rollback image of an upgrade.
+    pub(super) async fn checkpoint_txid(&self) -> Result<TxId> {
+        let response = self.client().call("getMostRecentCheckpointTxId", &EmptyProto {}).await;
+        let TxIdResponse { txid } = response.map_err(|error| anyhow::anyhow!(reason(&error)))?;
+        Ok(TxId(txid.cast_signed()))
+    }
+
+    fn client(&self) -> Client {
+        let options = ClientOptions {
+            connect_timeout: Duration::from_secs(5),
+            call_timeout: Duration::from_secs(10),
+            ..ClientOptions::new(NAMENODE_PROTOCOL, 1, self.identity.clone())
+        };
+        Client::new(self.target(), options)
+    }
+}
+
+/// Returns the login of a NameNode of this host, whose key lasts; else that of the user.
+fn login(conf: &Configuration) -> Result<Option<Login>> {
+    if !Authentication::from_configuration(conf)?.is_secure() {
+        return Ok(None);
+    }
+    let of_namenode = || -> Option<Login> {
+        let names = SystemHostNames::new();
+        let principal = PrincipalPattern::new(&conf.trimmed(NAMENODE_PRINCIPAL).ok()??);
+        let keytab = conf.trimmed("dfs.namenode.keytab.file").ok()??;
+        let principal = principal.on_host(&names.local_name(), &names);
+        Login::from_keytab(&principal, keytab.as_ref()).ok()
+    };
+    let login = of_namenode().map_or_else(Login::from_ticket_cache, Ok);
+    let login = login.map_err(SecurityError::from);
+    login
+        .map(Some)
+        .context("run this on a NameNode's host as its user, or after kinit as that user")
+}

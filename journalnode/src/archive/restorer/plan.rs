@@ -1,0 +1,239 @@
+//! A restore that is decided but not written yet, and the writing of its directory.
+
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+use anyhow::{Context, Result, anyhow};
+use hadoop_common::tools::time::now_ms;
+
+use super::Target;
+use super::epilogue::{Epilogue, Hold};
+use super::fsimage::ImageFacts;
+use super::name_directory::NameDirectory;
+use super::undo::{UndoPlanner, UndoneDeletion};
+use crate::archive::catalog::{Image, Piece};
+use crate::archive::edits::OpStream;
+use crate::archive::namespace::Namespace;
+use crate::archive::operation::{Bookkeeping, Meaning};
+use crate::archive::reservation::{choose_id, sequence_number};
+use crate::archive::store::is_damage;
+use crate::archive::timeline::Timeline;
+use crate::quorum::engine::Op;
+use crate::types::{LayoutVersion, TxId};
+
+/// What the operator wants back.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct RestoreRequest {
+    pub(crate) target: Target,
+    /// The transactions whose deletions are undone.
+    pub(crate) without: Vec<RangeInclusive<TxId>>,
+    /// The HDFS directory for deleted paths whose place is taken.
+    pub(crate) recover_into: String,
+}
+
+/// A restore point, and the objects that lead to it.
+pub(crate) struct RestorePlan<'a> {
+    pub(super) timeline: &'a Timeline,
+    pub(crate) last: TxId,
+    pub(crate) undone: Vec<UndoneDeletion>,
+    /// Problems that do not prevent the restore.
+    pub(crate) warnings: Vec<String>,
+    route: Route<'a>,
+}
+
+/// An fsimage, the edits after it, and the facts in those edits.
+struct Route<'a> {
+    image: &'a Image,
+    pieces: Vec<&'a Piece>,
+    /// The time of the last operation that has one.
+    at_ms: Option<u64>,
+    highest_id: i64,
+    allocated_blocks: u64,
+    /// Whether the last step of a rolling upgrade is its start; `None` if there is no such step.
+    starts_upgrade: Option<bool>,
+}
+
+/// The state of a rolling upgrade at the restore point.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub(crate) enum RollingUpgrade {
+    None,
+    /// The directory has the rollback image, or the NameNodes will make one.
+    InProgress,
+    /// The archive lacks the rollback image, so the NameNodes will forget the upgrade.
+    WithoutRollback,
+}
+
+/// A complete directory that does not have the name `current` yet.
+pub(crate) struct Written {
+    pub(crate) directory: NameDirectory,
+    pub(crate) namespace: Namespace,
+    pub(crate) rolling_upgrade: RollingUpgrade,
+}
+
+impl<'a> RestorePlan<'a> {
+    /// Reads the edits that the restore needs, and writes nothing.
+    pub(super) async fn new(
+        timeline: &'a Timeline,
+        last: TxId,
+        request: &RestoreRequest,
+    ) -> Result<Self> {
+        // An image that contains one of the deletions is of no use.
+        let before =
+            request.without.iter().map(|range| range.start().previous()).fold(last, Ord::min);
+        let mut planner = UndoPlanner::new(&request.without);
+        let observe = |op: &Op, meaning: &Meaning| planner.observe(op.txid, meaning);
+        let route = Route::read(timeline, last, before, observe).await?;
+        let undone = planner.finish(&request.recover_into)?;
+        Ok(Self { timeline, last, undone, warnings: Vec::new(), route })
+    }
+
+    pub(crate) fn timeline_number(&self) -> u64 {
+        self.timeline.number
+    }
+
+    /// Returns the time of the last operation that has one, or else the time of the fsimage.
+    pub(crate) fn at_ms(&self) -> u64 {
+        self.route.at_ms.unwrap_or(self.route.image.written_ms)
+    }
+
+    /// Returns the compressed size of the objects that [`Self::write`] reads.
+    pub(crate) fn download_bytes(&self) -> u64 {
+        self.route.image.bytes + self.route.pieces.iter().map(|piece| piece.bytes).sum::<u64>()
+    }
+
+    /// Writes the directory into `parent`. With a hold, the log gets the epilogue of an in-place restore.
+    pub(crate) async fn write(&mut self, parent: &Path, hold: Option<Hold>) -> Result<Written> {
+        let written = async {
+            let (mut directory, facts, mut namespace) = self.write_image(parent).await?;
+            let rolling_upgrade =
+                self.add_rollback_image(&directory, facts, &mut namespace).await?;
+            for piece in &self.route.pieces {
+                let (store, until) = (&self.timeline.store, piece.last.min(self.last));
+                directory.add_edits(store, piece, until, &self.undone).await?;
+            }
+            let Route { highest_id, allocated_blocks, .. } = self.route;
+            let epilogue = Epilogue {
+                now_ms: now_ms(),
+                reserved_id: choose_id(now_ms(), highest_id.max(facts.highest_id)),
+                max_blocks: facts.max_blocks + allocated_blocks,
+                recovered_path: self.undone.first().map(|undone| undone.restored_path.clone()),
+            };
+            epilogue.write(&mut directory, hold)?;
+            directory.complete(&namespace)?;
+            anyhow::Ok(Written { directory, namespace, rolling_upgrade })
+        };
+        written.await.with_context(|| format!("cannot restore to {}", parent.display()))
+    }
+
+    /// Falls back to older fsimages while the newer ones are damaged.
+    async fn write_image(
+        &mut self,
+        parent: &Path,
+    ) -> Result<(NameDirectory, ImageFacts, Namespace)> {
+        let Timeline { store, catalog, .. } = self.timeline;
+        loop {
+            let image = self.route.image;
+            let written = async {
+                let namespace = self.timeline.namespace(image).await?;
+                let layout_version = LayoutVersion(namespace.layout_version);
+                let directory = NameDirectory::begin(parent, image.txid, layout_version)?;
+                let facts = directory.add_image(store, image, "fsimage").await?;
+                Ok((directory, facts, namespace))
+            };
+            let before = image.txid.previous();
+            match written.await {
+                Err(error) if is_damage(&error) && catalog.route_to(self.last, before).is_ok() => {
+                    self.warnings.push(format!("{error:#}; an older image was taken"));
+                    self.route = Route::read(self.timeline, self.last, before, |_, _| {}).await?;
+                }
+                written => return written,
+            }
+        }
+    }
+
+    /// A NameNode remembers a rolling upgrade only while it has the rollback image. VERSION keeps the layout
+    /// of the old release until the upgrade is finalized.
+    async fn add_rollback_image(
+        &self,
+        directory: &NameDirectory,
+        facts: ImageFacts,
+        namespace: &mut Namespace,
+    ) -> Result<RollingUpgrade> {
+        let starts_inside = facts.rolling_upgrade_start_ms.is_some() || namespace.is_rollback_image;
+        match self.route.starts_upgrade {
+            Some(true) => return Ok(RollingUpgrade::InProgress),
+            None if starts_inside => {}
+            _ => return Ok(RollingUpgrade::None),
+        }
+        let images = self.timeline.catalog.images.iter().rev();
+        for image in images.filter(|image| image.txid <= self.route.image.txid) {
+            let described = self.timeline.namespace(image).await;
+            let Some(old) = described.ok().filter(|old| old.is_rollback_image) else { continue };
+            let added = directory.add_image(&self.timeline.store, image, "fsimage_rollback").await;
+            // The rollback image of an earlier upgrade would roll back much further than expected.
+            if added?.rolling_upgrade_start_ms == facts.rolling_upgrade_start_ms {
+                *namespace = old;
+                return Ok(RollingUpgrade::InProgress);
+            }
+            directory.remove_image(image, "fsimage_rollback")?;
+            break;
+        }
+        Ok(RollingUpgrade::WithoutRollback)
+    }
+}
+
+impl<'a> Route<'a> {
+    /// Begins at the newest fsimage that has no transaction after `before`.
+    async fn read(
+        timeline: &'a Timeline,
+        last: TxId,
+        before: TxId,
+        mut observe: impl FnMut(&Op, &Meaning),
+    ) -> Result<Self> {
+        let (image, pieces) = timeline.catalog.route_to(last, before)?;
+        let (at_ms, highest_id, allocated_blocks, starts_upgrade) = Default::default();
+        let mut route = Self {
+            image,
+            pieces: pieces.clone(),
+            at_ms,
+            highest_id,
+            allocated_blocks,
+            starts_upgrade,
+        };
+        let mut next = image.txid.next();
+        for piece in pieces {
+            let read = async {
+                let mut ops = OpStream::of_piece(&timeline.store, piece).await?;
+                ops.skip_to(next).await?;
+                while let Some(op) = ops.next_op().await?.filter(|op| op.txid <= last) {
+                    let meaning = Meaning::of(&op);
+                    route.add(&op, &meaning);
+                    observe(&op, &meaning);
+                }
+                anyhow::Ok(())
+            };
+            read.await.map_err(|error| match is_damage(&error) {
+                true => anyhow!("{error:#}; --to-txid {} needs none of it", next.previous()),
+                false => error,
+            })?;
+            next = piece.last.next();
+        }
+        Ok(route)
+    }
+
+    fn add(&mut self, op: &Op, meaning: &Meaning) {
+        self.at_ms = meaning.at_ms.or(self.at_ms);
+        match Bookkeeping::of(op) {
+            Some(Bookkeeping::BlockAllocated(id)) => {
+                self.highest_id = self.highest_id.max(sequence_number(id));
+                self.allocated_blocks += 1;
+            }
+            Some(Bookkeeping::GenerationStampSet(stamp)) => {
+                self.highest_id = self.highest_id.max(stamp);
+            }
+            Some(Bookkeeping::RollingUpgradeStarted) => self.starts_upgrade = Some(true),
+            Some(Bookkeeping::RollingUpgradeFinalized) => self.starts_upgrade = Some(false),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! Searches the archive, newest first, for what made a path disappear.
+
+use anyhow::Result;
+
+use super::Restorer;
+use crate::archive::catalog::Piece;
+use crate::archive::edits::OpStream;
+use crate::archive::operation::{Bookkeeping, Change, Meaning, is_within};
+use crate::archive::store::{Store, is_damage};
+use crate::archive::timeline::Timeline;
+use crate::types::TxId;
+
+/// Deletions in a directory belong to the same accident while each is within this time of the next.
+const ACCIDENT_GAP_MS: u64 = 300_000;
+
+/// The path that the operator misses.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct PathQuery {
+    /// Without a slash at the end, so the root directory is empty.
+    pub(crate) path: String,
+    /// Whether the entries of that directory are meant, as in `/data/*`.
+    pub(crate) is_content: bool,
+}
+
+/// An operation that made a path disappear.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Disappearance {
+    pub(crate) timeline: u64,
+    pub(crate) txid: TxId,
+    pub(crate) at_ms: Option<u64>,
+    pub(crate) change: Change,
+}
+
+/// Something that the search reports as soon as it has found it.
+pub(crate) enum SearchEvent<'a> {
+    Found(&'a Disappearance),
+    /// A damaged segment was skipped.
+    Skipped(anyhow::Error),
+}
+
+/// The outcome of a search.
+#[derive(Debug, Default)]
+pub(crate) struct SearchResult {
+    /// The operations of the latest accident, the newest first.
+    pub(crate) accident: Vec<Disappearance>,
+    /// The snapshots that were created in the searched part of the accident's timeline.
+    pub(crate) snapshots: Vec<(TxId, String)>,
+    /// Whether the search ended before the start of the archive.
+    pub(crate) has_stopped_early: bool,
+}
+
+/// The content of one segment, in its order.
+#[derive(Default)]
+struct Findings {
+    changes: Vec<(TxId, Option<u64>, Change)>,
+    snapshots: Vec<(TxId, String)>,
+    first_ms: Option<u64>,
+}
+
+impl PathQuery {
+    fn matches(&self, change: &Change) -> bool {
+        let is_snapshot = matches!(change, Change::SnapshotDeleted(_));
+        let is_content = self.is_content && (!is_snapshot || self.path.contains("/.snapshot"));
+        match is_content {
+            true => change.takes_from(&self.path) || change.concerns(&format!("{}/*", self.path)),
+            false => !self.is_content && change.concerns(&self.path),
+        }
+    }
+
+    /// Whether an operation has removed the path itself or, for `/data/*`, a whole entry. The creation of a
+    /// file is more likely to be the work of a job after the accident.
+    fn is_removal(&self, change: &Change) -> bool {
+        let (Change::Deleted(path) | Change::Renamed(path, _) | Change::Replaced(path, _)) = change
+        else {
+            return !matches!(change, Change::Created(_));
+        };
+        let parent = path.rsplit_once('/').map_or("", |(parent, _)| parent);
+        !self.is_content || is_within(&self.path, parent)
+    }
+}
+
+impl Restorer {
+    /// Reports each match, and stops after the latest accident unless `is_exhaustive`.
+    pub(crate) async fn search(
+        &self,
+        query: &PathQuery,
+        is_exhaustive: bool,
+        mut report: impl FnMut(SearchEvent<'_>),
+    ) -> Result<SearchResult> {
+        let (mut result, mut newest) = (SearchResult::default(), None);
+        for Timeline { store, catalog, number, .. } in self.timelines.iter().rev() {
+            let mut pieces: Vec<_> = catalog
+                .pieces
+                .iter()
+                .filter(|piece| catalog.replacement(piece).is_none())
+                .collect();
+            pieces.sort_by_key(|piece| piece.last);
+            let (mut below, mut is_over) = (TxId(i64::MAX), !result.accident.is_empty());
+            for piece in pieces.into_iter().rev() {
+                if is_over && !is_exhaustive {
+                    return Ok(SearchResult { has_stopped_early: true, ..result });
+                }
+                let mut findings = Findings::default();
+                match findings.read(store, piece, below, query).await {
+                    Err(error) if is_damage(&error) => report(SearchEvent::Skipped(error)),
+                    read => read?,
+                }
+                below = below.min(piece.first);
+                result.snapshots.extend(findings.snapshots.into_iter().filter(|_| !is_over));
+                for (txid, at_ms, change) in findings.changes.into_iter().rev() {
+                    is_over |= result.ends_before(query, at_ms);
+                    if is_over && !is_exhaustive {
+                        return Ok(SearchResult { has_stopped_early: true, ..result });
+                    }
+                    let found = Disappearance { timeline: *number, txid, at_ms, change };
+                    report(SearchEvent::Found(&found));
+                    newest.get_or_insert_with(|| found.clone());
+                    if !is_over && query.is_removal(&found.change) {
+                        result.accident.push(found);
+                    }
+                }
+                is_over |= result.ends_before(query, findings.first_ms);
+            }
+        }
+        if result.accident.is_empty() {
+            result.accident.extend(newest);
+        }
+        Ok(result)
+    }
+}
+
+impl SearchResult {
+    /// Whether nothing at this time or earlier can belong to the accident that was found.
+    fn ends_before(&self, query: &PathQuery, at_ms: Option<u64>) -> bool {
+        let Some(oldest) = self.accident.last() else { return false };
+        let gap_ms = oldest.at_ms.zip(at_ms).map(|(oldest, at_ms)| oldest.saturating_sub(at_ms));
+        !query.is_content || gap_ms.is_some_and(|gap_ms| gap_ms > ACCIDENT_GAP_MS)
+    }
+}
+
+impl Findings {
+    async fn read(
+        &mut self,
+        store: &Store,
+        piece: &Piece,
+        below: TxId,
+        query: &PathQuery,
+    ) -> Result<()> {
+        let mut ops = OpStream::of_piece(store, piece).await?;
+        while let Some(op) = ops.next_op().await?.filter(|op| op.txid < below) {
+            let Meaning { at_ms, change, .. } = Meaning::of(&op);
+            self.first_ms = self.first_ms.or(at_ms);
+            if let Some(change) = change.filter(|change| query.matches(change)) {
+                self.changes.push((op.txid, at_ms, change));
+            }
+            if at_ms.is_none()
+                && let Some(Bookkeeping::SnapshotCreated(path)) = Bookkeeping::of(&op)
+            {
+                self.snapshots.push((op.txid, path));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,163 @@
+//! Decides how each wrong deletion is undone while all later work is kept.
+//!
+//! A deleted path stays where it was, unless a later operation needs that place or removes a directory above
+//! it. In that case the deletion becomes a rename to `recovered-TXID`.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use anyhow::{Result, ensure};
+
+use crate::archive::operation::{Change, Meaning};
+use crate::types::TxId;
+
+/// A deletion that a restore leaves out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct UndoneDeletion {
+    pub(crate) txid: TxId,
+    pub(crate) path: String,
+    /// The place of the file or directory in the restored namespace.
+    pub(crate) restored_path: String,
+    /// Whether the deletion becomes a rename.
+    pub(super) is_renamed: bool,
+}
+
+/// Follows the operations from the first wrong deletion to the restore point.
+pub(super) struct UndoPlanner<'a> {
+    wanted: &'a [RangeInclusive<TxId>],
+    deletions: Vec<(TxId, String, Fate)>,
+    /// The deletions that have had no conflict so far, by their paths.
+    in_place: BTreeMap<String, usize>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Fate {
+    InPlace,
+    Renamed,
+    /// A directory above the path was deleted too, and that deletion is undone as well.
+    Inside(usize),
+}
+
+impl<'a> UndoPlanner<'a> {
+    pub(super) fn new(wanted: &'a [RangeInclusive<TxId>]) -> Self {
+        Self { wanted, deletions: Vec::new(), in_place: BTreeMap::new() }
+    }
+
+    pub(super) fn observe(&mut self, txid: TxId, meaning: &Meaning) {
+        match &meaning.change {
+            Some(Change::Deleted(path))
+                if self.wanted.iter().any(|range| range.contains(&txid)) =>
+            {
+                let index = self.deletions.len();
+                self.settle_within(path, Fate::Inside(index));
+                self.deletions.push((txid, path.clone(), Fate::InPlace));
+                self.in_place.insert(path.clone(), index);
+            }
+            Some(Change::Deleted(path) | Change::Renamed(path, _)) => {
+                self.settle_within(path, Fate::Renamed);
+            }
+            Some(Change::Replaced(from, to)) => {
+                self.settle_within(from, Fate::Renamed);
+                self.settle_within(to, Fate::Renamed);
+            }
+            _ => {}
+        }
+        if self.in_place.is_empty() {
+            return;
+        }
+        for made in meaning.made.iter().chain(&meaning.made_inside) {
+            let ends = made.match_indices('/').map(|(at, _)| at).chain([made.len()]);
+            ends.for_each(|end| self.settle(&made[..end], Fate::Renamed));
+        }
+    }
+
+    /// Returns the deletions in their order. `directory` takes those that cannot stay in place.
+    pub(super) fn finish(self, directory: &str) -> Result<Vec<UndoneDeletion>> {
+        for range in self.wanted {
+            let from = self.deletions.partition_point(|(txid, ..)| txid < range.start());
+            let (first, last) = (range.start(), range.end());
+            let named = if first == last { first.to_string() } else { format!("{first}-{last}") };
+            ensure!(
+                self.deletions.get(from).is_some_and(|(txid, ..)| range.contains(txid)),
+                "transaction {named} deletes no file or directory before the restore point; --deleted \
+                 PATH finds the one that does"
+            );
+        }
+        let mut undone: Vec<UndoneDeletion> = Vec::new();
+        let count = self.deletions.len();
+        for (txid, path, fate) in self.deletions.into_iter().rev() {
+            let restored_path = match fate {
+                Fate::InPlace => path.clone(),
+                Fate::Renamed => format!("{}/recovered-{txid}", directory.trim_end_matches('/')),
+                Fate::Inside(index) => {
+                    let outer = &undone[count - 1 - index];
+                    format!("{}{}", outer.restored_path, &path[outer.path.len()..])
+                }
+            };
+            let is_renamed = fate == Fate::Renamed;
+            undone.push(UndoneDeletion { txid, path, restored_path, is_renamed });
+        }
+        undone.reverse();
+        Ok(undone)
+    }
+
+    fn settle_within(&mut self, directory: &str, fate: Fate) {
+        // `0` is the character after `/`.
+        let below = self.in_place.range(format!("{directory}/")..format!("{directory}0"));
+        let below: Vec<_> = below.map(|(path, _)| path.clone()).collect();
+        below
+            .iter()
+            .map(String::as_str)
+            .chain([directory])
+            .for_each(|path| self.settle(path, fate));
+    }
+
+    fn settle(&mut self, path: &str, fate: Fate) {
+        if let Some(index) = self.in_place.remove(path) {
+            self.deletions[index].2 = fate;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Takes operations such as `rm /a`. Those that begin with `!` are undone.
+    fn restored_paths(operations: &[&str]) -> Vec<String> {
+        let numbered = || operations.iter().zip((1..).map(TxId));
+        let wrong = numbered().filter(|(text, _)| text.starts_with('!'));
+        let wanted: Vec<_> = wrong.map(|(_, txid)| txid..=txid).collect();
+        let mut planner = UndoPlanner::new(&wanted);
+        for (text, txid) in numbered() {
+            let words: Vec<_> =
+                text.trim_start_matches('!').split(' ').map(str::to_owned).collect();
+            let (path, made) = (words[1].clone(), words.get(2).cloned());
+            let (change, made) = match words[0].as_str() {
+                "rm" => (Some(Change::Deleted(path)), None),
+                "mv" => (made.clone().map(|to| Change::Renamed(path, to)), made),
+                _ => (None, Some(path)),
+            };
+            let made_inside = words.get(3).cloned();
+            planner.observe(txid, &Meaning { at_ms: None, change, made, made_inside });
+        }
+        planner.finish("/").unwrap().into_iter().map(|undone| undone.restored_path).collect()
+    }
+
+    #[test]
+    fn a_path_stays_in_place_unless_later_work_needs_the_place() {
+        for (operations, expected) in [
+            (&["!rm /d/a", "mkdir /d/a2", "rm /d/b", "mv /d/c /d/e"][..], &["/d/a"][..]),
+            (&["!rm /d/a", "!rm /d/b", "mkdir /d/b"], &["/d/a", "/recovered-2"]),
+            (&["!rm /d/a", "rm /d"], &["/recovered-1"]),
+            (&["!rm /d/a", "mv /d /e"], &["/recovered-1"]),
+            (&["!rm /d/a", "mv /x /d/a"], &["/recovered-1"]),
+            (&["!rm /d/a", "mv /x/a /d /d/a"], &["/recovered-1"]),
+            (&["!rm /d/a", "!rm /d"], &["/d/a", "/d"]),
+            (&["!rm /d/a", "!rm /d", "mkdir /d"], &["/recovered-2/a", "/recovered-2"]),
+            (&["!rm /d", "mkdir /d", "!rm /d"], &["/recovered-1", "/d"]),
+        ] {
+            assert_eq!(restored_paths(operations), expected, "{operations:?}");
+        }
+    }
+}

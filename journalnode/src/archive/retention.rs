@@ -1,0 +1,55 @@
+//! Decides which fsimages are not worth their space.
+//!
+//! An fsimage that the edits of an older fsimage lead to only makes a restore faster. Deleting it does not
+//! change what can be restored.
+
+use std::collections::HashSet;
+
+use super::catalog::{Catalog, Image};
+
+const HOUR_MS: u64 = 3_600_000;
+const DAY_MS: u64 = 24 * HOUR_MS;
+
+/// The second newest fsimage stands in if the newest is damaged.
+const NEWEST_KEPT: usize = 2;
+
+/// Returns the fsimages beyond one in six hours for the last day, and one a day before that.
+pub(super) fn surplus_images(catalog: &Catalog, now_ms: u64) -> Vec<Image> {
+    let ranges = catalog.ranges();
+    let mut periods = HashSet::new();
+    let older = &catalog.images[..catalog.images.len().saturating_sub(NEWEST_KEPT)];
+    let surplus = older.iter().filter(|image| {
+        let is_recent = now_ms.saturating_sub(image.written_ms) < DAY_MS;
+        let period_ms = if is_recent { 6 * HOUR_MS } else { DAY_MS };
+        let is_first_of_period = periods.insert((is_recent, image.written_ms / period_ms));
+        !is_first_of_period && ranges.iter().all(|range| range.image != **image)
+    });
+    surplus.cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::archive::catalog::Piece;
+    use crate::types::TxId;
+
+    #[test]
+    fn a_month_of_hourly_images_shrinks_to_about_one_a_day_and_restores_the_same() {
+        let mut catalog = Catalog::default();
+        for hour in 0..720 {
+            let (txid, written_ms) = (TxId(hour * 10), hour.cast_unsigned() * HOUR_MS);
+            catalog.images.push(Image { txid, md5: String::new(), bytes: 1, written_ms });
+            let (first, last) = (txid.next(), TxId(txid.0 + 10));
+            // The image after this gap is the only way to the transactions that follow it.
+            if hour != 100 {
+                catalog.add(Piece { first, last, is_finished: true, bytes: 1, written_ms });
+            }
+            let before = catalog.ranges();
+            let surplus = surplus_images(&catalog, written_ms);
+            catalog.images.retain(|image| !surplus.contains(image));
+            assert_eq!(catalog.ranges(), before);
+        }
+        assert_eq!(catalog.gaps(), [(TxId(1001), TxId(1009))]);
+        assert!((31..=37).contains(&catalog.images.len()), "{}", catalog.images.len());
+    }
+}

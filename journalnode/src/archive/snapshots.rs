@@ -1,0 +1,137 @@
+//! Keeps rolling HDFS snapshots, which are the only thing that protects blocks from a deletion.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, bail};
+use hadoop_cluster::internal::{DirectoryEntry, FileSystemClient};
+use hadoop_cluster::reason;
+use hadoop_common::internal::compact_utc;
+use hadoop_common::tools::time::{now_ms, parse_utc};
+use hadoop_ipc::client::ClientError;
+use tracing::info;
+
+use super::cluster::Cluster;
+
+/// Snapshots with other names are never touched.
+const NAME_PREFIX: &str = "journalnode-";
+
+/// The snapshots that the operator has requested.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct SnapshotPolicy {
+    pub(crate) directories: Vec<String>,
+    pub(crate) interval: Duration,
+    pub(crate) keep: Duration,
+}
+
+impl SnapshotPolicy {
+    /// Returns the start of the interval that contains a time. Two archivers choose the same name by it.
+    pub(crate) fn slot_ms(&self, at_ms: u64) -> u64 {
+        at_ms - at_ms % (self.interval.as_secs().max(1) * 1000)
+    }
+
+    /// Creates the snapshots of the present interval, and deletes expired snapshots.
+    pub(crate) async fn apply(&self, cluster: &Cluster) -> Result<()> {
+        let hdfs = cluster.active().await.context("cannot keep snapshots")?;
+        let (name, mut failures) = (snapshot_name(self.slot_ms(now_ms())), Vec::new());
+        for directory in &self.directories {
+            if let Err(error) = self.apply_to(&hdfs, directory, &name).await {
+                failures.push(format!("{directory}: {error}"));
+            }
+        }
+        if !failures.is_empty() {
+            bail!("cannot keep snapshots of {}", failures.join("; "));
+        }
+        Ok(())
+    }
+
+    async fn apply_to(&self, hdfs: &FileSystemClient, directory: &str, name: &str) -> Result<()> {
+        let explain = |error: ClientError| anyhow!(reason(&error));
+        let list = async || hdfs.snapshots(directory).await.map_err(explain);
+        let has = |listed: &[DirectoryEntry]| listed.iter().any(|snapshot| snapshot.name == name);
+        let before = list().await?;
+        if before.is_none() {
+            hdfs.allow_snapshots(directory).await.map_err(explain)?;
+            info!("made {directory} snapshottable");
+        }
+        let created = match has(&before.unwrap_or_default()) {
+            true => Ok(()),
+            false => hdfs.create_snapshot(directory, name).await,
+        };
+        // Another archiver may have created or deleted the same snapshot meanwhile.
+        let snapshots = list().await?.unwrap_or_default();
+        if !has(&snapshots) {
+            return Err(created.err().map_or_else(|| anyhow!("it does not exist"), explain));
+        }
+        for old in expired(&snapshots, name, self.keep) {
+            if let Err(error) = hdfs.delete_snapshot(directory, &old.name).await
+                && list().await?.unwrap_or_default().contains(old)
+            {
+                return Err(explain(error));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns a name such as `journalnode-20261224T091500Z`.
+fn snapshot_name(at_ms: u64) -> String {
+    format!("{NAME_PREFIX}{}", compact_utc(at_ms))
+}
+
+/// Returns the time in the name of a snapshot that an archiver has created.
+pub(super) fn time_of(name: &str) -> Option<u64> {
+    let time = name.strip_prefix(NAME_PREFIX)?;
+    let part = |from: usize, to: usize| time.get(from..to);
+    let date = [part(0, 4)?, part(4, 6)?, part(6, 8)?].join("-");
+    let clock = [part(9, 11)?, part(11, 13)?, part(13, 15)?].join(":");
+    parse_utc(&format!("{date} {clock}")).filter(|at_ms| snapshot_name(*at_ms) == name)
+}
+
+/// Returns the archiver's snapshots that are older than `keep`, compared with the present one. The clocks
+/// of the archiver and of the NameNode must agree on that, so that one wrong clock deletes nothing.
+fn expired<'a>(
+    snapshots: &'a [DirectoryEntry],
+    present: &str,
+    keep: Duration,
+) -> Vec<&'a DirectoryEntry> {
+    let times = |snapshot: &DirectoryEntry| Some([time_of(&snapshot.name)?, snapshot.modified_ms]);
+    let present = snapshots.iter().find(|snapshot| snapshot.name == present).and_then(times);
+    let is_expired = |(now, then): ([u64; 2], [u64; 2])| {
+        now.iter()
+            .zip(then)
+            .all(|(now, then)| Duration::from_millis(now.saturating_sub(then)) > keep)
+    };
+    snapshots
+        .iter()
+        .filter(|snapshot| present.zip(times(snapshot)).is_some_and(is_expired))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOUR_MS: u64 = 3_600_000;
+
+    fn snapshot(name: &str, hour: u64) -> DirectoryEntry {
+        DirectoryEntry { name: name.to_owned(), bytes: 0, modified_ms: hour * HOUR_MS }
+    }
+
+    #[test]
+    fn only_old_snapshots_of_the_archiver_expire() {
+        let name = |hour| snapshot_name(hour * HOUR_MS);
+        assert_eq!(name(25), "journalnode-19700102T010000Z");
+        let snapshots = [
+            snapshot(&name(1), 1),
+            snapshot("monday", 1),
+            snapshot(&format!("{}-keep", name(1)), 1),
+            snapshot("journalnode-名前名前名前名前", 1),
+            snapshot(&name(2), 29),
+            snapshot(&name(6), 6),
+            snapshot(&name(30), 30),
+        ];
+        let day = Duration::from_secs(86_400);
+        assert_eq!(expired(&snapshots, &name(30), day), [&snapshots[0]]);
+        assert!(expired(&snapshots, &name(31), day).is_empty(), "there is no new snapshot");
+    }
+}

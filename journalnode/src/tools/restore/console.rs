@@ -1,0 +1,69 @@
+//! The dialogue with the operator.
+
+use std::fmt::Display;
+use std::io::{self, IsTerminal, Write};
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use hadoop_common::tools::terminal::line;
+use hadoop_common::tools::time::{ago, now_ms, utc};
+use tokio::time::timeout;
+
+use crate::archive::Store;
+use crate::tools::progress_bar::Progress;
+
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Prints a line without control characters. A closed pipe must not end a restore halfway.
+pub(super) fn say(text: impl Display) {
+    let _ = io::stdout().write_all(line(text).as_bytes());
+}
+
+/// Returns a time together with its distance from now.
+pub(super) fn time_and_age(at_ms: u64) -> String {
+    format!("{} ({})", utc(at_ms), ago(at_ms, now_ms()))
+}
+
+/// Returns a size in the largest unit that leaves a whole number before the point.
+pub(super) fn size(bytes: u64) -> String {
+    let power = bytes.checked_ilog2().unwrap_or(0) / 10;
+    match ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"].get((power as usize).wrapping_sub(1)) {
+        Some(unit) => format!("{:.1} {unit}", bytes as f64 / (1_u64 << (10 * power)) as f64),
+        None => format!("{bytes} bytes"),
+    }
+}
+
+/// Fails unless the operator agrees, now or with `--yes`.
+pub(super) fn confirm(question: &str, has_agreed: bool) -> Result<()> {
+    if has_agreed {
+        return Ok(());
+    }
+    ensure!(
+        io::stdin().is_terminal(),
+        "cancelled, because there is no terminal on which to confirm. Add --yes"
+    );
+    print!("{question} Type yes to go on: ");
+    io::stdout().flush()?;
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer)?;
+    ensure!(answer.trim().eq_ignore_ascii_case("yes"), "cancelled");
+    Ok(())
+}
+
+/// Shows a progress bar on a terminal while `work` downloads about this many bytes.
+pub(super) async fn with_progress<T>(
+    store: &Store,
+    bytes: u64,
+    work: impl Future<Output = T>,
+) -> T {
+    let (progress, before) = (Progress::on_terminal(), store.downloaded_bytes());
+    progress.expect(bytes);
+    let mut work = std::pin::pin!(work);
+    loop {
+        if let Ok(result) = timeout(PROGRESS_INTERVAL, &mut work).await {
+            progress.clear();
+            return result;
+        }
+        progress.reached(store.downloaded_bytes() - before);
+    }
+}

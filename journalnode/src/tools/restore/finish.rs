@@ -1,0 +1,162 @@
+//! `journalnode restore --finish`: checks the restored cluster, and lets it leave safe mode.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use hadoop_cluster::internal::{FileSystemClient, last_txid, roll_edits, safe_mode_text};
+use hadoop_cluster::namenode::NameNodePages;
+use hadoop_cluster::reason;
+use hadoop_ipc::client::ClientError;
+use regex::Regex;
+
+use super::console::{confirm, say};
+use crate::archive::{Cluster, ClusterNameNode};
+
+const PAGE_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The sentence with which every Hadoop version explains a safe mode that waits for blocks.
+const BLOCK_COUNTS: &str = r"reported blocks (\d+) .*? of total blocks (\d+)";
+
+/// A NameNode that responds.
+struct RunningNameNode<'a> {
+    namenode: &'a ClusterNameNode,
+    client: FileSystemClient,
+    pages: NameNodePages,
+    is_active: bool,
+}
+
+pub(super) async fn run(cluster: &Cluster, has_agreed: bool, is_forced: bool) -> Result<()> {
+    let (running, mut problems) = poll(cluster).await;
+    let active = running.iter().find(|one| one.is_active).context(
+        "no NameNode is active. Start the restored NameNode and its controller. If the controller does \
+         not start because ZooKeeper is empty, run `zkfc-rs -formatZK`",
+    )?;
+    let hold_files = active.client.hold_files().await.map_err(|error| active.failure(&error))?;
+    if hold_files.is_empty() {
+        say("No restore is waiting to be finished.");
+        return Ok(());
+    }
+    if active.client.is_in_safe_mode().await.map_err(|error| active.failure(&error))? {
+        ensure_one_timeline(&running, active).await?;
+        // Each block of a hold file has one byte.
+        let hold_blocks = hold_files.iter().map(|file| file.bytes).sum();
+        problems.extend(check_blocks(&running, active, hold_blocks).await);
+        problems.iter().for_each(say);
+        ensure!(
+            problems.is_empty() || is_forced,
+            "the restore is not finished, and no block was deleted. To accept the problems above, add \
+             --force"
+        );
+        confirm(
+            "The DataNodes will delete the blocks that the restore gives up, for good.",
+            has_agreed,
+        )?;
+    }
+    // A standby does not leave safe mode when the active NameNode does.
+    for one in running.iter().filter(|one| !one.is_active).chain([active]) {
+        let has_left = one.client.leave_safe_mode().await.map_err(|error| one.failure(&error))?;
+        ensure!(has_left, "{} refuses to leave safe mode; its log says why", one.namenode.name);
+        say(format_args!("{} has left safe mode.", one.namenode.name));
+    }
+    for file in &hold_files {
+        let deleted = active.client.delete_file(&format!("/{}", file.name)).await;
+        deleted.map_err(|error| active.failure(&error))?;
+    }
+    // A standby that restarts reads only finalized segments, and would wait for the hold files' blocks.
+    let rolled = roll_edits(active.namenode.target(), cluster.to_namenodes.clone()).await;
+    rolled.map_err(|error| active.failure(&error))?;
+    say("The restore is finished.");
+    Ok(())
+}
+
+/// Returns the NameNodes that respond, and a problem for each that does not.
+async fn poll(cluster: &Cluster) -> (Vec<RunningNameNode<'_>>, Vec<String>) {
+    let (mut running, mut problems) = (Vec::new(), Vec::new());
+    for namenode in &cluster.namenodes {
+        let client = namenode.file_system();
+        let pages =
+            NameNodePages::new(namenode.servers.clone(), PAGE_TIMEOUT, &cluster.credentials);
+        match client.is_active().await {
+            Ok(is_active) => running.push(RunningNameNode { namenode, client, pages, is_active }),
+            Err(error) => problems.push(format!(
+                "{} does not respond ({}). Run `journalnode restore --join` on its host, and start it.",
+                namenode.name,
+                reason(&error)
+            )),
+        }
+    }
+    (running, problems)
+}
+
+/// The active NameNode writes nothing in safe mode, so a NameNode that is ahead of it has another history.
+async fn ensure_one_timeline(
+    running: &[RunningNameNode<'_>],
+    active: &RunningNameNode<'_>,
+) -> Result<()> {
+    let mut txids = Vec::new();
+    for one in running.iter().filter(|one| !one.is_active) {
+        txids.push((one, one.last_txid().await));
+    }
+    let Some(restored) = active.last_txid().await else { return Ok(()) };
+    if let Some((one, _)) = txids.iter().find(|(_, txid)| *txid > Some(restored)) {
+        bail!(
+            "{} still has the abandoned timeline. Stop it, run `journalnode restore --join` on its \
+             host, and start it",
+            one.namenode.name
+        );
+    }
+    Ok(())
+}
+
+async fn check_blocks(
+    running: &[RunningNameNode<'_>],
+    active: &RunningNameNode<'_>,
+    hold_blocks: u64,
+) -> Option<String> {
+    let text = active.safe_mode_text().await;
+    let Some((missing, total)) = block_counts(&text, hold_blocks) else {
+        return Some(format!(
+            "Cannot count the missing blocks ({text}). Check them with `hdfs fsck /`."
+        ));
+    };
+    if missing > 0 {
+        return Some(format!(
+            "{missing} of {total} blocks have no replica. Wait until all DataNodes have reported; after \
+             that, `hdfs fsck /` names the files that have lost data."
+        ));
+    }
+    say(format_args!("The DataNodes have all {total} blocks of the restored namespace."));
+    // A standby that leaves safe mode without the locations of the blocks could not take over.
+    for standby in running.iter().filter(|one| !one.is_active) {
+        if let Some((1.., _)) = block_counts(&standby.safe_mode_text().await, hold_blocks) {
+            return Some(format!("{} is still waiting for block reports.", standby.namenode.name));
+        }
+    }
+    None
+}
+
+/// Returns the missing blocks and all blocks, without those of the hold files.
+fn block_counts(safe_mode_text: &str, hold_blocks: u64) -> Option<(u64, u64)> {
+    let (_, [reported, total]) = Regex::new(BLOCK_COUNTS).ok()?.captures(safe_mode_text)?.extract();
+    let total = total.parse::<u64>().ok()?.checked_sub(hold_blocks)?;
+    Some((total.saturating_sub(reported.parse().ok()?), total))
+}
+
+impl RunningNameNode<'_> {
+    async fn last_txid(&self) -> Option<u64> {
+        last_txid(&self.pages.figures().await.ok()?)
+    }
+
+    /// Returns the reason if the text cannot be read.
+    async fn safe_mode_text(&self) -> String {
+        safe_mode_text(&self.pages).await.unwrap_or_else(|error| error)
+    }
+
+    fn failure(&self, error: &ClientError) -> anyhow::Error {
+        anyhow!(
+            "{}: {}. Run this command again, as an HDFS superuser",
+            self.namenode.name,
+            reason(error)
+        )
+    }
+}

@@ -1,0 +1,251 @@
+//! `journalnode restore --in-place`: replaces the namespace of this host's NameNode, and the journal.
+//!
+//! The restore first writes complete directories beside the old ones, which changes nothing. Then it stores
+//! a [`PendingRestore`] and replaces things. Every step of that second stage can be repeated, and the
+//! NameNode of this host has no `current` until the journal is complete.
+
+use std::fs::{self, File};
+use std::io::{ErrorKind, Write};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use hadoop_common::conf::Configuration;
+use hadoop_common::tools::report;
+use hadoop_common::tools::time::now_ms;
+use serde::{Deserialize, Serialize};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::console::{confirm, say, with_progress};
+use super::local_namenode::{LocalNameNode, move_current_aside};
+use super::point::RestorePoint;
+use super::shared_journal::SharedJournal;
+use super::statement::{NEXT_STEPS, upgrade_advice};
+use crate::archive::{
+    Archiver, ArchiverOptions, Cluster, Hold, NameDirectory, Namespace, Restorer, RollingUpgrade,
+    Store, UNFINISHED,
+};
+use crate::types::TxId;
+
+const PENDING_FILE: &str = "restore-pending.json";
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The transactions that the old active NameNode may have numbered without getting them into the archive,
+/// if the last edits were copied and if they were not.
+const UNCOMMITTED_TXNS: i64 = 1000;
+const UNARCHIVED_TXNS: i64 = 100_000;
+
+/// An in-place restore as the command line describes it.
+pub(super) struct InPlaceRestore<'a> {
+    pub(super) conf: &'a Configuration,
+    pub(super) local: LocalNameNode,
+    pub(super) store: Store,
+    pub(super) point: &'a RestorePoint,
+    pub(super) has_agreed: bool,
+    pub(super) is_forced: bool,
+}
+
+/// A restore whose directories are written. The file exists until everything is replaced.
+#[derive(Debug, Serialize, Deserialize)]
+struct PendingRestore {
+    /// The options that chose the restore point.
+    options: String,
+    started_ms: u64,
+    statement: Vec<String>,
+    namespace: Namespace,
+    rolling_upgrade: RollingUpgrade,
+    must_restart_datanodes: bool,
+    is_journal_replaced: bool,
+}
+
+impl InPlaceRestore<'_> {
+    pub(super) async fn run(&self) -> Result<()> {
+        let _lock = self.local.lock()?;
+        let journal = SharedJournal::new(self.conf, &self.local.cluster)?;
+        self.ensure_namenodes_stopped().await?;
+        let has_journal = !journal.formatted_nodes().await?.is_empty();
+        let mut pending = match self.read_pending()? {
+            Some(pending) => {
+                say("Continuing the interrupted restore, which began as follows.");
+                pending.statement.iter().for_each(say);
+                pending
+            }
+            None => self.prepare(has_journal).await?,
+        };
+        let replaced = self.replace(&journal, &mut pending).await;
+        replaced
+            .context("the restore is incomplete. Start no NameNode, and run this command again")?;
+        say("The namespace is restored. Next:");
+        (1..).zip(NEXT_STEPS).for_each(|(number, step)| say(format_args!("  {number}. {step}")));
+        upgrade_advice(pending.rolling_upgrade).into_iter().for_each(say);
+        if pending.must_restart_datanodes {
+            say(
+                "Restart all DataNodes. After a restore this far back, they ignore the NameNode's commands.",
+            );
+        }
+        say("If ZooKeeper has lost its data, run `zkfc-rs -formatZK` before step 1.");
+        Ok(())
+    }
+
+    /// Writes the new directories beside the old ones.
+    async fn prepare(&self, has_journal: bool) -> Result<PendingRestore> {
+        let copied = if has_journal { self.copy_last_edits().await? } else { None };
+        let restorer = self.point.open(&self.store).await?;
+        self.ensure_same_namespace(&restorer)?;
+        let (mut plan, statement) = self.point.announce(&restorer).await?;
+        confirm(
+            &format!("Replace the journal and the namespace of {}?", self.local.name),
+            self.has_agreed,
+        )?;
+
+        let margin = if copied.is_some() { UNCOMMITTED_TXNS } else { UNARCHIVED_TXNS };
+        let seen = self.local.read_current("seen_txid").filter_map(|text| text.trim().parse().ok());
+        let highest_txid =
+            TxId(seen.fold(restorer.highest_txid().0, i64::max).saturating_add(margin));
+        let hold = Hold { safe_mode_threshold: self.local.safe_mode_threshold, highest_txid };
+        let first = &self.local.directories[0];
+        say(format_args!("Writing {}", first.join(UNFINISHED).display()));
+        let written =
+            with_progress(&self.store, plan.download_bytes(), plan.write(first, Some(hold)))
+                .await?;
+        plan.warnings.iter().for_each(|warning| report("journalnode", warning));
+        for (index, other) in self.local.directories.iter().enumerate().skip(1) {
+            say(format_args!("Writing {}", other.join(UNFINISHED).display()));
+            written.directory.copy_to(other, index < self.local.image_directories)?;
+        }
+        // The question and the download may have taken long.
+        self.ensure_namenodes_stopped().await?;
+        if let Some(last) = copied {
+            ensure!(
+                self.archiver().copy().await?.last == last,
+                "a NameNode has written to the journal meanwhile. Nothing was replaced: stop all \
+                 NameNodes, and run this command again"
+            );
+        }
+        let pending = PendingRestore {
+            options: self.point.as_options(),
+            started_ms: now_ms(),
+            statement,
+            namespace: written.namespace,
+            rolling_upgrade: written.rolling_upgrade,
+            must_restart_datanodes: !hold.pads(plan.last),
+            is_journal_replaced: false,
+        };
+        self.write_pending(&pending)?;
+        Ok(pending)
+    }
+
+    async fn replace(&self, journal: &SharedJournal, pending: &mut PendingRestore) -> Result<()> {
+        let directories = &self.local.directories;
+        let is_written = |directory: &&PathBuf| directory.join(UNFINISHED).exists();
+        if !pending.is_journal_replaced {
+            ensure!(
+                directories.iter().all(|directory| is_written(&directory)),
+                "a directory {UNFINISHED} is gone; delete {} to begin anew",
+                self.pending_path().display()
+            );
+            directories.iter().try_for_each(|one| move_current_aside(one, pending.started_ms))?;
+            journal.keep_copies(pending.started_ms).await?;
+            say("Replacing the journal");
+            journal.replace(&directories[0].join(UNFINISHED), &pending.namespace).await?;
+            pending.is_journal_replaced = true;
+            self.write_pending(pending)?;
+        }
+        directories.iter().filter(is_written).try_for_each(|one| NameDirectory::activate(one))?;
+        fs::remove_file(self.pending_path())?;
+        Ok(File::open(&self.local.directories[0])?.sync_all()?)
+    }
+
+    /// Returns the last archived transaction; `None` if the operator accepts that the copy has failed.
+    async fn copy_last_edits(&self) -> Result<Option<TxId>> {
+        say("Copying the last edits from the JournalNodes to the archive");
+        match self.archiver().copy().await {
+            Ok(progress) => Ok(Some(progress.last)),
+            Err(error) if self.is_forced => {
+                report("journalnode", format_args!("the last edits were not copied: {error:#}"));
+                Ok(None)
+            }
+            Err(error) => bail!(
+                "the JournalNodes may have edits that the archive lacks, and these cannot be copied: \
+                 {error:#}. That is expected after -format or a lost quorum; to restore without these \
+                 edits, add --force"
+            ),
+        }
+    }
+
+    fn archiver(&self) -> Archiver {
+        let options = ArchiverOptions { keep: None, is_once: true, checked_segments: 0 };
+        Archiver::new(&self.local.cluster, self.store.clone(), options)
+    }
+
+    /// Guards against the archive of another nameservice.
+    fn ensure_same_namespace(&self, restorer: &Restorer) -> Result<()> {
+        let id = restorer.name.rsplit('.').next().unwrap_or_default();
+        let is_same =
+            |version: String| version.lines().any(|line| line == format!("namespaceID={id}"));
+        ensure!(
+            self.point.names_namespace() || self.local.read_current("VERSION").all(is_same),
+            "{} has another namespace than the archive. If that is because of a -format, add \
+             --namespace {}",
+            self.local.name,
+            restorer.name
+        );
+        Ok(())
+    }
+
+    async fn ensure_namenodes_stopped(&self) -> Result<()> {
+        self.local.ensure_stopped()?;
+        ensure_none_listens(&self.local.cluster).await
+    }
+
+    fn pending_path(&self) -> PathBuf {
+        self.local.directories[0].join(PENDING_FILE)
+    }
+
+    fn read_pending(&self) -> Result<Option<PendingRestore>> {
+        let path = self.pending_path();
+        let content = match fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            content => content.with_context(|| format!("cannot read {}", path.display()))?,
+        };
+        let anew = format!("To begin another restore, delete {} and add --force", path.display());
+        let pending: PendingRestore = serde_json::from_slice(&content)
+            .with_context(|| format!("the record of an interrupted restore is damaged. {anew}"))?;
+        ensure!(
+            pending.options == self.point.as_options(),
+            "a restore to another point was interrupted. To complete it, run `journalnode restore \
+             --from {} --in-place{}`. {anew}",
+            self.store,
+            pending.options
+        );
+        Ok(Some(pending))
+    }
+
+    fn write_pending(&self, pending: &PendingRestore) -> Result<()> {
+        let (path, unfinished) = (self.pending_path(), self.pending_path().with_extension("tmp"));
+        let mut file = File::create(&unfinished)?;
+        file.write_all(&serde_json::to_vec_pretty(pending)?)?;
+        file.sync_all()?;
+        fs::rename(unfinished, path)?;
+        Ok(File::open(&self.local.directories[0])?.sync_all()?)
+    }
+}
+
+/// A NameNode opens its web server while it loads, and its RPC port after that.
+async fn ensure_none_listens(cluster: &Cluster) -> Result<()> {
+    for namenode in &cluster.namenodes {
+        let web =
+            namenode.servers.iter().filter_map(|url| Some(url.split_once("://")?.1.to_owned()));
+        for address in web.chain([namenode.configured.address.to_string()]) {
+            if let Ok(Ok(_)) = timeout(CONNECT_TIMEOUT, TcpStream::connect(&address)).await {
+                bail!(
+                    "NameNode {} is running: {address} accepts connections. Stop all NameNodes of the \
+                     nameservice and their controllers first",
+                    namenode.name
+                );
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,65 @@
+//! `journalnode restore --join`: gives another NameNode the restored namespace.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Context, Result, bail, ensure};
+use hadoop_cluster::reason;
+use hadoop_common::conf::Configuration;
+use hadoop_common::tools::time::now_ms;
+
+use super::console::say;
+use super::local_namenode::{LocalNameNode, move_current_aside};
+
+/// Moves the old directories aside, and runs `hdfs namenode -bootstrapStandby`.
+pub(super) async fn run(
+    conf: &Configuration,
+    local: &LocalNameNode,
+    hdfs: &Path,
+    is_forced: bool,
+) -> Result<()> {
+    let _lock = local.lock()?;
+    local.ensure_stopped()?;
+    let directory = &local.directories[0];
+    ensure!(
+        fs::metadata(directory)?.uid() == rustix::process::geteuid().as_raw(),
+        "run this as the owner of {}, because the NameNode must own the new files",
+        directory.display()
+    );
+    let active = local.cluster.active().await.context(
+        "first start the restored NameNode and its controller. If the controller does not start \
+         because ZooKeeper is empty, run `zkfc-rs -formatZK`",
+    )?;
+    let hold_files = active.hold_files().await.map_err(|error| anyhow::anyhow!(reason(&error)))?;
+    ensure!(
+        is_forced || !hold_files.is_empty(),
+        "the active NameNode has no unfinished restore. To give {} the active NameNode's namespace \
+         anyway, add --force",
+        local.name
+    );
+    let restore_ms = now_ms();
+    local.directories.iter().try_for_each(|directory| move_current_aside(directory, restore_ms))?;
+    say("Running hdfs namenode -bootstrapStandby");
+    let mut command = Command::new(hdfs);
+    command.args(["namenode", "-bootstrapStandby", "-force"]);
+    command.envs(conf.conf_dir().map(|directory| ("HADOOP_CONF_DIR", directory)));
+    let output = command.output().with_context(|| {
+        format!("cannot run {}; name Hadoop's `hdfs` command with --hdfs", hdfs.display())
+    })?;
+    if !output.status.success() {
+        let log = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        let lines: Vec<_> = log.lines().filter(|line| !line.starts_with("\tat ")).collect();
+        let end = lines[lines.len().saturating_sub(15)..].join("\n");
+        bail!("hdfs namenode -bootstrapStandby failed ({}). Its log ends:\n{end}", output.status);
+    }
+    say(format_args!(
+        "{} has the restored namespace. Start its NameNode and controller.",
+        local.name
+    ));
+    say(
+        "When all NameNodes run and you have checked your files, run `journalnode restore --finish`.",
+    );
+    Ok(())
+}

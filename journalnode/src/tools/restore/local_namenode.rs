@@ -1,0 +1,166 @@
+//! The NameNode of this host, and its directories.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use hadoop_common::conf::Configuration;
+use hadoop_common::conf::nameservices::effective_key;
+use hadoop_ipc::net::resolve;
+use itertools::Itertools;
+
+use super::console::say;
+use crate::archive::{CURRENT, Cluster, ClusterNameNode};
+use crate::storage::layout::before_restore;
+use crate::sync::is_local;
+use crate::tools::verify::holder;
+
+const NAME_DIR: &str = "dfs.namenode.name.dir";
+const EDITS_DIR: &str = "dfs.namenode.edits.dir";
+const THRESHOLD: &str = "dfs.namenode.safemode.threshold-pct";
+
+/// The NameNode that the site files place on this host.
+pub(super) struct LocalNameNode {
+    pub(super) cluster: Cluster,
+    pub(super) name: String,
+    /// The directories for fsimages come first.
+    pub(super) directories: Vec<PathBuf>,
+    pub(super) image_directories: usize,
+    pub(super) safe_mode_threshold: f64,
+}
+
+impl LocalNameNode {
+    pub(super) async fn find(conf: &Configuration, clusters: &[Cluster]) -> Result<Self> {
+        let (id, mut found) = (conf.trimmed("dfs.ha.namenode.id")?, Vec::new());
+        for cluster in clusters {
+            for namenode in &cluster.namenodes {
+                let address = &namenode.configured.address;
+                let addresses = resolve(&address.host, address.port).await.unwrap_or_default();
+                if addresses.iter().any(|address| is_local(address.ip()))
+                    && (id.is_none() || id == namenode.configured.namenode)
+                {
+                    found.push((cluster, namenode));
+                }
+            }
+        }
+        match found[..] {
+            [(cluster, namenode)] => Self::of(conf, cluster, namenode),
+            [] => {
+                bail!("the site files have no NameNode on this host. Run this on a NameNode's host")
+            }
+            _ => bail!(
+                "the site files have several NameNodes on this host. Choose one with --journal JOURNAL \
+                 or -D dfs.ha.namenode.id=ID"
+            ),
+        }
+    }
+
+    fn of(conf: &Configuration, cluster: &Cluster, namenode: &ClusterNameNode) -> Result<Self> {
+        // A NameNode copies the keys with its suffix to the plain keys, so that `${…}` finds them.
+        let mut conf = conf.clone();
+        let nameservice = cluster.nameservice.as_deref().unwrap_or_default();
+        for key in [NAME_DIR, EDITS_DIR] {
+            let own =
+                effective_key(&conf, key, nameservice, namenode.configured.namenode.as_deref());
+            if let Some(value) = conf.string(&own)?.filter(|_| own != key) {
+                conf.set(key, &value, &own);
+            }
+        }
+        let listed = |key: &str| parse_directories(key, &conf.string(key)?.unwrap_or_default());
+        let for_images = listed(NAME_DIR)?;
+        let image_directories = for_images.len();
+        let directories: Vec<_> =
+            for_images.into_iter().chain(listed(EDITS_DIR)?).unique().collect();
+        if let Some(relative) = directories.iter().find(|path| path.is_relative()) {
+            bail!(
+                "{NAME_DIR} and {EDITS_DIR} must have absolute paths, not {}",
+                relative.display()
+            );
+        }
+        let threshold = if conf.raw(THRESHOLD).is_some() { conf.float(THRESHOLD)? } else { 0.999 };
+        let (cluster, name) = (cluster.clone(), namenode.name.clone());
+        Ok(Self { cluster, name, directories, image_directories, safe_mode_threshold: threshold })
+    }
+
+    /// Fails if a process has locked one of the directories. A starting NameNode does that first.
+    pub(super) fn ensure_stopped(&self) -> Result<()> {
+        match self.directories.iter().find(|directory| holder(directory).is_some()) {
+            Some(locked) => bail!(
+                "NameNode {} is running: it has locked {}. Stop it and its controller first",
+                self.name,
+                locked.display()
+            ),
+            None => Ok(()),
+        }
+    }
+
+    /// Excludes other restores on this host until the result is dropped.
+    pub(super) fn lock(&self) -> Result<File> {
+        let path = &self.directories[0];
+        let directory = fs::create_dir_all(path).and_then(|()| File::open(path));
+        let directory = directory.with_context(|| {
+            format!("cannot open {}; run this as the NameNode's user", path.display())
+        })?;
+        ensure!(directory.try_lock().is_ok(), "another restore is running in {}", path.display());
+        Ok(directory)
+    }
+
+    /// Returns the content of a small file in each `current` that has it.
+    pub(super) fn read_current(&self, name: &str) -> impl Iterator<Item = String> {
+        let read =
+            move |directory: &PathBuf| fs::read_to_string(directory.join(CURRENT).join(name));
+        self.directories.iter().filter_map(move |directory| read(directory).ok())
+    }
+}
+
+/// Renames `current`, if it exists. Nothing is ever deleted.
+pub(super) fn move_current_aside(directory: &Path, restore_ms: u64) -> Result<()> {
+    let current = directory.join(CURRENT);
+    if !current.exists() {
+        return Ok(());
+    }
+    let mut names = (0..).map(|second| before_restore(directory, restore_ms + second * 1000));
+    let aside = names.find(|name| !name.exists()).context("every name is taken")?;
+    fs::rename(&current, &aside)
+        .and_then(|()| File::open(directory)?.sync_all())
+        .with_context(|| format!("cannot move {} aside", current.display()))?;
+    say(format_args!("Moved {} to {}", current.display(), aside.display()));
+    Ok(())
+}
+
+/// Reads a list of directories as `dfs.namenode.name.dir` has it: paths or `file:` URIs, with commas.
+pub(super) fn parse_directories(key: &str, value: &str) -> Result<Vec<PathBuf>> {
+    let entries = value.split(',').map(str::trim).filter(|entry| !entry.is_empty());
+    let paths = entries.map(|entry| {
+        let path = entry.strip_prefix("file://").or(entry.strip_prefix("file:"));
+        // Hadoop decodes or cuts a URI at these characters.
+        let is_plain = path.map_or(!entry.contains("://"), |path| {
+            path.starts_with('/') && !path.contains(['%', '#', '?'])
+        });
+        ensure!(
+            is_plain && !entry.contains("${"),
+            "{key}: {entry} is not a plain local directory. Write it as /path or file:///path"
+        );
+        Ok(Path::new(path.unwrap_or(entry)).components().collect())
+    });
+    let paths: Vec<PathBuf> = paths.try_collect()?;
+    ensure!(!paths.is_empty(), "{key} names no directory");
+    Ok(paths.into_iter().unique().collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn directories_are_read_as_the_site_files_have_them() {
+        let read = |value| parse_directories("--into", value);
+        let expected = ["/a", "/b", "/c", "d"].map(PathBuf::from);
+        assert_eq!(read("file:///a, file:/b,\n  /c/,/c,d").unwrap(), expected);
+        for value in
+            ["", "hdfs://nn/a", "file://host/a", "file://${hadoop.tmp.dir}/a", "file:///a%20b"]
+        {
+            assert!(read(value).unwrap_err().to_string().contains("--into"), "{value}");
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! The options that choose a restore point.
+
+use std::ops::RangeInclusive;
+
+use anyhow::{Result, ensure};
+use clap::Args;
+use hadoop_common::tools::report;
+use hadoop_common::tools::time::now_ms;
+use itertools::Itertools;
+
+use super::console::say;
+use super::shell::quote;
+use super::statement::describe;
+use super::time_input::GivenTime;
+use crate::archive::{RestorePlan, RestoreRequest, Restorer, Store, Target};
+use crate::types::TxId;
+
+#[derive(Clone, Debug, Args)]
+#[command(next_help_heading = "Restore point (default: the newest)")]
+pub(super) struct RestorePoint {
+    /// Restore the last transaction at this time, such as '2026-12-24 09:11:05,123 +0800' or
+    /// '10 minutes ago'. A time without a zone is in UTC.
+    #[arg(long, value_name = "TIME", requires = "restores", conflicts_with = "to_txid")]
+    to_time: Option<String>,
+    /// Restore this transaction.
+    #[arg(long, value_name = "TXID", requires = "restores", value_parser = clap::value_parser!(i64).range(1..))]
+    to_txid: Option<i64>,
+    /// Undo these deletions, and keep all later work: 5082, or 5082,5085, or all deletions in 5082-5090.
+    #[arg(long, value_name = "TXIDS", requires = "restores", value_delimiter = ',', value_parser = parse_range)]
+    without: Vec<RangeInclusive<TxId>>,
+    /// The HDFS directory in which a deleted path appears as recovered-TXID if its place is taken. It must
+    /// have existed at the time of the deletion, and in the same encryption zone. The default is /.
+    #[arg(long, value_name = "PATH", requires = "without")]
+    recover_into: Option<String>,
+    /// The namespace, as --list shows it; required if there are several.
+    #[arg(long, value_name = "NAMESPACE")]
+    namespace: Option<String>,
+    /// The timeline, as --list shows it. Every restore and upgrade begins a new one.
+    #[arg(long, value_name = "NUMBER", conflicts_with = "list")]
+    timeline: Option<u64>,
+}
+
+fn parse_range(text: &str) -> Result<RangeInclusive<TxId>, String> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    match (first.trim().parse(), last.trim().parse()) {
+        (Ok(first @ 1..), Ok(last)) if first <= last => Ok(TxId(first)..=TxId(last)),
+        _ => Err("expected a transaction ID such as 5082, or a range such as 5082-5090".to_owned()),
+    }
+}
+
+impl RestorePoint {
+    pub(super) fn names_namespace(&self) -> bool {
+        self.namespace.is_some()
+    }
+
+    /// Reads the catalog of the chosen namespace and timeline.
+    pub(super) async fn open(&self, store: &Store) -> Result<Restorer> {
+        let mut restorer = Restorer::open(store, self.namespace.as_deref()).await?;
+        if let Some(number) = self.timeline {
+            restorer.choose_timeline(number)?;
+        }
+        Ok(restorer)
+    }
+
+    /// Plans the restore, and prints what it gives up. Returns the printed lines too.
+    pub(super) async fn announce<'a>(
+        &self,
+        restorer: &'a Restorer,
+    ) -> Result<(RestorePlan<'a>, Vec<String>)> {
+        let plan = restorer.plan(&self.request()?).await?;
+        let statement = describe(&restorer.name, &plan, &restorer.losses(&plan).await?);
+        statement.iter().for_each(say);
+        Ok((plan, statement))
+    }
+
+    /// Returns the options as they would be typed, each after a space.
+    pub(super) fn as_options(&self) -> String {
+        let range =
+            |range: &RangeInclusive<TxId>| [range.start(), range.end()].iter().dedup().join("-");
+        let without = self.without.iter().map(range).join(",");
+        let options = [
+            ("namespace", self.namespace.clone()),
+            ("timeline", self.timeline.map(|number| number.to_string())),
+            ("to-time", self.to_time.clone()),
+            ("to-txid", self.to_txid.map(|txid| txid.to_string())),
+            ("without", Some(without).filter(|without| !without.is_empty())),
+            ("recover-into", self.recover_into.clone()),
+        ];
+        let given = options.into_iter().filter_map(|(name, value)| Some((name, value?)));
+        given.map(|(name, value)| format!(" --{name} {}", quote(&value))).join("")
+    }
+
+    fn request(&self) -> Result<RestoreRequest> {
+        let target = match (&self.to_time, self.to_txid) {
+            (Some(text), _) => {
+                let time = GivenTime::parse(text, now_ms())?;
+                time.zone_warning(text).iter().for_each(|warning| report("journalnode", warning));
+                Target::Time(time.at_ms)
+            }
+            (None, Some(txid)) => Target::Transaction(TxId(txid)),
+            (None, None) => Target::Newest,
+        };
+        let recover_into = self.recover_into.clone().unwrap_or_else(|| "/".to_owned());
+        ensure!(
+            recover_into.starts_with('/')
+                && !recover_into.contains("//")
+                && recover_into.len() < 8000,
+            "--recover-into {recover_into}: give a plain HDFS path, such as /user/anna"
+        );
+        Ok(RestoreRequest { target, without: self.without.clone(), recover_into })
+    }
+}

@@ -1,0 +1,177 @@
+//! Replaces the journal on all JournalNodes with the edits of a restored directory.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use futures_util::future::{join_all, try_join_all};
+use hadoop_cluster::internal::keep_journal;
+use hadoop_cluster::journal::JournalNodeClient;
+use hadoop_cluster::reason;
+use hadoop_common::conf::Configuration;
+use hadoop_ipc::client::{ClientError, Target};
+use itertools::Itertools;
+
+use super::console::say;
+use crate::archive::{Cluster, Namespace};
+use crate::editlog::{HEADER_BYTES, Header, read_header};
+use crate::quorum::engine::OpDecoder;
+use crate::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumWriter};
+use crate::storage::layout;
+use crate::tools::progress_bar::Progress;
+use crate::types::{JournalId, LayoutVersion, TxId};
+
+const CALL_TIMEOUT: Duration = Duration::from_secs(60);
+const BATCH_BYTES: usize = 1 << 20;
+
+/// The journal of a nameservice.
+pub(super) struct SharedJournal {
+    id: JournalId,
+    nodes: Vec<JournalNodeClient>,
+    options: QuorumOptions,
+}
+
+/// An edits file to upload.
+struct LocalSegment {
+    path: PathBuf,
+    first: TxId,
+    last: TxId,
+    bytes: u64,
+    layout_version: LayoutVersion,
+}
+
+impl SharedJournal {
+    pub(super) fn new(conf: &Configuration, cluster: &Cluster) -> Result<Self> {
+        let options = QuorumOptions {
+            identity: cluster.to_journalnodes.clone(),
+            name_service_id: cluster.nameservice.clone(),
+            credentials: cluster.credentials.clone(),
+            ..QuorumOptions::from_configuration(conf)?
+        };
+        let id = JournalId::new(&cluster.journal.journal_id)?;
+        Ok(Self { id, nodes: cluster.journalnodes(CALL_TIMEOUT), options })
+    }
+
+    /// Returns the JournalNodes that have the journal. Fails unless all respond: a node that returned
+    /// later with the old journal would hand the abandoned edits to the NameNodes.
+    pub(super) async fn formatted_nodes(&self) -> Result<Vec<&JournalNodeClient>> {
+        let responses = join_all(self.nodes.iter().map(JournalNodeClient::is_formatted)).await;
+        let mut formatted = Vec::new();
+        for (node, response) in self.nodes.iter().zip(responses) {
+            let is_formatted = response.map_err(|error| {
+                anyhow!(
+                    "{}. A restore needs all JournalNodes: start that one, with an empty directory if \
+                     its disk is lost",
+                    failure(node, &error)
+                )
+            })?;
+            formatted.extend(is_formatted.then_some(node));
+        }
+        Ok(formatted)
+    }
+
+    /// Makes each `journalnode` keep a copy of the journal. Hadoop's JournalNode cannot.
+    pub(super) async fn keep_copies(&self, restore_ms: u64) -> Result<()> {
+        for node in self.formatted_nodes().await? {
+            match keep_journal(node, restore_ms).await.map_err(|error| failure(node, &error))? {
+                Some(copy) => {
+                    say(format_args!("{} keeps the old journal in {copy}", node.target()));
+                }
+                None => say(format_args!(
+                    "{} cannot keep the old journal; only the archive has those edits",
+                    node.target()
+                )),
+            }
+        }
+        Ok(())
+    }
+
+    /// Formats the journal, and uploads all segments of a directory to every node.
+    pub(super) async fn replace(&self, directory: &Path, namespace: &Namespace) -> Result<()> {
+        let segments = local_segments(directory)?;
+        let targets: Vec<Target> = self.nodes.iter().map(|node| node.target().clone()).collect();
+        let mut info = NamespaceInfo {
+            storage: namespace.storage_info(),
+            block_pool_id: namespace.block_pool_id.clone(),
+            software_version: namespace.software_version.clone(),
+        };
+        let admin = QuorumAdmin::new(&self.id, &targets, &info, self.options.clone());
+        admin.format_all(true).await.context(
+            "cannot format the journal. The JournalNodes of Hadoop 3.0 to 3.2 refuse that: stop them, \
+             move the journal's directory aside, and start them",
+        )?;
+        let (progress, mut done_bytes) = (Progress::on_terminal(), 0);
+        progress.expect(segments.iter().map(|segment| segment.bytes).sum());
+        // A writer has one layout version, and an upgrade changes it.
+        for run in segments.chunk_by(|one, next| one.layout_version == next.layout_version) {
+            info.storage.layout_version = run[0].layout_version;
+            let mut writer =
+                QuorumWriter::open(&self.id, &targets, &info, self.options.clone()).await?;
+            for segment in run {
+                upload(&mut writer, segment).await?;
+                done_bytes += segment.bytes;
+                progress.reached(done_bytes);
+            }
+        }
+        progress.clear();
+        try_join_all(self.nodes.iter().map(|node| ensure_has(node, &segments))).await.map(drop)
+    }
+}
+
+fn failure(node: &JournalNodeClient, error: &ClientError) -> anyhow::Error {
+    anyhow!("JournalNode {}: {}", node.target(), reason(error))
+}
+
+fn local_segments(directory: &Path) -> Result<Vec<LocalSegment>> {
+    let mut segments = Vec::new();
+    for entry in fs::read_dir(directory)? {
+        let entry = entry?;
+        let Some(file) = layout::segment(&entry.file_name().to_string_lossy()) else { continue };
+        let (path, (first, last), mut header) = (entry.path(), file.bounds(), [0; HEADER_BYTES]);
+        File::open(&path)?.read_exact(&mut header)?;
+        let Header::Intact { layout_version, .. } = read_header(&header) else {
+            bail!("{} is damaged", path.display());
+        };
+        let bytes = entry.metadata()?.len();
+        segments.push(LocalSegment { path, first, last, bytes, layout_version });
+    }
+    segments.sort_by_key(|segment| segment.first);
+    Ok(segments)
+}
+
+/// Waits for every node after each batch, so that the writer never excludes a slow one.
+async fn upload(writer: &mut QuorumWriter, segment: &LocalSegment) -> Result<()> {
+    let (mut file, mut decoder) = (File::open(&segment.path)?, OpDecoder::default());
+    let (mut buffer, mut next) = (vec![0; BATCH_BYTES], segment.first);
+    writer.start_segment(segment.first).await?;
+    while let read @ 1.. = file.read(&mut buffer)? {
+        decoder.feed(&buffer[..read]);
+        let (mut batch, mut count) = (Vec::new(), 0_u32);
+        while let Some(op) = decoder.next_op()? {
+            batch.extend(op.bytes);
+            count += 1;
+        }
+        if count > 0 {
+            writer.write(next, count, batch.into()).await?;
+            writer.settle(CALL_TIMEOUT).await;
+            next = TxId(next.0 + i64::from(count));
+        }
+    }
+    writer.finalize(segment.first, segment.last).await?;
+    writer.settle(CALL_TIMEOUT).await;
+    Ok(())
+}
+
+async fn ensure_has(node: &JournalNodeClient, segments: &[LocalSegment]) -> Result<()> {
+    let listed = node.manifest(0, false).await.map_err(|error| failure(node, &error))?;
+    let found = listed.manifest.logs.iter().map(|log| (log.start_tx_id, log.end_tx_id)).sorted();
+    let bounds = |one: &LocalSegment| (one.first.0.cast_unsigned(), one.last.0.cast_unsigned());
+    ensure!(
+        found.eq(segments.iter().map(bounds)),
+        "JournalNode {} does not have exactly the restored segments; see its log",
+        node.target()
+    );
+    Ok(())
+}

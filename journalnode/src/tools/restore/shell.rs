@@ -1,0 +1,52 @@
+//! Writes users' text into commands that can be pasted into a shell.
+
+use std::fmt::Write;
+
+/// Returns one word for bash. A control character is written as an escape, so it reaches no terminal.
+pub(super) fn quote(text: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._-:=,@+".contains(c);
+    if !text.is_empty() && text.chars().all(is_plain) {
+        return text.to_owned();
+    }
+    if !text.chars().any(char::is_control) {
+        return format!("'{}'", text.replace('\'', r"'\''"));
+    }
+    let mut word = "$'".to_owned();
+    for c in text.chars() {
+        if c.is_control() || c == '\'' || c == '\\' {
+            for byte in c.encode_utf8(&mut [0; 4]).bytes() {
+                let _ = write!(word, "\\x{byte:02x}");
+            }
+        } else {
+            word.push(c);
+        }
+    }
+    word + "'"
+}
+
+/// Returns the word for exactly this HDFS path. `hdfs dfs` takes every path as a glob pattern.
+pub(super) fn quote_hdfs_path(path: &str) -> String {
+    let escaped =
+        path.chars().flat_map(|c| r"\*?[]{}".contains(c).then_some('\\').into_iter().chain([c]));
+    quote(&escaped.collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use super::*;
+
+    #[test]
+    fn bash_reads_back_the_text_and_no_control_character_is_printed() {
+        for text in
+            ["/a/b=1", "", "/a b", "/it's", "/$(id) `id`;", "/a\nb\u{1b}[2J\u{9b}'\\1", "/名"]
+        {
+            let word = quote(text);
+            assert!(!word.chars().any(char::is_control), "{word:?}");
+            let echo = Command::new("bash").arg("-c").arg(format!("printf %s {word}")).output();
+            assert_eq!(String::from_utf8(echo.unwrap().stdout).unwrap(), text);
+        }
+        assert_eq!(quote_hdfs_path("/a[1]*"), r"'/a\[1\]\*'");
+    }
+}

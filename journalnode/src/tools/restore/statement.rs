@@ -1,0 +1,111 @@
+//! Says what an archive has, what a restore gives up, and what to do next.
+
+use hadoop_common::tools::time::{span, utc};
+
+use super::console::{say, size, time_and_age};
+use super::shell::quote;
+use crate::archive::{Loss, RestorePlan, Restorer, RollingUpgrade};
+
+/// A longer list of undone deletions would hide the rest of the statement.
+const LISTED_DELETIONS: usize = 20;
+
+/// Prints the times and transactions that can be restored. Returns whether there are any.
+pub(super) async fn list(namespaces: &[Restorer]) -> bool {
+    let mut listed = Vec::new();
+    for restorer in namespaces {
+        listed.push((restorer.windows().await, restorer));
+    }
+    listed.sort_by_key(|(windows, _)| windows.last().map(|window| window.times_ms.1));
+    for (windows, restorer) in &listed {
+        for window in windows {
+            let ((first, last), (from_ms, until_ms)) = (window.transactions, window.times_ms);
+            let (name, timeline) = (&restorer.name, window.timeline);
+            say(format_args!(
+                "namespace {name}, timeline {timeline}: transactions {first} to {last},"
+            ));
+            say(format_args!("  restorable from {} to {}", utc(from_ms), time_and_age(until_ms)));
+            if let Some((first, last)) = window.gap {
+                say(format_args!(
+                    "  edits are missing: transactions {first} to {last} cannot be restored"
+                ));
+            }
+        }
+        let (images, bytes) = restorer.size();
+        say(format_args!("  size of the namespace's archive: {}; fsimages: {images}", size(bytes)));
+    }
+    listed.iter().any(|(windows, _)| !windows.is_empty())
+}
+
+/// Returns the statement that precedes every restore, line by line.
+pub(super) fn describe(name: &str, plan: &RestorePlan<'_>, losses: &[Loss]) -> Vec<String> {
+    let (last, timeline) = (plan.last, plan.timeline_number());
+    let mut lines = vec![
+        format!("Restore point: transaction {last} in timeline {timeline} of namespace {name}"),
+        format!("  last change: {}", time_and_age(plan.at_ms())),
+    ];
+    for undone in plan.undone.iter().take(LISTED_DELETIONS) {
+        let (path, txid) = (quote(&undone.path), undone.txid);
+        lines.push(match undone.restored_path == undone.path {
+            true => format!("  {path} is not deleted (transaction {txid})"),
+            false => format!("  {path} comes back as {}", quote(&undone.restored_path)),
+        });
+    }
+    if let Some(more) = plan.undone.len().checked_sub(LISTED_DELETIONS).filter(|more| *more > 0) {
+        lines.push(format!("  {more} more deletions are undone in the same way"));
+    }
+    if losses.is_empty() {
+        lines.push("Given up: nothing that is in the archive".to_owned());
+    }
+    lines.extend(losses.iter().map(describe_loss));
+    lines
+}
+
+fn describe_loss(loss: &Loss) -> String {
+    let Loss { timeline, transactions, files, bytes, .. } = loss;
+    let times = loss.span_ms.map_or_else(String::new, |(from_ms, until_ms)| {
+        let length = span(std::time::Duration::from_millis(until_ms - from_ms));
+        format!(", from {} to {} ({length})", utc(from_ms), utc(until_ms))
+    });
+    let unknown =
+        if loss.is_incomplete { "; more is in edits that are missing or damaged" } else { "" };
+    format!(
+        "Given up in timeline {timeline}: {transactions} transactions{times}; new files: {files}; data: {}{unknown}",
+        size(*bytes)
+    )
+}
+
+/// The steps that follow `--in-place`. docs/restore.md has the same ones, which a test checks.
+pub(super) const NEXT_STEPS: [&str; 4] = [
+    "Start the NameNode and the controller on this host.",
+    "On each other NameNode host, run `journalnode restore --join`. Then start its NameNode and controller.",
+    "Check your files. The NameNodes stay in safe mode, so no block is deleted.",
+    "Run `journalnode restore --finish`.",
+];
+
+/// Returns what else the operator has to do if the restore point is inside a rolling upgrade.
+pub(super) fn upgrade_advice(upgrade: RollingUpgrade) -> Option<String> {
+    let start = "The restore point is inside a rolling upgrade: start each NameNode with \
+                 `-rollingUpgrade started`.";
+    match upgrade {
+        RollingUpgrade::None => None,
+        RollingUpgrade::InProgress => Some(start.to_owned()),
+        RollingUpgrade::WithoutRollback => Some(format!(
+            "{start} The archive lacks the rollback image, so the upgrade cannot be rolled back."
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use itertools::Itertools;
+
+    use super::*;
+
+    #[test]
+    fn the_manual_has_the_steps_that_the_tool_prints() {
+        let manual = include_str!("../../../../docs/restore.md").split_whitespace().join(" ");
+        for step in NEXT_STEPS {
+            assert!(manual.contains(step), "{step}");
+        }
+    }
+}

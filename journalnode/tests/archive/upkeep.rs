@@ -1,0 +1,93 @@
+//! The archiver repairs, prunes and uploads without an operator.
+
+use std::collections::HashMap;
+use std::fs::{self, File};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, SystemTime};
+
+use axum::http::{HeaderMap, Method, StatusCode, Uri};
+use bytes::Bytes;
+use tokio::net::TcpListener;
+use tokio::runtime::Runtime;
+
+use super::site::Site;
+use super::{assert_ended, restored_ops, written};
+use crate::support::quorum::ALL;
+use crate::support::{requests, run_to_the_end};
+
+fn segment(first: u64, last: u64) -> String {
+    format!("CID-test.12345/timeline-1/edits/{first:020}-{last:020}.zst")
+}
+
+#[test]
+fn missing_and_damaged_segments_are_copied_again() {
+    let mut site = Site::start();
+    (0..20).for_each(|roll| site.quorum.segment(&ALL, 1 + 2 * roll, 2 + 2 * roll));
+    site.archive_up_to(40);
+    let spoil = || {
+        fs::remove_file(site.place().join(segment(3, 4))).unwrap();
+        fs::write(site.place().join(segment(1, 2)), "rotten").unwrap();
+        assert_ended(&site.archive("--verify"), 1, "--repair");
+    };
+    spoil();
+    assert_ended(&site.restore(&["--dry-run"]), 2, "transactions 3 to 40 cannot be restored");
+    assert_ended(&site.archive("--repair"), 0, "copied the segment again");
+    assert_eq!(restored_ops(&site, &[]), requests::records(1, 40));
+    spoil();
+    let archiver = site.service("one");
+    archiver.await_logged(&segment(1, 2));
+    assert_ended(&site.archive("--verify"), 0, "40 transactions");
+}
+
+#[test]
+fn a_destination_that_takes_nothing_more_is_pruned() {
+    let mut site = written();
+    site.archive_up_to(5);
+    *site.namenode.image.lock().unwrap() = Some(3);
+    site.archive_up_to(5);
+    let timeline = site.place().join("CID-test.12345/timeline-1");
+    for image in fs::read_dir(timeline.join("images")).unwrap() {
+        let old = SystemTime::now() - Duration::from_secs(7200);
+        File::open(image.unwrap().path()).unwrap().set_modified(old).unwrap();
+    }
+    // The next part cannot be written.
+    fs::create_dir(timeline.join(format!("open/{:020}-{:020}.zst", 6, 6))).unwrap();
+    site.quorum.write(&ALL, 4, 6, 1);
+    let once = site.command(["archive", "--to"], &["--once", "--keep", "1h"]);
+    assert_ended(&run_to_the_end(once), 2, "cannot write");
+    assert_eq!(fs::read_dir(timeline.join("images")).unwrap().count(), 2);
+    assert!(!site.place().join(segment(1, 3)).exists());
+    assert_eq!(restored_ops(&site, &[]), requests::records(4, 2));
+}
+
+/// The S3 server of the scenarios accepts uploads without a checksum, so this one stands in for a bucket
+/// with Object Lock. It lists nothing.
+#[test]
+fn a_bucket_with_object_lock_gets_checksums() {
+    const REFUSAL: &str = "<Error><Code>InvalidRequest</Code><Message>Content-MD5 OR x-amz-checksum- \
+        HTTP header is required for Put Object requests with Object Lock parameters</Message></Error>";
+    let (site, runtime) = (written(), Runtime::new().unwrap());
+    let objects = Arc::new(Mutex::new(HashMap::<String, Bytes>::new()));
+    let serve = move |method: Method, uri: Uri, headers: HeaderMap, content: Bytes| async move {
+        let mut objects = objects.lock().unwrap();
+        let (status, body) = match method {
+            Method::PUT if !headers.contains_key("x-amz-checksum-sha256") => {
+                (StatusCode::BAD_REQUEST, REFUSAL.into())
+            }
+            Method::PUT => {
+                (StatusCode::OK, objects.insert(uri.path().into(), content).unwrap_or_default())
+            }
+            _ if uri.query().is_some() => (StatusCode::OK, "<ListBucketResult/>".into()),
+            _ => (StatusCode::OK, objects[uri.path()].clone()),
+        };
+        (status, [("etag", "1"), ("last-modified", "Thu, 24 Dec 2026 09:11:05 GMT")], body)
+    };
+    let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
+    let mut command = site.config.command();
+    command.args(["archive", "--to", "s3://locked/hdfs", "--once"]);
+    command.env("AWS_ENDPOINT_URL", format!("http://{}", listener.local_addr().unwrap()));
+    command.env("AWS_ACCESS_KEY_ID", "a").env("AWS_SECRET_ACCESS_KEY", "b");
+    command.env("NO_PROXY", "127.0.0.1");
+    runtime.spawn(axum::serve(listener, axum::Router::new().fallback(serve)).into_future());
+    assert_ended(&run_to_the_end(command), 0, "archived up to transaction");
+}

@@ -1,0 +1,120 @@
+//! A wrong `rm`, and the ways back that need no outage.
+
+use anyhow::{Context, Result, ensure};
+use system_tests::ha::{QUORUM, UserProcess};
+use system_tests::hadoop::FailoverControllerKind::Rust;
+use system_tests::hadoop::{JournalNodeKind, Site};
+use system_tests::process::{WorkDir, wait_until};
+
+use super::fixture::{Accident, LIMIT, URI};
+
+const DELETED: &str = "journalnode restore --from $PLACE --deleted";
+
+/// Has a meaning for the shell, for Hadoop's globs and for a terminal.
+const ODD_NAME: &str = "it's[1]$HOME\u{1b}c";
+
+#[test]
+fn deleted_data_comes_back_from_snapshots_and_the_trash_while_hdfs_runs() {
+    WorkDir::run("failover.restore.deletions", |root| {
+        let mut site = Accident::prepare(root, Site::new(), Rust, JournalNodeKind::Rust)?;
+        site.expect(
+            "nn01",
+            "zkfc-rs doctor --json || true",
+            0,
+            "no trash, no protected directories",
+        )?;
+        site.put("/data/a/file", 1)?;
+        site.put("/data/b/file", 2)?;
+        site.put("/unprotected/file", 3)?;
+        site.hosts.client().mkdirs(URI, &format!("/data/{ODD_NAME}"))?;
+        let archiver = site.start_archiver("--snapshot /data --snapshot-interval 1h")?;
+        await_snapshots(&site, "/data", |names| !names.is_empty())?;
+        site.expect("nn01", "zkfc-rs doctor --json || true", 0, "has snapshots")?;
+        from_a_snapshot(&site).context("snapshot")?;
+        from_the_trash(&site).context("trash")?;
+        site.expect("client", &format!("{DELETED} /unprotected"), 0, "THE DATA IS PROBABLY GONE")?;
+        archiver.kill()?;
+        report_a_stopped_backup(&mut site).context("no archiver")?;
+        expire_snapshots(&site).context("retention")?;
+        ensure!(site.hosts.settled()? == Some("nn01"), "a NameNode has changed its state");
+        Ok(())
+    });
+}
+
+fn from_a_snapshot(site: &Accident) -> Result<()> {
+    site.dfs("-rm -r -skipTrash /data/* /unprotected")?;
+    // A job recreates a directory, and a later snapshot has only the job's files.
+    site.put("/data/b/new", 4)?;
+    site.dfs("-createSnapshot /data later")?;
+    site.await_replica_deleted(3)?;
+    await_archived(site)?;
+    let advice = follow(site, "'/data/*'", "A snapshot has")?;
+    ensure!(!advice.contains(['\u{1b}']) && !advice.contains("GONE"), "{advice}");
+    site.ensure_content("/data/a/file", 1)?;
+    site.ensure_content("/data/b.recovered-*/file", 2)?;
+    site.ensure_content("/data/b/new", 4)?;
+    ensure!(
+        site.dfs("-ls /data")?.contains(ODD_NAME),
+        "the directory with the odd name is missing"
+    );
+    Ok(())
+}
+
+fn from_the_trash(site: &Accident) -> Result<()> {
+    site.put("/home/anna/file", 5)?;
+    site.dfs("-D fs.trash.interval=60 -rm -r /home")?;
+    // This renames the trash's `Current` to a checkpoint.
+    site.dfs("-D fs.trash.interval=60 -expunge")?;
+    await_archived(site)?;
+    let advice = follow(site, "/home/anna/file", "is in the trash")?;
+    ensure!(!advice.contains("--dry-run"), "{advice}");
+    site.ensure_content("/home/anna/file", 5)
+}
+
+/// Runs the commands that `--deleted` prints.
+fn follow(site: &Accident, path: &str, text: &str) -> Result<String> {
+    let advice = site.expect("client", &format!("{DELETED} {path}"), 0, text)?;
+    for command in advice.lines().filter(|line| line.starts_with("  hdfs ")) {
+        site.expect("client", command, 0, "")?;
+    }
+    Ok(advice)
+}
+
+fn await_archived(site: &Accident) -> Result<()> {
+    site.expect("client", "journalnode archive --to $PLACE --once", 0, "archived up to").map(drop)
+}
+
+fn report_a_stopped_backup(site: &mut Accident) -> Result<()> {
+    for node in QUORUM {
+        site.expect(node, "journalnode ok-to-stop --wait", 0, "")?;
+        site.hosts.end(node, UserProcess::JournalNode)?;
+        site.hosts.start_journalnode(node)?;
+        site.hosts.await_listening(node)?;
+    }
+    site.await_output("nn01", "zkfc-rs status", "backup at").map(drop)
+}
+
+fn expire_snapshots(site: &Accident) -> Result<()> {
+    site.dfs("-mkdir /logs")?;
+    let _archiver =
+        site.start_archiver("--snapshot /logs --snapshot-interval 1s --snapshot-keep 2s")?;
+    let first = await_snapshots(site, "/logs", |names| !names.is_empty())?;
+    site.dfs("-createSnapshot /logs journalnode-by-hand")?;
+    let second = await_snapshots(site, "/logs", |names| !names.contains(&first[0]))?;
+    let third = await_snapshots(site, "/logs", |names| !names.contains(&second[0]))?;
+    ensure!(third.len() <= 6 && third.iter().any(|name| name.ends_with("by-hand")), "{third:?}");
+    Ok(())
+}
+
+fn await_snapshots(
+    site: &Accident,
+    directory: &str,
+    is_awaited: impl Fn(&[String]) -> bool,
+) -> Result<Vec<String>> {
+    wait_until("the snapshots", LIMIT, || {
+        let listing = site.dfs(&format!("-ls {directory}/.snapshot"))?;
+        let names = listing.lines().filter_map(|line| line.split_once("/.snapshot/"));
+        let names: Vec<_> = names.map(|(_, name)| name.to_owned()).collect();
+        Ok(is_awaited(&names).then_some(names))
+    })
+}

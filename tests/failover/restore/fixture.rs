@@ -1,0 +1,208 @@
+//! A user's cluster with Hadoop's default settings and a running DataNode, and the commands of the manual.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use system_tests::ha::{NAMENODES, UserHosts, UserProcess};
+use system_tests::hadoop::FailoverControllerKind::{self, Rust};
+use system_tests::hadoop::{JournalNodeKind, NameNode, Site, java_words};
+use system_tests::process::{Daemon, built_binary, wait_until};
+use system_tests::ssh::KeyKind;
+
+pub(super) const URI: &str = "hdfs://nsd1907";
+pub(super) const LIMIT: Duration = Duration::from_secs(120);
+const DATANODE: &str = "node1";
+
+/// Longer than a packet, and different at each place.
+const LINES: u32 = 40_000;
+
+pub(super) struct Accident {
+    pub(super) hosts: UserHosts,
+    pub(super) root: PathBuf,
+    /// The value of `--to` and `--from`.
+    pub(super) place: String,
+}
+
+impl Accident {
+    /// Keeps the archive in a directory.
+    pub(super) fn prepare(
+        root: &Path,
+        mut site: Site,
+        controllers: FailoverControllerKind,
+        journalnodes: JournalNodeKind,
+    ) -> Result<Self> {
+        // The cluster has one DataNode.
+        site.set("dfs.replication", 1);
+        let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?;
+        hosts.format_and_start([controllers; 2], journalnodes, &[])?;
+        hosts.start_datanode(DATANODE)?;
+        let place = root.join("archive");
+        fs::create_dir(&place)?;
+        let accident = Self { hosts, root: root.to_owned(), place: place.display().to_string() };
+        accident.install_commands()?;
+        Ok(accident)
+    }
+
+    /// Writes an `hdfs` command for the present release.
+    pub(super) fn install_commands(&self) -> Result<()> {
+        let (java, hdfs) = (java_words(self.hosts.conf())?.join("' '"), self.root.join("bin/hdfs"));
+        let classes =
+            format!("dfs) c=org.apache.hadoop.fs.FsShell;; namenode) c={};;", NameNode::CLASS);
+        fs::create_dir_all(self.root.join("bin"))?;
+        fs::write(
+            &hdfs,
+            format!("#!/bin/sh\ncase $1 in {classes} esac\nshift\nexec '{java}' $c \"$@\"\n"),
+        )?;
+        Ok(fs::set_permissions(hdfs, fs::Permissions::from_mode(0o755))?)
+    }
+
+    fn command(&self, host: &str, line: &str) -> Result<Command> {
+        let (ours, hadoops) =
+            (built_binary("journalnode")?.with_file_name(""), self.root.join("bin"));
+        let path = format!("{}:{}:{}", ours.display(), hadoops.display(), std::env::var("PATH")?);
+        let mut command = self.hosts.lab.host(host)?.launcher().command("bash");
+        command.args(["-ec", line]).env("PATH", path).env("HADOOP_CONF_DIR", self.hosts.conf());
+        // A process on a host of the lab has a copy of the home directory, and would not see a change.
+        let credentials = self.hosts.lab.host(host)?.home().join(".aws/credentials");
+        command.env("AWS_SHARED_CREDENTIALS_FILE", credentials);
+        command.env("PLACE", &self.place).env("LC_ALL", "C.UTF-8").stdin(Stdio::null());
+        Ok(command)
+    }
+
+    /// Runs a line as an operator would, and returns its exit status and all its output.
+    pub(super) fn try_run(&self, host: &str, line: &str) -> Result<(i32, String)> {
+        let output = self.command(host, &format!("exec 2>&1; {line}"))?.output()?;
+        Ok((output.status.code().unwrap_or(-1), String::from_utf8(output.stdout)?))
+    }
+
+    /// Runs a line that must exit with this status and print this text.
+    pub(super) fn expect(&self, host: &str, line: &str, status: i32, text: &str) -> Result<String> {
+        let (found, output) = self.try_run(host, line)?;
+        println!("{host}$ {line}\n{output}");
+        ensure!(
+            found == status && output.contains(text),
+            "{line}: {found}, without {text:?}: {output}"
+        );
+        Ok(output)
+    }
+
+    pub(super) fn await_output(&self, host: &str, line: &str, text: &str) -> Result<String> {
+        let output = wait_until(text, LIMIT, || {
+            let (_, output) = self.try_run(host, line)?;
+            ensure!(output.contains(text), "{line}: {output}");
+            Ok(Some(output))
+        })?;
+        println!("{host}$ {line}\n{output}");
+        Ok(output)
+    }
+
+    pub(super) fn start_archiver(&self, options: &str) -> Result<Daemon> {
+        let command =
+            self.command("client", &format!("exec journalnode archive --to $PLACE {options}"))?;
+        Daemon::spawn("archiver", command, &self.root.join("archiver.log"))
+    }
+
+    pub(super) fn dfs(&self, words: &str) -> Result<String> {
+        self.hosts.client().dfs(&words.split(' ').collect::<Vec<_>>())
+    }
+
+    /// Runs `hdfs dfsadmin` for the NameNode of one host.
+    pub(super) fn dfsadmin(&self, host: &str, words: &str) -> Result<String> {
+        let line = format!("-fs hdfs://{host}:8020 {words}");
+        self.hosts.client().dfsadmin(&line.split(' ').collect::<Vec<_>>())
+    }
+
+    /// Writes a file that no other one resembles.
+    pub(super) fn put(&self, path: &str, seed: u32) -> Result<()> {
+        let local = self.root.join("content");
+        fs::write(&local, content(seed))?;
+        let folder = path.rsplit_once('/').map(|(folder, _)| folder).filter(|it| !it.is_empty());
+        self.dfs(&format!("-mkdir -p {}", folder.unwrap_or("/")))?;
+        self.dfs(&format!("-put {} {path}", local.display())).map(drop)
+    }
+
+    pub(super) fn ensure_content(&self, path: &str, seed: u32) -> Result<()> {
+        let read = self.dfs(&format!("-cat {path}"))?;
+        ensure!(read.trim_end() == content(seed).trim_end(), "{path} has other content");
+        Ok(())
+    }
+
+    /// Whether the DataNode has a replica of the file with this seed.
+    pub(super) fn has_replica(&self, seed: u32) -> Result<bool> {
+        let data = self.hosts.lab.host(DATANODE)?.var_hadoop().join("dfs");
+        let mut grep = Command::new("grep");
+        grep.args(["-rqsx", "--include=blk_*", &format!("{seed} 0")]).arg(data);
+        Ok(grep.status()?.success())
+    }
+
+    pub(super) fn await_replica_deleted(&self, seed: u32) -> Result<()> {
+        wait_until(
+            "a replica to be deleted",
+            LIMIT,
+            || Ok((!self.has_replica(seed)?).then_some(())),
+        )
+    }
+
+    /// Makes the active NameNode keep its present state as a checkpoint.
+    pub(super) fn save_namespace(&self) -> Result<()> {
+        let active = self.hosts.active().context("no NameNode is active")?;
+        let steps = ["-safemode enter", "-saveNamespace", "-safemode leave"];
+        steps.into_iter().try_for_each(|step| self.dfsadmin(active, step).map(drop))
+    }
+
+    pub(super) fn stop_namenodes(&mut self) -> Result<()> {
+        for name in NAMENODES {
+            self.hosts.kill(name, UserProcess::NameNode)?;
+        }
+        NAMENODES.into_iter().try_for_each(|name| self.hosts.end(name, UserProcess::Controller))
+    }
+
+    pub(super) fn start_namenode(
+        &mut self,
+        host: &str,
+        arguments: &[&str],
+        state: &str,
+    ) -> Result<()> {
+        self.hosts.start_namenode_with(host, arguments)?;
+        self.hosts.start_controller(host, Rust)?;
+        self.hosts.await_state(&host.replace("nn0", "nn"), state)
+    }
+
+    pub(super) fn restart_datanode(&mut self) -> Result<()> {
+        self.hosts.kill_datanodes()?;
+        self.hosts.start_datanode(DATANODE)
+    }
+
+    /// Takes the steps of the manual that follow the start of the restored NameNode.
+    pub(super) fn join_and_finish(&mut self, other: &str, arguments: &[&str]) -> Result<()> {
+        self.expect(other, "journalnode restore --join", 0, "has the restored namespace")?;
+        self.start_namenode(other, arguments, "standby")?;
+        let refusal = self.await_output("client", "journalnode restore --finish", "Add --yes")?;
+        ensure!(refusal.contains("DataNodes have all"), "{refusal}");
+        for host in NAMENODES {
+            // Neither NameNode is only waiting for the 30 s of `dfs.namenode.safemode.extension`.
+            let page = "jmx?get=Hadoop:service=NameNode,name=NameNodeInfo::Safemode";
+            let ports = format!(
+                "curl -s 'http://{host}:50070/{page}' || curl -s 'http://{host}:9870/{page}'"
+            );
+            self.expect("client", &ports, 0, "needs additional")?;
+        }
+        self.expect("client", "journalnode restore --finish --yes", 0, "The restore is finished")?;
+        for host in NAMENODES {
+            ensure!(
+                self.dfsadmin(host, "-safemode get")?.contains("OFF"),
+                "{host} is in safe mode"
+            );
+        }
+        ensure!(!self.dfs("-ls /")?.contains("restore-in-progress"), "a hold file is left");
+        Ok(())
+    }
+}
+
+fn content(seed: u32) -> String {
+    (0..LINES).map(|line| format!("{seed} {line}\n")).collect()
+}
