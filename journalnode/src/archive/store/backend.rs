@@ -85,7 +85,9 @@ fn trusting(options: &[(String, String)]) -> Result<ClientOptions> {
     let invalid =
         || format!("ca_bundle (AWS_CA_BUNDLE) must name a file of PEM certificates: {path}");
     let content = fs::read(path).with_context(invalid)?;
-    let certificates = Certificate::from_pem_bundle(&content).with_context(invalid)?;
+    // A byte order mark would hide the first certificate.
+    let (text, ..) = encoding_rs::UTF_8.decode(&content);
+    let certificates = Certificate::from_pem_bundle(text.as_bytes()).with_context(invalid)?;
     ensure!(!certificates.is_empty(), invalid());
     Ok(certificates.into_iter().fold(ClientOptions::new(), ClientOptions::with_root_certificate))
 }

@@ -79,7 +79,7 @@ pub(super) const NEXT_STEPS: [&str; 4] = [
     "Start the NameNode and the controller on this host.",
     "On each other NameNode host, run `journalnode restore --join`. Then start its NameNode and controller.",
     "Check your files. The NameNodes stay in safe mode, so no block is deleted.",
-    "Run `journalnode restore --finish`.",
+    "Run `journalnode restore --finish`. It ends safe mode on all NameNodes, including the standbys.",
 ];
 
 /// Returns what else the operator has to do if the restore point is inside a rolling upgrade.
