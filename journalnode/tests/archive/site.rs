@@ -15,6 +15,7 @@ use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, Server, 
 use hadoop_proto::Message;
 use hadoop_proto::hdfs::{NamespaceInfoProto, VersionResponseProto};
 use md5::{Digest, Md5};
+use tokio::net::TcpSocket;
 use tokio::runtime::Runtime;
 
 use crate::support::quorum::Quorum;
@@ -26,6 +27,8 @@ pub struct Site {
     /// `None` stops the NameNode.
     pub serving: Option<Runtime>,
     pub config: ConfigDir,
+    /// Refuses connections. Another test may listen on the port that a stopped NameNode has freed.
+    closed_port: TcpSocket,
 }
 
 pub struct NameNode {
@@ -89,7 +92,9 @@ impl Site {
             ("dfs.namenode.rpc-address.j.nn1", &rpc),
             ("dfs.namenode.http-address.j.nn1", &web),
         ]);
-        let site = Self { quorum, namenode, serving: Some(serving), config };
+        let closed_port = TcpSocket::new_v4().unwrap();
+        closed_port.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let site = Self { quorum, namenode, serving: Some(serving), config, closed_port };
         fs::create_dir(site.place()).unwrap();
         site
     }
@@ -101,6 +106,12 @@ impl Site {
     pub fn command(&self, tool: [&str; 2], arguments: &[&str]) -> Command {
         let mut command = self.config.command();
         command.args(tool).arg(self.place()).args(arguments);
+        if self.serving.is_none() {
+            let closed = self.closed_port.local_addr().unwrap();
+            command.args(
+                ["rpc", "http"].map(|kind| format!("-Ddfs.namenode.{kind}-address.j.nn1={closed}")),
+            );
+        }
         command
     }
 

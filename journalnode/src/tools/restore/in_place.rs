@@ -182,8 +182,9 @@ impl InPlaceRestore<'_> {
     /// Guards against the archive of another nameservice.
     fn ensure_same_namespace(&self, restorer: &Restorer) -> Result<()> {
         let id = restorer.name.rsplit('.').next().unwrap_or_default();
-        let is_same =
-            |version: String| version.lines().any(|line| line.trim() == format!("namespaceID={id}"));
+        let is_same = |version: String| {
+            version.lines().any(|line| line.trim() == format!("namespaceID={id}"))
+        };
         ensure!(
             self.point.names_namespace() || self.local.read_current("VERSION").all(is_same),
             "{} has another namespace than the archive. If that is because of a -format, add \
