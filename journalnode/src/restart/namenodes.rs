@@ -4,10 +4,11 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_cluster::internal::{CLIENT_PROTOCOL, HA_PROTOCOL, is_access_denied, roll_edits};
+use hadoop_cluster::internal::{
+    CLIENT_PROTOCOL, HA_PROTOCOL, is_access_denied, is_not_active, roll_edits,
+};
 use hadoop_cluster::reason;
 use hadoop_common::conf::HostPort;
-use hadoop_ipc::call::class_name::{RETRIABLE, STANDBY};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::Message;
 use hadoop_proto::common::{
@@ -119,12 +120,6 @@ impl NameNodes {
 
 fn target(address: &HostPort) -> Target {
     Target::new(address.host.clone(), address.port)
-}
-
-/// Whether the NameNode is standby or is starting.
-fn is_not_active(error: &ClientError) -> bool {
-    let ClientError::Remote(remote) = error else { return false };
-    [STANDBY, RETRIABLE].contains(&&*remote.exception.class)
 }
 
 fn role_after(error: &ClientError) -> Role {

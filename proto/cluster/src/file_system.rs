@@ -24,6 +24,12 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const SAFEMODE_LEAVE: i32 = 1;
 const SAFEMODE_GET: i32 = 3;
 
+/// Whether a NameNode has refused a call because it is standby or is starting.
+pub fn is_not_active(error: &ClientError) -> bool {
+    let ClientError::Remote(remote) = error else { return false };
+    [STANDBY, RETRIABLE].contains(&&*remote.exception.class)
+}
+
 /// A client of one NameNode.
 pub struct FileSystemClient {
     client: Client,
@@ -62,11 +68,7 @@ impl FileSystemClient {
     pub async fn is_active(&self) -> Result<bool, ClientError> {
         match self.trash_interval().await {
             Ok(_) => Ok(true),
-            Err(ClientError::Remote(remote))
-                if [STANDBY, RETRIABLE].contains(&&*remote.exception.class) =>
-            {
-                Ok(false)
-            }
+            Err(error) if is_not_active(&error) => Ok(false),
             Err(error) => Err(error),
         }
     }

@@ -10,7 +10,9 @@ use hadoop_proto::internal::EmptyProto;
 use crate::journal::{JournalBeans, JournalNodeClient};
 use crate::namenode::{NameNodeFigures, NameNodePages};
 
-pub use crate::file_system::{CLIENT_PROTOCOL, DirectoryEntry, FileSystemClient, HOLD_FILE_PREFIX};
+pub use crate::file_system::{
+    CLIENT_PROTOCOL, DirectoryEntry, FileSystemClient, HOLD_FILE_PREFIX, is_not_active,
+};
 
 /// The protocol for the roles and the health of NameNodes.
 pub const HA_PROTOCOL: &str = "org.apache.hadoop.ha.HAServiceProtocol";
