@@ -20,7 +20,8 @@ pub(super) struct BackupReports(Mutex<Reports>);
 #[derive(Debug, Default)]
 struct Reports {
     newest: Option<Archive>,
-    stored: Option<Archive>,
+    /// The time in the report that was stored last.
+    stored_ms: Option<u64>,
     was_file_read: bool,
 }
 
@@ -33,15 +34,18 @@ impl BackupReports {
 impl Journal {
     /// Remembers the report of an archiver.
     pub(crate) async fn record_backup(&self, report: Archive) {
-        let content = serde_json::to_vec_pretty(&report).unwrap_or_default();
         {
             let mut reports = self.backup.lock();
             reports.newest = Some(report.clone());
-            if !is_worth_storing(&report, reports.stored.as_ref()) {
+            if reports
+                .stored_ms
+                .is_some_and(|at_ms| report.at_ms.abs_diff(at_ms) < STORE_INTERVAL_MS)
+            {
                 return;
             }
-            reports.stored = Some(report);
+            reports.stored_ms = Some(report.at_ms);
         }
+        let content = serde_json::to_vec_pretty(&report).unwrap_or_default();
         let files = self.files.clone();
         let write = self.options.blocking.run_apart(move || files.write_backup_report(&content));
         if let Ok(Err(error)) = write.await {
@@ -68,8 +72,4 @@ impl Journal {
         warn!(journal = %self.id, "a restore will replace the journal; its files stay in {}", copy.display());
         Ok(copy)
     }
-}
-
-fn is_worth_storing(report: &Archive, stored: Option<&Archive>) -> bool {
-    stored.is_none_or(|stored| report.at_ms.abs_diff(stored.at_ms) >= STORE_INTERVAL_MS)
 }
