@@ -31,9 +31,9 @@ use crate::logging::LogLevels;
 /// Keep a copy of the namespace elsewhere, seconds old.
 ///
 /// Reads edits from a majority of the JournalNodes and images from the NameNodes, as a standby does,
-/// and changes nothing there. It works with Hadoop's daemons alone. `journalnode restore` restores any
-/// point in time from it. The archive has no file contents: only --snapshot protects them from a
-/// wrong deletion.
+/// and changes nothing in HDFS unless --snapshot is given. It works with Hadoop's daemons alone.
+/// `journalnode restore` restores any point in time from the archive. The archive has no file contents:
+/// only --snapshot protects them from a wrong deletion.
 ///
 /// Exit status: 0 if the service was stopped, or if all is well with --once or --verify; 1 if --verify
 /// finds something missing or damaged; 2 if it could not do its work.
