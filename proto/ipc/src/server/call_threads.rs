@@ -11,7 +11,7 @@ use std::{
     os::fd::OwnedFd,
     sync::{
         Arc, Mutex, MutexGuard, OnceLock, PoisonError,
-        atomic::{AtomicBool, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
     time::Duration,
 };
@@ -25,9 +25,19 @@ use rustix::{
 };
 use tokio::{runtime::Handle, task::spawn_blocking};
 
-/// The number of threads, without those that are stuck in a slow call. More threads compete for the
-/// CPU, and some connections then wait several times as long as others.
-const THREADS: usize = 8;
+/// The number of threads, without those that are stuck in a call. More threads compete for the CPU, and
+/// some connections then wait several times as long as others.
+const THREADS: usize = 4;
+
+/// The number of threads while calls are slow. Such calls wait for a disk, which can sync for several of
+/// them at once. Hadoop's JournalNode has five handlers by default.
+const THREADS_FOR_SLOW_CALLS: usize = 8;
+
+/// The average duration from which calls count as slow.
+const SLOW_CALL: Duration = Duration::from_millis(2);
+
+/// The number of recent calls that dominate the average duration.
+const AVERAGED_CALLS: u64 = 64;
 
 /// The interval at which an idle thread checks whether it is still needed.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -45,6 +55,8 @@ pub(super) struct CallThreads {
     state: Mutex<PoolState>,
     /// Whether there are more connections than threads.
     is_shared: AtomicBool,
+    /// The exponential moving average of the duration of a call.
+    average_call_nanos: AtomicU64,
 }
 
 #[derive(Default)]
@@ -82,11 +94,29 @@ impl CallThreads {
         self.change(|state| state.threads -= 1);
     }
 
+    /// Adds a call to the average duration. An update that is lost in a race does no harm.
+    pub(super) fn record_call(&self, duration: Duration) {
+        let average = self.average_call_nanos.load(Relaxed);
+        let share = u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX) / AVERAGED_CALLS;
+        self.average_call_nanos.store(average - average / AVERAGED_CALLS + share, Relaxed);
+    }
+
+    /// Starts more threads if calls have become slow. Surplus threads exit by themselves.
+    pub(super) fn adapt(self: &Arc<Self>) {
+        self.change(|_| ());
+    }
+
+    fn wanted_threads(&self, state: &PoolState) -> usize {
+        let is_slow = Duration::from_nanos(self.average_call_nanos.load(Relaxed)) >= SLOW_CALL;
+        state.connections.len().min(if is_slow { THREADS_FOR_SLOW_CALLS } else { THREADS })
+    }
+
     fn change(self: &Arc<Self>, change: impl FnOnce(&mut PoolState)) {
         let mut state = self.state();
         change(&mut state);
-        self.is_shared.store(state.connections.len() > THREADS, Relaxed);
-        while state.threads < state.connections.len().min(THREADS) {
+        let wanted = self.wanted_threads(&state);
+        self.is_shared.store(state.connections.len() > wanted, Relaxed);
+        while state.threads < wanted {
             state.threads += 1;
             let (threads, runtime) = (Arc::clone(self), Handle::current());
             spawn_blocking(move || threads.run(&runtime));
@@ -112,15 +142,14 @@ impl CallThreads {
 
     fn run(&self, runtime: &Handle) {
         loop {
-            let ready = self.next_ready();
+            let ready = self.next_ready().and_then(|id| self.state().connections.get(&id).cloned());
+            if ready.is_some_and(|connection| !connection.serve(self, runtime)) {
+                return;
+            }
             let mut state = self.state();
-            if let Some(connection) = ready.and_then(|id| state.connections.get(&id)).cloned() {
-                drop(state);
-                if !connection.serve(self, runtime) {
-                    return;
-                }
-            } else if state.threads > state.connections.len() {
+            if state.threads > self.wanted_threads(&state) {
                 state.threads -= 1;
+                self.is_shared.store(state.connections.len() > state.threads, Relaxed);
                 return;
             }
         }
@@ -143,5 +172,34 @@ impl CallThreads {
 
     fn state(&self) -> MutexGuard<'_, PoolState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct IdleConnection;
+
+    impl BusyConnection for IdleConnection {
+        fn serve(&self, _: &CallThreads, _: &Handle) -> bool {
+            true
+        }
+    }
+
+    #[test]
+    fn slow_calls_get_more_threads_until_they_are_fast_again() {
+        let (threads, mut state) = (CallThreads::default(), PoolState::default());
+        for id in 0..64 {
+            state.connections.insert(id, Arc::new(IdleConnection));
+        }
+        let threads_after = |calls: usize, micros: u64| {
+            (0..calls).for_each(|_| threads.record_call(Duration::from_micros(micros)));
+            threads.wanted_threads(&state)
+        };
+        assert_eq!(threads_after(1000, 500), THREADS);
+        assert_eq!(threads_after(1, 20_000), THREADS, "one preempted call changes nothing");
+        assert_eq!(threads_after(100, 5000), THREADS_FOR_SLOW_CALLS);
+        assert_eq!(threads_after(200, 500), THREADS);
     }
 }

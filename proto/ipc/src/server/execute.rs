@@ -52,6 +52,12 @@ pub(super) struct Answered<'a> {
     _replying: OwnedSemaphorePermit,
 }
 
+impl Answered<'_> {
+    pub(super) fn processing_time(&self) -> Duration {
+        self.times.processing
+    }
+}
+
 /// The result of a call, and the name under which it is counted.
 struct Outcome {
     counted_as: String,

@@ -115,6 +115,7 @@ impl BusyConnection for LentConnection {
             };
             self.slot().pass_to(Owner::Parked(blocking));
             let answered = runtime.block_on(self.shared.executor.answer(queued));
+            threads.record_call(answered.processing_time());
             let owner = self.slot().pass_to(Owner::Thread);
             blocking = match owner {
                 Owner::Parked(blocking) => blocking,
@@ -210,6 +211,7 @@ impl LentConnection {
             // All sessions check at the same moments, so that one wake-up of a worker serves them all.
             let elapsed =
                 Duration::from_millis(self.shared.now_ms() % RETURN_TIMEOUT.as_millis() as u64);
+            threads.adapt();
             let is_interrupted = self.shared.interrupts(&self.state);
             if let Some(session) = self.take_back(threads, is_interrupted) {
                 return session;
