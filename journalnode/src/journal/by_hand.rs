@@ -14,9 +14,14 @@ use crate::types::{Epoch, SegmentFile};
 /// Java reads the files for most requests; here the modification time shows whether that is needed.
 impl Journal {
     /// Whether `current/` or `paxos/` changed since this journal last read it.
+    ///
+    /// While a segment is open, `paxos/` is not checked, which saves a system call per batch. A writer
+    /// starts a segment only after a majority has finalized the recovered one, so the records in
+    /// `paxos/` no longer matter then.
     pub(super) fn was_changed(&self) -> bool {
         let known = *self.known_changes.lock().unwrap_or_else(PoisonError::into_inner);
-        self.files.changes() != known
+        let is_writing = self.state().open.is_some();
+        if is_writing { self.files.changed_at() != known[0] } else { self.files.changes() != known }
     }
 
     /// Takes over manual changes now, so that the status describes the directory as it is. A failure is
