@@ -322,7 +322,7 @@ mod tests {
         }
     }
 
-    /// `UPDATE_GOLDEN=1 cargo test -p failover --lib exit_status` writes the file again.
+    /// `UPDATE_EXPECT=1 cargo test -p failover --lib exit_status` writes the file again.
     #[test]
     fn metrics_and_exit_status_fit_each_state_of_a_cluster() {
         let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -342,11 +342,7 @@ mod tests {
             found += &format!("{name}: zkfc-rs status ends with {status}\n");
             found.extend(values.map(|line| format!("  {line}\n")));
         }
-        let golden = root.join("src/http/testdata/states.txt");
-        if std::env::var_os("UPDATE_GOLDEN").is_some() {
-            std::fs::write(&golden, &found).unwrap();
-        }
-        assert_eq!(std::fs::read_to_string(golden).unwrap(), found);
+        expect_test::expect_file!["testdata/states.txt"].assert_eq(&found);
     }
 
     #[test]

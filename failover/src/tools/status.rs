@@ -393,6 +393,18 @@ nsd1907: No NameNode is active; see below
         assert_eq!(text, expected);
     }
 
+    /// `UPDATE_EXPECT=1` writes the file again.
+    #[test]
+    fn the_json_matches_its_golden_file() {
+        let json = [healthy(), nn1_down()].map(|view| {
+            let mut namenodes = vec![NameNode::default(); 2];
+            namenodes[1].lag_txns = Some(12);
+            nameservice(&view, &Nameservice { namenodes, ..Nameservice::default() })
+        });
+        expect_test::expect_file!["testdata/status.json"]
+            .assert_eq(&format!("{:#}\n", json!(json)));
+    }
+
     #[test]
     fn the_exit_status_follows_the_verdict() {
         let status = |level| {

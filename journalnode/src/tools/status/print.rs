@@ -259,6 +259,9 @@ j, journal j: 0 of 2 in step, 2 needed: NO QUORUM; committed 40
   node2:8485: cannot connect: refused
 ";
         assert_eq!(render(&view, OutputStyle::default()), expected);
+        // `UPDATE_EXPECT=1` writes the file again.
+        let json = format!("{:#}\n", to_json(&[view]));
+        expect_test::expect_file!["testdata/status.json"].assert_eq(&json);
     }
 
     #[test]

@@ -104,6 +104,19 @@ nsd1907: WARNING: nn1 is active. The loss of one more JournalNode may stop the s
 "
 }
 
+/// Pins `/overview.json` of every state. `UPDATE_EXPECT=1` writes the files again.
+#[test]
+fn the_json_of_each_state_matches_its_golden_file() {
+    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/overview");
+    for file in std::fs::read_dir(folder.join("testdata")).unwrap().map(Result::unwrap) {
+        let state = without_hours(&std::fs::read_to_string(file.path()).unwrap());
+        let data = super::Response::data(serde_json::from_value(state).unwrap());
+        let data: Value = serde_json::from_str(&data.body).unwrap();
+        let golden = folder.join("tests/golden").join(file.file_name());
+        expect_test::expect_file![golden].assert_eq(&format!("{data:#}\n"));
+    }
+}
+
 const STATES: [&str; 4] = [
     include_str!("../testdata/all-well.json"),
     include_str!("../testdata/no-active.json"),
