@@ -1,6 +1,7 @@
 //! The code besides RPC that both daemons share: Hadoop's configuration files, keystores and
 //! authorization, and the output for operators and scripts, a page among it.
 
+mod cluster;
 pub mod command_line;
 mod compat;
 pub mod conf;

@@ -5,16 +5,14 @@
 //! print its verdicts, and alerts use their levels, so all of them show the same sentence. Nothing
 //! here does I/O.
 
-mod model;
+pub(crate) mod model;
 mod reports;
 mod responses;
-mod rules;
-mod sources;
-mod text;
-mod verdict;
 
 #[cfg(test)]
 mod tests;
+
+use crate::cluster::{rules, sources, text, verdict};
 
 pub use model::{
     Archive, Election, Failover, FencingTest, Hours, Journal, JournalNode, JournalNodeHours,

@@ -3,8 +3,8 @@
 use super::names::{argument, brief, list, namenode};
 use super::steps::step;
 use super::{Opinion, Situation, steps, takeover};
+use crate::cluster::verdict::{Level, Margin, Step};
 use crate::overview::model::{Failover, NameNode, NameNodeState, OngoingFailover, Outcome};
-use crate::overview::verdict::{Level, Margin, Step};
 
 /// A failover that takes longer needs an operator.
 const PATIENCE_MS: u64 = 60_000;

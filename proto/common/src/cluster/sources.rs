@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::{SilentSource, Text};
+use crate::overview::{SilentSource, Text};
 use crate::tools::time::now_ms;
 
 /// The sources that do not answer, each with the time of its first failure; and the clocks of the

@@ -1,7 +1,7 @@
 //! Margins: the number of JournalNodes and servers of ZooKeeper that may still fail.
 
+use crate::cluster::verdict::Margin;
 use crate::overview::model::{JournalNode, JournalNodeState, Nameservice, ZooKeeper};
-use crate::overview::verdict::Margin;
 
 /// Whether a writer counts on a JournalNode.
 pub(super) fn is_in_step(node: &JournalNode) -> bool {

@@ -2,8 +2,8 @@
 
 use super::names::{brief, list};
 use super::{Opinion, Situation, steps, takeover};
+use crate::cluster::verdict::{Level, Margin};
 use crate::overview::model::{NameNode, NameNodeState};
-use crate::overview::verdict::{Level, Margin};
 
 pub(super) fn judge(situation: &Situation<'_>, active: &NameNode) -> Opinion {
     let (namenodes, obstacles) = takeover::of_namenodes(situation, active);

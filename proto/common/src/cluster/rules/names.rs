@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::overview::text::Text;
+use crate::cluster::text::Text;
 
 /// Longest name in a sentence; a label of DNS is no longer.
 const MAX_CHARS: usize = 63;

@@ -3,8 +3,8 @@
 use super::margins::summary;
 use super::names::{brief, list};
 use super::{Situation, margins};
+use crate::cluster::verdict::Margin;
 use crate::overview::model::{NameNode, NameNodeState};
-use crate::overview::verdict::Margin;
 
 /// A fencing test proves nothing for longer than this. Controllers repeat it every few minutes.
 const TEST_LIFETIME_MS: u64 = 3_600_000;

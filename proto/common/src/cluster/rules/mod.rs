@@ -10,11 +10,11 @@ mod takeover;
 use names::{argument, brief, host, list, namenode};
 use steps::step;
 
-use super::model::{NameNode, NameNodeState, Nameservice, Overview};
 use super::verdict::{Level, Margin, Margins, Step, Verdict};
+use crate::overview::model::{NameNode, NameNodeState, Nameservice, Overview};
 
 /// Judges a nameservice of this overview.
-pub(super) fn judge(overview: &Overview, ns: &Nameservice) -> Verdict {
+pub(crate) fn judge(overview: &Overview, ns: &Nameservice) -> Verdict {
     let zookeeper = margins::of_zookeeper(&overview.zookeeper, ns.election.is_some());
     let situation = Situation { overview, ns, journal: margins::of_journalnodes(ns), zookeeper };
     let is_active = |node: &&NameNode| node.state == Some(NameNodeState::Active);

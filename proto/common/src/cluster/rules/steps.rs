@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::margins::{has_answered, is_in_step};
 use super::names::{brief, distinct, host, list};
 use super::{Situation, takeover};
+use crate::cluster::verdict::Step;
 use crate::overview::model::{FencingTest, JournalNode, JournalNodeState, NameNode, NameNodeState};
-use crate::overview::verdict::Step;
 use crate::tools::time::{span, utc};
 
 /// A disk with less free space is about to fill up.
