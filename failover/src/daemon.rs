@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{self, ZKFC};
+use hadoop_common::internal::simple_user;
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
 use hadoop_ipc::kerberos::Service;
@@ -29,7 +30,7 @@ use crate::http::StatusServer;
 use crate::namenode::{
     CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode, rpc_target,
 };
-use crate::overview::{Collector, FencingTests, Reader, Reporter, credentials};
+use crate::overview::{FencingTests, Reporter, credentials};
 use crate::rpc::{Admins, Reports, ZkfcProtocol, server_options};
 use crate::self_fencing::{LeaseEnforcer, LeaseKeeper, RunningKeeper, watchdog};
 use crate::settings::{
@@ -132,19 +133,13 @@ impl Daemon {
         let fencing_tests = FencingTests::default();
         let login = secure.as_ref().map(|secure| secure.login().clone());
         let pages = credentials(&settings.conf, login.clone());
-        let collector = Collector::new(
-            &settings.conf,
-            settings.nameservices(),
-            (&options, &pages),
-            Reader::Page,
-        );
         let namenodes = NameNodes::new(Arc::clone(&settings), options.clone()).with_surveys();
         let (enforcer, peers) = (namenodes.enforcer.clone(), namenodes.peers());
         let reports = Arc::new(Reporter::new(
             handle.clone(),
             fencing_tests.clone(),
             enforcer.clone(),
-            collector,
+            (&settings, &options, &pages),
         ));
         let rpc = bind_rpc(&settings, secure.as_ref(), &handle, &reports).await?;
         let http = bind_http(&settings).await?;
@@ -333,7 +328,7 @@ async fn bind_rpc(
         Arc::new(CachedGroups::from_configuration(conf, Arc::new(SystemGroups))?);
     let own = match secure {
         Some(secure) => secure.login().principal().to_owned(),
-        None => user(conf).unwrap_or_default(),
+        None => simple_user(conf).unwrap_or_default(),
     };
     let admins = Arc::new(Admins::from_conf(conf, &own, Arc::clone(&groups))?);
     let options = server_options(conf, ServiceLevel::from_conf(conf, groups)?)?;
@@ -342,8 +337,10 @@ async fn bind_rpc(
     let protocol = ZkfcProtocol::new(Arc::new(handle.clone()), admins);
     let reporter = Arc::clone(reports);
     let protocol = protocol.reporting(Arc::clone(reports) as Arc<dyn Reports>);
-    let protocol: Arc<dyn Protocol> =
-        Arc::new(protocol.reporting_suspensions(move || reporter.suspension()));
+    let protocol: Arc<dyn Protocol> = Arc::new(protocol.with_report_additions(move || {
+        let reporter = Arc::clone(&reporter);
+        Box::pin(async move { reporter.additions().await })
+    }));
     let address = resolve(&settings.rpc_bind, ZKFC_PORT).await?;
     let bound = Server::bind(address, options, vec![protocol]).await;
     bound.map_err(|error| unbound(address, ZKFC_PORT, &error))
@@ -395,19 +392,12 @@ fn unbound(address: SocketAddr, key: &'static str, error: &io::Error) -> StartFa
     StartFailure::Bind { address: address.to_string(), key, reason }
 }
 
-/// Returns the user as Hadoop determines it without Kerberos.
-fn user(conf: &Configuration) -> Option<String> {
-    let environment = conf.environment();
-    let named = environment.variable("HADOOP_USER_NAME").filter(|name| !name.is_empty());
-    named.or_else(|| environment.property("user.name")).map(str::to_owned)
-}
-
 fn call_options(
     settings: &ControllerSettings,
     secure: Option<&Service>,
 ) -> Result<CallOptions, StartFailure> {
     let conf = &settings.conf;
-    let options = CallOptions::from_conf(conf, user(conf))?;
+    let options = CallOptions::from_conf(conf, simple_user(conf))?;
     match secure {
         Some(secure) => options.proved(conf, secure.login()).map_err(StartFailure::Security),
         None => Ok(options),

@@ -14,10 +14,10 @@ const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
         "process host mutant keystore conf tls security journal_nodes logging supervisor \
-         prometheus tools command_line overview internal compat",
+         prometheus tools command_line poll_cache cluster overview compat internal",
     ),
     ("proto/ipc/src", "class_name exception frame call sasl kerberos net client server compat"),
-    ("proto/cluster/src", "web journal namenode file_system internal"),
+    ("proto/cluster/src", "web poll_error journal namenode file_system poll compat internal"),
     (
         "journalnode/src",
         "types editlog throttle engine wire storage tls fetch metrics journal index sync node restart logging \

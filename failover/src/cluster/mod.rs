@@ -6,45 +6,51 @@ mod fencing;
 pub(crate) mod tests;
 mod view;
 
-use std::io::ErrorKind;
 use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
-use hadoop_ipc::net::{connect_within, resolve};
+use hadoop_common::internal::cluster::{PollError, PollErrorKind, Polled};
+use hadoop_ipc::net::resolve;
 use tokio::time::timeout;
 use view::role_of;
 
-use crate::coordination::LockSession;
 use crate::coordination::ledger::{FailoverRecord, LedgerError};
 use crate::coordination::zookeeper::{Ensemble, Znodes, ZooKeeperLock, ZooKeeperSession};
-use crate::settings::{NameNodeSettings, NameserviceSettings};
+use crate::coordination::{LockError, LockSession};
+use crate::settings::{NameserviceSettings, StartFailure};
 
 pub use fencing::{TargetCheck, check_fencing};
-pub(crate) use view::count;
-pub use view::{
-    ElectionView, Member, MemberFault, Members, NameNodeView, NameserviceView, NodeRecord, Role,
-    Version, servers_of,
-};
+pub use view::{ElectionView, Member, MemberFault, Members, NodeRecord, Role, Version, servers_of};
+pub(crate) use view::{NameserviceSnapshot, count};
 
 /// Longest wait for one answer to a tool.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Opens a session with the ensemble of a nameservice.
-pub(crate) async fn open(settings: &NameserviceSettings) -> Result<ZooKeeperSession, String> {
-    let zookeeper = settings.first_zookeeper()?;
-    let lock = ZooKeeperLock::new(zookeeper).map_err(|error| error.to_string())?;
-    let opened = lock.session().await;
-    opened.map_err(|error| format!("ZooKeeper at {}: {error}", zookeeper.quorum))
+/// Opens a session with the ensemble of a nameservice. A user who cannot read the controller's
+/// credentials is restricted, and ZooKeeper is not at fault.
+pub(crate) async fn open(settings: &NameserviceSettings) -> Polled<ZooKeeperSession> {
+    let zookeeper = settings.first_zookeeper().map_err(|why| {
+        let mut errors = settings.zookeeper.iter().filter_map(|(_, read)| read.as_ref().err());
+        let is_unreadable = errors.any(|error| matches!(error, StartFailure::File { .. }));
+        PollError::new(
+            if is_unreadable { PollErrorKind::Unavailable } else { PollErrorKind::Failed },
+            why,
+        )
+    })?;
+    let lock = ZooKeeperLock::new(zookeeper);
+    let lock =
+        lock.map_err(|error| PollError::new(PollErrorKind::Unavailable, error.to_string()))?;
+    lock.session().await.map_err(|error| {
+        PollError::new(error_kind(&error), format!("ZooKeeper at {}: {error}", zookeeper.quorum))
+    })
 }
 
-/// Returns the port of this NameNode's controller from the lock, if that controller holds it.
-pub(crate) fn port_in_lock(
-    election: &Result<ElectionView, String>,
-    namenode: &NameNodeSettings,
-) -> Option<u16> {
-    let lock = election.as_ref().ok()?.holder()?;
-    let is_its = lock.id == namenode.id;
-    u16::try_from(lock.zkfc_port).ok().filter(|port| is_its && *port > 0)
+/// Classifies an error of ZooKeeper for the cluster model.
+pub(crate) fn error_kind(error: &LockError) -> PollErrorKind {
+    match error {
+        LockError::NoAuth | LockError::AuthFailed => PollErrorKind::Denied,
+        _ => PollErrorKind::Failed,
+    }
 }
 
 /// Returns the election and the recorded failovers, the latest first.
@@ -124,15 +130,4 @@ async fn ask_by(
         Err(why) => (Err(MemberFault::Unreachable(why)), String::new()),
     };
     (Member { address: address.clone(), role, version }, answer)
-}
-
-/// Checks whether a process accepts connections there.
-pub(crate) async fn probe_port(address: &HostPort, patience: Duration) -> Result<(), String> {
-    match connect_within(patience, &address.host, address.port).await {
-        Ok(_) => Ok(()),
-        Err(error) if error.kind() == ErrorKind::TimedOut => {
-            Err(format!("{address} does not answer within {patience:?}"))
-        }
-        Err(error) => Err(format!("nothing listens at {address}: {error}")),
-    }
 }

@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::cluster::{
+    Health, NameNodeInfo, NameNodeProgress, NameNodeState, NameserviceInfo, Readiness, SafeMode,
+};
 
 use super::*;
 use crate::coordination::zookeeper::ElectionPaths;
 use crate::coordination::{AclEntry, SessionId};
-use crate::namenode::ServiceStatus;
-use crate::types::{ActiveNode, NameNodeId, ServiceState};
+use crate::types::{ActiveNode, NameNodeId};
 
 const WRITTEN_MS: u64 = 1_764_044_400_000;
 
@@ -16,14 +18,15 @@ fn at(host: &str, port: u16) -> HostPort {
     HostPort { host: host.to_owned(), port }
 }
 
-fn namenode(number: u8, state: ServiceState) -> NameNodeView {
-    NameNodeView {
-        id: NameNodeId::new("nsd1907", format!("nn{number}")),
-        address: at(&format!("nn0{number}"), 8020),
-        status: Ok(ServiceStatus { state, not_ready_reason: None }),
-        health: Ok(()),
-        controller: Ok(()),
+fn namenode(number: u8, role: NameNodeState) -> NameNodeInfo {
+    let mut node =
+        NameNodeInfo::new(format!("nn{number}").into(), format!("nn0{number}:8020").into());
+    (node.role, node.health, node.controller.listens) = (Ok(role), Ok(Health::Healthy), Ok(()));
+    if role == NameNodeState::Standby {
+        node.readiness = Ok(Readiness::Ready);
+        node.progress = Ok(NameNodeProgress { lag_txns: Some(12), ..NameNodeProgress::default() });
     }
+    node
 }
 
 fn nn1_in(session: Option<SessionId>) -> NodeRecord {
@@ -42,14 +45,19 @@ fn member(host: &str, role: Result<Role, MemberFault>) -> Member {
 }
 
 /// Returns a healthy nameservice with nn1 active.
-pub(crate) fn healthy() -> NameserviceView {
+pub(crate) fn healthy() -> NameserviceSnapshot {
     let paths = ElectionPaths::below("/hadoop-ha/nsd1907");
     let acl = AclEntry::parse_list("digest:hdfs:x=:rwcda").unwrap();
     let acls = [&paths.parent, &paths.lock, &paths.breadcrumb];
     let acls = acls.map(|path| (path.clone(), acl.clone())).into();
-    NameserviceView {
-        name: "nsd1907".to_owned(),
-        namenodes: vec![namenode(1, ServiceState::Active), namenode(2, ServiceState::Standby)],
+    NameserviceSnapshot {
+        info: NameserviceInfo {
+            namenodes: vec![
+                namenode(1, NameNodeState::Active),
+                namenode(2, NameNodeState::Standby),
+            ],
+            ..NameserviceInfo::new("nsd1907".into())
+        },
         election: Ok(ElectionView {
             negotiated_timeout: Duration::from_secs(10),
             is_formatted: true,
@@ -75,36 +83,18 @@ pub(crate) fn healthy() -> NameserviceView {
 
 /// Returns a nameservice in which the host of nn1 is gone and cannot be fenced, and a server of
 /// ZooKeeper is down.
-pub(crate) fn nn1_down() -> NameserviceView {
+pub(crate) fn nn1_down() -> NameserviceSnapshot {
     let mut view = healthy();
-    let [nn1, nn2] = view.namenodes.as_mut_slice() else { unreachable!() };
-    nn1.status = Err("cannot connect: refused".to_owned());
-    nn1.health = Err("cannot connect: refused".to_owned());
-    nn1.controller = Err("nothing listens at nn01:8019: refused".to_owned());
-    let reason = Some("The NameNode is in safemode. ".to_owned());
-    nn2.status = Ok(ServiceStatus { state: ServiceState::Standby, not_ready_reason: reason });
+    let [nn1, nn2] = view.info.namenodes.as_mut_slice() else { unreachable!() };
+    let refused = |message| PollError::new(PollErrorKind::Refused, message);
+    nn1.role = Err(refused("cannot connect: refused"));
+    nn1.health = Err(refused("cannot connect: refused"));
+    nn1.controller.listens = Err(refused("nothing listens at nn01:8019: refused"));
+    let reason = "The NameNode is in safemode. ";
+    nn2.readiness = Ok(Readiness::NotReady(reason.into()));
+    nn2.safe_mode = Ok(Some(SafeMode::from_explanation(reason)));
+    view.info.to_be_fenced = Some("nsd1907/nn1 at nn01:8020".into());
     view.election.as_mut().unwrap().lock = None;
     view.members.seen[1] = member("node2", Err(MemberFault::Unreachable("refused".to_owned())));
     view
-}
-
-#[test]
-fn two_actives_and_a_lock_elsewhere_are_found() {
-    assert_eq!(healthy().problems(), [""; 0]);
-    let mut both = healthy();
-    both.namenodes[1] = namenode(2, ServiceState::Active);
-    assert_eq!(both.problems(), ["nn1 and nn2 all say they are active"]);
-    let mut other = healthy();
-    other.namenodes = vec![namenode(1, ServiceState::Standby), namenode(2, ServiceState::Active)];
-    assert_eq!(other.problems(), ["nsd1907/nn2 is active, and nsd1907/nn1 has the lock"]);
-}
-
-#[test]
-fn an_old_active_is_to_be_fenced_only_while_none_is_active() {
-    assert_eq!(healthy().to_be_fenced(), None);
-    assert_eq!(nn1_down().to_be_fenced().as_deref(), Some("nsd1907/nn1 at nn01:8020"));
-    let mut idle = healthy();
-    idle.namenodes[0] = namenode(1, ServiceState::Standby);
-    assert_eq!(idle.to_be_fenced(), None, "the holder's own breadcrumb");
-    assert_eq!(idle.problems(), ["nsd1907/nn1 has the lock and is not active"]);
 }

@@ -1,162 +1,21 @@
 use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::cluster::NameserviceInfo;
 
 use crate::coordination::ledger::{Confirmation, FailoverRecord, Pause};
 use crate::coordination::zookeeper::{ElectionPaths, Znode};
 use crate::coordination::{AclEntry, SessionId};
-use crate::namenode::ServiceStatus;
 use crate::settings::ZOOKEEPER_PORT;
-use crate::types::{ActiveNode, NameNodeId, ServiceState};
+use crate::types::ActiveNode;
 
-/// The state of a nameservice.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NameserviceView {
-    /// Its name.
-    pub name: String,
-    /// The NameNodes, in the order of the configuration.
-    pub namenodes: Vec<NameNodeView>,
-    /// The election in ZooKeeper, or the reason why it is unknown.
-    pub election: Result<ElectionView, String>,
-    /// The servers of ZooKeeper.
-    pub members: Members,
-}
-
-impl NameserviceView {
-    /// Returns the old active that must still be fenced while no NameNode is active. `None` if no
-    /// NameNode answers, as one may be active then.
-    pub fn to_be_fenced(&self) -> Option<String> {
-        let election = self.election.as_ref().ok()?;
-        let breadcrumb = election.breadcrumb.as_ref()?;
-        let holder = election.holder();
-        let is_own = matches!((&breadcrumb.node, holder), (Ok(old), Some(new)) if old.id == new.id);
-        let any_answers = self.namenodes.iter().any(|namenode| namenode.status.is_ok());
-        let is_none_active = any_answers && !self.namenodes.iter().any(NameNodeView::is_active);
-        (is_none_active && !is_own).then(|| breadcrumb.text())
-    }
-
-    /// Returns all problems of the nameservice, for programs of the first release. Our own tools have
-    /// the verdict of the overview.
-    pub fn problems(&self) -> Vec<String> {
-        let mut problems = Vec::new();
-        match &self.election {
-            Err(why) => problems.push(why.clone()),
-            Ok(election) => self.election_problems(election, &mut problems),
-        }
-        for namenode in &self.namenodes {
-            let id = &namenode.id.namenode;
-            match (&namenode.status, &namenode.health) {
-                (Err(why), _) => problems.push(format!("{id}: {why}")),
-                (Ok(_), Err(why)) => problems.push(format!("{id} is unhealthy: {why}")),
-                (Ok(status), Ok(())) => {
-                    let reason = status.not_ready_reason.as_ref();
-                    problems.extend(reason.map(|why| format!("{id} cannot become active: {why}")));
-                }
-            }
-            if let Err(why) = &namenode.controller {
-                problems.push(format!("the controller of {id}: {why}"));
-            }
-        }
-        problems.extend(self.members.faults());
-        problems
-    }
-
-    fn election_problems(&self, election: &ElectionView, problems: &mut Vec<String>) {
-        if !election.is_formatted {
-            let parent = &election.paths.parent;
-            problems.push(format!("{parent} is not in ZooKeeper: run `zkfc-rs -formatZK` once"));
-            return;
-        }
-        if let Some(paused) = &election.paused {
-            problems.push(format!(
-                "automatic failover is paused by {}{}; `zkfc-rs resume` ends that",
-                paused.by,
-                because(&paused.why)
-            ));
-        }
-        if let Some(old) = self.to_be_fenced() {
-            problems.push(format!(
-                "no NameNode is active: {old} has to be fenced first; see `zkfc-rs check-fence`, \
-                 or \
-                 `zkfc-rs confirm-fenced` if it is certainly off"
-            ));
-        } else if election.lock.is_none() {
-            problems.push("the lock is free: are the controllers running?".to_owned());
-        }
-        self.actives(election, problems);
-    }
-
-    fn actives(&self, election: &ElectionView, problems: &mut Vec<String>) {
-        let active: Vec<_> =
-            self.namenodes.iter().filter(|namenode| namenode.is_active()).collect();
-        if active.len() > 1 {
-            let ids: Vec<_> = active.iter().map(|namenode| namenode.id.namenode.as_str()).collect();
-            problems.push(format!("{} all say they are active", ids.join(" and ")));
-        }
-        let holder = election.holder();
-        if let (Some(holder), [active]) = (holder, active.as_slice())
-            && holder.id != active.id
-        {
-            problems.push(format!("{} is active, and {} has the lock", active.id, holder.id));
-        }
-        let all_answered = self.namenodes.iter().all(|namenode| namenode.status.is_ok());
-        if let (Some(holder), true, true) = (holder, active.is_empty(), all_answered)
-            && self.to_be_fenced().is_none()
-        {
-            problems.push(format!("{} has the lock and is not active", holder.id));
-        }
-    }
-}
-
-fn because(why: &str) -> String {
-    if why.is_empty() { String::new() } else { format!(" ({why})") }
-}
-
-/// The state of one NameNode and its controller.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NameNodeView {
-    /// The NameNode.
-    pub id: NameNodeId,
-    /// The address that was queried.
-    pub address: HostPort,
-    /// Its reported state, or the reason why it is unknown.
-    pub status: Result<ServiceStatus, String>,
-    /// Whether it is healthy; if not, the reason.
-    pub health: Result<(), String>,
-    /// Whether its controller listens at its port; if not, the reason.
-    pub controller: Result<(), String>,
-}
-
-impl NameNodeView {
-    /// Whether it reports that it is active.
-    pub fn is_active(&self) -> bool {
-        self.status.as_ref().is_ok_and(|status| status.state == ServiceState::Active)
-    }
-
-    /// Whether it reports that it is in safe mode. An active NameNode does not report it.
-    pub fn is_in_safe_mode(&self) -> bool {
-        let reason = self.status.as_ref().ok().and_then(|status| status.not_ready_reason.as_ref());
-        reason.is_some_and(|reason| reason.to_ascii_lowercase().contains("safemode"))
-    }
-
-    /// Returns its state in one word.
-    pub fn state_word(&self) -> String {
-        self.status
-            .as_ref()
-            .map_or_else(|_| "unknown".to_owned(), |status| status.state.to_string())
-    }
-
-    /// Returns whether it would become active: `yes`, `safe mode` or `no`; `None` if it is not a
-    /// standby or does not answer.
-    pub fn ready_word(&self) -> Option<&'static str> {
-        let status = self.status.as_ref().ok()?;
-        match (status.state, &status.not_ready_reason) {
-            (ServiceState::Active | ServiceState::Observer, _) => None,
-            (_, None) => Some("yes"),
-            (_, Some(_)) if self.is_in_safe_mode() => Some("safe mode"),
-            (_, Some(_)) => Some("no"),
-        }
-    }
+/// One nameservice, with the details of ZooKeeper that only the tools of `zkfc-rs` show.
+#[derive(Clone, Debug)]
+pub(crate) struct NameserviceSnapshot {
+    pub(crate) info: NameserviceInfo,
+    /// The znodes of the election, or the reason why they are unknown.
+    pub(crate) election: Result<ElectionView, String>,
+    pub(crate) members: Members,
 }
 
 /// The state of an election in ZooKeeper.
@@ -186,6 +45,16 @@ impl ElectionView {
     /// Returns the NameNode that the lock names.
     pub(crate) fn holder(&self) -> Option<&ActiveNode> {
         self.lock.as_ref()?.node.as_ref().ok()
+    }
+
+    /// Returns the old active NameNode that must be fenced before another takes over. `are_active` has an
+    /// entry for each NameNode that reports its role. Without any, a NameNode may still be active.
+    pub(crate) fn to_be_fenced(&self, are_active: &[bool]) -> Option<String> {
+        let breadcrumb = self.breadcrumb.as_ref()?;
+        let is_own =
+            matches!((&breadcrumb.node, self.holder()), (Ok(old), Some(new)) if old.id == new.id);
+        let is_none_active = !are_active.is_empty() && !are_active.contains(&true);
+        (is_none_active && !is_own).then(|| breadcrumb.text())
     }
 }
 

@@ -52,7 +52,7 @@ impl ControllerHandle {
     /// Returns the suspension of the local NameNode by another program, as the health monitor saw it.
     pub(crate) fn foreign_suspension(&self) -> Option<Suspension> {
         let process = self.latest.read().stopped_process?;
-        process.is_stopped().then(|| Suspension::by_other_program(process))
+        process.is_stopped().then(|| Suspension::by_other_program(process.identity().0))
     }
 
     /// Asks the controller to stop.

@@ -1,5 +1,5 @@
-use hadoop_common::overview::{
-    ControllerReport, Margins, NameNode, NameNodeState, Nameservice, Overview,
+use hadoop_common::internal::cluster::{
+    ClusterInfo, ControllerReport, Margins, NameNodeInfo, NameNodeState, NameserviceInfo, PollError,
 };
 use hadoop_common::prometheus::{Exposition, Labels};
 
@@ -30,7 +30,7 @@ pub(super) fn render(
     page.gauge("ticket_end_timestamp_seconds", help, &[], ticket_end);
     if let Some(reports) = reports {
         page.fencing_tests(&reports.report());
-        page.overview(reports.last_overview().as_deref());
+        page.overview(reports.last_poll().as_deref());
     }
     if let Some(status) = status {
         page.states(status);
@@ -121,7 +121,7 @@ impl Page {
     }
 
     /// Adds the metrics of the overview page.
-    fn overview(&mut self, overview: Option<&Overview>) {
+    fn overview(&mut self, overview: Option<&ClusterInfo>) {
         let Some(overview) = overview else { return };
         for (server, ahead_ms) in &overview.clocks_ahead_ms {
             let help = "How far the clock of a server is ahead of this host's.";
@@ -132,11 +132,11 @@ impl Page {
             self.namenodes(nameservice);
             if let Some(archive) = &nameservice.journal.archive {
                 let help = "When the backup last had everything, as Unix time.";
-                let labels = [("nameservice", &*nameservice.nameservice)];
+                let labels = [("nameservice", &*nameservice.name)];
                 self.gauge("backup_timestamp_seconds", help, &labels, archive.at_ms as f64 / 1e3);
             }
-            let Some(verdict) = &nameservice.verdict else { continue };
-            let name = &*nameservice.nameservice;
+            let verdict = &nameservice.verdict;
+            let name = &*nameservice.name;
             let level = verdict.level.map_or("unknown".to_owned(), |level| level.to_string());
             let sentence = format!("{} {}", verdict.headline, verdict.sentence);
             let labels = [("nameservice", name), ("level", &level), ("sentence", &sentence)];
@@ -153,36 +153,51 @@ impl Page {
         }
     }
 
-    fn namenodes(&mut self, nameservice: &Nameservice) {
-        let (name, nodes) = (&*nameservice.nameservice, &nameservice.namenodes);
-        let is_active = |node: &&NameNode| node.state == Some(NameNodeState::Active);
-        if nodes.iter().any(|node| node.state.is_some() || node.state_error.is_some()) {
-            let actives = nodes.iter().filter(is_active).count() as f64;
+    fn namenodes(&mut self, nameservice: &NameserviceInfo) {
+        let (labels, nodes) = ([("nameservice", &*nameservice.name)], &nameservice.namenodes);
+        let is_polled =
+            |node: &NameNodeInfo| node.role.as_ref().err().is_none_or(PollError::is_fault);
+        // A role that this user may not read must not count as "not active".
+        if nameservice.active().is_some() || !nodes.is_empty() && nodes.iter().all(is_polled) {
+            let actives = nodes.iter().filter(|node| node.is_active()).count() as f64;
             let help = "How many NameNodes say that they are active; 0 also if none answers.";
-            self.gauge("active_namenodes", help, &[("nameservice", name)], actives);
+            self.gauge("active_namenodes", help, &labels, actives);
         }
-        for node in nodes {
-            let labels = [("nameservice", name), ("namenode", &*node.id)];
-            if let Some(lag) = node.lag_txns {
-                let help = "How many transactions a standby or an observer is behind.";
-                let is_observer = node.state == Some(NameNodeState::Observer);
-                let role = if is_observer { "observer" } else { "standby" };
-                let labels = [labels[0], labels[1], ("role", role)];
-                self.gauge("namenode_lag_txns", help, &labels, lag as f64);
-            }
-            if let Some(at) = node.checkpoint_ms {
-                let help = "When the last checkpoint was made, as Unix time.";
-                self.gauge(
-                    "last_checkpoint_timestamp_seconds",
-                    help,
-                    &labels[..1],
-                    at as f64 / 1e3,
-                );
-            }
-            if let Some(txns) = node.txns_since_checkpoint {
-                let help = "Transactions since the last checkpoint.";
-                self.gauge("txns_since_checkpoint", help, &labels[..1], txns as f64);
-            }
+        let help = "1 if a restore is waiting for `journalnode restore --finish`.";
+        self.gauge("restore_unfinished", help, &labels, bit(nameservice.has_unfinished_restore));
+        nodes.iter().for_each(|node| self.namenode(&nameservice.name, node));
+    }
+
+    fn namenode(&mut self, nameservice: &str, node: &NameNodeInfo) {
+        let role = match node.role {
+            Ok(NameNodeState::Active) => "active",
+            Ok(NameNodeState::Observer) => "observer",
+            _ => "standby",
+        };
+        let labels = [("nameservice", nameservice), ("namenode", &*node.id), ("role", role)];
+        if let Ok(safe_mode) = &node.safe_mode {
+            let help =
+                "1 if the NameNode is in safe mode. Writes fail while the active NameNode is.";
+            self.gauge("namenode_safe_mode", help, &labels, bit(safe_mode.is_some()));
+        }
+        if node.is_active() {
+            let help =
+                "The time for which the active NameNode has served nobody; 0 while it serves.";
+            let seconds = node.stall().map_or(0.0, |stall| stall.duration_ms as f64 / 1e3);
+            self.gauge("namenode_stalled_seconds", help, &labels[..2], seconds);
+        }
+        let progress = node.known_progress();
+        if let Some(lag) = progress.lag_txns {
+            let help = "How many transactions a standby or an observer is behind.";
+            self.gauge("namenode_lag_txns", help, &labels, lag as f64);
+        }
+        if let Some(at) = progress.checkpoint_ms {
+            let help = "When the last checkpoint was made, as Unix time.";
+            self.gauge("last_checkpoint_timestamp_seconds", help, &labels[..1], at as f64 / 1e3);
+        }
+        if let Some(txns) = progress.txns_since_checkpoint {
+            let help = "Transactions since the last checkpoint.";
+            self.gauge("txns_since_checkpoint", help, &labels[..1], txns as f64);
         }
     }
 
@@ -217,7 +232,8 @@ mod tests {
     use std::sync::Arc;
 
     use futures_util::future::BoxFuture;
-    use hadoop_common::overview::{Archive, FencingTest, Response};
+    use hadoop_common::internal::cluster::{SafeMode, ServiceCheck};
+    use hadoop_common::overview::{Archive, FencingTest, Overview, Response};
 
     use super::*;
     use crate::http::FailoverSummary;
@@ -283,6 +299,14 @@ mod tests {
             overview.nameservices[0].journal.archive = Some(archive);
             Some(Arc::new(overview.judge()))
         }
+
+        fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
+            let mut cluster = ClusterInfo::from(&*self.last_overview()?);
+            let active = &mut cluster.nameservices[0].namenodes[0];
+            active.safe_mode = Ok(Some(SafeMode::from_explanation("It was turned on manually.")));
+            active.service_check = Ok(ServiceCheck::Waiting { for_ms: 7000 });
+            Some(Arc::new(cluster))
+        }
     }
 
     #[test]
@@ -294,6 +318,9 @@ mod tests {
             "zkfc_active_namenodes{nameservice=\"nsd1907\"} 1",
             "zkfc_namenode_lag_txns{nameservice=\"nsd1907\",namenode=\"nn2\",role=\"standby\"} 3",
             "zkfc_last_checkpoint_timestamp_seconds{nameservice=\"nsd1907\"} 7",
+            "zkfc_namenode_safe_mode{nameservice=\"nsd1907\",namenode=\"nn1\",role=\"active\"} 1",
+            "zkfc_namenode_stalled_seconds{nameservice=\"nsd1907\",namenode=\"nn1\"} 7",
+            "zkfc_restore_unfinished{nameservice=\"nsd1907\"} 0",
             "zkfc_txns_since_checkpoint{nameservice=\"nsd1907\"} 12",
             "zkfc_backup_timestamp_seconds{nameservice=\"nsd1907\"} 9",
             "zkfc_spare_servers{nameservice=\"nsd1907\",kind=\"namenode\"} 0",

@@ -22,6 +22,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Redirect};
 use axum::routing::get;
 use hadoop_common::host::acceptor::{Acceptor, Overflow, Slot};
+use hadoop_common::internal::cluster::ClusterInfo;
 use hadoop_common::overview;
 use hadoop_ipc::kerberos::{Login, ticket_end_seconds};
 use hadoop_ipc::net::{TcpListener, TcpStream, listen};
@@ -181,13 +182,13 @@ impl Source {
     }
 
     /// Returns the overview of now; the last one if a server is slow to answer.
-    async fn refresh_overview(&self) -> Option<Arc<overview::Overview>> {
+    async fn refresh_overview(&self) -> Option<Arc<ClusterInfo>> {
         let reports = self.reports.as_ref()?;
         let collector = Arc::clone(reports);
         // In a task, so that a late one is there for the next caller.
         let collected = tokio::spawn(async move { collector.overview().await });
         let _ = timeout(OVERVIEW_TIME, collected).await;
-        reports.last_overview()
+        reports.last_poll()
     }
 }
 

@@ -1,4 +1,4 @@
-use hadoop_common::overview::Overview;
+use hadoop_common::internal::cluster::ClusterInfo;
 use serde::Serialize;
 
 use super::ControllerStatus;
@@ -16,7 +16,7 @@ impl Readiness {
     /// Returns whether a controller is ready: its session is alive, and it is in the election or
     /// out of it on purpose, as an observer's and a paused one are. A pause is no excuse where no
     /// NameNode is active.
-    pub(super) fn of_controller(status: &ControllerStatus, overview: Option<&Overview>) -> Self {
+    pub(super) fn of_controller(status: &ControllerStatus, overview: Option<&ClusterInfo>) -> Self {
         let mut reasons = Vec::new();
         reasons.extend(session_fault(status));
         reasons.extend(absence(status));
@@ -34,7 +34,7 @@ impl Readiness {
     }
 
     /// Returns whether an observer has seen the cluster.
-    pub(super) fn of_observer(overview: Option<&Overview>) -> Self {
+    pub(super) fn of_observer(overview: Option<&ClusterInfo>) -> Self {
         let reasons = match overview {
             Some(_) => Vec::new(),
             None => vec!["the cluster has not been asked yet".to_owned()],
@@ -44,16 +44,23 @@ impl Readiness {
 }
 
 /// Returns the verdict of the overview if it is certain that no NameNode is active.
-fn outage(overview: &Overview, status: &ControllerStatus) -> Option<String> {
+fn outage(overview: &ClusterInfo, status: &ControllerStatus) -> Option<String> {
     let mut nameservices = overview.nameservices.iter();
-    let own = nameservices.find(|one| *one.nameservice == *status.namenode.nameservice)?;
-    let verdict = own.verdict.as_ref()?;
+    let own = nameservices.find(|one| *one.name == *status.namenode.nameservice)?;
+    let verdict = &own.verdict;
     let is_down = verdict.margins.namenodes.spare.is_some_and(|spare| spare < 0);
     is_down.then(|| format!("{} {}", verdict.headline, verdict.sentence))
 }
 
+/// A controller that stays out of the election closes its session.
+fn is_out_on_purpose(status: &ControllerStatus) -> bool {
+    status.paused
+        || status.service_state == ServiceState::Observer
+        || status.reported_state == Some(ServiceState::Observer)
+}
+
 fn session_fault(status: &ControllerStatus) -> Option<String> {
-    if status.paused {
+    if is_out_on_purpose(status) {
         return None;
     }
     let Some(session) = &status.session else {
@@ -68,10 +75,7 @@ fn session_fault(status: &ControllerStatus) -> Option<String> {
 }
 
 fn absence(status: &ControllerStatus) -> Option<String> {
-    let on_purpose = status.paused
-        || status.service_state == ServiceState::Observer
-        || status.reported_state == Some(ServiceState::Observer);
-    if status.in_election || on_purpose {
+    if status.in_election || is_out_on_purpose(status) {
         return None;
     }
     let delay = status.delay_remaining_seconds;
@@ -166,17 +170,18 @@ pub(super) mod tests {
         let out = ControllerStatus { in_election: false, ..standby() };
         let observer = ControllerStatus { service_state: ServiceState::Observer, ..out.clone() };
         assert!(reasons(&observer).is_empty());
+        assert!(reasons(&ControllerStatus { session: None, ..observer }).is_empty());
         assert!(reasons(&ControllerStatus { paused: true, session: None, ..out }).is_empty());
     }
 
     #[test]
     fn a_pause_does_not_hide_that_no_namenode_is_active() {
         let state = include_str!("../../../proto/common/src/overview/testdata/all-well.json");
-        let mut overview: Overview = serde_json::from_str(state).unwrap();
+        let mut overview: hadoop_common::overview::Overview = serde_json::from_str(state).unwrap();
         let ns = &mut overview.nameservices[0];
         ns.nameservice = "ns1".into();
         ns.namenodes[0].state = Some(hadoop_common::overview::NameNodeState::Standby);
-        let overview = overview.judge();
+        let overview = ClusterInfo::from(&overview).judge();
         let paused = ControllerStatus { paused: true, ..standby() };
         let readiness = Readiness::of_controller(&paused, Some(&overview));
         assert!(readiness.reasons[0].starts_with("No NameNode is active."), "{readiness:?}");

@@ -8,17 +8,16 @@ mod fault;
 mod health;
 mod process;
 mod protocol;
-mod suspension;
 mod thread_dump;
 mod transition;
 
 pub use client::CallOptions;
 pub(crate) use client::{BoundedClient, rpc_target};
 pub use fault::{Fault, FaultKind};
+pub(crate) use hadoop_common::internal::cluster::Suspension;
 pub(crate) use health::TimedOutCheck;
 pub use health::{HealthMonitor, HealthReport, HealthSettings};
 pub(crate) use process::NameNodeProcess;
 pub use protocol::{NameNode, ServiceStatus};
-pub(crate) use suspension::Suspension;
 pub use thread_dump::{ThreadDump, ThreadDumpError};
 pub(crate) use transition::{longest_transition, transition_deadline};

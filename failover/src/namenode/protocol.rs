@@ -1,6 +1,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use hadoop_cluster::internal::HA_PROTOCOL;
 use hadoop_ipc::client::{Disconnected, Target};
 use hadoop_proto::common::{
     GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaRequestSource,
@@ -12,8 +13,6 @@ use hadoop_proto::common::{
 
 use super::{BoundedClient, CallOptions, Fault};
 use crate::types::{NameNodeId, ServiceState};
-
-const PROTOCOL: &str = "org.apache.hadoop.ha.HAServiceProtocol";
 
 /// A client for `HAServiceProtocol` at one address of a NameNode.
 ///
@@ -27,7 +26,7 @@ pub struct NameNode {
 impl NameNode {
     /// Creates the client. It connects at the first call.
     pub fn new(id: NameNodeId, address: Target, options: &CallOptions) -> Self {
-        Self { id, client: BoundedClient::new(PROTOCOL, address, options) }
+        Self { id, client: BoundedClient::new(HA_PROTOCOL, address, options) }
     }
 
     /// Returns the id of the NameNode.

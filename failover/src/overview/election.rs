@@ -2,17 +2,19 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use hadoop_common::overview::{
-    Election, Failover, Lock, Outcome, Pause, Phases, ZooKeeper, ZooKeeperServer,
+use hadoop_cluster::internal::DenialCache;
+use hadoop_common::internal::cluster::{
+    Election, EnsembleInfo, Failover, Lock, Outcome, Pause, Phases, PollError, PollErrorKind,
+    Polled, ZooKeeperRole, ZooKeeperServerInfo,
 };
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::{
-    ElectionView, Member, MemberFault, Members, NodeRecord, ask_member, count, open, read,
-    servers_of,
+    ElectionView, Member, MemberFault, Members, NodeRecord, ask_member, count, error_kind, open,
+    read, servers_of,
 };
-use crate::coordination::ledger::{self, FailoverRecord};
+use crate::coordination::ledger::{self, FailoverRecord, LedgerError};
 use crate::coordination::zookeeper::{Ensemble, ZooKeeperSession};
 use crate::settings::NameserviceSettings;
 
@@ -23,6 +25,7 @@ const IDLE_LIMIT: Duration = Duration::from_secs(15);
 const SHOWN_FAILOVERS: usize = 10;
 
 /// The state of the election in ZooKeeper.
+#[derive(Clone)]
 pub(super) struct ElectionAnswer {
     pub(super) view: ElectionView,
     /// The recorded failovers, the latest first.
@@ -34,7 +37,10 @@ pub(super) struct ElectionAnswer {
 /// A session with ZooKeeper that is kept while the overview is read, because opening one is a
 /// write.
 #[derive(Clone, Debug, Default)]
-pub(super) struct KeptSession(Arc<Mutex<Option<OpenSession>>>);
+pub(super) struct KeptSession {
+    open: Arc<Mutex<Option<OpenSession>>>,
+    denials: Arc<DenialCache>,
+}
 
 #[derive(Debug)]
 struct OpenSession {
@@ -48,32 +54,34 @@ impl KeptSession {
         &self,
         settings: &NameserviceSettings,
         patience: Duration,
-    ) -> Result<ElectionAnswer, String> {
-        let read = timeout(patience, self.read_unbounded(settings)).await;
-        let read = read.unwrap_or_else(|_| Err(format!("no answer within {patience:?}")));
+    ) -> Polled<ElectionAnswer> {
+        let read = timeout(patience, self.denials.call(self.read_unbounded(settings))).await;
+        let read = read.unwrap_or_else(|_| {
+            Err(PollError::new(PollErrorKind::Silent, format!("no answer within {patience:?}")))
+        });
         if read.is_err() {
             // The next reader opens another session. Dropping this one closes it.
-            *self.0.lock().await = None;
+            *self.open.lock().await = None;
         }
         read
     }
 
-    async fn read_unbounded(
-        &self,
-        settings: &NameserviceSettings,
-    ) -> Result<ElectionAnswer, String> {
+    async fn read_unbounded(&self, settings: &NameserviceSettings) -> Polled<ElectionAnswer> {
         let session = self.session(settings).await?;
         let members = session.znodes().members().await.ok().flatten();
-        let (view, failovers) = read(&session).await.map_err(|error| error.to_string())?;
+        let (view, failovers) = read(&session).await.map_err(|error| {
+            let kind = match &error {
+                LedgerError::Znode { source, .. } => error_kind(source),
+                _ => PollErrorKind::Failed,
+            };
+            PollError::new(kind, error.to_string())
+        })?;
         let voters_and_observers = members.as_deref().and_then(count);
         Ok(ElectionAnswer { view, failovers, voters_and_observers })
     }
 
-    async fn session(
-        &self,
-        settings: &NameserviceSettings,
-    ) -> Result<Arc<ZooKeeperSession>, String> {
-        let mut kept = self.0.lock().await;
+    async fn session(&self, settings: &NameserviceSettings) -> Polled<Arc<ZooKeeperSession>> {
+        let mut kept = self.open.lock().await;
         if let Some(open) = &mut *kept {
             open.used = Instant::now();
             return Ok(Arc::clone(&open.session));
@@ -87,7 +95,7 @@ impl KeptSession {
     async fn close_when_idle(self) {
         loop {
             sleep(IDLE_LIMIT).await;
-            let mut kept = self.0.lock().await;
+            let mut kept = self.open.lock().await;
             if kept.as_ref().is_none_or(|open| open.used.elapsed() >= IDLE_LIMIT) {
                 *kept = None;
                 return;
@@ -100,7 +108,7 @@ impl KeptSession {
 pub(super) async fn servers(
     settings: &NameserviceSettings,
     patience: Duration,
-) -> (Vec<Member>, Vec<ZooKeeperServer>) {
+) -> (Vec<Member>, Vec<ZooKeeperServerInfo>) {
     let Ok(zookeeper) = settings.first_zookeeper() else { return Default::default() };
     let addresses = servers_of(&zookeeper.quorum);
     let answers = match Ensemble::new(zookeeper) {
@@ -119,11 +127,17 @@ pub(super) async fn servers(
     answers.map(|(member, answer)| (member.clone(), server(&member, &answer))).unzip()
 }
 
-fn server(member: &Member, answer: &str) -> ZooKeeperServer {
+fn server(member: &Member, answer: &str) -> ZooKeeperServerInfo {
     let (latency_avg_ms, latency_max_ms) = latency(answer).unzip();
-    ZooKeeperServer {
+    ZooKeeperServerInfo {
         address: member.address.to_string().into(),
-        role: Some(member.word().into()),
+        role: match &member.role {
+            Ok(role) => ZooKeeperRole::Serving(role.word().into()),
+            Err(MemberFault::Unreachable(_)) => ZooKeeperRole::Unreachable,
+            Err(MemberFault::NotServing) => ZooKeeperRole::NotServing,
+            Err(MemberFault::Disabled | MemberFault::NotAsked(_)) => ZooKeeperRole::Restricted,
+            Err(MemberFault::Odd(_)) => ZooKeeperRole::Unknown,
+        },
         error: member.role.as_ref().err().map(|fault| fault.to_string().into()),
         latency_avg_ms,
         latency_max_ms,
@@ -138,11 +152,11 @@ fn latency(answer: &str) -> Option<(f64, u64)> {
 }
 
 /// Returns the state of the ensemble, with the votes that it reports.
-pub(super) fn zookeeper(members: &Members, servers: Vec<ZooKeeperServer>) -> ZooKeeper {
+pub(super) fn ensemble(members: &Members, servers: Vec<ZooKeeperServerInfo>) -> EnsembleInfo {
     if servers.is_empty() {
-        return ZooKeeper::default();
+        return EnsembleInfo::default();
     }
-    ZooKeeper {
+    EnsembleInfo {
         voters: Some(members.voters() as u64),
         voters_up: Some(members.voters_up() as u64),
         majority: Some(members.majority() as u64),

@@ -1,16 +1,18 @@
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_common::overview::{
-    ControllerReport, Failover, NameNodeState, Nameservice, Outcome, Overview, Phases, Response,
-    SharedOverview, Text,
+use hadoop_common::internal::cluster::{
+    ClusterInfo, Failover, NameserviceInfo, Outcome, Phases, Text,
 };
+use hadoop_common::internal::{PollCache, overview_data};
+use hadoop_common::overview::{ControllerReport, Overview, Response};
 use tokio::time::sleep;
 
-use super::Collector;
+use super::collector::Collector;
 use crate::rpc::Reports;
 use crate::types::locked;
 
@@ -20,11 +22,14 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// The number of failovers that are remembered.
 const MAX_FAILOVERS: usize = 10;
 
+/// The largest difference between the times at which a controller and the observer see one failover end.
+const SAME_FAILOVER_MS: u64 = 15_000;
+
 /// A watcher of a cluster from outside, whatever daemons it has. It changes nothing, and remembers
 /// the failovers that it saw: Java's controllers record none.
 pub(crate) struct Observer {
     collector: Collector,
-    latest: SharedOverview,
+    latest: PollCache<ClusterInfo>,
     seen: Mutex<BTreeMap<Text, Observations>>,
 }
 
@@ -39,7 +44,7 @@ struct Observations {
 
 impl Observer {
     pub(crate) fn new(collector: Collector) -> Arc<Self> {
-        Arc::new(Self { collector, latest: SharedOverview::default(), seen: Mutex::default() })
+        Arc::new(Self { collector, latest: PollCache::default(), seen: Mutex::default() })
     }
 
     /// Polls the cluster until dropped.
@@ -50,32 +55,47 @@ impl Observer {
         }
     }
 
-    async fn read(&self) -> Response {
-        self.latest.read(self.collect()).await
+    async fn read(&self) -> Arc<ClusterInfo> {
+        self.latest.read(self.poll()).await
     }
 
-    async fn collect(&self) -> Overview {
-        let mut overview = self.collector.collect().await;
+    async fn poll(&self) -> ClusterInfo {
+        let mut cluster = self.collector.poll().await.cluster;
         let mut seen = locked(&self.seen);
-        for nameservice in &mut overview.nameservices {
-            let seen = seen.entry(nameservice.nameservice.clone()).or_default();
-            seen.note(nameservice, overview.at_ms, &overview.by);
-            if nameservice.failovers.is_empty() {
-                nameservice.failovers.clone_from(&seen.failovers);
-            }
+        for nameservice in &mut cluster.nameservices {
+            let seen = seen.entry(nameservice.name.clone()).or_default();
+            seen.note(nameservice, cluster.at_ms, &cluster.by);
+            seen.merge_into(&mut nameservice.failovers);
         }
-        overview
+        cluster
     }
 }
 
 impl Observations {
-    fn note(&mut self, nameservice: &Nameservice, now_ms: u64, by: &Text) {
-        let is_active = |state| state == Some(NameNodeState::Active);
-        let mut actives = nameservice.namenodes.iter().filter(|node| is_active(node.state));
+    /// Adds the failovers that no controller has recorded to those that one has.
+    fn merge_into(&self, failovers: &mut Vec<Failover>) {
+        let mut unmatched: Vec<_> =
+            failovers.iter().filter(|one| one.outcome == Outcome::Activated).cloned().collect();
+        for seen in &self.failovers {
+            let distance_ms = |recorded: &Failover| recorded.at_ms.abs_diff(seen.at_ms);
+            let candidates = unmatched.iter().enumerate().filter(|(_, recorded)| {
+                recorded.to == seen.to && distance_ms(recorded) <= SAME_FAILOVER_MS
+            });
+            match candidates.min_by_key(|(_, recorded)| distance_ms(recorded)) {
+                Some((index, _)) => drop(unmatched.swap_remove(index)),
+                None => failovers.push(seen.clone()),
+            }
+        }
+        failovers.sort_by_key(|failover| Reverse(failover.at_ms));
+        failovers.truncate(MAX_FAILOVERS);
+    }
+
+    fn note(&mut self, nameservice: &NameserviceInfo, now_ms: u64, by: &Text) {
+        let mut actives = nameservice.namenodes.iter().filter(|node| node.is_active());
         let (Some(active), None) = (actives.next(), actives.next()) else { return };
         let before = self.active.replace((active.id.clone(), now_ms));
         let Some((from, until_ms)) = before.filter(|(id, _)| *id != active.id) else { return };
-        let id = |name: &Text| Text::from(format!("{}/{name}", nameservice.nameservice));
+        let id = |name: &Text| Text::from(format!("{}/{name}", nameservice.name));
         let failover = Failover {
             at_ms: now_ms,
             from: Some(id(&from)),
@@ -98,31 +118,46 @@ impl Reports for Observer {
     }
 
     fn overview(&self) -> BoxFuture<'_, Response> {
-        self.read().boxed()
+        self.read().map(|cluster| overview_data(&cluster)).boxed()
     }
 
     fn last_overview(&self) -> Option<Arc<Overview>> {
-        self.latest.last_read().map(|(overview, _)| overview)
+        self.last_poll().map(|cluster| Arc::new(Overview::from(&*cluster)))
+    }
+
+    fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
+        self.latest.latest().map(|(cluster, _)| cluster)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::overview::NameNode;
+    use hadoop_common::overview::NameNodeState::{Active, Standby};
 
     use super::*;
+    use crate::cluster::tests::healthy;
 
-    fn with_active(active: &[&str]) -> Nameservice {
-        let node = |id: &str| NameNode {
-            id: id.into(),
-            state: Some(match active.contains(&id) {
-                true => NameNodeState::Active,
-                false => NameNodeState::Standby,
-            }),
-            ..NameNode::default()
-        };
-        let namenodes = vec![node("nn1"), node("nn2")];
-        Nameservice { nameservice: "ns".into(), namenodes, ..Nameservice::default() }
+    fn with_active(active: &[&str]) -> NameserviceInfo {
+        let mut nameservice = NameserviceInfo { name: "ns".into(), ..healthy().info };
+        for node in &mut nameservice.namenodes {
+            node.role = Ok(if active.contains(&&*node.id) { Active } else { Standby });
+        }
+        nameservice
+    }
+
+    #[test]
+    fn a_recorded_failover_neither_hides_nor_repeats_those_that_were_seen() {
+        let mut seen = Observations::default();
+        for (at_ms, active) in [(0, "nn1"), (60_000, "nn2"), (120_000, "nn1")] {
+            seen.note(&with_active(&[active]), at_ms, &"observer".into());
+        }
+        let recorded =
+            Failover { at_ms: 59_000, by: "controller".into(), ..seen.failovers[1].clone() };
+        let mut failovers = vec![recorded];
+        seen.merge_into(&mut failovers);
+        let shown: Vec<_> =
+            failovers.iter().map(|failover| (&*failover.to, &*failover.by)).collect();
+        assert_eq!(shown, [("ns/nn1", "observer"), ("ns/nn2", "controller")]);
     }
 
     #[test]

@@ -3,6 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use hadoop_common::internal::cluster::ClusterInfo;
 use hadoop_common::overview::{ControllerReport, Overview, Response};
 use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::client::{HowClosed, Target};
@@ -11,10 +12,9 @@ use hadoop_proto::common::{
     CedeActiveRequestProto, CedeActiveResponseProto, GracefulFailoverRequestProto,
     GracefulFailoverResponseProto,
 };
-use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind, Suspension};
+use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind};
 
 pub(super) const PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
 
@@ -135,29 +135,13 @@ impl PeerController {
         Ok(())
     }
 
-    /// Returns its report, after a new test of fencing if that is wanted. Java's controllers do not
-    /// know this call.
-    pub(crate) async fn report(
-        &self,
-        wants_test: bool,
-        limit: Duration,
-    ) -> Result<FullReport, Fault> {
-        let request = if wants_test { ControllerReport::TEST_FENCING } else { "" };
-        let request = JsonProto { json: request.to_owned() };
-        let JsonProto { json } =
-            self.client.call(limit, ControllerReport::METHOD, &request).await?;
-        Ok(serde_json::from_str(&json).unwrap_or_default())
+    /// Makes the controller test fencing again. Hadoop's ZKFC does not know this call.
+    pub(crate) async fn test_fencing(&self, timeout: Duration) -> Result<(), Fault> {
+        let request = JsonProto { json: ControllerReport::TEST_FENCING.to_owned() };
+        let JsonProto { .. } =
+            self.client.call(timeout, ControllerReport::METHOD, &request).await?;
+        Ok(())
     }
-}
-
-/// The report of a controller as it is sent. The released [`ControllerReport`] cannot get new fields.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct FullReport {
-    #[serde(flatten)]
-    pub(crate) report: ControllerReport,
-    /// The suspension of the controller's NameNode.
-    #[serde(default)]
-    pub(crate) suspension: Option<Suspension>,
 }
 
 /// The reports of a controller: its own part of the overview for other daemons, and the complete
@@ -176,6 +160,12 @@ pub trait Reports: Send + Sync + 'static {
 
     /// Returns the last overview, for metrics; `None` until it was collected once. Must not block.
     fn last_overview(&self) -> Option<Arc<Overview>>;
+
+    /// Returns the last overview as the private cluster model, which has more facts. Unsupported.
+    #[doc(hidden)]
+    fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
+        self.last_overview().map(|overview| Arc::new(ClusterInfo::from(&*overview)))
+    }
 }
 
 #[cfg(test)]

@@ -8,6 +8,5 @@ mod calls;
 mod zkfc_protocol;
 
 pub use admins::Admins;
-pub(crate) use calls::FullReport;
 pub use calls::{CallFailure, ControllerCalls, PeerController, Reports, Requester};
 pub use zkfc_protocol::{ZkfcProtocol, server_options};

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_common::conf::{ConfError, Configuration};
+use hadoop_common::internal::cluster::FullControllerReport;
 use hadoop_common::overview::{ControllerReport, Overview};
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Caller, Protocol, ProtocolDescriptor, RpcException, ServerOptions,
@@ -19,8 +20,7 @@ use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 
 use super::calls::PROTOCOL;
-use super::{Admins, CallFailure, ControllerCalls, FullReport, Reports, Requester};
-use crate::namenode::Suspension;
+use super::{Admins, CallFailure, ControllerCalls, Reports, Requester};
 
 /// The maximum number of graceful failovers at a time; Java has this many handlers for all calls. A
 /// graceful failover may take more than a minute, but here it never delays a request to cede, for
@@ -40,7 +40,7 @@ pub struct ZkfcProtocol {
     admins: Arc<Admins>,
     graceful_failovers: Semaphore,
     reports: Option<Arc<dyn Reports>>,
-    suspension: Box<dyn Fn() -> Option<Suspension> + Send + Sync>,
+    additions: Box<dyn Fn() -> BoxFuture<'static, FullControllerReport> + Send + Sync>,
 }
 
 impl Protocol for ZkfcProtocol {
@@ -75,7 +75,7 @@ impl ZkfcProtocol {
             admins,
             graceful_failovers,
             reports: None,
-            suspension: Box::new(|| None),
+            additions: Box::new(|| async { FullControllerReport::default() }.boxed()),
         }
     }
 
@@ -86,12 +86,12 @@ impl ZkfcProtocol {
         Self { reports: Some(reports), ..self }
     }
 
-    /// Adds the suspension of the local NameNode to the controller's report.
-    pub(crate) fn reporting_suspensions(
+    /// Adds the fields to the controller's report that [`Reports`] cannot provide.
+    pub(crate) fn with_report_additions(
         self,
-        suspension: impl Fn() -> Option<Suspension> + Send + Sync + 'static,
+        additions: impl Fn() -> BoxFuture<'static, FullControllerReport> + Send + Sync + 'static,
     ) -> Self {
-        Self { suspension: Box::new(suspension), ..self }
+        Self { additions: Box::new(additions), ..self }
     }
 
     async fn shown(&self, method: &str, request: &[u8]) -> Result<Bytes, CallError> {
@@ -100,9 +100,11 @@ impl ZkfcProtocol {
             ControllerReport::METHOD => {
                 let wants_test = JsonProto::decode(request)
                     .is_ok_and(|request| request.json == ControllerReport::TEST_FENCING);
-                let report =
-                    if wants_test { reports.tested_report().await } else { reports.report() };
-                let report = FullReport { report, suspension: (self.suspension)() };
+                let report = async {
+                    if wants_test { reports.tested_report().await } else { reports.report() }
+                };
+                let (report, additions) = tokio::join!(report, (self.additions)());
+                let report = FullControllerReport { report, ..additions };
                 // A report is made of texts and numbers: it always has a JSON form.
                 serde_json::to_string(&report).unwrap_or_default()
             }

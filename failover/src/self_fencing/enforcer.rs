@@ -230,7 +230,7 @@ impl LeaseEnforcer {
         let state = locked(&self.state);
         let age = since_boot().saturating_sub(state.suspension.as_ref()?.at);
         let since_ms = now_ms().saturating_sub(age.as_millis() as u64);
-        Some(Suspension::by_controller(state.leased.as_ref()?.process, since_ms))
+        Some(Suspension::by_controller(state.leased.as_ref()?.process.identity().0, since_ms))
     }
 }
 

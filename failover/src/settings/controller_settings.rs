@@ -102,7 +102,7 @@ impl ControllerSettings {
     /// Returns all nameservices of this cluster, with that of this controller first.
     pub(crate) fn nameservices(&self) -> Vec<NameserviceSettings> {
         let own = self.nameservice();
-        let others = NameserviceSettings::all(&self.conf).unwrap_or_default();
+        let others = NameserviceSettings::all(self.conf.base()).unwrap_or_default();
         let others: Vec<_> = others.into_iter().filter(|other| other.name != own.name).collect();
         std::iter::once(own).chain(others).collect()
     }

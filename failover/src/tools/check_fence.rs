@@ -61,7 +61,7 @@ async fn notify_controller(context: &Context) {
     if let (Some(own), Ok(calls)) = (own, context.calls()) {
         let controller = PeerController::new(rpc_target(&own.zkfc_address()), &calls);
         // Java's does not test, and one that does not run has reported nothing.
-        let _ = controller.report(true, PATIENCE).await;
+        let _ = controller.test_fencing(PATIENCE).await;
     }
 }
 

@@ -5,14 +5,16 @@ use anyhow::bail;
 use hadoop_cluster::web::Credentials;
 use hadoop_common::conf::nameservices::internal_nameservices;
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
+use hadoop_common::internal::cluster::NameserviceInfo;
+use hadoop_common::internal::simple_user;
 use hadoop_common::security::Authentication;
 use hadoop_ipc::kerberos::{KerberosError, Login};
 
-use crate::cluster::{PATIENCE, open};
+use crate::cluster::{Members, NameserviceSnapshot, PATIENCE, open};
 use crate::coordination::LockSession;
 use crate::coordination::ledger::{Ledger, LedgerError};
 use crate::namenode::CallOptions;
-use crate::overview::{Collector, Reader, credentials};
+use crate::overview::{ClusterSnapshot, Collector, Reader, credentials};
 use crate::settings::{NameserviceSettings, local_kerberos_options, local_namenode};
 use crate::types::NameNodeId;
 
@@ -71,7 +73,33 @@ impl Context {
             eprintln!("zkfc-rs: NameNodes and JournalNodes will refuse to answer: {why}");
             self.plain_calls()
         });
-        Collector::new(&self.conf, nameservices, (&calls, &self.credentials()), reader)
+        let local = self.local().map(|local| local.nameservice);
+        Collector::new(
+            &self.conf,
+            local.as_deref(),
+            nameservices,
+            (&calls, &self.credentials()),
+            reader,
+        )
+    }
+
+    /// Polls one nameservice once.
+    pub(crate) async fn poll_nameservice(
+        &self,
+        settings: &NameserviceSettings,
+    ) -> NameserviceSnapshot {
+        let mut own = NameserviceSettings::all(&self.conf).unwrap_or_default();
+        own.retain(|one| one.name == settings.name);
+        let ClusterSnapshot { cluster, mut nameservices } =
+            self.collector(own, Reader::Tool).poll().await;
+        nameservices.pop().unwrap_or_else(|| NameserviceSnapshot {
+            info: NameserviceInfo::new(settings.name.as_str().into()),
+            election: Err(match cluster.foreign.first() {
+                Some(foreign) => foreign.to_string(),
+                None => format!("{} is not in the site files", settings.name),
+            }),
+            members: Members::default(),
+        })
     }
 
     /// Returns the credentials of this user towards web servers. One without a ticket reads those
@@ -84,8 +112,7 @@ impl Context {
     }
 
     fn plain_calls(&self) -> CallOptions {
-        let user = self.conf.environment().property("user.name").map(str::to_owned);
-        let options = CallOptions::new(user).without_retries();
+        let options = CallOptions::new(simple_user(&self.conf)).without_retries();
         CallOptions { connect_timeout: PATIENCE, ..options }
     }
 

@@ -4,8 +4,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use hadoop_cluster::internal::roll_edits;
+use hadoop_cluster::internal::{last_txid, roll_edits};
 use hadoop_cluster::namenode::NameNodePages;
+use hadoop_common::internal::cluster::{NameNodeState, NameserviceInfo, Readiness};
 use hadoop_common::tools::ToolExit;
 use hadoop_common::tools::terminal::line;
 use hadoop_ipc::client::ClientError;
@@ -13,12 +14,11 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::Context;
-use super::cluster::{NameNodeView, NameserviceView, read_view};
 use crate::cluster::PATIENCE;
 use crate::namenode::{CallOptions, longest_transition, rpc_target};
 use crate::rpc::PeerController;
 use crate::settings::{NameNodeSettings, timing};
-use crate::types::{NameNodeId, ServiceState};
+use crate::types::NameNodeId;
 
 /// A standby replays this many transactions in well under a second.
 const MAX_LAG_TXNS: u64 = 5000;
@@ -65,7 +65,7 @@ pub(super) async fn run(context: &Context, options: &FailoverOptions) -> anyhow:
         Ok(calls) => calls,
         Err(why) => bail!("cannot authenticate: {why}"),
     };
-    let result = match check_target(&read_view(context, settings).await, &target.id) {
+    let result = match check_target(&context.poll_nameservice(settings).await.info, &target.id) {
         Ok(active) => match active.and_then(|active| find(&active)) {
             Some(active) => fail_over(context, options, &calls, active, target).await?,
             None => Ok(format!("{} is active already", target.id)),
@@ -85,28 +85,28 @@ pub(super) async fn run(context: &Context, options: &FailoverOptions) -> anyhow:
 }
 
 /// Returns the NameNode to fail over from, `None` if the target is active, or the reason to refuse.
-fn check_target(view: &NameserviceView, target: &NameNodeId) -> Result<Option<NameNodeId>, String> {
+fn check_target(
+    nameservice: &NameserviceInfo,
+    target: &NameNodeId,
+) -> Result<Option<NameNodeId>, String> {
     let refuse = |why: String| Err(format!("not failing over to {target}: {why}"));
-    let Some(standby) = view.namenodes.iter().find(|one| one.id == *target) else {
+    let Some(standby) = nameservice.namenode(&target.namenode) else {
         return refuse("it is not in the site files".to_owned());
     };
-    let status = match &standby.status {
-        Ok(status) => status,
-        Err(why) => return refuse(format!("its state is unknown: {why}")),
-    };
-    match (status.state, &status.not_ready_reason, &standby.controller) {
-        (ServiceState::Active, ..) => Ok(None),
-        (ServiceState::Observer, ..) => {
+    match (&standby.role, &standby.readiness, &standby.controller.listens) {
+        (Err(why), ..) => refuse(format!("its state is unknown: {why}")),
+        (Ok(NameNodeState::Active), ..) => Ok(None),
+        (Ok(NameNodeState::Observer), ..) => {
             refuse("it is an observer. Run `hdfs haadmin -transitionToStandby` first".to_owned())
         }
-        (_, Some(why), _) => refuse(format!(
+        (_, Ok(Readiness::NotReady(why)), _) => refuse(format!(
             "it is not ready, so writes would fail: {}. Try again when `zkfc-rs status` shows it \
              as ready",
             why.trim().trim_end_matches('.')
         )),
         (_, _, Err(why)) => refuse(format!("its controller is unreachable: {why}")),
-        _ => match view.namenodes.iter().find(|one| NameNodeView::is_active(one)) {
-            Some(active) => Ok(Some(active.id.clone())),
+        _ => match nameservice.active() {
+            Some(active) => Ok(Some(NameNodeId::new(&target.nameservice, &*active.id))),
             None => refuse("no other NameNode is active. See `zkfc-rs status`".to_owned()),
         },
     }
@@ -182,7 +182,9 @@ async fn warm_up(
 
 async fn lag_of([active, target]: &[NameNodePages; 2]) -> Result<u64, String> {
     let (active, target) = tokio::try_join!(active.figures(), target.figures())?;
-    let lag = target.shown(false, Some(&active)).lag_txns;
+    let lag = last_txid(&active)
+        .zip(last_txid(&target))
+        .map(|(active, target)| active.saturating_sub(target));
     lag.ok_or_else(|| "a NameNode does not report its last transaction".to_owned())
 }
 
@@ -194,26 +196,25 @@ fn progress(text: impl std::fmt::Display) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::tests::healthy;
+    use crate::cluster::tests::{healthy, nn1_down};
 
     #[test]
     fn only_a_ready_standby_with_a_controller_is_a_target() {
-        let [nn1, nn2] = [0, 1].map(|index| healthy().namenodes[index].id.clone());
-        assert_eq!(check_target(&healthy(), &nn2), Ok(Some(nn1.clone())));
-        assert_eq!(check_target(&healthy(), &nn1), Ok(None));
-        let refusal = |change: fn(&mut NameserviceView)| {
-            let mut view = healthy();
-            change(&mut view);
-            check_target(&view, &nn2).unwrap_err()
+        let [nn1, nn2] = ["nn1", "nn2"].map(|id| NameNodeId::new("nsd1907", id));
+        assert_eq!(check_target(&healthy().info, &nn2), Ok(Some(nn1.clone())));
+        assert_eq!(check_target(&healthy().info, &nn1), Ok(None));
+        let refusal = |change: fn(&mut NameserviceInfo, NameserviceInfo)| {
+            let mut info = healthy().info;
+            change(&mut info, nn1_down().info);
+            check_target(&info, &nn2).unwrap_err()
         };
-        let safe_mode = refusal(|view| {
-            let status = view.namenodes[1].status.as_mut().unwrap();
-            status.not_ready_reason = Some("The NameNode is in safemode. ".to_owned());
-        });
+        let safe_mode = refusal(|info, down| info.namenodes[1] = down.namenodes[1].clone());
         assert!(safe_mode.contains("is in safemode. Try again"), "{safe_mode}");
-        let unreachable = refusal(|view| view.namenodes[1].controller = Err("refused".to_owned()));
+        let unreachable = refusal(|info, down| {
+            info.namenodes[1].controller = down.namenodes[0].controller.clone()
+        });
         assert!(unreachable.contains("controller is unreachable"), "{unreachable}");
-        let alone = refusal(|view| view.namenodes[0].status = Err("refused".to_owned()));
+        let alone = refusal(|info, down| info.namenodes[0] = down.namenodes[0].clone());
         assert!(alone.contains("no other NameNode is active"), "{alone}");
     }
 }

@@ -15,7 +15,6 @@ pub mod history;
 pub mod observe;
 pub mod operator;
 pub mod status;
-mod unfinished_restore;
 
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use hadoop_common::command_line::{Documents, generic_options, other_command, similar_name};
@@ -28,46 +27,13 @@ pub use context::Context;
 
 /// The state of a cluster, for the tools.
 pub mod cluster {
-    use hadoop_common::overview::Nameservice;
-
-    use super::Context;
-    use crate::overview::{Conditions, Reader};
-    use crate::settings::NameserviceSettings;
-
     #[cfg(test)]
     pub(super) use crate::cluster::tests;
     pub use crate::cluster::{
-        ElectionView, Member, MemberFault, Members, NameNodeView, NameserviceView, NodeRecord,
-        Role, Version, servers_of,
+        ElectionView, Member, MemberFault, Members, NodeRecord, Role, Version, servers_of,
     };
 
-    pub use crate::compat::tools_cluster::{Named, look};
-
-    /// Queries all parts of a nameservice at the same time, each with a limit of a few seconds.
-    pub async fn read_view(context: &Context, settings: &NameserviceSettings) -> NameserviceView {
-        read_view_and_overview(context, settings).await.0
-    }
-
-    /// The same, with what the overview shows of it.
-    pub(super) async fn read_view_and_overview(
-        context: &Context,
-        settings: &NameserviceSettings,
-    ) -> (NameserviceView, Nameservice, Conditions) {
-        let mut own = NameserviceSettings::all(&context.conf).unwrap_or_default();
-        own.retain(|one| one.name == settings.name);
-        let mut picture = context.collector(own, Reader::Tool).collect_picture().await;
-        let seen = picture.views.pop().zip(picture.overview.nameservices.pop());
-        let (view, overview) = seen.unwrap_or_else(|| {
-            let view = NameserviceView {
-                name: settings.name.clone(),
-                namenodes: Vec::new(),
-                election: Err(format!("{} is not in the site files", settings.name)),
-                members: Members::default(),
-            };
-            (view, Nameservice::default())
-        });
-        (view, overview, picture.conditions)
-    }
+    pub use crate::compat::tools_cluster::{NameNodeView, Named, NameserviceView, look, read_view};
 }
 
 /// The command line of a tool, without Hadoop's generic options.

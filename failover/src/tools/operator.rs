@@ -12,7 +12,7 @@ use serde_json::json;
 use thiserror::Error;
 
 use super::Context;
-use super::cluster::{ElectionView, NameserviceView, NodeRecord, read_view};
+use super::cluster::{ElectionView, NodeRecord};
 use super::context::with_ledger;
 use crate::cli::confirm;
 use crate::cluster::PATIENCE;
@@ -125,8 +125,9 @@ pub(super) async fn confirm_fenced(
     options: &ConfirmOptions,
 ) -> anyhow::Result<ToolExit> {
     let (settings, namenode) = context.namenode(&options.namenode)?;
-    let view = read_view(context, settings).await;
-    let breadcrumb = match check_target(&view, &namenode) {
+    let snapshot = context.poll_nameservice(settings).await;
+    let is_active = snapshot.info.namenode(&namenode.namenode).is_some_and(|node| node.is_active());
+    let breadcrumb = match breadcrumb_to_confirm(&snapshot.election, &namenode, is_active) {
         Ok(breadcrumb) => breadcrumb,
         Err(Refusal::Unknown(why)) => bail!(why),
         Err(refusal) => {
@@ -216,18 +217,17 @@ pub enum Refusal {
 }
 
 /// Returns the breadcrumb for a confirmation of this NameNode, or the reason to refuse it.
-pub fn check_target<'a>(
-    view: &'a NameserviceView,
+pub(crate) fn breadcrumb_to_confirm<'a>(
+    election: &'a Result<ElectionView, String>,
     namenode: &NameNodeId,
+    is_active: bool,
 ) -> Result<&'a NodeRecord, Refusal> {
-    let election: &ElectionView =
-        view.election.as_ref().map_err(|why| Refusal::Unknown(why.clone()))?;
+    let election = election.as_ref().map_err(|why| Refusal::Unknown(why.clone()))?;
     let breadcrumb = election.breadcrumb.as_ref().ok_or(Refusal::NoBreadcrumb)?;
     if !breadcrumb.node.as_ref().is_ok_and(|node| node.id == *namenode) {
         return Err(Refusal::AnotherOne(breadcrumb.text()));
     }
-    let asked = view.namenodes.iter().find(|found| found.id == *namenode);
-    if asked.is_some_and(|namenode| namenode.is_active()) {
+    if is_active {
         return Err(Refusal::Active(namenode.clone()));
     }
     match election.holder() {
@@ -235,6 +235,8 @@ pub fn check_target<'a>(
         _ => Ok(breadcrumb),
     }
 }
+
+pub use crate::compat::views::check_target;
 
 #[cfg(test)]
 mod tests {
@@ -244,16 +246,16 @@ mod tests {
     #[test]
     fn a_confirmation_cannot_contradict_a_namenode() {
         let (nn1, nn2) = (NameNodeId::new("nsd1907", "nn1"), NameNodeId::new("nsd1907", "nn2"));
-        assert_eq!(check_target(&healthy(), &nn1), Err(Refusal::Active(nn1.clone())));
-        let down = nn1_down();
+        assert_eq!(check_target(&healthy().into(), &nn1), Err(Refusal::Active(nn1.clone())));
+        let down = nn1_down().into();
         assert_eq!(check_target(&down, &nn1).map(|found| found.version), Ok(3));
         let other = check_target(&down, &nn2).unwrap_err();
         assert_eq!(other, Refusal::AnotherOne("nsd1907/nn1 at nn01:8020".to_owned()));
         let mut alive = nn1_down();
         alive.election.as_mut().unwrap().lock = healthy().election.unwrap().lock;
-        assert_eq!(check_target(&alive, &nn1), Err(Refusal::HoldsLock(nn1.clone())));
+        assert_eq!(check_target(&alive.into(), &nn1), Err(Refusal::HoldsLock(nn1.clone())));
         let mut clean = nn1_down();
         clean.election.as_mut().unwrap().breadcrumb = None;
-        assert_eq!(check_target(&clean, &nn1), Err(Refusal::NoBreadcrumb));
+        assert_eq!(check_target(&clean.into(), &nn1), Err(Refusal::NoBreadcrumb));
     }
 }

@@ -5,7 +5,9 @@ use std::io::Write;
 use std::time::Duration;
 
 use clap::Args;
-use hadoop_common::overview::{Archive, Level, NameNode, Nameservice, Verdict};
+use hadoop_common::internal::cluster::{
+    Archive, Condition, Health, Level, NameNodeInfo, NameserviceInfo, PollError, Polled, Readiness,
+};
 use hadoop_common::tools::table::{Cell, shown};
 use hadoop_common::tools::terminal::{OutputStyle, Tone, can_erase, line};
 use hadoop_common::tools::time::{ago, utc};
@@ -13,9 +15,9 @@ use hadoop_common::tools::{ToolExit, table, time};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::cluster::{ElectionView, Member, Members, NameNodeView, NameserviceView, NodeRecord};
-use super::{Context, unfinished_restore};
-use crate::overview::{Condition, Conditions, Picture, Reader};
+use super::Context;
+use crate::cluster::{ElectionView, Member, Members, NameserviceSnapshot, NodeRecord};
+use crate::overview::{ClusterSnapshot, Reader};
 use crate::settings::NameserviceSettings;
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
@@ -46,9 +48,8 @@ pub struct Options {
 pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
     let collector = context.collector(NameserviceSettings::all(&context.conf)?, Reader::Tool);
     loop {
-        let mut picture = collector.collect_picture().await;
-        unfinished_restore::flag(context, &mut picture).await;
-        let printed = options.print(&picture).map(|()| exit(&picture));
+        let snapshot = collector.poll_until_certain().await;
+        let printed = options.print(&snapshot).map(|()| exit(&snapshot.nameservices));
         let Some(seconds) = options.watch.filter(|_| printed.is_ok()) else {
             return Ok(ToolExit::of("zkfc-rs", printed));
         };
@@ -56,144 +57,155 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
     }
 }
 
-fn exit(picture: &Picture) -> ToolExit {
-    let is_unreachable = |view: &NameserviceView| {
-        view.election.is_err() && view.namenodes.iter().all(|namenode| namenode.status.is_err())
+fn exit(nameservices: &[NameserviceSnapshot]) -> ToolExit {
+    let is_unreachable = |snapshot: &NameserviceSnapshot| {
+        snapshot.election.is_err() && snapshot.info.namenodes.iter().all(|node| node.role.is_err())
     };
-    if picture.views.iter().all(is_unreachable) {
+    if nameservices.iter().all(is_unreachable) {
         ToolExit::Failed
-    } else if picture.overview.nameservices.iter().any(asks_for_action) {
+    } else if nameservices.iter().any(|snapshot| snapshot.info.verdict.asks_for_action()) {
         ToolExit::Found
     } else {
         ToolExit::Clean
     }
 }
 
-fn asks_for_action(nameservice: &Nameservice) -> bool {
-    nameservice.verdict.as_ref().is_some_and(Verdict::asks_for_action)
-}
-
 impl Options {
-    fn print(&self, picture: &Picture) -> io::Result<()> {
+    fn print(&self, snapshot: &ClusterSnapshot) -> io::Result<()> {
         let mut out = io::stdout().lock();
         if self.json {
-            writeln!(out, "{}", to_json(picture))?;
+            writeln!(out, "{}", to_json(snapshot))?;
             return out.flush();
         }
         if self.watch.is_some() && can_erase(&out) {
             write!(out, "{CLEAR_SCREEN}")?;
         }
         let (now_ms, style) = (time::now_ms(), OutputStyle::of_stdout());
-        let tables = picture
-            .both()
-            .map(|(view, shown)| render(view, shown, &picture.conditions, now_ms, style));
-        let tables: Vec<_> = tables.collect();
+        let tables: Vec<_> =
+            snapshot.nameservices.iter().map(|one| render(one, now_ms, style)).collect();
         writeln!(out, "{}", tables.join("\n"))?;
         // The same sentences as on the overview page.
-        write!(out, "{}", picture.overview.to_text())?;
+        write!(out, "{}", snapshot.cluster)?;
         out.flush()
     }
 }
 
 /// Returns the state of a nameservice as text. The verdict follows below it.
-fn render(
-    view: &NameserviceView,
-    overview: &Nameservice,
-    conditions: &Conditions,
-    now_ms: u64,
-    style: OutputStyle,
-) -> String {
-    let mut text = headline(overview, style);
-    let rows = view.namenodes.iter().zip(&overview.namenodes);
-    let rows = rows.map(|(one, shown)| namenode_row(view, one, shown, conditions.get(&one.id)));
-    let rows: Vec<_> = rows.collect();
+fn render(snapshot: &NameserviceSnapshot, now_ms: u64, style: OutputStyle) -> String {
+    let NameserviceSnapshot { info, election, members: ensemble } = snapshot;
+    let mut text = headline(info, style);
+    let holder = election.as_ref().ok().and_then(ElectionView::holder);
+    let holds_lock =
+        |node: &NameNodeInfo| holder.is_some_and(|holder| *holder.id.namenode == *node.id);
+    let rows: Vec<_> =
+        info.namenodes.iter().map(|node| namenode_row(node, holds_lock(node))).collect();
     let head = ["NAMENODE", "ADDRESS", "STATE", "HEALTH", "READY", "BEHIND", "CONTROLLER", "LOCK"];
     text += &table::render(2, head, &rows, style);
-    if let Ok(election) = &view.election {
+    if let Ok(election) = election {
         text.extend(election_lines(election, now_ms).iter().map(line));
     }
-    text += &line(members(&view.members));
-    if let Some(Archive { at_ms, last_txid, place, .. }) = &overview.journal.archive {
+    text += &line(members(ensemble));
+    if let Some(Archive { at_ms, last_txid, place, .. }) = &info.journal.archive {
         let (age, last) = (ago(*at_ms, now_ms), last_txid.unwrap_or(0));
         text += &line(format_args!(
             "  backup at {place}: up to date as of {age}, up to transaction {last}"
         ));
     }
-    let unguarded = overview.namenodes.iter().filter_map(|one| {
-        let why = one.self_fencing_error.as_ref()?;
-        Some(format!("self-fencing is off for {}: {why}", one.id))
-    });
-    let errors = errors(view).into_iter().chain(unguarded);
-    text.extend(errors.map(|error| line(format_args!("  {error}"))));
+    text.extend(errors(snapshot).iter().map(|error| line(format_args!("  {error}"))));
     text
 }
 
-fn headline(overview: &Nameservice, style: OutputStyle) -> String {
-    let verdict = overview.verdict.clone().unwrap_or_default();
-    let (tone, word) = match verdict.level {
-        Some(Level::Ok) => (Tone::Good, "all is well"),
+fn headline(info: &NameserviceInfo, style: OutputStyle) -> String {
+    let (tone, word) = match info.verdict.level {
+        Some(Level::Ok) if info.unchecked.is_empty() => (Tone::Good, "all is well"),
+        Some(Level::Ok) => (Tone::Good, "no problem found"),
         None | Some(Level::Warning) => (Tone::Warning, "see below"),
         Some(Level::Trouble) => (Tone::Bad, "see below"),
     };
-    let headline = verdict.headline.trim_end_matches('.');
-    format!("{}: {headline}; {}\n", overview.nameservice, style.paint(Some(tone), word))
+    let headline = info.verdict.headline.trim_end_matches('.');
+    format!("{}: {headline}; {}\n", info.name, style.paint(Some(tone), word))
+}
+
+/// Returns the error of a server that is at fault. The verdict lists the calls that were denied.
+fn fault<T>(fact: &Polled<T>) -> Option<&PollError> {
+    fact.as_ref().err().filter(|error| error.is_fault())
+}
+
+fn health_error(node: &NameNodeInfo) -> Option<&str> {
+    match &node.health {
+        Ok(Health::Unhealthy(why)) => Some(why),
+        health => fault(health).map(|error| &*error.message),
+    }
+}
+
+fn not_ready_reason(node: &NameNodeInfo) -> Option<&str> {
+    match &node.readiness {
+        Ok(Readiness::NotReady(why)) => Some(why),
+        _ => None,
+    }
 }
 
 /// Returns the servers' own messages where something is missing.
-fn errors(view: &NameserviceView) -> Vec<String> {
-    let mut errors: Vec<String> = view.election.as_ref().err().cloned().into_iter().collect();
-    for namenode in &view.namenodes {
-        let id = &namenode.id.namenode;
-        errors.extend(match (&namenode.status, &namenode.health) {
-            (Err(why), _) | (Ok(_), Err(why)) => Some(format!("{id}: {why}")),
-            (Ok(status), Ok(())) if namenode.ready_word().is_some() => {
-                status.not_ready_reason.as_ref().map(|why| format!("{id} is not ready: {why}"))
-            }
-            _ => None,
-        });
-        let controller = namenode.controller.as_ref().err();
-        errors.extend(controller.map(|why| format!("controller of {id}: {why}")));
+fn errors(snapshot: &NameserviceSnapshot) -> Vec<String> {
+    let NameserviceSnapshot { info, members, .. } = snapshot;
+    let mut errors: Vec<_> = fault(&info.election).iter().map(ToString::to_string).collect();
+    for node in &info.namenodes {
+        let id = &node.id;
+        let failure = fault(&node.role).map(|error| &*error.message).or(health_error(node));
+        let not_ready = not_ready_reason(node).map(|why| format!("{id} is not ready: {why}"));
+        errors.extend(failure.map(|why| format!("{id}: {why}")).or(not_ready));
+        errors.extend(
+            fault(&node.controller.listens).map(|why| format!("controller of {id}: {why}")),
+        );
     }
-    errors.extend(view.members.faults());
+    errors.extend(members.faults());
+    errors.extend(info.namenodes.iter().filter_map(|node| {
+        Some(format!(
+            "self-fencing is off for {}: {}",
+            node.id,
+            node.controller.self_fencing_error()?
+        ))
+    }));
     errors
 }
 
-fn namenode_row(
-    view: &NameserviceView,
-    namenode: &NameNodeView,
-    overview: &NameNode,
-    condition: Option<&Condition>,
-) -> [Cell; 8] {
-    let holder = view.election.as_ref().ok().and_then(ElectionView::holder);
-    let holds = holder.is_some_and(|holder| holder.id == namenode.id);
-    let state = match &namenode.status {
-        Err(_) => Some(Tone::Bad),
-        Ok(_) => namenode.is_active().then_some(Tone::Good),
-    };
-    let is_ready = !matches!(namenode.ready_word(), Some("no" | "safe mode"));
-    let either = |is_good, good, bad| match is_good {
-        true => Cell::state(good, Tone::Good),
-        false => Cell::state(bad, Tone::Bad),
-    };
-    let (state, health) = match condition {
-        Some(Condition::Suspended(_)) => (Cell::state("SUSPENDED", Tone::Bad), "-".into()),
-        Some(Condition::BecomingActive { .. }) => {
-            (Cell::state("becoming active", Tone::Warning), "-".into())
+fn namenode_row(node: &NameNodeInfo, holds_lock: bool) -> [Cell; 8] {
+    let state = match (&node.condition, &node.role) {
+        (Some(Condition::Suspended(_)), _) => Cell::state("SUSPENDED", Tone::Bad),
+        (Some(Condition::BecomingActive { .. }), _) => {
+            Cell::state("becoming active", Tone::Warning)
         }
-        None => (
-            Cell::state(namenode.state_word(), state),
-            either(namenode.health.is_ok(), "healthy", "UNHEALTHY"),
-        ),
+        (None, Ok(role)) => Cell::state(role.to_string(), node.is_active().then_some(Tone::Good)),
+        (None, Err(error)) => Cell::state("unknown", error.is_fault().then_some(Tone::Bad)),
+    };
+    let health = match &node.health {
+        _ if node.condition.is_some() => "-".into(),
+        _ if health_error(node).is_some() => Cell::state("UNHEALTHY", Tone::Bad),
+        _ if node.stall().is_some() => Cell::state("STALLED", Tone::Bad),
+        _ if node.is_active() && node.known_safe_mode().is_some() => {
+            Cell::state("SAFE MODE", Tone::Bad)
+        }
+        Ok(_) => Cell::state("healthy", Tone::Good),
+        Err(_) => "not checked".into(),
+    };
+    let readiness = match &node.readiness {
+        Ok(Readiness::Ready) => "yes".into(),
+        Ok(_) if node.known_safe_mode().is_some() => Cell::state("safe mode", Tone::Warning),
+        Ok(_) => Cell::state("no", Tone::Warning),
+        Err(_) => "-".into(),
     };
     [
-        namenode.id.namenode.as_str().into(),
-        namenode.address.to_string().into(),
+        node.id.to_string().into(),
+        node.address.to_string().into(),
         state,
         health,
-        Cell::state(shown(namenode.ready_word()), (!is_ready).then_some(Tone::Warning)),
-        shown(overview.lag_txns).into(),
-        either(namenode.controller.is_ok(), "listens", "UNREACHABLE"),
-        if holds { "holds it" } else { "" }.into(),
+        readiness,
+        shown(node.known_progress().lag_txns).into(),
+        match node.controller.listens {
+            Ok(()) => Cell::state("listens", Tone::Good),
+            Err(_) => Cell::state("UNREACHABLE", Tone::Bad),
+        },
+        if holds_lock { "holds it" } else { "" }.into(),
     ]
 }
 
@@ -241,35 +253,31 @@ fn members(members: &Members) -> String {
 }
 
 /// Returns the state of all nameservices as JSON. Unknown values are null.
-fn to_json(picture: &Picture) -> Value {
-    let all: Vec<_> = picture.both().map(|(view, overview)| nameservice(view, overview)).collect();
-    let well = !picture.overview.nameservices.iter().any(asks_for_action);
-    json!({ "all_well": well, "nameservices": all })
+fn to_json(ClusterSnapshot { cluster, nameservices }: &ClusterSnapshot) -> Value {
+    json!({
+        "all_well": !nameservices.iter().any(|one| one.info.verdict.asks_for_action()),
+        "nameservices": nameservices.iter().map(nameservice).collect::<Value>(),
+        "notes": cluster.foreign.iter().map(ToString::to_string).collect::<Value>(),
+    })
 }
 
 /// Returns what a verdict complains of, as single texts.
-fn problems(overview: &Nameservice) -> Vec<String> {
-    let verdict = overview.verdict.as_ref().filter(|verdict| verdict.asks_for_action());
-    let all = verdict.into_iter().flat_map(|verdict| {
-        let first = format!("{} {}", verdict.headline, verdict.sentence);
-        std::iter::once(first).chain(verdict.steps.iter().map(|step| step.text.to_string()))
-    });
-    all.collect()
+fn problems(NameserviceInfo { verdict, .. }: &NameserviceInfo) -> Vec<String> {
+    let first = format!("{} {}", verdict.headline, verdict.sentence);
+    let all = std::iter::once(first).chain(verdict.steps.iter().map(|step| step.text.to_string()));
+    all.filter(|_| verdict.asks_for_action()).collect()
 }
 
-fn nameservice(view: &NameserviceView, overview: &Nameservice) -> Value {
-    let members = &view.members;
-    let election = view.election.as_ref();
-    let namenodes = view.namenodes.iter().zip(&overview.namenodes);
-    let namenodes = namenodes.map(|(view, overview)| namenode(view, overview));
+fn nameservice(NameserviceSnapshot { info, election, members }: &NameserviceSnapshot) -> Value {
     json!({
-        "nameservice": view.name,
-        "verdict": overview.verdict,
-        "problems": problems(overview),
-        "to_be_fenced": view.to_be_fenced(),
-        "namenodes": namenodes.collect::<Vec<_>>(),
-        "election": election.ok().map(election_json),
-        "election_error": election.err(),
+        "nameservice": info.name,
+        "verdict": info.verdict,
+        "problems": problems(info),
+        "unchecked": info.unchecked,
+        "to_be_fenced": info.to_be_fenced,
+        "namenodes": info.namenodes.iter().map(namenode).collect::<Value>(),
+        "election": election.as_ref().ok().map(election_json),
+        "election_error": election.as_ref().err(),
         "zookeeper": {
             "servers": members.seen.iter().map(member).collect::<Vec<_>>(),
             "voters": members.voters(),
@@ -279,23 +287,24 @@ fn nameservice(view: &NameserviceView, overview: &Nameservice) -> Value {
     })
 }
 
-fn namenode(view: &NameNodeView, overview: &NameNode) -> Value {
-    let status = view.status.as_ref();
+fn namenode(node: &NameNodeInfo) -> Value {
+    let is_health_known = !node.health.as_ref().is_err_and(PollError::is_restriction);
     json!({
-        "id": view.id.namenode,
-        "address": view.address.to_string(),
-        "state": status.ok().map(|status| status.state.to_string()),
-        "state_error": status.err(),
-        "ready": view.ready_word().map(|word| word == "yes"),
-        "not_ready_reason": status.ok().and_then(|status| status.not_ready_reason.as_ref()),
-        "safe_mode": view.is_in_safe_mode().then_some(true),
-        "lag_txns": overview.lag_txns,
-        "healthy": view.health.is_ok(),
-        "health_error": view.health.as_ref().err(),
-        "controller_listens": view.controller.is_ok(),
-        "controller_error": view.controller.as_ref().err(),
-        "self_fencing": overview.self_fencing,
-        "self_fencing_error": overview.self_fencing_error,
+        "id": node.id,
+        "address": node.address,
+        "state": node.role.as_ref().ok(),
+        "state_error": node.role.as_ref().err().map(|error| &error.message),
+        "ready": node.readiness.as_ref().ok().map(|readiness| *readiness == Readiness::Ready),
+        "not_ready_reason": not_ready_reason(node),
+        "safe_mode": node.known_safe_mode().map(|_| true),
+        "stalled_ms": node.stall().map(|stall| stall.duration_ms),
+        "lag_txns": node.known_progress().lag_txns,
+        "healthy": is_health_known.then(|| node.health == Ok(Health::Healthy)),
+        "health_error": health_error(node),
+        "controller_listens": node.controller.listens.is_ok(),
+        "controller_error": fault(&node.controller.listens).map(|error| &error.message),
+        "self_fencing": node.controller.has_self_fencing(),
+        "self_fencing_error": node.controller.self_fencing_error(),
     })
 }
 
@@ -337,7 +346,7 @@ fn member(member: &Member) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::overview::Overview;
+    use hadoop_common::internal::cluster::{PollErrorKind, Verdict};
 
     use super::*;
     use crate::tools::cluster::tests::{healthy, nn1_down};
@@ -345,17 +354,20 @@ mod tests {
     const NOW_MS: u64 = 1_764_044_400_000 + 125_000;
 
     /// Returns the view as text, with a verdict of this level.
-    fn rendered(view: &NameserviceView, level: Option<Level>, headline: &str) -> String {
-        let verdict = Verdict { level, headline: headline.into(), ..Verdict::default() };
-        let mut namenodes = vec![NameNode::default(); view.namenodes.len()];
-        namenodes[1].lag_txns = Some(12);
-        let overview = Nameservice {
-            nameservice: view.name.as_str().into(),
-            verdict: Some(verdict),
-            namenodes,
-            ..Nameservice::default()
-        };
-        render(view, &overview, &Conditions::new(), NOW_MS, OutputStyle::default())
+    fn rendered(snapshot: &NameserviceSnapshot, level: Option<Level>, headline: &str) -> String {
+        let mut snapshot = snapshot.clone();
+        snapshot.info.verdict = Verdict { level, headline: headline.into(), ..Verdict::default() };
+        render(&snapshot, NOW_MS, OutputStyle::default())
+    }
+
+    #[test]
+    fn a_health_check_that_was_denied_is_not_a_failed_one() {
+        let mut snapshot = healthy();
+        let denied = PollError::new(PollErrorKind::Denied, "Superuser privilege is required");
+        snapshot.info.namenodes[0].health = Err(denied);
+        let text = rendered(&snapshot, Some(Level::Ok), "nn1 is active.");
+        assert!(text.contains("active   not checked") && !text.contains("Superuser"), "{text}");
+        assert_eq!(namenode(&snapshot.info.namenodes[0])["healthy"], Value::Null);
     }
 
     #[test]
@@ -386,7 +398,7 @@ nsd1907: No NameNode is active; see below
   ZooKeeper   node1:2181 leader, node2:2181 unreachable, node3:2181 follower, nn01:2181 observer; 2 of 3 voters answer, 2 needed
   nn1: cannot connect: refused
   controller of nn1: nothing listens at nn01:8019: refused
-  nn2 is not ready: The NameNode is in safemode. 
+  nn2 is not ready: The NameNode is in safemode.
   ZooKeeper node2:2181: unreachable: refused
 ";
         let text = rendered(&nn1_down(), Some(Level::Trouble), "No NameNode is active.");
@@ -396,11 +408,7 @@ nsd1907: No NameNode is active; see below
     /// `UPDATE_EXPECT=1` writes the file again.
     #[test]
     fn the_json_matches_its_golden_file() {
-        let json = [healthy(), nn1_down()].map(|view| {
-            let mut namenodes = vec![NameNode::default(); 2];
-            namenodes[1].lag_txns = Some(12);
-            nameservice(&view, &Nameservice { namenodes, ..Nameservice::default() })
-        });
+        let json = [healthy(), nn1_down()].each_ref().map(nameservice);
         expect_test::expect_file!["testdata/status.json"]
             .assert_eq(&format!("{:#}\n", json!(json)));
     }
@@ -408,13 +416,12 @@ nsd1907: No NameNode is active; see below
     #[test]
     fn the_exit_status_follows_the_verdict() {
         let status = |level| {
-            let verdict = Some(Verdict { level, ..Verdict::default() });
-            let nameservice = Nameservice { verdict, ..Nameservice::default() };
-            let overview = Overview { nameservices: vec![nameservice], ..Overview::default() };
-            exit(&Picture { conditions: Conditions::new(), overview, views: vec![healthy()] })
+            let mut snapshot = healthy();
+            snapshot.info.verdict.level = level;
+            exit(&[snapshot])
         };
         assert_eq!(status(Some(Level::Ok)), ToolExit::Clean);
-        assert_eq!(status(None), ToolExit::Clean, "Java's controllers test nothing");
+        assert_eq!(status(None), ToolExit::Clean);
         assert_eq!(status(Some(Level::Warning)), ToolExit::Found);
         assert_eq!(status(Some(Level::Trouble)), ToolExit::Found);
     }

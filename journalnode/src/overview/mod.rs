@@ -3,22 +3,23 @@
 //! A controller puts it together and asks every JournalNode for its report. A JournalNode passes
 //! on the answer of a controller ([`OverviewRelay`]). If none answers, it shows what it can see itself.
 
-mod nameservice;
-
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::future::{join_all, select_ok};
+use hadoop_cluster::internal::{ClusterAccess, NameservicePoller, Reader};
+use hadoop_cluster::journal::Caller;
 use hadoop_common::conf::Configuration;
-use hadoop_common::overview::{
-    self, Hours, JournalNode, JournalNodeState, JournalReport, Nameservice, Overview, Response,
-    SharedOverview, Sources,
+use hadoop_common::conf::nameservices::internal_nameservices;
+use hadoop_common::internal::cluster::{
+    ClusterInfo, JournalInfo, NameserviceInfo, PollError, PollErrorKind, Sources,
 };
+use hadoop_common::internal::{PollCache, overview_data, relayed_overview_data};
+use hadoop_common::overview::{Hours, JournalNode, JournalNodeState, JournalReport, Response};
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::Identity;
-use nameservice::NameserviceClient;
 use tokio::time::sleep;
 
 use crate::fetch::Credentials;
@@ -32,11 +33,11 @@ use crate::types::TxId;
 #[debug("OverviewRelay({latest:?})")]
 pub struct OverviewRelay {
     node: Arc<node::JournalNode>,
-    nameservices: Vec<NameserviceClient>,
+    nameservices: Vec<NameservicePoller>,
     sources: Sources,
     /// The controller that answered last, counted over all nameservices.
     preferred: AtomicUsize,
-    latest: SharedOverview,
+    latest: PollCache<Response>,
 }
 
 impl OverviewRelay {
@@ -58,39 +59,48 @@ impl OverviewRelay {
         (to_namenodes, to_journalnodes): (&Identity, &Identity),
         credentials: &Credentials,
     ) -> Self {
+        let access = ClusterAccess {
+            to_journalnodes: (Caller::JournalNode, to_journalnodes.clone()),
+            to_namenodes: to_namenodes.clone(),
+            credentials: credentials.clone(),
+        };
+        // An invalid key must not stop the node for the sake of its page.
+        let names = internal_nameservices(conf).unwrap_or_default();
         Self {
-            nameservices: NameserviceClient::all(conf, to_namenodes, to_journalnodes, credentials),
+            nameservices: names
+                .iter()
+                .map(|name| NameservicePoller::new(conf, name, &access, Reader::Page))
+                .collect(),
             node,
             sources: Sources::default(),
             preferred: AtomicUsize::default(),
-            latest: SharedOverview::default(),
+            latest: PollCache::default(),
         }
     }
 
     /// Returns the data of the page, one collection for all readers.
     pub async fn read(&self) -> Response {
-        self.latest.read(self.collect()).await
+        Response::clone(&*self.latest.read(self.collect()).await)
     }
 
-    async fn collect(&self) -> Overview {
+    async fn collect(&self) -> Response {
         match self.of_controller().await {
-            Some(overview) => overview,
-            None => self.of_this_node().await,
+            Some(json) => relayed_overview_data(json),
+            None => overview_data(&self.of_this_node().await.judge()),
         }
     }
 
-    /// Asks the one that answered last, and the others only if it does not.
-    async fn of_controller(&self) -> Option<Overview> {
-        let all: Vec<_> = self.nameservices.iter().flat_map(|one| &one.namenodes).collect();
+    /// Calls the controller that responded last, and the others only if it does not.
+    async fn of_controller(&self) -> Option<String> {
+        let all: Vec<_> =
+            self.nameservices.iter().flat_map(NameservicePoller::controllers).collect();
         let preferred = self.preferred.load(Relaxed);
-        if let Some(overview) = all.get(preferred)?.overview(&self.sources).await {
+        if let Some(overview) = all.get(preferred)?.overview().await {
             return Some(overview);
         }
         let others = all.iter().enumerate().filter(|(at, _)| *at != preferred);
         let ask = others.map(|(at, one)| {
-            Box::pin(
-                async move { one.overview(&self.sources).await.map(|found| (at, found)).ok_or(()) },
-            )
+            Box::pin(async move { one.overview().await.map(|found| (at, found)).ok_or(()) })
         });
         let asked: Vec<_> = ask.collect();
         if asked.is_empty() {
@@ -101,20 +111,24 @@ impl OverviewRelay {
         Some(overview)
     }
 
-    async fn of_this_node(&self) -> Overview {
-        let asked = self.nameservices.iter().map(|one| one.ask(&self.sources));
-        let mut nameservices = join_all(asked).await;
+    async fn of_this_node(&self) -> ClusterInfo {
+        let polls = self.nameservices.iter().map(|one| one.poll(async { None }, &self.sources));
+        let mut nameservices = join_all(polls).await;
         if nameservices.is_empty() {
             // Its configuration names none, and need not.
             nameservices = self.node.loaded().iter().map(alone).collect();
         }
+        let why = "A JournalNode does not contact ZooKeeper; `zkfc-rs status` does.";
+        for nameservice in &mut nameservices {
+            nameservice.election = Err(PollError::new(PollErrorKind::Unavailable, why));
+        }
         let by = rustix::system::uname().nodename().to_string_lossy().into_owned();
-        Overview {
+        ClusterInfo {
             at_ms: now_ms(),
             by: by.into(),
             silent: self.sources.silent(),
             nameservices,
-            ..Overview::default()
+            ..ClusterInfo::default()
         }
     }
 }
@@ -155,16 +169,14 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
 }
 
 /// Returns the overview of a journal of which no nameservice is known.
-fn alone(journal: &Arc<Journal>) -> Nameservice {
+fn alone(journal: &Arc<Journal>) -> NameserviceInfo {
     let report = report(journal);
-    let committed = report.committed_txid;
-    let (journals, hours) = overview::Journal::of_reports(vec![report], committed);
-    Nameservice {
-        nameservice: journal.id().as_str().into(),
+    let committed_txid = report.committed_txid;
+    let compared = JournalInfo::compare(vec![report.into()], committed_txid, false, now_ms());
+    NameserviceInfo {
         // The number of other nodes is not known here.
-        journal: overview::Journal { needed: None, ..journals },
-        hours,
-        ..Nameservice::default()
+        journal: JournalInfo { needed: None, ..compared },
+        ..NameserviceInfo::new(journal.id().as_str().into())
     }
 }
 

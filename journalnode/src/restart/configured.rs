@@ -1,22 +1,11 @@
 //! The journals that the site files name, each with its NameNodes.
 
-use hadoop_cluster::journal::Caller;
 use hadoop_common::conf::nameservices::{
     SharedEditsError, internal_nameservices, namenode_rpc_addresses, shared_journal,
 };
 use hadoop_common::conf::{Configuration, HostPort, QuorumJournalUri};
+use hadoop_common::internal::own_journal;
 use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_ipc::client::Identity;
-
-use crate::fetch::Credentials;
-
-/// The identities with which this process calls the other servers.
-#[derive(Clone, Debug)]
-pub(crate) struct ClusterAccess {
-    pub(crate) to_journalnodes: (Caller, Identity),
-    pub(crate) to_namenodes: Identity,
-    pub(crate) credentials: Credentials,
-}
 
 /// A journal of the cluster.
 #[derive(Clone, Debug)]
@@ -48,13 +37,10 @@ impl ConfiguredJournal {
     /// A key without a suffix applies to every nameservice in `users`, but only one of them can own the
     /// journal. A roll on another one would be requested without a check of its quorum.
     fn new(conf: &Configuration, uri: QuorumJournalUri, users: &[Option<String>]) -> Self {
-        let named =
-            |name: Option<String>| users.iter().find(|user| name.is_some() && **user == name);
-        let owner = match users {
-            [only] => Some(only),
-            _ => named(Some(uri.journal_id.clone()))
-                .or_else(|| named(conf.trimmed("dfs.nameservice.id").ok().flatten())),
+        let is_owner = |user: &&Option<String>| {
+            user.as_deref().is_none_or(|name| own_journal(conf, name).is_ok())
         };
+        let owner = users.iter().find(is_owner);
         let namenodes = namenode_rpc_addresses(conf).unwrap_or_default().into_iter();
         let namenodes = namenodes.filter(|namenode| Some(&namenode.nameservice) == owner);
         Self {

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hadoop_cluster::internal::ClusterAccess;
 use hadoop_common::conf::Configuration;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::configured::{ClusterAccess, ConfiguredJournal};
+use super::configured::ConfiguredJournal;
 use super::missing_journal::MissingJournal;
 use super::namenodes::NameNodes;
 use super::probe::QuorumProbe;

@@ -21,9 +21,10 @@ mod roll_requester;
 mod schedule;
 mod shutdown_guard;
 
-pub(crate) use configured::{ClusterAccess, ConfiguredJournal};
+pub(crate) use configured::ConfiguredJournal;
 pub(crate) use coordinator::{RestartCoordinator, RestartOptions};
+pub(crate) use hadoop_cluster::internal::ClusterAccess;
 pub(crate) use namenodes::{NameNodes, RollError};
 pub(crate) use probe::QuorumProbe;
-pub(crate) use quorum::{MemberState, QuorumState, WriterState};
+pub(crate) use quorum::{QuorumState, WriterState};
 pub(crate) use report::RestartReport;

@@ -7,10 +7,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_cluster::internal::{has_open_segment, is_access_denied, journal_report_json};
+use hadoop_cluster::internal::{
+    ClusterAccess, has_open_segment, is_access_denied, journal_report_json,
+};
 use hadoop_cluster::journal::{JournalBeans, JournalNodeClient};
 use hadoop_cluster::reason;
 use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_common::internal::cluster::Standing;
 use hadoop_common::overview::{JournalNodeState, JournalReport};
 use hadoop_ipc::client::{ClientError, Target};
 use hadoop_proto::hdfs::RemoteEditLogProto;
@@ -18,11 +21,10 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::sleep;
 
-use super::configured::{ClusterAccess, ConfiguredJournal};
+use super::configured::ConfiguredJournal;
 use super::quorum::{LogPosition, Member, MemberState, QuorumState};
 use super::report::RestartReport;
 use crate::fetch::HttpClient;
-use crate::journal::WriterRelation;
 use crate::types::TxId;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
@@ -203,7 +205,8 @@ fn member_of_report(address: &HostPort, json: &str) -> Member {
     let JournalReport { node, committed_txid, .. } =
         JournalReport::deserialize(&json).unwrap_or_default();
     let restart = RestartReport::found_in(&json);
-    let is_in_step = node.standing.as_deref() == Some(WriterRelation::InStep.word());
+    let is_in_step =
+        node.standing.as_deref().and_then(Standing::from_name) == Some(Standing::InSync);
     let state = match (node.state, node.full_disk()) {
         (Some(JournalNodeState::NotFormatted), _) => MemberState::NotFormatted,
         (Some(JournalNodeState::OutOfService), _) => {
@@ -232,7 +235,7 @@ fn member_of_beans(address: &HostPort, beans: &JournalBeans) -> Member {
     let committed_txid =
         beans.positive("CurrentLagTxns").map_or(0, |lag| last_txid.saturating_add(lag));
     let is_in_sync = match beans.text("Standing") {
-        Some(standing) => standing == WriterRelation::InStep.word(),
+        Some(standing) => Standing::from_name(standing) == Some(Standing::InSync),
         None => has_open_segment(beans),
     };
     let state = if is_in_sync { MemberState::InSync } else { MemberState::Excluded };

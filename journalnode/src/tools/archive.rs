@@ -21,7 +21,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::{info, warn};
 
-use super::status::{Quorum, quorums};
+use super::status::{Quorum, missing_journals, quorums};
 use super::{block_on, failed, load_conf};
 use crate::archive::{
     Archiver, ArchiverOptions, Cluster, Progress, Restorer, SnapshotPolicy, Store,
@@ -135,6 +135,9 @@ impl Options {
         let conf = load_conf(&self.generic, "archive")?;
         let keep = self.keep.as_ref().map(|keep| keep_time(&conf, keep)).transpose()?;
         let quorum = chosen(quorums(&conf)?, self.journal.as_deref())?;
+        if self.journal.is_none() {
+            missing_journals(&conf).iter().for_each(|warning| eprintln!("journalnode: {warning}"));
+        }
         let checked_segments = match (self.repair, self.once) {
             (true, _) => usize::MAX,
             (false, true) => CHECKED_ONCE,

@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use hadoop_ipc::call::class_name::{ACCESS_CONTROL, AUTHORIZATION};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::internal::EmptyProto;
 
@@ -13,9 +12,11 @@ use crate::namenode::{NameNodeFigures, NameNodePages};
 pub use crate::file_system::{
     CLIENT_PROTOCOL, DirectoryEntry, FileSystemClient, HOLD_FILE_PREFIX, is_not_active,
 };
-
-/// The protocol for the roles and the health of NameNodes.
-pub const HA_PROTOCOL: &str = "org.apache.hadoop.ha.HAServiceProtocol";
+pub use crate::poll::{
+    ClusterAccess, ControllerPoller, DenialCache, HA_PROTOCOL, HadoopDaemonCache, JournalPoller,
+    NameNodeAddresses, NameservicePoller, PolledJournal, Reader, ServiceProbe, needs_another_poll,
+};
+pub use crate::poll_error::is_access_denied;
 
 /// A roll waits for the namespace lock and for the JournalNodes.
 const ROLL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -26,12 +27,6 @@ pub async fn roll_edits(namenode: Target, identity: Identity) -> Result<(), Clie
     let client = Client::new(namenode, ClientOptions::new(CLIENT_PROTOCOL, 1, identity));
     let EmptyProto {} = client.call_within(ROLL_TIMEOUT, "rollEdits", &EmptyProto {}).await?;
     Ok(())
-}
-
-/// Whether a server has refused the caller, by a permission check or by service-level authorization.
-pub fn is_access_denied(error: &ClientError) -> bool {
-    let ClientError::Remote(remote) = error else { return false };
-    [ACCESS_CONTROL, AUTHORIZATION].contains(&&*remote.exception.class)
 }
 
 /// Returns a JournalNode's report as JSON; `None` if the node is Hadoop's.
@@ -60,5 +55,5 @@ pub async fn safe_mode_text(pages: &NameNodePages) -> Result<String, String> {
 
 /// Returns the last transaction that a NameNode has written or applied.
 pub fn last_txid(figures: &NameNodeFigures) -> Option<u64> {
-    figures.shown(false, None).last_txid
+    figures.last_txid
 }

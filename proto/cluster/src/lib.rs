@@ -1,11 +1,14 @@
 //! Clients that read the state of a cluster: its JournalNodes and the web pages of all
 //! daemons, Java's and ours. The public clients change nothing.
 
+mod compat;
 mod file_system;
 #[doc(hidden)]
 pub mod internal;
 pub mod journal;
 pub mod namenode;
+mod poll;
+mod poll_error;
 pub mod web;
 
 use std::time::Duration;

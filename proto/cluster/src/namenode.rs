@@ -1,16 +1,21 @@
 //! The figures that a NameNode reports over HTTP only.
 
+use std::io::ErrorKind;
 use std::time::Duration;
 
-use hadoop_common::overview::{NameNode, Sources};
+use hadoop_common::internal::cluster::{NameNodeState, PollError, Polled, Text};
 use serde_json::Value;
 
+use crate::poll_error::of_page;
 use crate::web::{Credentials, HttpClient};
 
 /// Pages with one figure each: whole beans may have megabytes.
 const STATE_SINCE: &str = "NameNodeStatus::LastHATransitionTime";
 const TRANSACTIONS: &str = "NameNodeInfo::JournalTransactionInfo";
 const LAST_CHECKPOINT: &str = "FSNamesystem::LastCheckpointTime";
+const STATE: &str = "NameNodeStatus::State";
+const CLUSTER_ID: &str = "NameNodeInfo::ClusterId";
+const VERSION: &str = "NameNodeInfo::SoftwareVersion";
 const SAFE_MODE: &str = "NameNodeInfo::Safemode";
 
 /// A client for the web server of one NameNode.
@@ -23,10 +28,17 @@ pub struct NameNodePages {
 /// The progress of a NameNode.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NameNodeFigures {
-    since_ms: Option<u64>,
-    last_txid: Option<u64>,
-    checkpoint_txid: Option<u64>,
-    checkpoint_ms: Option<u64>,
+    pub(crate) since_ms: Option<u64>,
+    pub(crate) last_txid: Option<u64>,
+    pub(crate) checkpoint_txid: Option<u64>,
+    pub(crate) checkpoint_ms: Option<u64>,
+}
+
+/// The values that do not change while a NameNode runs.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct NameNodeIdentity {
+    pub(crate) cluster_id: Option<Text>,
+    pub(crate) major_version: Option<u32>,
 }
 
 impl NameNodePages {
@@ -37,6 +49,27 @@ impl NameNodePages {
 
     /// Reads the figures; an error if no web server answers.
     pub async fn figures(&self) -> Result<NameNodeFigures, String> {
+        self.poll_figures().await.map_err(|error| error.to_string())
+    }
+
+    /// Reads the figures, and the explanation of safe mode, which is empty outside safe mode.
+    pub(crate) async fn poll(&self) -> Polled<(NameNodeFigures, Option<String>)> {
+        let (figures, safe_mode) = tokio::join!(self.poll_figures(), self.text(SAFE_MODE));
+        Ok((figures?, safe_mode.ok().flatten()))
+    }
+
+    pub(crate) async fn role(&self) -> Polled<Option<NameNodeState>> {
+        Ok(self.figure(STATE).await?.and_then(|state| serde_json::from_value(state).ok()))
+    }
+
+    pub(crate) async fn identity(&self) -> Option<NameNodeIdentity> {
+        let (cluster_id, version) =
+            tokio::try_join!(self.text(CLUSTER_ID), self.text(VERSION)).ok()?;
+        let major_version = version?.split('.').next()?.parse().ok();
+        Some(NameNodeIdentity { cluster_id: cluster_id.map(Into::into), major_version })
+    }
+
+    async fn poll_figures(&self) -> Polled<NameNodeFigures> {
         let (since, transactions, checkpoint) = tokio::join!(
             self.figure(STATE_SINCE),
             self.figure(TRANSACTIONS),
@@ -56,45 +89,27 @@ impl NameNodePages {
     }
 
     pub(crate) async fn safe_mode_text(&self) -> Result<String, String> {
-        let text = self.figure(SAFE_MODE).await?;
-        Ok(text.as_ref().and_then(Value::as_str).unwrap_or_default().to_owned())
+        self.text(SAFE_MODE).await.map(Option::unwrap_or_default).map_err(|error| error.to_string())
+    }
+
+    async fn text(&self, name: &str) -> Polled<Option<String>> {
+        Ok(self.figure(name).await?.as_ref().and_then(Value::as_str).map(str::to_owned))
     }
 
     /// Returns one figure of a bean, `BEAN::FIGURE`.
-    async fn figure(&self, name: &str) -> Result<Option<Value>, String> {
+    async fn figure(&self, name: &str) -> Polled<Option<Value>> {
         let mut failure = None;
         for server in &self.servers {
             let page = format!("{server}/jmx?get=Hadoop:service=NameNode,name={name}");
             match self.http.page(&page).await {
                 Ok(page) => return Ok(figure_in(&page, name)),
-                Err(error) => drop(failure.get_or_insert(format!("{server}: {error}"))),
+                Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+                    return Err(of_page(server, &error));
+                }
+                Err(error) => drop(failure.get_or_insert(of_page(server, &error))),
             }
         }
-        Err(failure.unwrap_or_default())
-    }
-}
-
-impl NameNodeFigures {
-    /// Returns what was read, and notes a silent web server. That of a dead NameNode is no news.
-    pub fn noted(read: Result<Self, String>, id: &str, is_alive: bool, sources: &Sources) -> Self {
-        let read = if is_alive { read } else { Ok(Self::default()) };
-        sources.note(format!("web server of NameNode {id}"), &read);
-        read.unwrap_or_default()
-    }
-
-    /// Returns their part of the overview: checkpoints for the active, the lag behind it for others.
-    pub fn shown(&self, is_active: bool, of_active: Option<&Self>) -> NameNode {
-        let Self { since_ms, last_txid, checkpoint_txid, checkpoint_ms } = *self;
-        let distance = |from: Option<u64>, to: Option<u64>| Some(to?.saturating_sub(from?));
-        let newest = of_active.and_then(|active| active.last_txid);
-        NameNode {
-            since_ms,
-            last_txid,
-            lag_txns: distance(last_txid, newest).filter(|_| !is_active),
-            checkpoint_ms: checkpoint_ms.filter(|_| is_active),
-            txns_since_checkpoint: distance(checkpoint_txid, last_txid).filter(|_| is_active),
-            ..NameNode::default()
-        }
+        Err(failure.unwrap_or_else(PollError::not_polled))
     }
 }
 

@@ -2,7 +2,7 @@ use std::time::UNIX_EPOCH;
 
 use futures_util::future::join_all;
 use hadoop_cluster::web::{Credentials, HttpClient};
-use hadoop_common::overview::Journal;
+use hadoop_common::internal::cluster::JournalInfo;
 use hadoop_common::tools::time;
 use tokio::time::timeout;
 
@@ -22,7 +22,7 @@ pub(super) type Clock = (String, Result<i64, String>);
 /// Reads the clocks of all hosts with a web server of Hadoop. This changes nothing.
 pub(super) async fn measure(
     settings: &NameserviceSettings,
-    journal: &Journal,
+    journal: &JournalInfo,
     credentials: &Credentials,
 ) -> Vec<Clock> {
     let namenodes = settings.good_namenodes();

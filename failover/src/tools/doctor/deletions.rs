@@ -1,12 +1,18 @@
 //! Checks whether anything protects the data from a wrong `rm`.
 
-use hadoop_cluster::internal::FileSystemClient;
+use std::time::Duration;
+
+use hadoop_cluster::internal::{FileSystemClient, NameNodeAddresses};
 use hadoop_cluster::reason;
 use hadoop_common::conf::Configuration;
+use hadoop_common::internal::cluster::NameserviceInfo;
+use hadoop_ipc::client::Identity;
 
 use super::Finding;
 
 const AREA: &str = "deletions";
+
+const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The protections that a nameservice has.
 #[derive(Clone, Copy, Debug, Default)]
@@ -16,7 +22,19 @@ struct Protections {
     has_protected_directories: bool,
 }
 
+/// Returns nothing unless a NameNode serves clients.
 pub(super) async fn check(
+    conf: &Configuration,
+    info: &NameserviceInfo,
+    identity: Identity,
+) -> Option<Finding> {
+    let active = info.active().filter(|active| active.stall().is_none())?;
+    let addresses = NameNodeAddresses::from_conf(conf, &info.name, Some(&active.id))?;
+    let client = FileSystemClient::new(&addresses.client, identity, CALL_TIMEOUT);
+    Some(check_namenode(conf, &info.name, client).await)
+}
+
+async fn check_namenode(
     conf: &Configuration,
     nameservice: &str,
     active: FileSystemClient,

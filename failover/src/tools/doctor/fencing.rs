@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use hadoop_common::overview::{NameNode, NameNodeState, Nameservice};
+use hadoop_common::internal::cluster::NameserviceInfo;
 
 use super::Finding;
 use crate::fence::{CheckResult, CheckState};
@@ -39,11 +39,10 @@ fn remedy(row: &CheckResult) -> String {
 }
 
 /// Reports what happens if the host of the active NameNode is lost.
-pub(super) fn check_self_fencing(overview: &Nameservice) -> Option<Finding> {
-    let is_active = |one: &&NameNode| one.state == Some(NameNodeState::Active);
-    let active = overview.namenodes.iter().find(is_active)?;
+pub(super) fn check_self_fencing(overview: &NameserviceInfo) -> Option<Finding> {
+    let active = overview.active()?;
     let subject = format!("{} if its host is lost", active.id);
-    Some(match (active.self_fencing, &active.self_fencing_error) {
+    Some(match (active.controller.has_self_fencing(), active.controller.self_fencing_error()) {
         (Some(true), _) => {
             Finding::good(AREA, subject, "its controller suspends it, and a standby takes over")
         }

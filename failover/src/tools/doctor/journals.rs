@@ -1,6 +1,6 @@
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::shared_journal;
-use hadoop_common::overview::{Journal, JournalNode, JournalNodeState};
+use hadoop_common::internal::cluster::{JournalInfo, JournalNodeInfo, PollError, SyncState};
 
 use super::Finding;
 
@@ -14,9 +14,13 @@ pub(super) fn check(
     conf: &Configuration,
     nameservice: &str,
     login: Result<(), &String>,
-    journal: &Journal,
+    journal: &JournalInfo,
 ) -> Vec<Finding> {
     match shared_journal(conf, Some(nameservice)) {
+        Ok(Some(_)) if journal.configuration_error.is_some() => {
+            let why = journal.configuration_error.clone().unwrap_or_default();
+            vec![Finding::unknown(AREA, format!("journal of {nameservice}"), why)]
+        }
         Ok(Some(uri)) => check_nodes(&uri.journal_id, login, &journal.nodes),
         Ok(None) => {
             let remedy = "set it to qjournal://host:8485;host:8485;host:8485/NAME, unless the edits \
@@ -30,7 +34,7 @@ pub(super) fn check(
     }
 }
 
-fn check_nodes(name: &str, login: Result<(), &String>, nodes: &[JournalNode]) -> Vec<Finding> {
+fn check_nodes(name: &str, login: Result<(), &String>, nodes: &[JournalNodeInfo]) -> Vec<Finding> {
     if let Err(why) = login {
         let remedy = "correct what the message names, or run this as the controller's user";
         let not_asked =
@@ -38,24 +42,33 @@ fn check_nodes(name: &str, login: Result<(), &String>, nodes: &[JournalNode]) ->
         let majority = Finding::unknown(AREA, majority_of(name), "no node was asked");
         return not_asked.chain([majority]).collect();
     }
+    if let Some(denial) = nodes
+        .iter()
+        .filter_map(|node| node.state.as_ref().err())
+        .find(|error| PollError::is_restriction(error))
+    {
+        let found = format!("{denial}. The NameNodes' user may check the JournalNodes");
+        return vec![Finding::unknown(AREA, majority_of(name), found)];
+    }
     let newest = nodes.iter().filter_map(|node| node.promised_epoch).max();
     let found = nodes.iter().map(|node| check_node(node, newest));
     found.chain([majority(name, nodes)]).collect()
 }
 
-fn check_node(node: &JournalNode, newest: Option<u64>) -> Finding {
+fn check_node(node: &JournalNodeInfo, newest: Option<u64>) -> Finding {
     let why = || node.reason.as_deref().unwrap_or("it reports no reason").to_owned();
     let doubtful = |found: String, remedy| Finding::doubtful(AREA, &node.address, found, remedy);
-    match (node.state, node.promised_epoch) {
-        (None | Some(JournalNodeState::Unreachable), _) => {
-            doubtful(why(), "start it, and see its log; a new active needs a majority of them")
-        }
-        (Some(JournalNodeState::NotFormatted), _) => {
+    match (&node.state, node.promised_epoch) {
+        (Err(error), _) => doubtful(
+            error.to_string(),
+            "start it, and see its log; a new active needs a majority of them",
+        ),
+        (Ok(SyncState::NotFormatted), _) => {
             let how = node.reason.as_deref().map(|how| format!(": {how}")).unwrap_or_default();
             let remedy = "see whether its disk is mounted, and `journalnode status`";
             doubtful(format!("not formatted{how}"), remedy)
         }
-        (Some(JournalNodeState::OutOfService), _) => {
+        (Ok(SyncState::OutOfService), _) => {
             doubtful(why(), "mend its disk, or make room; see `journalnode status`")
         }
         (_, Some(epoch)) if Some(epoch) < newest => doubtful(
@@ -72,11 +85,9 @@ fn majority_of(name: &str) -> String {
     format!("majority of {name}")
 }
 
-fn majority(name: &str, nodes: &[JournalNode]) -> Finding {
-    use JournalNodeState::{NotFormatted, Unreachable};
-    // One without the journal takes no edits.
-    let answers =
-        |node: &&JournalNode| !matches!(node.state, None | Some(Unreachable | NotFormatted));
+fn majority(name: &str, nodes: &[JournalNodeInfo]) -> Finding {
+    // A node without the journal takes no edits.
+    let answers = |node: &&JournalNodeInfo| node.state.is_ok() && !node.is(SyncState::NotFormatted);
     let (all, up) = (nodes.len(), nodes.iter().filter(answers).count());
     let needed = all / 2 + 1;
     let (subject, found) = (majority_of(name), format!("{up} of {all} answer, {needed} needed"));
@@ -98,11 +109,11 @@ mod tests {
     use super::*;
     use crate::tools::doctor::Verdict;
 
-    fn nodes(epochs: &[Option<u64>]) -> Vec<JournalNode> {
-        let node = |epoch: &Option<u64>| JournalNode {
-            state: Some(epoch.map_or(JournalNodeState::Unreachable, |_| JournalNodeState::Ok)),
+    fn nodes(epochs: &[Option<u64>]) -> Vec<JournalNodeInfo> {
+        let node = |epoch: &Option<u64>| JournalNodeInfo {
+            state: epoch.map(|_| SyncState::InSync).ok_or_else(PollError::not_polled),
             promised_epoch: *epoch,
-            ..JournalNode::default()
+            ..JournalNodeInfo::default()
         };
         epochs.iter().map(node).collect()
     }
@@ -134,7 +145,7 @@ mod tests {
         let verdict = |uri: Option<&str>| {
             let mut conf = Configuration::empty(Environment::empty());
             uri.iter().for_each(|uri| conf.set(KEY, uri, "test"));
-            check(&conf, "ns", Ok(()), &Journal::default())[0].verdict
+            check(&conf, "ns", Ok(()), &JournalInfo::default())[0].verdict
         };
         assert_eq!([None, Some("qjournal://n1")].map(verdict), [Verdict::Doubtful, Verdict::Bad]);
     }

@@ -20,10 +20,10 @@ use hadoop_common::host::ports::{Kind, PortOwner, ZKFC};
 use hadoop_common::tools::{ToolExit, finding, listening, site_files};
 use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
 
-use super::cluster::read_view_and_overview;
-use super::unfinished_restore::active_file_system;
 use super::{Context, check_fence};
+use crate::cluster::NameserviceSnapshot;
 use crate::daemon::listen_address;
+use crate::overview::Reader;
 use crate::settings::{
     ControllerSettings, NameserviceSettings, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
 };
@@ -49,41 +49,52 @@ pub struct Options {
 }
 
 pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
-    let examinations = context.nameservices.iter().map(|settings| examine(context, settings));
-    let (examinations, start) = tokio::join!(join_all(examinations), check_start(context));
-    let findings = [site_files::check(&context.conf), start, examinations.concat()].concat();
+    let collector = context.collector(NameserviceSettings::all(&context.conf)?, Reader::Tool);
+    let (snapshot, start) = tokio::join!(collector.poll_until_certain(), check_start(context));
+    let examinations = snapshot.nameservices.iter().filter_map(|view| {
+        let settings =
+            context.nameservices.iter().find(|settings| *settings.name == *view.info.name)?;
+        Some(examine(context, settings, view))
+    });
+    let examinations = join_all(examinations).await.concat();
+    let foreign = snapshot.cluster.foreign.iter();
+    let foreign = foreign.map(|one| Finding::unknown(site_files::AREA, &one.name, one)).collect();
+    let findings = [site_files::check(&context.conf), start, foreign, examinations].concat();
     Ok(finding::report("zkfc-rs", &findings, options.json))
 }
 
-async fn examine(context: &Context, settings: &NameserviceSettings) -> Vec<Finding> {
-    let local = context.local();
-    let ((view, overview, conditions), names, fences) = tokio::join!(
-        read_view_and_overview(context, settings),
+async fn examine(
+    context: &Context,
+    settings: &NameserviceSettings,
+    view: &NameserviceSnapshot,
+) -> Vec<Finding> {
+    let (local, overview) = (context.local(), &view.info);
+    let (names, fences) = tokio::join!(
         configuration::check_names(context, settings),
         check_fence::check(&context.conf, settings, local.as_ref()),
     );
     let credentials = context.credentials();
     let (clocks, data_dirs) = tokio::join!(
         clocks::measure(settings, &overview.journal, &credentials),
-        zookeeper::data_dirs(settings, &view),
+        zookeeper::data_dirs(settings, view),
     );
     let mut findings = configuration::check_configuration(settings, local.as_ref());
     findings.extend(names);
-    findings.extend(zookeeper::check_ensemble(settings, &view));
+    findings.extend(zookeeper::check_ensemble(settings, view));
     findings.extend(zookeeper::check_data_dirs(&data_dirs));
-    findings.extend(zookeeper::check_znodes(&view));
-    findings.extend(zookeeper::check_breadcrumb(settings, &view));
+    findings.extend(zookeeper::check_znodes(view));
+    findings.extend(zookeeper::check_breadcrumb(settings, view));
     let calls = context.calls();
     let login = calls.as_ref().map(drop);
     findings.extend(journals::check(&context.conf, &settings.name, login, &overview.journal));
-    findings.extend(namenodes::check_suspensions(&conditions));
-    findings.extend(namenodes::check_lag(&overview));
+    findings.extend(namenodes::check_service(overview));
+    findings.extend(namenodes::check_lag(overview));
     findings.extend(clocks::check(&clocks));
     findings.extend(fences.iter().map(fencing::check_fencing));
-    findings.extend(fencing::check_self_fencing(&overview));
+    findings.extend(fencing::check_self_fencing(overview));
     findings.extend(fencing::check_evidence(settings));
-    if let Some(active) = active_file_system(context, &view) {
-        findings.push(deletions::check(&context.conf, &settings.name, active).await);
+    if let Ok(calls) = calls {
+        findings.extend(deletions::check(&context.conf, overview, calls.identity).await);
     }
     findings
 }

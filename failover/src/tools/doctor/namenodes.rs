@@ -1,31 +1,44 @@
-use hadoop_common::overview::{NameNodeState, Nameservice};
+use hadoop_common::internal::cluster::{Condition, NameNodeState, NameserviceInfo};
 
 use super::Finding;
-use crate::overview::{Condition, Conditions};
 
 const AREA: &str = "NameNodes";
 
 /// A standby needs about two seconds to replay this many transactions.
 const MAX_LAG_TXNS: u64 = 200_000;
 
-pub(super) fn check_suspensions(conditions: &Conditions) -> impl Iterator<Item = Finding> {
-    conditions.iter().filter_map(|(id, condition)| match condition {
-        Condition::Suspended(suspension) => {
-            Some(Finding::bad(AREA, id, suspension.description(), suspension.remedy()))
+/// Reports the NameNodes that run but cannot serve.
+pub(super) fn check_service(info: &NameserviceInfo) -> impl Iterator<Item = Finding> {
+    info.namenodes.iter().filter_map(|node| {
+        let subject = format!("{}/{}", info.name, node.id);
+        let remedy = "`zkfc-rs status` shows the next steps";
+        if let Some(Condition::Suspended(suspension)) = &node.condition {
+            return Some(Finding::bad(
+                AREA,
+                subject,
+                suspension.description(),
+                suspension.remedy(),
+            ));
         }
-        Condition::BecomingActive { .. } => None,
+        if node.stall().is_some() {
+            return Some(Finding::bad(AREA, subject, "it is active, but has stalled", remedy));
+        }
+        let found = format!("it is in safe mode. {}", node.known_safe_mode()?.explanation);
+        Some(match node.is_active() {
+            true => Finding::bad(AREA, subject, found, remedy),
+            false => Finding::doubtful(AREA, subject, found, remedy),
+        })
     })
 }
 
 /// Warns of standbys whose lag would make an unplanned failover slow.
-pub(super) fn check_lag(overview: &Nameservice) -> impl Iterator<Item = Finding> {
-    let standbys =
-        overview.namenodes.iter().filter(|one| one.state == Some(NameNodeState::Standby));
+pub(super) fn check_lag(overview: &NameserviceInfo) -> impl Iterator<Item = Finding> {
+    let standbys = overview.namenodes.iter().filter(|one| one.is(NameNodeState::Standby));
     standbys.filter_map(|standby| {
-        let lag = standby.lag_txns.filter(|lag| *lag > MAX_LAG_TXNS)?;
+        let lag = standby.known_progress().lag_txns.filter(|lag| *lag > MAX_LAG_TXNS)?;
         Some(Finding::doubtful(
             AREA,
-            format!("{}/{}", overview.nameservice, standby.id),
+            format!("{}/{}", overview.name, standby.id),
             format!("it lags by {lag} transactions, which it must replay before it can take over"),
             "with Hadoop 3.4 or later, set dfs.ha.tail-edits.in-progress to true and \
              dfs.ha.tail-edits.period to 100ms; with earlier versions, lower dfs.ha.log-roll.period \
@@ -36,17 +49,15 @@ pub(super) fn check_lag(overview: &Nameservice) -> impl Iterator<Item = Finding>
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::overview::NameNode;
-
     use super::*;
     use crate::tools::doctor::Verdict;
 
     #[test]
     fn only_a_standby_that_lags_far_behind_is_reported() {
         let findings = |state, lag| {
-            let lagging =
-                NameNode { state: Some(state), lag_txns: Some(lag), ..NameNode::default() };
-            let overview = Nameservice { namenodes: vec![lagging], ..Nameservice::default() };
+            let mut overview = crate::cluster::tests::healthy().info;
+            overview.namenodes[1].role = Ok(state);
+            overview.namenodes[1].progress.as_mut().unwrap().lag_txns = Some(lag);
             check_lag(&overview).collect::<Vec<_>>()
         };
         assert_eq!(findings(NameNodeState::Standby, MAX_LAG_TXNS), []);

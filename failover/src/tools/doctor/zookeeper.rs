@@ -2,10 +2,11 @@ use std::path::Path;
 
 use futures_util::future::join_all;
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::cluster::{Health, NameNodeState, PollErrorKind};
 
 use super::Finding;
 use crate::cluster::{
-    ElectionView, Member, MemberFault, Members, NameserviceView, NodeRecord, Version, data_dir,
+    ElectionView, Member, MemberFault, Members, NameserviceSnapshot, NodeRecord, Version, data_dir,
 };
 use crate::coordination::AclEntry;
 use crate::coordination::zookeeper::Ensemble;
@@ -18,7 +19,7 @@ const ENSEMBLE: &str = "zookeeper";
 /// Checks the servers, their majority and the negotiated session timeout.
 pub(super) fn check_ensemble(
     settings: &NameserviceSettings,
-    view: &NameserviceView,
+    view: &NameserviceSnapshot,
 ) -> Vec<Finding> {
     let mut findings: Vec<_> = view.members.seen.iter().map(member).collect();
     let is_asked = |seen: &Member| !matches!(seen.role, Err(MemberFault::NotAsked(_)));
@@ -31,6 +32,16 @@ pub(super) fn check_ensemble(
         (Ok(election), Ok(zookeeper)) => {
             let (asked, given) = (zookeeper.session_timeout, election.negotiated_timeout);
             findings.push(timeout(asked, given));
+        }
+        (Err(why), _)
+            if view
+                .info
+                .election
+                .as_ref()
+                .is_err_and(|error| error.kind == PollErrorKind::Denied) =>
+        {
+            let found = format!("{why}. Run this as the controller's user");
+            findings.push(Finding::unknown(ENSEMBLE, "session", found));
         }
         (Err(why), _) => findings.push(Finding::bad(
             ENSEMBLE,
@@ -53,7 +64,7 @@ pub(super) type DataDir = (HostPort, Option<String>);
 /// Queries the data directories of the servers that answer.
 pub(super) async fn data_dirs(
     settings: &NameserviceSettings,
-    view: &NameserviceView,
+    view: &NameserviceSnapshot,
 ) -> Vec<DataDir> {
     let ensemble = settings.first_zookeeper().ok().and_then(|found| Ensemble::new(found).ok());
     let Some(ensemble) = &ensemble else { return Vec::new() };
@@ -162,7 +173,7 @@ const ZNODES: &str = "znodes";
 const CHANGES: u8 = 2 | 4 | 8 | 16;
 
 /// Checks whether ZooKeeper is formatted, the ACLs of its znodes, and operators' requests.
-pub(super) fn check_znodes(view: &NameserviceView) -> Vec<Finding> {
+pub(super) fn check_znodes(view: &NameserviceSnapshot) -> Vec<Finding> {
     // Another check reports a missing session.
     let Ok(election) = &view.election else { return Vec::new() };
     if !election.is_formatted {
@@ -192,9 +203,19 @@ fn acl(path: &str, entries: &[AclEntry]) -> Finding {
     )
 }
 
-fn lock(view: &NameserviceView, election: &ElectionView) -> Finding {
+fn lock(view: &NameserviceSnapshot, election: &ElectionView) -> Finding {
     const SUBJECT: &str = "lock";
-    match (&election.lock, view.to_be_fenced()) {
+    let mut standbys =
+        view.info.namenodes.iter().filter(|node| node.is(NameNodeState::Standby)).peekable();
+    let is_none_healthy = standbys.peek().is_some()
+        && standbys.all(|node| matches!(node.health, Ok(Health::Unhealthy(_))));
+    match (&election.lock, &view.info.to_be_fenced) {
+        (None, _) if is_none_healthy && view.info.active().is_none() => Finding::bad(
+            ZNODES,
+            SUBJECT,
+            "free, because no NameNode passes its health check",
+            "`zkfc-rs status` shows the cause",
+        ),
         (_, Some(old)) => Finding::bad(
             ZNODES,
             SUBJECT,
@@ -225,7 +246,7 @@ const BREADCRUMB: &str = "breadcrumb";
 /// the breadcrumb names, which may fail for an old name; Java's do not fail over at all.
 pub(super) fn check_breadcrumb(
     settings: &NameserviceSettings,
-    view: &NameserviceView,
+    view: &NameserviceSnapshot,
 ) -> Vec<Finding> {
     let Ok(election) = &view.election else { return Vec::new() };
     let lock = election.lock.as_ref().map(|lock| against(settings, &election.paths.lock, lock));

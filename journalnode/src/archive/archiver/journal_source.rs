@@ -4,13 +4,14 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
+use hadoop_cluster::internal::HadoopDaemonCache;
 use hadoop_cluster::journal::JournalNodeClient;
-use hadoop_cluster::{JAVA_LASTS, is_unknown_method, reason};
+use hadoop_cluster::{is_unknown_method, reason};
 use hadoop_common::overview::Archive;
 use hadoop_ipc::client::ClientError;
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
 use crate::archive::cluster::Cluster;
 use crate::archive::edits::OpStream;
@@ -31,8 +32,8 @@ const GRACE: Duration = Duration::from_millis(300);
 /// The JournalNodes of the namespace.
 pub(crate) struct JournalSource {
     nodes: Vec<JournalNodeClient>,
-    /// For each node, when it last refused a report of the archive as an unknown call.
-    java_since: Vec<Option<Instant>>,
+    /// For each node, whether it is Hadoop's, which does not accept reports of the archive.
+    hadoop: Vec<HadoopDaemonCache>,
     journal: String,
     http: HttpClient,
 }
@@ -101,7 +102,12 @@ impl JournalSource {
     pub(crate) fn new(cluster: &Cluster) -> Self {
         Self {
             nodes: cluster.journalnodes(PATIENCE),
-            java_since: vec![None; cluster.journal.journal_nodes.len()],
+            hadoop: cluster
+                .journal
+                .journal_nodes
+                .iter()
+                .map(|_| HadoopDaemonCache::default())
+                .collect(),
             journal: cluster.journal.journal_id.clone(),
             http: HttpClient::new(PATIENCE, &cluster.credentials),
         }
@@ -112,16 +118,15 @@ impl JournalSource {
     }
 
     /// Reports the state of the archive to the JournalNodes, for the overview.
-    pub(crate) async fn announce(&mut self, archive: &Archive) {
-        let reports =
-            self.nodes.iter().zip(&mut self.java_since).map(async |(node, java_since)| {
-                if java_since.is_none_or(|since| since.elapsed() >= JAVA_LASTS)
-                    && let Ok(Err(error)) = timeout(GRACE, node.report_archive(archive)).await
-                    && is_unknown_method(&error)
-                {
-                    *java_since = Some(Instant::now());
-                }
-            });
+    pub(crate) async fn announce(&self, archive: &Archive) {
+        let reports = self.nodes.iter().zip(&self.hadoop).map(async |(node, hadoop)| {
+            if !hadoop.is_hadoop()
+                && let Ok(Err(error)) = timeout(GRACE, node.report_archive(archive)).await
+                && is_unknown_method(&error)
+            {
+                hadoop.remember(node.target(), GRACE).await;
+            }
+        });
         join_all(reports).await;
     }
 

@@ -1,8 +1,7 @@
 //! `journalnode status`: shows all JournalNodes of a cluster, including Java's.
 
 mod print;
-mod probe;
-mod view;
+mod quorums;
 
 use std::io;
 use std::io::Write;
@@ -10,17 +9,25 @@ use std::time::Duration;
 
 use clap::Args;
 use futures_util::future::join_all;
-use hadoop_common::tools::ToolExit;
+use hadoop_cluster::internal::{JournalPoller, Reader};
+use hadoop_common::conf::Configuration;
+use hadoop_common::internal::cluster::Sources;
+use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::terminal::{OutputStyle, can_erase};
-use probe::ExclusionCheck;
+use hadoop_common::tools::{ToolExit, report};
+use print::{QuorumStatus, exit};
 use tokio::time::sleep;
-use view::exit;
 
 use super::{block_on, load_conf};
-use crate::restart::ClusterAccess;
+use crate::restart::{ClusterAccess, ConfiguredJournal, NameNodes, WriterState};
 use crate::settings::user_access;
 
-pub use view::{Answer, IndexView, JmxFigures, NodeState, NodeView, Quorum, QuorumView, quorums};
+pub(crate) use quorums::missing_journals;
+pub use quorums::{Quorum, quorums};
+
+pub use crate::compat::status_views::{
+    Answer, IndexView, JmxFigures, NodeState, NodeView, QuorumView,
+};
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
@@ -29,7 +36,7 @@ const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 /// They are those of dfs.namenode.shared.edits.dir.
 ///
 /// Exit status: 0 if all are in step, 1 if one is not or there is no quorum, 2 if no node is
-/// configured.
+/// configured or this user may not check them.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -62,9 +69,46 @@ async fn query(options: &Options) -> anyhow::Result<ToolExit> {
             "dfs.namenode.shared.edits.dir is not set: no JournalNodes to query (--config DIR?)"
         );
     }
-    let with_check = |quorum| (ExclusionCheck::new(&conf, &quorum, &access), quorum);
-    let quorums: Vec<_> = quorums.into_iter().map(with_check).collect();
-    Ok(ToolExit::of("journalnode", options.repeat(&quorums, &access).await))
+    missing_journals(&conf).iter().for_each(|warning| report("journalnode", warning));
+    let pollers: Vec<_> =
+        quorums.into_iter().map(|quorum| QuorumPoller::new(&conf, quorum, &access)).collect();
+    Ok(ToolExit::of("journalnode", options.repeat(&pollers).await))
+}
+
+struct QuorumPoller {
+    quorum: Quorum,
+    journal: JournalPoller,
+    namenodes: NameNodes,
+}
+
+impl QuorumPoller {
+    fn new(conf: &Configuration, quorum: Quorum, access: &ClusterAccess) -> Self {
+        let mut configured = ConfiguredJournal::all(conf).unwrap_or_default().into_iter();
+        let (address, namenodes) =
+            match configured.find(|one| one.nameservice == quorum.nameservice) {
+                Some(journal) => (journal.address, journal.namenodes),
+                None => (SharedJournal::new(conf, quorum.uri.clone()), Vec::new()),
+            };
+        Self {
+            journal: JournalPoller::new(
+                address,
+                quorum.nameservice.as_deref(),
+                access,
+                Reader::Tool,
+            ),
+            namenodes: NameNodes::new(namenodes, access.to_namenodes.clone()),
+            quorum,
+        }
+    }
+
+    /// On a quiet cluster, only the NameNodes' roles show whether a node without a segment is excluded.
+    async fn poll(&self) -> QuorumStatus {
+        let polled = self.journal.poll(&Sources::default()).await;
+        let has_active_namenode = polled.has_node_without_segment()
+            && matches!(self.namenodes.writer().await, WriterState::Active(_));
+        let journal = polled.compare(has_active_namenode);
+        QuorumStatus { quorum: self.quorum.clone(), journal }
+    }
 }
 
 impl Options {
@@ -84,22 +128,16 @@ impl Options {
         Ok(self)
     }
 
-    async fn repeat(
-        &self,
-        quorums: &[(Option<ExclusionCheck>, Quorum)],
-        access: &ClusterAccess,
-    ) -> io::Result<ToolExit> {
+    async fn repeat(&self, pollers: &[QuorumPoller]) -> io::Result<ToolExit> {
         loop {
-            let surveys =
-                quorums.iter().map(|(check, quorum)| probe::survey(quorum, access, check.as_ref()));
-            let views = join_all(surveys).await;
+            let views = join_all(pollers.iter().map(QuorumPoller::poll)).await;
             self.print(&views)?;
             let Some(seconds) = self.watch else { return Ok(exit(&views)) };
             sleep(Duration::from_secs(seconds)).await;
         }
     }
 
-    fn print(&self, views: &[QuorumView]) -> io::Result<()> {
+    fn print(&self, views: &[QuorumStatus]) -> io::Result<()> {
         let mut out = io::stdout().lock();
         if self.json {
             writeln!(out, "{}", print::to_json(views))?;

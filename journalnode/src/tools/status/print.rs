@@ -1,14 +1,16 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use hadoop_common::internal::cluster::{
+    Implementation, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo, PollError,
+    Standing, SyncState,
+};
 use hadoop_common::tools::table::{Cell, shown};
 use hadoop_common::tools::terminal::{OutputStyle, Tone, line};
 use hadoop_common::tools::time::span;
 use hadoop_common::tools::{ToolExit, table};
 use serde_json::{Value, json};
 
-use super::view::exit;
-use super::{Answer, IndexView, JmxFigures, NodeState, NodeView, QuorumView};
-use crate::types::TxId;
+use super::quorums::Quorum;
 
 /// A disk that hangs for this long, in milliseconds, is reported.
 const WORTH_A_REMARK_MS: u64 = 1000;
@@ -29,105 +31,182 @@ const HEAD: [&str; 13] = [
     "VERSION",
 ];
 
+/// One poll of the JournalNodes of a journal.
+#[derive(Clone, Debug)]
+pub(super) struct QuorumStatus {
+    pub(super) quorum: Quorum,
+    pub(super) journal: JournalInfo,
+}
+
+impl QuorumStatus {
+    fn majority(&self) -> usize {
+        self.journal.nodes.len() / 2 + 1
+    }
+
+    fn has_quorum(&self) -> bool {
+        self.journal.in_sync() >= self.majority()
+    }
+}
+
+/// Returns the error of a node that has denied access.
+fn denial(node: &JournalNodeInfo) -> Option<&PollError> {
+    node.state.as_ref().err().filter(|error| error.is_restriction())
+}
+
+pub(super) fn exit(statuses: &[QuorumStatus]) -> ToolExit {
+    let nodes = statuses.iter().flat_map(|status| &status.journal.nodes);
+    let others: Vec<_> = nodes.filter(|node| !node.is(SyncState::InSync)).collect();
+    match others.as_slice() {
+        [] => ToolExit::Clean,
+        nodes if nodes.iter().all(|node| denial(node).is_some()) => ToolExit::Failed,
+        _ => ToolExit::Found,
+    }
+}
+
 /// Returns a quorum as text.
-pub(super) fn render(view: &QuorumView, style: OutputStyle) -> String {
-    let rows: Vec<_> = view.nodes.iter().map(|node| row(view, node)).collect();
-    let mut text = headline(view, style) + &table::render(2, HEAD, &rows, style);
-    for node in &view.nodes {
-        let mut remarks = remarks(node);
-        if let Some(fault) = view.fault(node) {
-            remarks.push(match view.state(node) {
-                NodeState::OutOfStep => format!("{fault}; remedy: {}", roll(view)),
-                _ => fault,
-            });
-        }
-        text.extend(
-            remarks.iter().map(|remark| line(format_args!("  {}: {remark}", node.address))),
-        );
+pub(super) fn render(status: &QuorumStatus, style: OutputStyle) -> String {
+    let nodes = &status.journal.nodes;
+    let rows: Vec<_> = nodes.iter().map(row).collect();
+    let mut text = headline(status, style) + &table::render(2, HEAD, &rows, style);
+    for node in nodes {
+        let remarks = remarks(node).into_iter().chain(fault(status, node));
+        text.extend(remarks.map(|remark| line(format_args!("  {}: {remark}", node.address))));
+    }
+    if let Some(denial) = nodes.iter().find_map(denial) {
+        text += &line(format_args!(
+            "  Not checked: {denial}. The NameNodes' user and others in \
+             security.qjournal.service.protocol.acl may check the JournalNodes."
+        ));
     }
     text
 }
 
-fn headline(view: &QuorumView, style: OutputStyle) -> String {
-    let nameservice = view.quorum.nameservice.as_deref().unwrap_or("(no nameservice)");
-    let (quorum, tone) =
-        if view.has_quorum() { ("quorum", Tone::Good) } else { ("NO QUORUM", Tone::Bad) };
+fn headline(status: &QuorumStatus, style: OutputStyle) -> String {
+    let QuorumStatus { quorum, journal } = status;
+    let nameservice = quorum.nameservice.as_deref().unwrap_or("(no nameservice)");
+    let denying = journal.nodes.iter().filter_map(denial).count();
+    let (verdict, tone) = match status.has_quorum() {
+        true => ("quorum", Tone::Good),
+        false if journal.in_sync() + denying >= status.majority() => ("not checked", Tone::Warning),
+        false => ("NO QUORUM", Tone::Bad),
+    };
     format!(
         "{nameservice}, journal {}: {} of {} in step, {} needed: {}; committed {}\n",
-        view.quorum.uri.journal_id,
-        view.in_step(),
-        view.nodes.len(),
-        view.majority(),
-        style.paint(Some(tone), quorum),
-        shown(view.committed),
+        quorum.uri.journal_id,
+        journal.in_sync(),
+        journal.nodes.len(),
+        status.majority(),
+        style.paint(Some(tone), verdict),
+        shown(journal.committed_txid),
     )
 }
 
-fn row(view: &QuorumView, node: &NodeView) -> [Cell; 13] {
-    let state = view.state(node);
-    let tone = match state {
-        NodeState::Ok => Tone::Good,
-        NodeState::OutOfStep | NodeState::Behind { .. } => Tone::Warning,
-        NodeState::Unreachable | NodeState::NotFormatted | NodeState::OutOfService => Tone::Bad,
+/// Returns the state under the name that scripts rely on.
+fn state_name(node: &JournalNodeInfo) -> &'static str {
+    match node.state {
+        Ok(SyncState::InSync) => "ok",
+        Ok(SyncState::Excluded) if node.lag_txns <= Some(0) => "out-of-step",
+        Ok(SyncState::Lagging | SyncState::Excluded) => "behind",
+        Ok(SyncState::OutOfService) => "out-of-service",
+        Ok(SyncState::NotFormatted) => "not-formatted",
+        Err(_) => "unreachable",
+    }
+}
+
+fn row(node: &JournalNodeInfo) -> [Cell; 13] {
+    let state = match node.state {
+        _ if denial(node).is_some() => "not checked".into(),
+        Ok(SyncState::InSync) => Cell::state(state_name(node), Tone::Good),
+        Ok(SyncState::Lagging | SyncState::Excluded) => {
+            Cell::state(state_name(node), Tone::Warning)
+        }
+        _ => Cell::state(state_name(node), Tone::Bad),
     };
-    let (answer, jmx) = node.figures();
-    let lag = answer.formatted.then(|| answer.lag_txns(view.committed));
-    let sync_p99 = jmx.sync_p99_micros.map(Duration::from_micros);
-    let version = jmx.version.as_deref().map(|version| version.chars().take(24));
+    let details = node.details.clone().unwrap_or_default();
+    let sync_p99 = node.sync_p99_micros.map(Duration::from_micros);
+    let version = details.version.as_deref().map(|version| version.chars().take(24));
+    let index = details.index.map(|IndexProgress { state, rebuilt, needed, .. }| match needed {
+        0 => state.to_string(),
+        _ => format!("{state} {rebuilt} of {needed}"),
+    });
     [
         node.address.to_string().into(),
-        Cell::state(state.word(), tone),
-        shown(answer.promised_epoch).into(),
-        shown(jmx.writer_epoch).into(),
-        shown(answer.segment).into(),
-        shown(answer.last).into(),
-        shown(answer.committed).into(),
-        shown(lag).into(),
+        state,
+        shown(node.promised_epoch).into(),
+        shown(details.writer_epoch).into(),
+        shown(details.segment).into(),
+        shown(positive(node.last_txid)).into(),
+        shown(positive(node.committed_txid)).into(),
+        shown(node.lag_txns).into(),
         shown(sync_p99.map(|time| format!("{time:?}"))).into(),
-        shown(jmx.last_write_ms.map(|millis| ago(millis, SystemTime::now()))).into(),
-        shown(jmx.free_bytes.map(size)).into(),
-        shown(jmx.index.as_ref()).into(),
+        shown(node.last_write_ms.map(|millis| ago(millis, SystemTime::now()))).into(),
+        shown(node.free_bytes.map(size)).into(),
+        shown(index).into(),
         shown(version.map(String::from_iter)).into(),
     ]
 }
 
-/// Remarks that do not fit into the table.
-fn remarks(node: &NodeView) -> Vec<String> {
-    let mut remarks = match &node.answer {
-        Err(reason) => vec![reason.clone()],
-        Ok(Answer { formatted: true, jmx: Err(reason), .. }) => {
-            vec![format!("figures are missing: {reason}")]
-        }
-        Ok(Answer { jmx: Ok(jmx), .. }) => remarks_of(jmx),
-        Ok(_) => Vec::new(),
-    };
-    remarks.extend(node.answer.iter().flat_map(|answer| answer.refusals.iter().cloned()));
-    remarks
+/// Transaction IDs start at 1.
+fn positive(txid: Option<u64>) -> Option<u64> {
+    txid.filter(|txid| *txid > 0)
 }
 
-fn remarks_of(jmx: &JmxFigures) -> Vec<String> {
-    let mut remarks = Vec::new();
-    if jmx.failed_segments > Some(0) {
+/// Returns the error of a node that gave no usable response at all.
+fn failure(node: &JournalNodeInfo) -> Option<&PollError> {
+    node.state.as_ref().err().filter(|_| node.details.is_none())
+}
+
+/// Returns the calls that a node has refused, and what an empty node waits for.
+fn refusals(node: &JournalNodeInfo) -> Vec<String> {
+    let awaited = node.reason.as_ref().filter(|_| node.is(SyncState::NotFormatted));
+    let refused = node.details.iter().flat_map(|details| details.refusals.clone());
+    refused.chain(awaited.map(|what| format!("rejoining: {what}"))).collect()
+}
+
+/// Returns the remarks that do not fit into the table.
+fn remarks(node: &JournalNodeInfo) -> Vec<String> {
+    let failure = failure(node).filter(|error| error.is_fault()).map(ToString::to_string);
+    failure
+        .into_iter()
+        .chain(node.details.iter().flat_map(detail_remarks))
+        .chain(refusals(node))
+        .collect()
+}
+
+fn detail_remarks(details: &JournalNodeDetails) -> Vec<String> {
+    let mut remarks: Vec<_> =
+        details.beans_error.iter().map(|why| format!("figures are missing: {why}")).collect();
+    if details.failed_segments > Some(0) {
         remarks.push("its disk failed in at least one segment".to_owned());
     }
-    if let Some(damaged @ 1..) = jmx.damaged_segments {
+    if let Some(damaged @ 1..) = details.damaged_segments {
         remarks.push(format!("{damaged} of its finished segments are damaged"));
     }
-    if let Some(millis @ WORTH_A_REMARK_MS..) = jmx.stalled_ms {
+    if let Some(millis @ WORTH_A_REMARK_MS..) = details.stalled_ms {
         remarks.push(format!("its disk has not got on for {}s", millis / 1000));
     }
-    if let Some(IndexView { rebuilt, needed: needed @ 1.., .. }) = &jmx.index {
-        let left = jmx.index_seconds_left.map(Duration::from_secs);
-        let left = left.map(|left| format!(", {} left", span(left))).unwrap_or_default();
-        remarks.push(format!("{} % of its index is built{left}", 100 * rebuilt / needed));
+    if let Some(IndexProgress { rebuilt, needed: needed @ 1.., seconds_left, .. }) = details.index {
+        let left = seconds_left.map(|left| format!(", {} left", span(Duration::from_secs(left))));
+        remarks.push(format!(
+            "{} % of its index is built{}",
+            100 * rebuilt / needed,
+            left.unwrap_or_default()
+        ));
     }
     remarks
 }
 
-/// Returns the command that makes the active NameNode start a new segment on all nodes.
-fn roll(view: &QuorumView) -> String {
-    let of = view.quorum.nameservice.as_ref().map(|id| format!("-fs hdfs://{id} "));
-    format!("hdfs dfsadmin {}-rollEdits", of.unwrap_or_default())
+/// Returns what the comparison with the other nodes has found.
+fn fault(status: &QuorumStatus, node: &JournalNodeInfo) -> Option<String> {
+    let reason = node.reason.as_ref().filter(|_| !node.is(SyncState::NotFormatted))?;
+    if !node.is(SyncState::Excluded) {
+        return Some(reason.to_string());
+    }
+    if node.implementation == Some(Implementation::Rust) && node.accepts_edits.is_some() {
+        return Some(format!("{reason}; if it does not rejoin within seconds, its log says why"));
+    }
+    let file_system = status.quorum.nameservice.as_ref().map(|id| format!("-fs hdfs://{id} "));
+    Some(format!("{reason}; remedy: hdfs dfsadmin {}-rollEdits", file_system.unwrap_or_default()))
 }
 
 /// Returns the time since then, in the largest suitable unit.
@@ -149,105 +228,122 @@ fn size(bytes: u64) -> String {
 }
 
 /// Returns all quorums as JSON. Unknown values are null.
-pub(super) fn to_json(views: &[QuorumView]) -> Value {
-    let quorums: Vec<Value> = views.iter().map(quorum_json).collect();
-    json!({ "all_in_step": exit(views) == ToolExit::Clean, "quorums": quorums })
+pub(super) fn to_json(statuses: &[QuorumStatus]) -> Value {
+    let quorums: Vec<Value> = statuses.iter().map(quorum_json).collect();
+    json!({ "all_in_step": exit(statuses) == ToolExit::Clean, "quorums": quorums })
 }
 
-fn quorum_json(view: &QuorumView) -> Value {
-    let nodes: Vec<Value> = view.nodes.iter().map(|node| node_json(view, node)).collect();
-    let last = view.nodes.iter().filter_map(|node| node.answer.as_ref().ok()?.last).max();
+fn quorum_json(status: &QuorumStatus) -> Value {
+    let QuorumStatus { quorum, journal } = status;
     json!({
-        "nameservice": view.quorum.nameservice,
-        "journal": view.quorum.uri.journal_id,
-        "has_quorum": view.has_quorum(),
-        "in_step": view.in_step(),
-        "needed": view.majority(),
-        "committed_txid": number(view.committed),
-        "last_txid": number(last),
-        "nodes": nodes,
+        "nameservice": quorum.nameservice,
+        "journal": quorum.uri.journal_id,
+        "has_quorum": status.has_quorum(),
+        "in_step": journal.in_sync(),
+        "needed": status.majority(),
+        "committed_txid": journal.committed_txid,
+        "last_txid": journal.nodes.iter().filter_map(|node| positive(node.last_txid)).max(),
+        "nodes": journal.nodes.iter().map(|node| node_json(journal, node)).collect::<Value>(),
     })
 }
 
-fn node_json(view: &QuorumView, node: &NodeView) -> Value {
-    let (answer, jmx) = node.figures();
-    let is_asked = answer.formatted;
-    let state = view.state(node);
+fn node_json(journal: &JournalInfo, node: &JournalNodeInfo) -> Value {
+    let details = node.details.clone().unwrap_or_default();
+    let is_formatted = failure(node).is_none().then(|| !node.is(SyncState::NotFormatted));
+    let lag_txns = journal.committed_txid.unwrap_or(0).saturating_sub(node.last_txid.unwrap_or(0));
+    let standing =
+        if node.is(SyncState::Excluded) { Some(Standing::Excluded) } else { node.standing };
     json!({
-        "address": node.address.to_string(),
-        "state": state.word(),
-        "reachable": state != NodeState::Unreachable,
-        "reason": node.answer.as_ref().err(),
-        "refusals": answer.refusals,
-        "formatted": node.answer.as_ref().ok().map(|answer| answer.formatted),
-        "promised_epoch": answer.promised_epoch.map(|epoch| epoch.0),
-        "writer_epoch": jmx.writer_epoch.map(|epoch| epoch.0),
-        "last_segment": number(answer.segment),
-        "last_txid": number(answer.last),
-        "committed_txid": number(answer.committed),
-        "lag_txns": is_asked.then(|| answer.lag_txns(view.committed)),
-        "last_written_txid": number(jmx.last_written),
-        "current_lag_txns": jmx.lag_txns,
-        "sync_p99_micros": jmx.sync_p99_micros,
-        "free_bytes": jmx.free_bytes,
-        "reserve_bytes": jmx.reserve_bytes,
-        "out_of_service": jmx.out_of_service,
-        "failed_segments": jmx.failed_segments,
-        "damaged_segments": jmx.damaged_segments,
-        "stalled_ms": jmx.stalled_ms,
-        "last_write_ms": jmx.last_write_ms,
-        "standing": jmx.standing,
-        "last_writer": jmx.last_writer,
-        "index_state": jmx.index.as_ref().map(|index| &index.state),
-        "index_segments_rebuilt": jmx.index.as_ref().map(|index| index.rebuilt),
-        "index_segments_to_rebuild": jmx.index.as_ref().map(|index| index.needed),
-        "version": jmx.version,
-        "http": answer.http,
-        "jmx_error": answer.jmx.as_ref().err().filter(|_| is_asked),
+        "address": node.address,
+        "state": state_name(node),
+        "reachable": node.state.is_ok(),
+        "access_denied": denial(node).is_some(),
+        "reason": failure(node).map(|error| &error.message),
+        "refusals": refusals(node),
+        "formatted": is_formatted,
+        "promised_epoch": node.promised_epoch,
+        "writer_epoch": details.writer_epoch,
+        "last_segment": details.segment,
+        "last_txid": positive(node.last_txid),
+        "committed_txid": positive(node.committed_txid),
+        "lag_txns": (is_formatted == Some(true)).then_some(lag_txns),
+        "last_written_txid": details.last_written_txid,
+        "current_lag_txns": details.current_lag_txns,
+        "sync_p99_micros": node.sync_p99_micros,
+        "free_bytes": node.free_bytes,
+        "reserve_bytes": node.reserve_bytes,
+        "out_of_service": details.is_out_of_service,
+        "failed_segments": details.failed_segments,
+        "damaged_segments": details.damaged_segments,
+        "stalled_ms": details.stalled_ms,
+        "last_write_ms": node.last_write_ms,
+        "standing": standing.map(|standing| standing.to_string()),
+        "last_writer": details.last_writer,
+        "index_state": details.index.as_ref().map(|index| &index.state),
+        "index_segments_rebuilt": details.index.as_ref().map(|index| index.rebuilt),
+        "index_segments_to_rebuild": details.index.as_ref().map(|index| index.needed),
+        "version": details.version,
+        "http": node.web_address,
+        "jmx_error": details.beans_error,
     })
-}
-
-fn number(txid: Option<TxId>) -> Option<i64> {
-    txid.map(|txid| txid.0)
 }
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::{HostPort, QuorumJournalUri};
+    use hadoop_common::conf::QuorumJournalUri;
+    use hadoop_common::internal::cluster::PollErrorKind;
 
     use super::*;
-    use crate::tools::status::Quorum;
-    use crate::types::Epoch;
+
+    fn status(nodes: Vec<JournalNodeInfo>) -> QuorumStatus {
+        let uri = QuorumJournalUri::parse("qjournal://n1:8485;node2:8485/j").unwrap();
+        let quorum = Quorum { nameservice: Some("j".to_owned()), uri };
+        QuorumStatus { quorum, journal: JournalInfo::compare(nodes, Some(40), false, 0) }
+    }
+
+    fn failed(kind: PollErrorKind, message: &str) -> JournalNodeInfo {
+        let state = Err(PollError::new(kind, message));
+        JournalNodeInfo { address: "node2:8485".into(), state, ..JournalNodeInfo::default() }
+    }
+
+    #[test]
+    fn a_denial_is_reported_once_and_is_not_a_lost_quorum() {
+        let denied = status(vec![failed(PollErrorKind::Denied, "not authorized"); 3]);
+        let text = render(&denied, OutputStyle::default());
+        assert_eq!(text.matches("not authorized").count(), 1, "{text}");
+        assert!(!text.contains("NO QUORUM") && !text.contains("unreachable"), "{text}");
+        assert_eq!(exit(&[denied]), ToolExit::Failed);
+    }
 
     #[test]
     fn columns_line_up_and_reasons_follow() {
-        let uri = QuorumJournalUri::parse("qjournal://n1:8485;node2:8485/j").unwrap();
-        let jmx = JmxFigures {
-            version: Some("3.4.3, r1".to_owned()),
+        let details = JournalNodeDetails {
+            segment: Some(8),
+            version: Some("3.4.3, r1".into()),
+            writer_epoch: Some(2),
+            stalled_ms: Some(3100),
+            index: Some(IndexProgress {
+                state: "rebuilding".into(),
+                rebuilt: 3,
+                needed: 9,
+                seconds_left: Some(125),
+            }),
+            ..JournalNodeDetails::default()
+        };
+        let excluded = JournalNodeInfo {
+            address: "n1:8485".into(),
+            state: Ok(SyncState::InSync),
+            standing: Some(Standing::Excluded),
+            promised_epoch: Some(2),
+            last_txid: Some(40),
+            committed_txid: Some(40),
             sync_p99_micros: Some(1250),
             free_bytes: Some(5 << 30),
-            writer_epoch: Some(Epoch(2)),
-            standing: Some("out-of-step".to_owned()),
-            stalled_ms: Some(3100),
-            index: Some(IndexView { state: "rebuilding".to_owned(), rebuilt: 3, needed: 9 }),
-            index_seconds_left: Some(125),
-            ..JmxFigures::default()
+            details: Some(details),
+            ..JournalNodeInfo::default()
         };
-        let answer = Answer {
-            formatted: true,
-            promised_epoch: Some(Epoch(2)),
-            segment: Some(TxId(8)),
-            last: Some(TxId(40)),
-            committed: Some(TxId(40)),
-            jmx: Ok(jmx),
-            ..Answer::not_formatted()
-        };
-        let nodes = vec![
-            NodeView { address: host("n1"), answer: Ok(answer) },
-            NodeView { address: host("node2"), answer: Err("cannot connect: refused".into()) },
-        ];
-        let quorum = Quorum { nameservice: Some("j".to_owned()), uri };
-        let view = QuorumView { quorum, committed: Some(TxId(40)), nodes };
+        let view =
+            status(vec![excluded, failed(PollErrorKind::Refused, "cannot connect: refused")]);
         let expected = "\
 j, journal j: 0 of 2 in step, 2 needed: NO QUORUM; committed 40
   NODE        STATE        EPOCH  WRITER  SEGMENT  LAST TXID  COMMITTED  LAG  SYNC P99  WROTE  FREE   INDEX              VERSION
@@ -270,9 +366,5 @@ j, journal j: 0 of 2 in step, 2 needed: NO QUORUM; committed 40
         let shown = |seconds: u64| ago((1_000_000 - seconds) * 1000, now);
         assert_eq!([0, 119, 120, 7200, 200_000].map(shown), ["0s", "119s", "2m", "2h", "2d"]);
         assert_eq!(ago(2_000_000_000, now), "0s");
-    }
-
-    fn host(name: &str) -> HostPort {
-        HostPort { host: name.to_owned(), port: 8485 }
     }
 }

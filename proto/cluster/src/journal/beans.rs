@@ -1,4 +1,6 @@
-use hadoop_common::overview::{JournalNode, JournalNodeState};
+use hadoop_common::internal::cluster::{
+    Implementation, IndexProgress, JournalNodeDetails, JournalNodeInfo, Standing, SyncState,
+};
 use serde_json::Value;
 
 /// The figures of a journal on a JournalNode's `/jmx`. Java's has fewer than ours.
@@ -64,17 +66,49 @@ impl JournalBeans {
             && self.number("LastWriterEpoch") == self.number("LastPromisedEpoch")
     }
 
-    /// Returns what the overview shows of Java's node.
-    pub(super) fn shown(&self) -> JournalNode {
-        JournalNode {
-            state: Some(JournalNodeState::Ok),
-            standing: (!self.has_open_segment()).then(|| "awaiting-writer".into()),
-            // 0 before the first write since its start.
+    /// Returns the node as its beans describe it. Only `journalnode` has the bean `Standing`.
+    pub(crate) fn to_info(&self) -> JournalNodeInfo {
+        let own_standing = self.text("Standing").and_then(Standing::from_name);
+        let is_out_of_service = self.flag("OutOfService") == Some(true);
+        JournalNodeInfo {
+            state: Ok(if is_out_of_service { SyncState::OutOfService } else { SyncState::InSync }),
+            standing: own_standing
+                .or((!self.has_open_segment()).then_some(Standing::AwaitingWriter)),
+            accepts_edits: own_standing.is_none().then(|| self.has_open_segment()),
+            implementation: Some(
+                own_standing.map_or(Implementation::Hadoop, |_| Implementation::Rust),
+            ),
+            // Both are 0 before the first write since the node's start.
             last_txid: self.positive("LastWrittenTxId"),
             last_write_ms: self.positive("LastJournalTimestamp"),
             sync_p50_micros: self.sync_micros(50),
             sync_p99_micros: self.sync_micros(99),
-            ..JournalNode::default()
+            free_bytes: self.number("FreeSpaceBytes"),
+            reserve_bytes: self.number("FreeSpaceReserveBytes"),
+            details: Some(self.details()),
+            ..JournalNodeInfo::default()
+        }
+    }
+
+    fn details(&self) -> JournalNodeDetails {
+        let number = |key: &str| self.info[key].as_u64();
+        JournalNodeDetails {
+            version: self.info["Version"].as_str().map(Into::into),
+            writer_epoch: self.number("LastWriterEpoch"),
+            last_writer: self.text("LastWriter").map(Into::into),
+            last_written_txid: self.number("LastWrittenTxId"),
+            current_lag_txns: self.number("CurrentLagTxns"),
+            is_out_of_service: self.flag("OutOfService"),
+            failed_segments: self.number("FailedSegments"),
+            damaged_segments: self.number("DamagedSegments"),
+            stalled_ms: self.number("StalledMillis"),
+            index: self.info["IndexState"].as_str().map(|state| IndexProgress {
+                state: state.into(),
+                rebuilt: number("IndexSegmentsRebuilt").unwrap_or(0),
+                needed: number("IndexSegmentsToRebuild").unwrap_or(0),
+                seconds_left: number("IndexRebuildSecondsLeft"),
+            }),
+            ..JournalNodeDetails::default()
         }
     }
 }
@@ -89,7 +123,7 @@ mod tests {
     #[test]
     fn the_beans_of_javas_journalnode_are_read() {
         let beans = JournalBeans::in_page(JAVA, "nsd1907").unwrap();
-        let node = beans.shown();
+        let node = beans.to_info();
         assert_eq!((node.last_txid, node.sync_p99_micros), (Some(11822), Some(19573)));
         assert_eq!(node.last_write_ms, Some(1_795_397_753_847));
         assert_eq!(beans.number("FreeSpaceBytes"), None);
@@ -101,6 +135,33 @@ mod tests {
     }
 
     #[test]
+    fn the_attributes_of_journalnode_are_read_too() {
+        let page = br#"{"beans":[{"name":"Hadoop:service=JournalNode,name=Journal-j",
+        "FreeSpaceBytes":5,"OutOfService":true,"FailedSegments":2,"Standing":"idle",
+        "DamagedSegments":1,"StalledMillis":0},
+        {"name":"Hadoop:service=JournalNode,name=JournalNodeInfo","IndexState":"rebuilding",
+        "IndexSegmentsRebuilt":3,"IndexSegmentsToRebuild":9,"IndexRebuildSecondsLeft":60}]}"#;
+        let node = JournalBeans::in_page(page, "j").unwrap().to_info();
+        assert_eq!(
+            (node.state, node.standing),
+            (Ok(SyncState::OutOfService), Some(Standing::Idle))
+        );
+        assert_eq!((node.free_bytes, node.implementation), (Some(5), Some(Implementation::Rust)));
+        let details = node.details.unwrap();
+        assert_eq!(
+            (details.failed_segments, details.damaged_segments, details.stalled_ms),
+            (Some(2), Some(1), Some(0))
+        );
+        let index = IndexProgress {
+            state: "rebuilding".into(),
+            rebuilt: 3,
+            needed: 9,
+            seconds_left: Some(60),
+        };
+        assert_eq!(details.index, Some(index));
+    }
+
+    #[test]
     fn what_is_not_known_yet_is_nothing() {
         let page = br#"{"beans":[{"name":"Hadoop:service=JournalNode,name=Journal-j",
             "Syncs60sNumOps":0,"Syncs60s99thPercentileLatencyMicros":0,"LastWriterEpoch":-1,
@@ -108,7 +169,7 @@ mod tests {
         let beans = JournalBeans::in_page(page, "j").unwrap();
         assert_eq!((beans.sync_micros(99), beans.number("LastWriterEpoch")), (None, None));
         assert_eq!((beans.text("LastWriter"), beans.flag("OutOfService")), (None, Some(true)));
-        assert_eq!(beans.shown().last_write_ms, None);
+        assert_eq!(beans.to_info().last_write_ms, None);
         assert_eq!(beans.info()["IndexState"], Value::Null);
     }
 }

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::cluster::{PollError, PollErrorKind, Polled};
 use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
 use hadoop_common::overview::{Archive, ArchiveReport, JournalReport};
 use hadoop_ipc::call::class_name::{AUTHORIZATION, RPC_NO_SUCH_PROTOCOL};
@@ -15,6 +16,7 @@ use hadoop_proto::{JsonProto, Message, Required};
 
 use super::JournalBeans;
 use crate::is_unknown_method;
+use crate::poll_error::of_page;
 use crate::web::HttpClient;
 
 const Q_JOURNAL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
@@ -190,10 +192,16 @@ impl JournalNodeClient {
 
     /// Returns the figures that only its web server shows. `web` is its address.
     pub async fn beans(&self, http: &HttpClient, web: &str) -> Result<JournalBeans, String> {
+        self.poll_beans(http, web).await.map_err(|error| error.to_string())
+    }
+
+    pub(crate) async fn poll_beans(&self, http: &HttpClient, web: &str) -> Polled<JournalBeans> {
         let page = http.page(&format!("{web}{}", JournalBeans::PATH)).await;
-        let page = page.map_err(|error| format!("{web}/jmx: {error}"))?;
-        let beans = JournalBeans::in_page(&page, &self.journal.identifier);
-        beans.ok_or_else(|| format!("{web}/jmx: no bean of journal {}", self.journal.identifier))
+        let page = page.map_err(|error| of_page(&format!("{web}/jmx"), &error))?;
+        JournalBeans::in_page(&page, &self.journal.identifier).ok_or_else(|| {
+            let why = format!("{web}/jmx: no bean of journal {}", self.journal.identifier);
+            PollError::new(PollErrorKind::Failed, why)
+        })
     }
 
     /// Returns the address of its web server: scheme and port as it reports them, with the configured

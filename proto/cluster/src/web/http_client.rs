@@ -74,7 +74,13 @@ impl HttpClient {
         let page = async {
             let response = self.get(url.parse().map_err(io::Error::other)?).await?;
             if response.status() != StatusCode::OK {
-                return Err(io::Error::other(response.status().to_string()));
+                let kind = match response.status() {
+                    StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
+                        io::ErrorKind::PermissionDenied
+                    }
+                    _ => io::ErrorKind::Other,
+                };
+                return Err(io::Error::new(kind, response.status().to_string()));
             }
             let body = Limited::new(response.into_body(), PAGE_LIMIT_BYTES).collect().await;
             Ok(body.map_err(io::Error::other)?.to_bytes())

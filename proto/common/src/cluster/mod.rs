@@ -1,6 +1,41 @@
-//! The rules that judge a cluster.
+//! The cluster model: everything that a poll finds out about a cluster, and the rules that judge it.
+//!
+//! The overview page, the metrics, `zkfc-rs status`, `zkfc-rs doctor` and `journalnode status` all read
+//! this model, so they cannot disagree. `hadoop-cluster` fills it. Nothing here does I/O.
+//!
+//! Times named `at_ms` or `since_ms` are milliseconds since 1970; other `…_ms` values are durations.
 
-pub(crate) mod rules;
-pub(crate) mod sources;
-pub(crate) mod text;
-pub(crate) mod verdict;
+mod election;
+mod hours;
+mod journal;
+mod namenode;
+mod nameservice;
+mod poll_error;
+mod reports;
+mod rules;
+mod sources;
+mod suspension;
+mod text;
+mod verdict;
+mod zookeeper;
+
+pub use election::{
+    Election, Failover, FencingTest, Lock, OngoingFailover, Outcome, Pause, Phases,
+};
+pub use hours::{Hours, JournalNodeHours};
+pub use journal::{
+    Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
+    Standing, SyncState, full_disk,
+};
+pub use namenode::{
+    Condition, ControllerInfo, Health, Implementation, NameNodeInfo, NameNodeProgress,
+    NameNodeState, Readiness, SafeMode, SafeModeCause, SelfFencing, ServiceCheck, Stall, StallSign,
+};
+pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceInfo};
+pub use poll_error::{PollError, PollErrorKind, Polled};
+pub use reports::{ArchiveReport, ControllerReport, FullControllerReport};
+pub use sources::{SilentSource, Sources, record_poll};
+pub use suspension::Suspension;
+pub use text::{Text, without_code};
+pub use verdict::{Level, Margin, Margins, Step, Verdict};
+pub use zookeeper::{EnsembleInfo, ZooKeeperRole, ZooKeeperServerInfo};

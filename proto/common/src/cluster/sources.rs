@@ -2,8 +2,22 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::overview::{SilentSource, Text};
+use serde::{Deserialize, Serialize};
+
+use super::poll_error::Polled;
+use super::text::{Text, without_code};
 use crate::tools::time::now_ms;
+
+/// A source that was asked and did not answer. What is shown of it is the last that was known.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SilentSource {
+    /// Its kind, name and address, such as `JournalNode jn2:8485`.
+    pub source: Text,
+    /// The first question without an answer.
+    pub since_ms: u64,
+    /// The error of the last question.
+    pub error: Text,
+}
 
 /// The sources that do not answer, each with the time of its first failure; and the clocks of the
 /// others.
@@ -47,9 +61,10 @@ impl Sources {
     }
 }
 
-/// An error of the system without its number, which adds nothing to its words.
-pub fn without_code(error: &str) -> &str {
-    error.split(" (os error ").next().unwrap_or(error)
+/// Records the result of a poll. A server that denies access has responded.
+pub fn record_poll<T>(sources: &Sources, source: String, result: &Polled<T>) {
+    let failure = result.as_ref().err().filter(|error| !error.is_restriction());
+    sources.note(source, &failure.map_or(Ok(()), Err));
 }
 
 /// Half of the time between question and answer counts as the way back.

@@ -44,6 +44,11 @@ impl From<String> for Text {
     }
 }
 
+/// Removes the error number from the text of a system error.
+pub fn without_code(error: &str) -> &str {
+    error.split(" (os error ").next().unwrap_or(error)
+}
+
 /// The character, or what stands for one that is not shown as itself.
 fn harmless(c: char) -> char {
     match c {

@@ -1,5 +1,10 @@
-//! Deprecated names that a release offered. They are kept so that programs written against that
-//! release still compile. Each name is reachable at its old path. New code must not use them.
+//! What a release offered and the daemons no longer need in that form: deprecated names, and the
+//! conversions between the released overview types and the cluster model. Programs written against that
+//! release still compile, and each item is reachable at its old path.
+
+mod from_overview;
+mod overview_methods;
+mod to_overview;
 
 #[cfg(feature = "tls")]
 use std::sync::Arc;
@@ -7,6 +12,9 @@ use std::sync::Arc;
 use crate::supervisor::Watchdog;
 #[cfg(feature = "tls")]
 use crate::tls::{Renewed, TlsError};
+
+pub use overview_methods::SharedOverview;
+pub use to_overview::overview_data;
 
 impl Watchdog {
     /// The former name of [`Self::tick`].

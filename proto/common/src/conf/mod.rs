@@ -22,6 +22,7 @@ mod values;
 mod xml;
 
 pub mod nameservices;
+pub(crate) mod own_journal;
 
 pub use address::{HostPort, HostPortError, QuorumJournalUri, QuorumJournalUriError};
 pub use advice::Misspelling;

@@ -9,6 +9,7 @@ use super::{
 };
 
 const NAMESERVICES: &str = "dfs.nameservices";
+pub(super) const NAMESERVICE_ID: &str = "dfs.nameservice.id";
 const INTERNAL_NAMESERVICES: &str = "dfs.internal.nameservices";
 pub(crate) const SHARED_EDITS_DIR: &str = "dfs.namenode.shared.edits.dir";
 pub(crate) const GROUP_NAMES: &str = "dfs.namenode.edits.qjournals.resolution-enabled";
@@ -138,19 +139,50 @@ pub fn shared_edits_dir(
     conf: &Configuration,
     nameservice: Option<&str>,
 ) -> Result<Option<String>, SharedEditsError> {
-    let read = |key: String| Ok::<_, ConfError>(conf.trimmed(&key)?.filter(|v| !v.is_empty()));
-    let plain = read(SHARED_EDITS_DIR.to_owned())?;
-    let Some(nameservice) = nameservice else { return Ok(plain) };
-    let general = read(suffixed_key(SHARED_EDITS_DIR, Some(nameservice), None))?.or(plain);
-    let mut found: Vec<Option<String>> = Vec::new();
-    for namenode in namenode_ids(conf, nameservice)? {
-        found.push(read(suffixed_key(SHARED_EDITS_DIR, Some(nameservice), Some(&namenode)))?);
+    let Some(nameservice) = nameservice else { return Ok(non_empty(conf, SHARED_EDITS_DIR)?) };
+    let plain = shared_edits_value(conf, SHARED_EDITS_DIR, nameservice)?;
+    match suffixed_shared_edits_dir(conf, nameservice) {
+        Err(SharedEditsError::Differing { .. }) if plain.is_some() => Ok(plain),
+        suffixed => Ok(suffixed?.or(plain)),
     }
-    if found.windows(2).all(|pair| pair[0] == pair[1]) {
-        return Ok(found.into_iter().next().flatten().or(general));
+}
+
+/// The same without the plain key. A host's site files may have the key of its own NameNode only.
+pub(super) fn suffixed_shared_edits_dir(
+    conf: &Configuration,
+    nameservice: &str,
+) -> Result<Option<String>, SharedEditsError> {
+    let read = |namenode| {
+        let key = suffixed_key(SHARED_EDITS_DIR, Some(nameservice), namenode);
+        shared_edits_value(conf, &key, nameservice)
+    };
+    let (general, ids) = (read(None)?, namenode_ids(conf, nameservice)?);
+    let found = ids.iter().map(|id| read(Some(id))).collect::<Result<Vec<_>, _>>()?;
+    let mut values = found.iter().filter_map(|own| own.as_ref().or(general.as_ref()));
+    let first = values.next().cloned();
+    if values.all(|value| Some(value) == first.as_ref()) {
+        return Ok(first.or(general));
     }
     let differing = || SharedEditsError::Differing { nameservice: nameservice.to_owned(), found };
     general.map(Some).ok_or_else(differing)
+}
+
+/// Reads a key as a NameNode of the nameservice does, which has set `dfs.nameservice.id` by then.
+pub(super) fn shared_edits_value(
+    conf: &Configuration,
+    key: &str,
+    nameservice: &str,
+) -> Result<Option<String>, ConfError> {
+    if !conf.raw(key).is_some_and(|raw| raw.contains("${")) {
+        return non_empty(conf, key);
+    }
+    let mut own = conf.clone();
+    own.set(NAMESERVICE_ID, nameservice, "the NameNode");
+    non_empty(&own, key)
+}
+
+fn non_empty(conf: &Configuration, key: &str) -> Result<Option<String>, ConfError> {
+    Ok(conf.trimmed(key)?.filter(|value| !value.is_empty()))
 }
 
 /// [`shared_edits_dir`] read as a `qjournal://` address. To reach the JournalNodes or to count them,

@@ -1,9 +1,14 @@
+//! The format of `/overview.json`, as released. New facts go into the cluster model, and from there into
+//! additional keys.
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::text::Text;
-use super::verdict::Verdict;
+use crate::cluster::{
+    Archive, Election, Failover, FencingTest, Hours, NameNodeState, OngoingFailover, SilentSource,
+    Text, Verdict, full_disk,
+};
 
 /// The state of one or more nameservices at one moment. `…_ms` in `at_ms`, `since_ms` and the like
 /// is milliseconds since 1970, by the clock of the host that answers; elsewhere it is a duration.
@@ -24,17 +29,6 @@ pub struct Overview {
     /// reported its time.
     #[serde(default)]
     pub clocks_ahead_ms: BTreeMap<Text, i64>,
-}
-
-/// A source that was asked and did not answer. What is shown of it is the last that was known.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SilentSource {
-    /// Its kind, name and address, such as `JournalNode jn2:8485`.
-    pub source: Text,
-    /// The first question without an answer.
-    pub since_ms: u64,
-    /// The error of the last question.
-    pub error: Text,
 }
 
 /// The servers of ZooKeeper.
@@ -92,37 +86,6 @@ pub struct Nameservice {
     pub hours: Option<Hours>,
 }
 
-/// An election in ZooKeeper, as it was read.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Election {
-    /// Whether `zkfc-rs -formatZK` has prepared it.
-    pub formatted: Option<bool>,
-    /// The lock; `None` if it is free.
-    pub lock: Option<Lock>,
-    /// An operator's pause of automatic failover.
-    pub paused: Option<Pause>,
-}
-
-/// The lock of an election, while it is held.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Lock {
-    /// `nameservice/namenode` of its holder.
-    pub namenode: Option<Text>,
-    /// When it was taken.
-    pub written_ms: u64,
-}
-
-/// An operator's pause of automatic failover.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Pause {
-    /// The operator that paused it, as `user@host`.
-    pub by: Text,
-    /// When.
-    pub at_ms: u64,
-    /// The reason, or nothing.
-    pub why: Text,
-}
-
 /// One NameNode and its controller.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NameNode {
@@ -170,110 +133,6 @@ pub struct NameNode {
     pub self_fencing_error: Option<Text>,
 }
 
-/// The state that a NameNode reports.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum NameNodeState {
-    /// Serves writers.
-    Active,
-    /// Follows the log, and may become active.
-    Standby,
-    /// Follows the log and serves readers.
-    Observer,
-    /// Starting or stopping, or something newer than this program.
-    #[serde(other)]
-    Initializing,
-}
-
-/// An attempt to fence a NameNode, short of killing it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FencingTest {
-    /// The name of the NameNode whose controller tried.
-    pub by: Text,
-    /// Whether it would have worked; `None` if that could not be found out.
-    pub ok: Option<bool>,
-    /// The method that would work.
-    pub method: Option<Text>,
-    /// When it was tried.
-    pub tested_ms: Option<u64>,
-    /// The obstacle that was found.
-    pub found: Option<Text>,
-    /// The remedy for it.
-    pub remedy: Option<Text>,
-}
-
-/// A failover that is under way.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OngoingFailover {
-    /// `nameservice/namenode` of the old active.
-    pub from: Option<Text>,
-    /// `nameservice/namenode` of the next.
-    pub to: Text,
-    /// The reason why the controller took the lock.
-    pub why: Text,
-    /// The failure of the old active.
-    pub cause: Option<Text>,
-    /// When the old active stopped serving, as far as is known.
-    pub began_ms: u64,
-    /// The phases that ended.
-    pub phases: Phases,
-    /// The number of attempts.
-    pub attempts: Option<u64>,
-    /// The reason why the last attempt failed; `None` if none did.
-    pub reason: Option<Text>,
-}
-
-/// A failover that ended.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Failover {
-    /// When it ended.
-    pub at_ms: u64,
-    /// `nameservice/namenode` of the old active; `None` if there was none.
-    pub from: Option<Text>,
-    /// `nameservice/namenode` of the next.
-    pub to: Text,
-    /// The reason why the controller took the lock.
-    pub why: Text,
-    /// Its outcome.
-    pub outcome: Outcome,
-    /// The host that recorded it.
-    pub by: Text,
-    /// Its duration, phase by phase.
-    pub phases: Phases,
-    /// The failure of the old active.
-    pub cause: Option<Text>,
-    /// The fencing of the old active, or the reason why there was none; `None` if there was nothing
-    /// to fence.
-    pub fencing: Option<Text>,
-}
-
-/// The end of a failover.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Outcome {
-    /// The NameNode became active.
-    Activated,
-    /// It did not, and why.
-    Failed(Text),
-}
-
-/// The duration of each phase of a failover, in their order.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Phases {
-    /// Until the old active's controller noticed.
-    pub noticed_ms: Option<u64>,
-    /// From then to the lock.
-    pub lock_ms: Option<u64>,
-    /// Fencing.
-    pub fence_ms: Option<u64>,
-    /// Writing the breadcrumb.
-    pub breadcrumb_ms: Option<u64>,
-    /// The NameNode's transition.
-    pub transition_ms: Option<u64>,
-    /// All but the first together.
-    pub total_ms: Option<u64>,
-}
-
 /// The JournalNodes of a nameservice.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Journal {
@@ -286,19 +145,6 @@ pub struct Journal {
     /// The backup of the namespace, if its archiver reported to one of our JournalNodes.
     #[serde(default)]
     pub archive: Option<Archive>,
-}
-
-/// The backup of a namespace, as `journalnode archive` reports it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Archive {
-    /// When it last had everything, by the clock of its host.
-    pub at_ms: u64,
-    /// The last transaction in it.
-    pub last_txid: Option<u64>,
-    /// Its location.
-    pub place: Text,
-    /// The reason why it has not got on since.
-    pub error: Option<Text>,
 }
 
 /// One JournalNode.
@@ -343,10 +189,7 @@ pub struct JournalNode {
 impl JournalNode {
     /// The fault of its disk if that is full: it takes no further segment.
     pub fn full_disk(&self) -> Option<String> {
-        let (free, reserve) = (self.free_bytes?, self.reserve_bytes?);
-        (free < reserve).then(|| {
-            format!("its disk is full: {} MiB are free, {} are needed", free >> 20, reserve >> 20)
-        })
+        full_disk(self.free_bytes, self.reserve_bytes)
     }
 }
 
@@ -367,40 +210,4 @@ pub enum JournalNodeState {
     /// It did not answer, or not enough; or something newer than this program.
     #[serde(other)]
     Unreachable,
-}
-
-/// Samples of the last hours, the oldest first. A sample that is missing is `None`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Hours {
-    /// When the first sample was taken.
-    pub from_ms: u64,
-    /// The time from one sample to the next.
-    pub step_ms: u64,
-    /// Transactions per second, over all JournalNodes the highest.
-    pub txns_per_second: Vec<Option<f64>>,
-    /// The samples of each JournalNode.
-    pub nodes: Vec<JournalNodeHours>,
-}
-
-/// Samples of one JournalNode.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct JournalNodeHours {
-    /// `host:port`, as in [`JournalNode::address`].
-    pub address: Text,
-    /// As in [`JournalNode::sync_p99_micros`].
-    pub sync_p99_micros: Vec<Option<u64>>,
-    /// As in [`JournalNode::lag_txns`].
-    pub lag_txns: Vec<Option<u64>>,
-}
-
-impl OngoingFailover {
-    /// Returns the time at which `transitionToActive` was sent, if the failover has come that far.
-    pub(crate) fn transition_began_ms(&self) -> Option<u64> {
-        let Phases { lock_ms, fence_ms, breadcrumb_ms, .. } = self.phases;
-        Some(
-            [lock_ms?, fence_ms?, breadcrumb_ms?]
-                .into_iter()
-                .fold(self.began_ms, u64::saturating_add),
-        )
-    }
 }

@@ -1,46 +1,13 @@
-//! Reports of each daemon about itself, and the picture that those of JournalNodes make together.
-//! The daemons fetch these over Hadoop's RPC, as JSON, with the authentication of their other
-//! calls.
-
-use std::collections::BTreeMap;
+//! The report that a JournalNode sends over Hadoop RPC, as JSON.
 
 use serde::{Deserialize, Serialize};
 
-use super::model::{
-    Archive, FencingTest, Hours, Journal, JournalNode, JournalNodeHours, JournalNodeState,
-    OngoingFailover, Overview,
-};
-use super::text::Text;
-use crate::tools::time::now_ms;
+use super::model::{JournalNode, Overview};
+use crate::cluster::{Archive, Hours};
 
 impl Overview {
     /// The method of `ZKFCProtocol` that returns what a controller collected.
     pub const METHOD: &'static str = "getOverview";
-}
-
-/// The facts that only a controller has.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ControllerReport {
-    /// Its time.
-    pub at_ms: u64,
-    /// The failover to its NameNode that is under way.
-    pub failover: Option<OngoingFailover>,
-    /// Its last fencing test of each other NameNode, by the name of that NameNode.
-    pub fencing: BTreeMap<Text, FencingTest>,
-    /// Whether it stops its active NameNode if both are cut off.
-    #[serde(default)]
-    pub self_fencing: Option<bool>,
-    /// The reason why it does not.
-    #[serde(default)]
-    pub self_fencing_error: Option<Text>,
-}
-
-impl ControllerReport {
-    /// The method of `ZKFCProtocol` that returns it. Java's controllers do not have it.
-    pub const METHOD: &'static str = "getControllerReport";
-
-    /// The request for a report after a new test of fencing. Earlier releases ignore it.
-    pub const TEST_FENCING: &'static str = "test-fencing";
 }
 
 /// A journal as its JournalNode sees it.
@@ -60,152 +27,15 @@ pub struct JournalReport {
     pub archive: Option<Archive>,
 }
 
-/// The report of an archiver to every JournalNode of ours.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ArchiveReport {
-    /// The journal that it copies.
-    pub journal: String,
-    /// Its nameservice.
-    pub nameservice: Option<String>,
-    /// Its progress.
-    pub archive: Archive,
-}
-
-impl ArchiveReport {
-    /// The method of `QJournalProtocol` that takes it. Java's JournalNodes do not have it.
-    pub const METHOD: &'static str = "reportArchive";
-}
-
 impl JournalReport {
-    /// The method of `QJournalProtocol` and `InterQJournalProtocol` that returns it. Java's
-    /// JournalNodes do not have it.
+    /// The method of `QJournalProtocol` and `InterQJournalProtocol` that returns the report. Hadoop's
+    /// JournalNode does not have it.
     pub const METHOD: &'static str = "getJournalReport";
 
-    /// The highest transaction that is known to be committed: by a node's report, else by what a
-    /// majority has. Compare the nodes with it that answer later, as a writer does not wait.
-    pub fn committed(reports: &[Self]) -> Option<u64> {
-        let reported = reports.iter().filter_map(|report| report.committed_txid).max();
-        reported.or_else(|| Self::held_by_majority(reports))
-    }
-
-    /// The highest transaction that a majority has. It is committed, although the nodes only learn that
-    /// from the next batch.
-    pub(crate) fn held_by_majority(reports: &[Self]) -> Option<u64> {
-        let mut last: Vec<_> = reports.iter().map(|report| report.node.last_txid).collect();
-        last.sort_unstable_by(|one, other| other.cmp(one));
-        last.get(last.len() / 2).copied().flatten()
-    }
-
-    /// Whether the last transaction of the node is below this one.
+    /// Whether the last transaction of the node is lower than `committed_txid`.
     pub fn is_behind(&self, committed_txid: u64) -> bool {
         self.node.last_txid.is_some_and(|last| last < committed_txid)
     }
-}
-
-impl Journal {
-    /// Compares the JournalNodes of a journal with each other, and with what was committed before
-    /// they answered.
-    pub fn of_reports(
-        reports: Vec<JournalReport>,
-        committed: Option<u64>,
-    ) -> (Self, Option<Hours>) {
-        let now_ms = now_ms();
-        let has_writer = reports.iter().any(|report| report.node.has_writer(now_ms));
-        let hours = Hours::of_reports(&reports);
-        let archives = reports.iter().filter_map(|report| report.archive.clone());
-        let archive = archives.max_by_key(|archive| archive.at_ms);
-        let nodes: Vec<_> = reports
-            .into_iter()
-            .map(|report| compared(report.node, committed.unwrap_or(0), has_writer))
-            .collect();
-        let needed = (!nodes.is_empty()).then_some(nodes.len() as u64 / 2 + 1);
-        (Self { needed, committed_txid: committed, nodes, archive }, hours)
-    }
-}
-
-/// The time without writes after which a Java node counts as having no writer: a standby makes the
-/// active NameNode roll every two minutes.
-const SILENCE_MS: u64 = 240_000;
-
-impl JournalNode {
-    /// Whether a NameNode writes to it, as far as it reports. Its clock may be ahead.
-    fn has_writer(&self, now_ms: u64) -> bool {
-        match self.standing.as_deref() {
-            Some(standing) => standing == "in-step",
-            None => self.last_write_ms.is_some_and(|at| now_ms.saturating_sub(at) < SILENCE_MS),
-        }
-    }
-}
-
-/// The state of a node beside the others.
-fn compared(mut node: JournalNode, committed: u64, has_writer: bool) -> JournalNode {
-    if node.state != Some(JournalNodeState::Ok) {
-        return node;
-    }
-    let lag_txns = node.last_txid.map(|last| committed.saturating_sub(last));
-    node.lag_txns = lag_txns;
-    let is_left_out = match node.standing.as_deref() {
-        Some("out-of-step") => true,
-        // After a start it knows only that no writer has connected.
-        Some("awaiting-writer") => has_writer,
-        _ => false,
-    };
-    if let Some(why) = node.full_disk() {
-        // First: no roll brings it back.
-        let state = Some(JournalNodeState::OutOfService);
-        return JournalNode { state, reason: Some(why.into()), ..node };
-    }
-    let (state, reason) = match lag_txns {
-        Some(1..) => (JournalNodeState::Behind, "it lacks committed transactions"),
-        _ if is_left_out => (JournalNodeState::OutOfStep, "its writer continues without it"),
-        _ => return node,
-    };
-    JournalNode { state: Some(state), reason: Some(reason.into()), ..node }
-}
-
-impl Hours {
-    /// Samples that are kept: three hours.
-    pub const SAMPLES: usize = 90;
-
-    /// The time from one sample to the next. Samples are taken when the clock shows a multiple of
-    /// it, so that those of several hosts fit together.
-    pub const STEP_MS: u64 = 120_000;
-
-    /// The samples of all nodes, those of one moment in one column.
-    fn of_reports(reports: &[JournalReport]) -> Option<Self> {
-        let slot = |hours: &Self| hours.from_ms / Self::STEP_MS;
-        let sampled = || reports.iter().filter_map(|report| report.hours.as_ref());
-        let end = sampled().map(|one| slot(one) + one.txns_per_second.len() as u64).max()?;
-        let first = end.saturating_sub(Self::SAMPLES as u64);
-        let columns = first..end;
-        let txns = |at: u64| {
-            let each = sampled().filter_map(|one| sample(&one.txns_per_second, slot(one), at));
-            each.reduce(f64::max)
-        };
-        let nodes = reports.iter().map(|report| {
-            let own = report.hours.as_ref().and_then(|one| Some((slot(one), one.nodes.first()?)));
-            let column = |of: fn(&JournalNodeHours) -> &Vec<Option<u64>>| {
-                let at = |at| own.and_then(|(from, node)| sample(of(node), from, at));
-                columns.clone().map(at).collect()
-            };
-            JournalNodeHours {
-                address: report.node.address.clone(),
-                sync_p99_micros: column(|node| &node.sync_p99_micros),
-                lag_txns: column(|node| &node.lag_txns),
-            }
-        });
-        Some(Self {
-            from_ms: first * Self::STEP_MS,
-            step_ms: Self::STEP_MS,
-            txns_per_second: columns.clone().map(txns).collect(),
-            nodes: nodes.collect(),
-        })
-    }
-}
-
-fn sample<T: Copy>(samples: &[Option<T>], from: u64, at: u64) -> Option<T> {
-    let index = usize::try_from(at.checked_sub(from)?).ok()?;
-    samples.get(index).copied().flatten()
 }
 
 #[cfg(test)]

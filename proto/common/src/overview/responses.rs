@@ -1,14 +1,8 @@
-use std::{
-    borrow::Cow,
-    sync::{Arc, LazyLock, PoisonError, RwLock},
-    time::{Duration, Instant},
-};
+use std::borrow::Cow;
+use std::sync::LazyLock;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use ring::digest::{SHA256, digest};
-use tokio::sync::Mutex;
-
-use super::Overview;
 
 const HTML: &str = include_str!("assets/overview.html");
 const STYLE: &str = include_str!("assets/overview.css");
@@ -61,13 +55,11 @@ impl Response {
         let (body, policy) = &*PAGE;
         Self { headers: headers("text/html; charset=utf-8", policy), body: body.as_str().into() }
     }
+}
 
-    /// The data, with a verdict for each nameservice.
-    pub fn data(overview: Overview) -> Self {
-        // An overview is made of texts, numbers and lists: it always has a JSON form.
-        let body = serde_json::to_string(&overview.judge()).unwrap_or_default();
-        Self { headers: headers("application/json", "default-src 'none'"), body: body.into() }
-    }
+/// Returns the response for the data of the page.
+pub(crate) fn json_response(json: String) -> Response {
+    Response { headers: headers("application/json", "default-src 'none'"), body: json.into() }
 }
 
 fn headers(content_type: &'static str, policy: &'static str) -> [(&'static str, &'static str); 5] {
@@ -80,53 +72,12 @@ fn headers(content_type: &'static str, policy: &'static str) -> [(&'static str, 
     ]
 }
 
-/// The latest overview of a daemon. It is collected only when it is read, once for all readers.
-#[derive(Debug, Default)]
-pub struct SharedOverview {
-    /// One collects, and the others wait.
-    turn: Mutex<()>,
-    latest: RwLock<Option<Latest>>,
-}
-
-#[derive(Clone, Debug)]
-struct Latest {
-    at: Instant,
-    overview: Arc<Overview>,
-    data: Response,
-}
-
-impl SharedOverview {
-    /// An overview is collected again when a reader finds it older than this. Pages ask every 2 s.
-    pub const LIFETIME: Duration = Duration::from_millis(1500);
-
-    /// The latest data, from `collect` if it is too old.
-    pub async fn read(&self, collect: impl Future<Output = Overview>) -> Response {
-        let _turn = self.turn.lock().await;
-        if let Some(latest) = self.latest().filter(|latest| latest.at.elapsed() < Self::LIFETIME) {
-            return latest.data;
-        }
-        let overview = Arc::new(collect.await.judge());
-        let data = Response::data((*overview).clone());
-        let latest = Latest { at: Instant::now(), overview, data: data.clone() };
-        *self.latest.write().unwrap_or_else(PoisonError::into_inner) = Some(latest);
-        data
-    }
-
-    /// The latest judged overview, with its age. Never waits.
-    pub fn last_read(&self) -> Option<(Arc<Overview>, Duration)> {
-        self.latest().map(|latest| (latest.overview, latest.at.elapsed()))
-    }
-
-    fn latest(&self) -> Option<Latest> {
-        self.latest.read().unwrap_or_else(PoisonError::into_inner).clone()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
     use super::*;
+    use crate::overview::{Overview, SharedOverview};
 
     #[test]
     fn the_policy_allows_the_style_and_the_script_of_the_page_and_no_other() {

@@ -2,6 +2,7 @@ use std::{sync::Arc, time::Duration};
 
 use hadoop_common::{
     conf::Configuration,
+    internal::simple_user,
     security::{
         Authentication, HostNames, KerberosName, SecurityError, ServerPrincipal, SystemHostNames,
         default_realm,
@@ -95,14 +96,14 @@ impl Identity {
         Self::of(conf, login, server_key)
     }
 
-    /// The identity of a login; without one, the name of this process's user.
+    /// The identity of a login; without one, `HADOOP_USER_NAME` or the name of this process's user.
     pub fn of(
         conf: &Configuration,
         login: Option<Login>,
         server_key: &str,
     ) -> Result<Self, SecurityError> {
         let Some(login) = login else {
-            return Ok(Self::Claimed(conf.environment().property("user.name").map(str::to_owned)));
+            return Ok(Self::Claimed(simple_user(conf)));
         };
         let names = Arc::new(SystemHostNames::new());
         let secure = SecureClient::from_configuration(conf, login, server_key, names)?;

@@ -2,10 +2,13 @@
 
 use super::names::{brief, list};
 use super::{Opinion, Situation, steps, takeover};
+use crate::cluster::journal::SyncState;
+use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState};
+use crate::cluster::poll_error::is_restricted;
 use crate::cluster::verdict::{Level, Margin};
-use crate::overview::model::{NameNode, NameNodeState};
+use crate::cluster::zookeeper::ZooKeeperRole;
 
-pub(super) fn judge(situation: &Situation<'_>, active: &NameNode) -> Opinion {
+pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion {
     let (namenodes, obstacles) = takeover::of_namenodes(situation, active);
     let mut findings = Findings::default();
     health(active, &mut findings);
@@ -20,7 +23,7 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNode) -> Opinion {
     slow_fencing(situation, active, &mut findings);
     zookeeper(situation, &mut findings);
 
-    let mut steps = steps::repairs(situation, Some(active));
+    let mut steps = steps::repairs(situation, active);
     let is_broken = !steps.is_empty();
     steps.extend(steps::fencing_tests(situation, active));
     let level = match findings.level() {
@@ -69,20 +72,23 @@ impl Findings {
     }
 }
 
-fn health(active: &NameNode, findings: &mut Findings) {
-    match active.healthy {
-        Some(true) => {}
-        Some(false) => {
-            let why = active.health_error.as_deref().unwrap_or("it does not say why");
-            findings.warn(format!("It is not healthy: {}.", why.trim_end_matches('.')));
+fn health(active: &NameNodeInfo, findings: &mut Findings) {
+    match &active.health {
+        Ok(Health::Healthy) => {}
+        Ok(Health::Unhealthy(why)) => {
+            findings.warn(format!("It is not healthy: {}.", steps::stated_reason(why)));
         }
-        None => findings.missing.push("it does not report its health".to_owned()),
+        Err(error) if error.is_restriction() => {}
+        Err(error) if error.is_fault() => {
+            findings.warn(format!("Its health check fails: {error}."))
+        }
+        Err(_) => findings.missing.push("it does not report its health".to_owned()),
     }
 }
 
 /// Without an election the obstacles of the standbys say so.
-fn lock(situation: &Situation<'_>, active: &NameNode, findings: &mut Findings) {
-    let Some(election) = &situation.ns.election else { return };
+fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Findings) {
+    let Some(election) = situation.election() else { return };
     match situation.holder() {
         Some(holder) if *holder == *active.id => {}
         Some(holder) => {
@@ -98,10 +104,9 @@ fn lock(situation: &Situation<'_>, active: &NameNode, findings: &mut Findings) {
 }
 
 /// Methods that fail where the active's own controller stands in for them.
-fn slow_fencing(situation: &Situation<'_>, active: &NameNode, findings: &mut Findings) {
+fn slow_fencing(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Findings) {
     let waiting = situation.ns.namenodes.iter().filter(|other| {
-        other.state == Some(NameNodeState::Standby)
-            && takeover::waits_for_self_fencing(active, other)
+        other.is(NameNodeState::Standby) && takeover::waits_for_self_fencing(active, other)
     });
     let obstacles = waiting.filter_map(|other| takeover::fencing(situation, active, other));
     for obstacle in obstacles.filter(|obstacle| obstacle.is_known) {
@@ -111,16 +116,22 @@ fn slow_fencing(situation: &Situation<'_>, active: &NameNode, findings: &mut Fin
 
 fn journal(situation: &Situation<'_>, findings: &mut Findings) {
     let Margin { spare, silent, total, .. } = situation.journal;
+    let journal = &situation.ns.journal;
+    // The writer may still be sending to a node that lags.
+    let is_certain = silent == 0 && !journal.nodes.iter().any(|node| node.is(SyncState::Lagging));
+    let is_unchecked = journal.configuration_error.is_some()
+        || journal.nodes.iter().any(|node| is_restricted(&node.state));
     match spare {
         Some(spare) if spare < 0 => {
-            let is = if silent == 0 { "It is" } else { "It may be" };
+            let is = if is_certain { "It is" } else { "It may be" };
             findings.faults.push(format!("{is} about to end itself: {}.", situation.quorum()));
         }
         Some(0) => {
-            let stops = if silent == 0 { "stops" } else { "may stop" };
+            let stops = if is_certain { "stops" } else { "may stop" };
             findings.warn(format!("The loss of one more JournalNode {stops} the service."));
         }
         Some(_) => {}
+        None if is_unchecked => {}
         None if total > 0 && silent == total => {
             findings.missing.push("no JournalNode answers".to_owned());
         }
@@ -131,6 +142,9 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
 /// With too few servers the obstacles of the standbys say so.
 fn zookeeper(situation: &Situation<'_>, findings: &mut Findings) {
     let Margin { spare, silent, total, .. } = situation.zookeeper;
+    let servers = &situation.cluster.zookeeper.servers;
+    let is_unchecked = is_restricted(&situation.ns.election) && servers.is_empty()
+        || servers.iter().any(|server| server.role == ZooKeeperRole::Restricted);
     match spare {
         Some(0) => {
             let ends = if silent == 0 { "ends" } else { "may end" };
@@ -138,6 +152,7 @@ fn zookeeper(situation: &Situation<'_>, findings: &mut Findings) {
                 .warn(format!("The loss of one more ZooKeeper server {ends} automatic failover."));
         }
         Some(_) => {}
+        None if is_unchecked => {}
         None if total > 0 && silent == total => {
             findings.missing.push("no server of ZooKeeper reports its role".to_owned());
         }
@@ -162,5 +177,9 @@ fn survival(situation: &Situation<'_>, namenodes: &Margin) -> String {
         2 => "two".to_owned(),
         _ => least.to_string(),
     };
-    format!("The service survives the loss of {number} more {}.", list(&weakest, "or"))
+    let subject = match situation.is_complete {
+        true => "The service",
+        false => "As far as could be checked, the service",
+    };
+    format!("{subject} survives the loss of {number} more {}.", list(&weakest, "or"))
 }

@@ -1,42 +1,62 @@
 //! Margins: the number of JournalNodes and servers of ZooKeeper that may still fail.
 
+use crate::cluster::journal::{JournalNodeInfo, SyncState};
+use crate::cluster::namenode::NameNodeInfo;
+use crate::cluster::nameservice::NameserviceInfo;
+use crate::cluster::poll_error::is_restricted;
 use crate::cluster::verdict::Margin;
-use crate::overview::model::{JournalNode, JournalNodeState, Nameservice, ZooKeeper};
+use crate::cluster::zookeeper::{EnsembleInfo, ZooKeeperRole};
 
-/// Whether a writer counts on a JournalNode.
-pub(super) fn is_in_step(node: &JournalNode) -> bool {
-    node.state == Some(JournalNodeState::Ok) && node.standing.as_deref() != Some("out-of-step")
+/// Whether a NameNode is active, or may be although it does not report its role.
+fn may_have_writer(ns: &NameserviceInfo) -> bool {
+    let may_write =
+        |node: &NameNodeInfo| node.is_active() || node.role.is_err() && !node.is_stopped();
+    ns.namenodes.is_empty() || ns.namenodes.iter().any(may_write)
 }
 
-/// Whether a JournalNode has said how it is.
-pub(super) fn has_answered(node: &JournalNode) -> bool {
-    !matches!(node.state, None | Some(JournalNodeState::Unreachable))
+/// Returns the word for the JournalNodes that count as working.
+pub(super) fn working_state(ns: &NameserviceInfo) -> &'static str {
+    if may_have_writer(ns) { "in step" } else { "available" }
 }
 
-pub(super) fn of_journalnodes(ns: &Nameservice) -> Margin {
+/// A writer needs nodes that are in sync. A NameNode that becomes active only needs available nodes,
+/// because it starts a new segment on all of them.
+pub(super) fn of_journalnodes(ns: &NameserviceInfo) -> Margin {
     let nodes = &ns.journal.nodes;
+    let works = |node: &&JournalNodeInfo| match may_have_writer(ns) {
+        true => node.is(SyncState::InSync),
+        false => node.is_available(),
+    };
     let margin = Margin {
         total: count(nodes.iter()),
-        working: count(nodes.iter().filter(|node| is_in_step(node))),
-        silent: count(nodes.iter().filter(|node| !has_answered(node))),
+        working: count(nodes.iter().filter(works)),
+        silent: count(nodes.iter().filter(|node| node.state.is_err())),
         needed: ns.journal.needed.unwrap_or(0),
         ..Margin::default()
     };
+    if nodes.iter().any(|node| is_restricted(&node.state)) {
+        return unchecked(margin);
+    }
     let detail = match margin.total {
         0 => "no JournalNode is known".to_owned(),
-        total => format!("{} of {total} in step{}", margin.working, needed(&margin)),
+        total => format!("{} of {total} {}{}", margin.working, working_state(ns), needed(&margin)),
     };
     complete(margin, detail)
 }
 
+/// Describes servers whose state this user may not read.
+fn unchecked(margin: Margin) -> Margin {
+    let (summary, detail) = (summary(None).into(), "this user cannot check all of them".into());
+    Margin { spare: None, summary, detail, ..margin }
+}
+
 /// An election that could be read proves a majority, whatever the servers say of themselves.
-pub(super) fn of_zookeeper(zookeeper: &ZooKeeper, was_read: bool) -> Margin {
+pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
     let (Some(total), Some(working)) = (zookeeper.voters, zookeeper.voters_up) else {
         return complete(Margin::default(), "the voters are not known".to_owned());
     };
-    let is_silent = |role: Option<&str>| role != Some("not serving");
     let servers = zookeeper.servers.iter();
-    let silent = servers.filter(|one| one.error.is_some() && is_silent(one.role.as_deref()));
+    let silent = servers.filter(|one| one.error.is_some() && one.role != ZooKeeperRole::NotServing);
     let margin = Margin {
         total,
         working,
@@ -44,6 +64,9 @@ pub(super) fn of_zookeeper(zookeeper: &ZooKeeper, was_read: bool) -> Margin {
         needed: zookeeper.majority.unwrap_or(0),
         ..Margin::default()
     };
+    if zookeeper.servers.iter().any(|server| server.role == ZooKeeperRole::Restricted) {
+        return unchecked(margin);
+    }
     let detail = format!("{working} of {total} vote{}", needed(&margin));
     let margin = complete(margin, detail);
     if was_read && margin.spare.is_some_and(|spare| spare < 0) {

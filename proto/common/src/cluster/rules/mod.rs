@@ -1,80 +1,120 @@
-//! The rules of the verdict. What is not known is never taken for good.
+//! The rules of the verdict. A server that does not respond is never assumed to work. A fact that the
+//! poller may not read raises no alarm, and is listed as not checked.
 
 mod active;
+mod foreign;
 mod margins;
 mod names;
 mod none_active;
+mod not_serving;
 mod steps;
 mod takeover;
+#[cfg(test)]
+mod tests;
+mod unchecked;
 
 use names::{argument, brief, host, list, namenode};
 use steps::step;
 
+use super::election::Election;
+use super::namenode::{NameNodeInfo, NameNodeState};
+use super::nameservice::{ClusterInfo, NameserviceInfo};
+use super::text::Text;
 use super::verdict::{Level, Margin, Margins, Step, Verdict};
-use crate::overview::model::{NameNode, NameNodeState, Nameservice, Overview};
 
-/// Judges a nameservice of this overview.
-pub(crate) fn judge(overview: &Overview, ns: &Nameservice) -> Verdict {
-    let zookeeper = margins::of_zookeeper(&overview.zookeeper, ns.election.is_some());
-    let situation = Situation { overview, ns, journal: margins::of_journalnodes(ns), zookeeper };
-    let is_active = |node: &&NameNode| node.state == Some(NameNodeState::Active);
-    let active: Vec<_> = ns.namenodes.iter().filter(is_active).collect();
+impl ClusterInfo {
+    /// Sets aside the nameservices that do not belong to this cluster, and judges the others.
+    #[must_use]
+    pub fn judge(mut self) -> Self {
+        foreign::set_aside(&mut self);
+        self.judge_all()
+    }
+
+    /// Judges every nameservice, whatever cluster it belongs to.
+    pub(crate) fn judge_all(mut self) -> Self {
+        let verdicts: Vec<_> = self.nameservices.iter().map(|ns| judge(&self, ns)).collect();
+        for (nameservice, judged) in self.nameservices.iter_mut().zip(verdicts) {
+            (nameservice.verdict, nameservice.unchecked) = judged;
+        }
+        self
+    }
+}
+
+fn judge(cluster: &ClusterInfo, ns: &NameserviceInfo) -> (Verdict, Vec<Text>) {
+    let zookeeper = margins::of_zookeeper(&cluster.zookeeper, ns.election.is_ok());
+    let unchecked = unchecked::list_all(cluster, ns);
+    let journal = margins::of_journalnodes(ns);
+    let situation =
+        Situation { cluster, ns, journal, zookeeper, is_complete: unchecked.is_empty() };
+    let active: Vec<_> = ns.namenodes.iter().filter(|node| node.is_active()).collect();
     let opinion = match active.as_slice() {
         [] => none_active::judge(&situation),
-        [one] => active::judge(&situation, one),
+        [one] => not_serving::overrule(&situation, one, active::judge(&situation, one)),
         several => several_active(&situation, several),
     };
-    opinion.verdict(situation)
+    (opinion.verdict(situation), unchecked)
 }
 
 /// The input of the rules.
 struct Situation<'a> {
-    overview: &'a Overview,
-    ns: &'a Nameservice,
+    cluster: &'a ClusterInfo,
+    ns: &'a NameserviceInfo,
     journal: Margin,
     zookeeper: Margin,
+    /// Whether everything could be checked.
+    is_complete: bool,
 }
 
 impl<'a> Situation<'a> {
+    fn election(&self) -> Option<&'a Election> {
+        self.ns.election.as_ref().ok()
+    }
+
     /// The name of the NameNode that holds the lock.
     fn holder(&self) -> Option<&'a str> {
-        let lock = self.ns.election.as_ref()?.lock.as_ref()?;
+        let lock = self.election()?.lock.as_ref()?;
         lock.namenode.as_deref().map(namenode)
     }
 
     /// A JournalNode does not ask it, and relies on controllers.
     fn has_asked_zookeeper(&self) -> bool {
-        !self.overview.zookeeper.servers.is_empty()
-    }
-
-    fn find(&self, id: &str) -> Option<&'a NameNode> {
-        self.ns.namenodes.iter().find(|node| *node.id == *id)
+        !self.cluster.zookeeper.servers.is_empty()
     }
 
     /// The host of a NameNode.
     fn host_of(&self, id: &str) -> Option<&'a str> {
-        self.find(id).map(|node| host(&node.address)).filter(|host| !host.is_empty())
+        self.ns.namenode(id).map(|node| host(&node.address)).filter(|host| !host.is_empty())
     }
 
     /// NameNodes that could be active.
     fn members(&self) -> u64 {
-        let is_member = |node: &&NameNode| node.state != Some(NameNodeState::Observer);
+        let is_member = |node: &&NameNodeInfo| !node.is(NameNodeState::Observer);
         margins::count(self.ns.namenodes.iter().filter(is_member))
     }
 
     /// An option of zkfc-rs, where one is needed to tell nameservices apart.
     fn option(&self, option: &str) -> String {
-        match self.overview.nameservices.len() {
-            0 | 1 => String::new(),
-            _ => format!(" {option}{}", argument(&self.ns.nameservice, "NAMESERVICE")),
+        match self.has_several_nameservices() {
+            true => format!(" {option}{}", argument(&self.ns.name, "NAMESERVICE")),
+            false => String::new(),
         }
+    }
+
+    fn has_several_nameservices(&self) -> bool {
+        self.cluster.nameservices.len() + self.cluster.foreign.len() > 1
+    }
+
+    /// Returns a `dfsadmin` command for this nameservice.
+    fn dfsadmin(&self, arguments: &str) -> String {
+        format!("hdfs dfsadmin{} {arguments}", self.option("-fs hdfs://"))
     }
 
     /// Too few JournalNodes in step, in words.
     fn quorum(&self) -> String {
         let Margin { working, total, needed, .. } = &self.journal;
         let are = if *working == 1 { "is" } else { "are" };
-        format!("{working} of {total} JournalNodes {are} in step, {needed} are needed")
+        let state = margins::working_state(self.ns);
+        format!("{working} of {total} JournalNodes {are} {state}, {needed} are needed")
     }
 }
 
@@ -110,7 +150,7 @@ impl Opinion {
 }
 
 /// Only one of them can write: the JournalNodes take nothing from the others.
-fn several_active(situation: &Situation<'_>, active: &[&NameNode]) -> Opinion {
+fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinion {
     let names: Vec<_> = active.iter().map(|node| brief(&node.id)).collect();
     let holder = situation.holder().filter(|holder| active.iter().any(|node| *node.id == **holder));
     let sentence = match holder {
@@ -122,7 +162,7 @@ fn several_active(situation: &Situation<'_>, active: &[&NameNode]) -> Opinion {
                  another may get old data."
             .to_owned(),
     };
-    let stop = |node: &&NameNode| {
+    let stop = |node: &&NameNodeInfo| {
         let text = format!("Stop {}:", brief(&node.id));
         step(text, "hdfs --daemon stop namenode", Some(host(&node.address)))
     };

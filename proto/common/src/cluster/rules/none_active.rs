@@ -2,9 +2,11 @@
 
 use super::names::{argument, brief, list, namenode};
 use super::steps::step;
-use super::{Opinion, Situation, steps, takeover};
+use super::{Opinion, Situation, not_serving, steps, takeover};
+use crate::cluster::election::{Failover, OngoingFailover, Outcome};
+use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState};
+use crate::cluster::poll_error::{PollError, is_restricted};
 use crate::cluster::verdict::{Level, Margin, Step};
-use crate::overview::model::{Failover, NameNode, NameNodeState, OngoingFailover, Outcome};
 
 /// A failover that takes longer needs an operator.
 const PATIENCE_MS: u64 = 60_000;
@@ -15,10 +17,10 @@ const SLOW_TRANSITION_MS: u64 = 3000;
 pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     let nodes = &situation.ns.namenodes;
     // One that does not run is not active either.
-    let may_run = |node: &&NameNode| node.state.is_none() && node.is_stopped != Some(true);
+    let may_run = |node: &&NameNodeInfo| node.role.is_err() && !node.is_stopped();
     let silent: Vec<_> = nodes.iter().filter(may_run).collect();
     if let Some(run) = &situation.ns.failover {
-        let age_ms = situation.overview.at_ms.saturating_sub(run.began_ms);
+        let age_ms = situation.cluster.at_ms.saturating_sub(run.began_ms);
         // The controller itself decides how long a transition may take.
         let is_in_time = age_ms <= PATIENCE_MS || run.transition_began_ms().is_some();
         return if run.reason.is_none() && is_in_time {
@@ -27,16 +29,20 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
             down(situation, &silent, Some(run))
         };
     }
-    if silent.len() == nodes.len() && nodes.iter().all(|node| node.state_error.is_none()) {
+    if silent.iter().any(|node| is_restricted(&node.role)) {
+        return roles_unchecked(situation);
+    }
+    let has_failed = |node: &NameNodeInfo| node.role.as_ref().is_err_and(PollError::is_fault);
+    if silent.len() == nodes.len() && !nodes.iter().any(has_failed) {
         return unknown(situation, "Nothing is known yet.", "No NameNode was asked.".to_owned());
     }
-    let by = brief(&situation.overview.by);
+    let by = brief(&situation.cluster.by);
     if let Some(holder) = situation.holder().filter(|id| silent.iter().any(|node| *node.id == **id))
     {
         let why = format!("It holds the lock, and does not answer {by}.");
         return maybe(situation, brief(holder), why + &outlook(situation, holder));
     }
-    if situation.ns.election.is_none() && !silent.is_empty() {
+    if situation.election().is_none() && !silent.is_empty() {
         if silent.len() == nodes.len() {
             let other =
                 if situation.has_asked_zookeeper() { "ZooKeeper" } else { "any controller" };
@@ -50,6 +56,24 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     down(situation, &silent, None)
 }
 
+/// The NameNodes run, but do not tell this user which one is active.
+fn roles_unchecked(situation: &Situation<'_>) -> Opinion {
+    let holder = situation.holder().map(|holder| format!(" {} holds the lock.", brief(holder)));
+    let mut steps = vec![step("Run this as the HDFS superuser:", "zkfc-rs status", None)];
+    steps.extend(steps::repairs_without_active(situation, false));
+    Opinion {
+        level: (steps.len() > 1).then_some(Level::Warning),
+        headline: "The active NameNode is not known.".to_owned(),
+        sentence: format!(
+            "This user may not read the NameNodes' roles.{}",
+            holder.unwrap_or_default()
+        ),
+        namenodes: margin(situation, None),
+        steps,
+        ..Opinion::default()
+    }
+}
+
 /// A standby is taking over, and nothing went wrong so far.
 fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
     let next = brief(namenode(&run.to));
@@ -58,7 +82,7 @@ fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
         None => format!("{next} is taking over."),
     };
     let transition_ms =
-        run.transition_began_ms().map(|at| situation.overview.at_ms.saturating_sub(at));
+        run.transition_began_ms().map(|at| situation.cluster.at_ms.saturating_sub(at));
     let (sentence, wait) = match transition_ms.filter(|ms| *ms >= SLOW_TRANSITION_MS) {
         Some(ms) => (
             format!("{next} is becoming active ({} s so far).", ms / 1000),
@@ -103,11 +127,13 @@ fn seconds(ms: u64) -> String {
 
 /// What follows if the holder of the lock stays silent.
 fn outlook(situation: &Situation<'_>, holder: &str) -> String {
-    let has_controller =
-        situation.find(holder).is_some_and(|node| node.controller_listens == Some(true));
-    let is_paused =
-        situation.ns.election.as_ref().is_some_and(|election| election.paused.is_some());
-    match situation.ns.silence_limit_ms.filter(|_| has_controller) {
+    let Some(holder) = situation.ns.namenode(holder) else { return String::new() };
+    if holder.health.is_ok() {
+        return " It still passes health checks, so no failover follows.".to_owned();
+    }
+    let has_controller = holder.controller.listens.is_ok();
+    let is_paused = situation.election().is_some_and(|election| election.paused.is_some());
+    match situation.ns.health_timeout_ms.filter(|_| has_controller) {
         Some(_) if is_paused => {
             " Automatic failover is paused, so none takes over if it has failed.".to_owned()
         }
@@ -145,11 +171,15 @@ fn unknown(situation: &Situation<'_>, headline: &str, sentence: String) -> Opini
 }
 
 fn elsewhere(situation: &Situation<'_>) -> Step {
-    let text = format!("Look from another host than {}:", brief(&situation.overview.by));
+    let text = format!("Look from another host than {}:", brief(&situation.cluster.by));
     step(text, "zkfc-rs status", None)
 }
 
-fn down(situation: &Situation<'_>, silent: &[&NameNode], run: Option<&OngoingFailover>) -> Opinion {
+fn down(
+    situation: &Situation<'_>,
+    silent: &[&NameNodeInfo],
+    run: Option<&OngoingFailover>,
+) -> Opinion {
     let headline = match silent {
         [] => "No NameNode is active.",
         _ if run.is_some() => "No NameNode is active.",
@@ -162,12 +192,14 @@ fn down(situation: &Situation<'_>, silent: &[&NameNode], run: Option<&OngoingFai
         (Some(old), Some(run)) if is_stuck => stuck(situation, old, run),
         _ => (cause(situation, silent, run, old), Vec::new()),
     };
-    steps.extend(steps::repairs(situation, None));
+    // Without a healthy NameNode, the old active needs its repair like any other.
+    let skips_old_active = !is_none_healthy(situation);
+    steps.extend(steps::repairs_without_active(situation, skips_old_active));
     Opinion {
         level: Some(Level::Trouble),
         headline: headline.to_owned(),
         sentence,
-        since_ms: run.map(|run| run.began_ms),
+        since_ms: run.map(|run| run.began_ms).into_iter().chain(situation.ns.down_since_ms).min(),
         namenodes: margin(situation, Some(-1)),
         steps,
     }
@@ -178,14 +210,14 @@ fn down(situation: &Situation<'_>, silent: &[&NameNode], run: Option<&OngoingFai
 fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String, Vec<Step>) {
     let (name, next) = (brief(old), namenode(&run.to));
     let sentence = format!("{} waits: {name} may still run, and cannot be fenced.", brief(next));
-    let target = situation.find(old);
+    let target = situation.ns.namenode(old);
     let mut steps: Vec<_> = target
         .iter()
         .flat_map(|target| &target.fencing)
         .filter(|test| *test.by == *next)
         .filter_map(|test| steps::remedy(situation, test))
         .collect();
-    if target.is_none_or(|target| target.state.is_none()) {
+    if target.is_none_or(|target| target.role.is_err()) {
         let host = situation.host_of(old).map_or_else(|| format!("the host of {name}"), brief);
         if run.reason.as_deref().is_some_and(is_login_refused) {
             // A host that refuses a login is on.
@@ -199,9 +231,9 @@ fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String
             let off = format!("Make sure that {host} is off: cut its power.");
             steps.push(Step { text: off.into(), ..Step::default() });
         }
-        let nameservice = match situation.overview.nameservices.len() {
-            0 | 1 => String::new(),
-            _ => argument(&situation.ns.nameservice, "NAMESERVICE") + "/",
+        let nameservice = match situation.has_several_nameservices() {
+            true => argument(&situation.ns.name, "NAMESERVICE") + "/",
+            false => String::new(),
         };
         let command = format!("zkfc-rs confirm-fenced {nameservice}{}", argument(old, "NAMENODE"));
         steps.push(step("Only when that is certain, say so:", command, None));
@@ -215,19 +247,33 @@ fn is_login_refused(reason: &str) -> bool {
     refusals.iter().any(|refusal| reason.contains(refusal))
 }
 
+/// Whether some NameNodes respond, and all of those fail their health checks.
+fn is_none_healthy(situation: &Situation<'_>) -> bool {
+    let mut candidates = not_serving::candidates(situation).peekable();
+    candidates.peek().is_some()
+        && candidates.all(|node| matches!(node.health, Ok(Health::Unhealthy(_))))
+}
+
 /// The first reason that explains it.
 fn cause(
     situation: &Situation<'_>,
-    silent: &[&NameNode],
+    silent: &[&NameNodeInfo],
     run: Option<&OngoingFailover>,
     old: Option<&str>,
 ) -> String {
-    let election = situation.ns.election.as_ref();
+    let election = situation.election();
+    let is_none_running = situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped);
+    if is_none_running && election.is_none_or(|election| election.formatted != Some(false)) {
+        return "None of them runs.".to_owned();
+    }
     if situation.journal.spare.is_some_and(|spare| spare < 0) {
         return format!("None can be: {}.", situation.quorum());
     }
     if election.is_some_and(|election| election.paused.is_some()) {
         return "Automatic failover is paused, so none takes over.".to_owned();
+    }
+    if is_none_healthy(situation) {
+        return not_serving::why_none_is_healthy(situation);
     }
     if let Some(run) = run {
         let next = brief(namenode(&run.to));
@@ -241,6 +287,9 @@ fn cause(
     if election.is_none() && !situation.has_asked_zookeeper() {
         return "Why is not known: no controller reports what is in ZooKeeper.".to_owned();
     }
+    if is_restricted(&situation.ns.election) {
+        return "The cause is not known, because this user may not read the election.".to_owned();
+    }
     if election.is_none() {
         return "ZooKeeper does not answer, so none can take over.".to_owned();
     }
@@ -251,11 +300,8 @@ fn cause(
         let old = brief(old);
         return format!("{old} was active last, and must be fenced before another takes over.");
     }
-    if situation.ns.namenodes.iter().all(|node| node.is_stopped == Some(true)) {
-        return "None of them runs.".to_owned();
-    }
     if silent.len() == situation.ns.namenodes.len() {
-        return format!("They are down, or cut off from {}.", brief(&situation.overview.by));
+        return format!("They are down, or cut off from {}.", brief(&situation.cluster.by));
     }
     match situation.holder() {
         Some(holder) => format!("{} holds the lock, and does not become active.", brief(holder)),
@@ -266,8 +312,8 @@ fn cause(
 /// `spare` is -1 where certainly none is active.
 fn margin(situation: &Situation<'_>, spare: Option<i64>) -> Margin {
     let nodes = situation.ns.namenodes.iter();
-    let is_ready = |node: &&NameNode| {
-        node.state == Some(NameNodeState::Standby) && takeover::readiness(node).is_none()
+    let is_ready = |node: &&NameNodeInfo| {
+        node.is(NameNodeState::Standby) && takeover::readiness(node).is_none()
     };
     let ready: Vec<_> = nodes.clone().filter(is_ready).map(|node| brief(&node.id)).collect();
     let are = if ready.len() == 1 { "is" } else { "are" };
@@ -275,7 +321,7 @@ fn margin(situation: &Situation<'_>, spare: Option<i64>) -> Margin {
         spare,
         total: situation.members(),
         working: ready.len() as u64,
-        silent: nodes.filter(|node| node.state.is_none()).count() as u64,
+        silent: nodes.filter(|node| node.role.is_err()).count() as u64,
         needed: 1,
         summary: if spare.is_some() { "None is active" } else { "Not known" }.into(),
         detail: match ready.as_slice() {

@@ -2,11 +2,15 @@
 
 use std::time::Duration;
 
-use super::margins::{has_answered, is_in_step};
 use super::names::{brief, distinct, host, list};
 use super::{Situation, takeover};
+use crate::cluster::election::FencingTest;
+use crate::cluster::journal::{JournalNodeInfo, SyncState};
+use crate::cluster::namenode::{
+    Health, Implementation, NameNodeInfo, NameNodeState, Readiness, SafeMode, SafeModeCause,
+};
 use crate::cluster::verdict::Step;
-use crate::overview::model::{FencingTest, JournalNode, JournalNodeState, NameNode, NameNodeState};
+use crate::cluster::zookeeper::ZooKeeperRole;
 use crate::tools::time::{span, utc};
 
 /// A disk with less free space is about to fill up.
@@ -27,21 +31,35 @@ pub(super) fn step(
     }
 }
 
-/// Steps that mend what is broken.
-pub(super) fn repairs(situation: &Situation<'_>, active: Option<&NameNode>) -> Vec<Step> {
-    let mut steps = servers(situation, active);
-    for node in &situation.ns.namenodes {
-        let is_to_be_fenced = situation.ns.to_be_fenced.as_deref().map(super::namenode);
-        // Starting an old active does not replace its fencing.
-        if active.is_some() || is_to_be_fenced != Some(&*node.id) {
-            steps.extend(namenode(node));
-        }
-    }
+/// Returns a server's reason without its final period, for use inside a sentence.
+pub(super) fn stated_reason(reason: &str) -> &str {
+    if reason.is_empty() { "it does not say why" } else { reason.trim_end_matches('.') }
+}
+
+/// Returns the steps that repair a nameservice with an active NameNode.
+pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<Step> {
+    let mut steps = servers(situation, Some(active));
+    steps.extend(situation.ns.namenodes.iter().filter_map(|node| namenode(situation, node)));
+    steps
+}
+
+/// Returns the steps that repair a nameservice without an active NameNode. Starting an old active does
+/// not replace its fencing, so `skips_old_active` leaves that NameNode out.
+pub(super) fn repairs_without_active(
+    situation: &Situation<'_>,
+    skips_old_active: bool,
+) -> Vec<Step> {
+    let old_active = situation.ns.to_be_fenced.as_deref().map(super::namenode);
+    let skipped = old_active.filter(|_| skips_old_active);
+    let namenodes = situation.ns.namenodes.iter().filter(|node| skipped != Some(&*node.id));
+    let mut steps = servers(situation, None);
+    steps.extend(namenodes.filter_map(|node| namenode(situation, node)));
+    steps.dedup();
     steps
 }
 
 /// The same but for the NameNodes.
-pub(super) fn servers(situation: &Situation<'_>, active: Option<&NameNode>) -> Vec<Step> {
+pub(super) fn servers(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec<Step> {
     let mut steps = journalnodes(situation, active);
     steps.extend(election(situation));
     steps.extend(zookeeper(situation));
@@ -54,7 +72,7 @@ const OLD_BACKUP_MS: u64 = 600_000;
 
 fn backup(situation: &Situation<'_>) -> Option<Step> {
     let archive = situation.ns.journal.archive.as_ref()?;
-    let old_ms = situation.overview.at_ms.saturating_sub(archive.at_ms);
+    let old_ms = situation.cluster.at_ms.saturating_sub(archive.at_ms);
     if old_ms <= OLD_BACKUP_MS {
         // The only error that does not stop the copy of the edits is that of a snapshot.
         let why = archive.error.as_deref()?.strip_prefix("cannot keep snapshots")?;
@@ -68,36 +86,59 @@ fn backup(situation: &Situation<'_>) -> Option<Step> {
     Some(step(text, format!("journalnode archive --to {} --once", archive.place), None))
 }
 
-fn journalnodes(situation: &Situation<'_>, active: Option<&NameNode>) -> Vec<Step> {
+fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec<Step> {
     let nodes = &situation.ns.journal.nodes;
     let names = distinct(nodes.iter().map(|node| &node.address));
     let mut steps: Vec<_> =
         nodes.iter().zip(&names).filter_map(|(node, name)| journalnode(node, name)).collect();
-    let is_left_out = |node: &JournalNode| {
-        use JournalNodeState::{NotFormatted, OutOfService};
-        let waits_for_more = matches!(node.state, Some(NotFormatted | OutOfService));
-        has_answered(node) && !is_in_step(node) && !waits_for_more
-    };
-    let left_out = nodes.iter().zip(&names).filter(|(node, _)| is_left_out(node));
-    let left_out: Vec<_> = left_out.map(|(_, name)| name.clone()).collect();
-    if active.is_some() && !left_out.is_empty() {
-        let filesystem = situation.option("-fs hdfs://");
-        let text = format!(
-            "The writer continues without {} until it begins a new segment. Have it do so now, \
-             as HDFS's superuser:",
-            list(&left_out, "and")
-        );
-        steps.push(step(text, format!("hdfs dfsadmin{filesystem} -rollEdits"), None));
+    if active.is_some() {
+        steps.extend(excluded(situation, &names));
+        steps.extend(nodes.iter().zip(&names).filter_map(|(node, name)| lagging(node, name)));
     }
     steps.extend(nodes.iter().zip(&names).flat_map(|(node, name)| disk(node, name)));
     steps
 }
 
-fn journalnode(node: &JournalNode, name: &str) -> Option<Step> {
+/// Returns the steps for the JournalNodes that the writer has excluded.
+fn excluded(situation: &Situation<'_>, names: &[String]) -> Vec<Step> {
+    let nodes = situation.ns.journal.nodes.iter().zip(names);
+    // Every release of `journalnode` that reports `accepts_edits` requests a roll by itself.
+    let (self_healing, others): (Vec<_>, Vec<_>) =
+        nodes.filter(|(node, _)| node.is(SyncState::Excluded)).partition(|(node, _)| {
+            node.implementation == Some(Implementation::Rust) && node.accepts_edits.is_some()
+        });
+    let logs = self_healing.into_iter().map(|(node, name)| {
+        let text = format!(
+            "The writer has excluded {name}, which normally rejoins within seconds. If it does not, its \
+             log says why:"
+        );
+        step(text, "journalctl -u journalnode", Some(host(&node.address)))
+    });
+    let others: Vec<_> = others.into_iter().map(|(_, name)| name.clone()).collect();
+    let roll = (!others.is_empty()).then(|| {
+        let text = format!(
+            "The writer continues without {} until it begins a new segment. Have it do so now, \
+             as HDFS's superuser:",
+            list(&others, "and")
+        );
+        step(text, situation.dfsadmin("-rollEdits"), None)
+    });
+    logs.chain(roll).collect()
+}
+
+/// A slow disk has a step of its own.
+fn lagging(node: &JournalNodeInfo, name: &str) -> Option<Step> {
+    (node.is(SyncState::Lagging) && node.sync_p99_micros < Some(SLOW_MICROS)).then(|| {
+        let text = format!("{name} lags behind the writer. Check its network and its disk:");
+        step(text, "iostat -x 1", Some(host(&node.address)))
+    })
+}
+
+fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
     let at = Some(host(&node.address));
-    let is_java = node.java == Some(true);
-    match node.state? {
-        JournalNodeState::Unreachable => {
+    let is_java = node.implementation == Some(Implementation::Hadoop);
+    match &node.state {
+        Err(error) if error.is_fault() => {
             let command = match is_java {
                 true => "hdfs --daemon status journalnode",
                 false => "systemctl status journalnode",
@@ -108,15 +149,15 @@ fn journalnode(node: &JournalNode, name: &str) -> Option<Step> {
                 at,
             ))
         }
-        JournalNodeState::OutOfService if node.full_disk().is_some() => {
+        Ok(SyncState::OutOfService) if node.full_disk().is_some() => {
             let why = node.full_disk().unwrap_or_default();
             let why = why.trim_start_matches("its disk is ");
             Some(step(format!("The disk of {name} is {why}. Make room:"), "df -h", at))
         }
-        JournalNodeState::OutOfService => {
+        Ok(SyncState::OutOfService) => {
             Some(step(format!("The disk of {name} failed. See what the kernel says:"), "dmesg", at))
         }
-        JournalNodeState::NotFormatted if is_java => Some(step(
+        Ok(SyncState::NotFormatted) if is_java => Some(step(
             format!(
                 "{name} has no journal. If its disk is mounted, copy the directory of another \
                  JournalNode. Look first:"
@@ -124,7 +165,7 @@ fn journalnode(node: &JournalNode, name: &str) -> Option<Step> {
             "df -h",
             at,
         )),
-        JournalNodeState::NotFormatted => {
+        Ok(SyncState::NotFormatted) => {
             let how = node.reason.as_deref().map(|how| format!(" ({how})")).unwrap_or_default();
             let text = format!(
                 "{name} has no journal{how}. It comes back by itself, unless its disk is not mounted:"
@@ -135,7 +176,7 @@ fn journalnode(node: &JournalNode, name: &str) -> Option<Step> {
     }
 }
 
-fn disk(node: &JournalNode, name: &str) -> Vec<Step> {
+fn disk(node: &JournalNodeInfo, name: &str) -> Vec<Step> {
     let at = Some(host(&node.address));
     let is_low = |bytes: &u64| *bytes < LOW_BYTES && node.full_disk().is_none();
     let low = node.free_bytes.filter(is_low).map(|bytes| {
@@ -152,10 +193,16 @@ fn disk(node: &JournalNode, name: &str) -> Vec<Step> {
 }
 
 fn election(situation: &Situation<'_>) -> Vec<Step> {
-    let Some(election) = &situation.ns.election else { return Vec::new() };
+    let Some(election) = situation.election() else { return Vec::new() };
     let format = (election.formatted == Some(false)).then(|| {
-        let text = "ZooKeeper has nothing about this nameservice. If every NameNode that does not \
-                    answer is certainly off, prepare it:";
+        let foreign = match situation.has_several_nameservices() && !situation.ns.is_declared_internal {
+            true => " If it belongs to another cluster, leave it out of dfs.internal.nameservices.",
+            false => "",
+        };
+        let text = format!(
+            "ZooKeeper has nothing about this nameservice.{foreign} If every NameNode that does not \
+             answer is certainly off, prepare it:"
+        );
         step(
             text,
             "zkfc-rs -formatZK",
@@ -172,10 +219,10 @@ fn election(situation: &Situation<'_>) -> Vec<Step> {
 }
 
 fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
-    let servers = &situation.overview.zookeeper.servers;
+    let servers = &situation.cluster.zookeeper.servers;
     let names = distinct(servers.iter().map(|server| &server.address));
     let broken = servers.iter().zip(&names).filter_map(|(server, name)| {
-        let error = server.error.as_ref()?;
+        let error = server.error.as_ref().filter(|_| server.role != ZooKeeperRole::Restricted)?;
         let text = format!("ZooKeeper on {name}: {}. Ask it:", error.trim_end_matches('.'));
         Some(step(text, "zkServer.sh status", Some(host(&server.address))))
     });
@@ -183,60 +230,98 @@ fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
 }
 
 /// The first thing that is wrong with a NameNode or its controller.
-fn namenode(node: &NameNode) -> Option<Step> {
+fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     let (id, at) = (brief(&node.id), Some(host(&node.address)));
-    if node.state.is_none() {
-        node.state_error.as_ref()?;
-        let text = match node.is_stopped {
-            Some(true) => format!("{id} does not run. Start it:"),
-            _ => format!("{id} does not answer. If it does not run, start it:"),
+    if node.role.as_ref().is_err_and(|error| error.is_fault()) {
+        let text = match node.is_stopped() {
+            true => format!("{id} does not run. Start it:"),
+            false => format!("{id} does not answer. If it does not run, start it:"),
         };
         return Some(step(text, "hdfs --daemon start namenode", at));
     }
-    if node.healthy == Some(false) {
-        let why = node.health_error.as_deref().unwrap_or("it does not say why");
-        let text =
-            format!("{id} is not healthy: {}. Look at its disks:", why.trim_end_matches('.'));
+    if let Ok(Health::Unhealthy(why)) = &node.health {
+        if let Some(safe_mode) = node.known_safe_mode() {
+            return Some(leave_safe_mode(situation, node, safe_mode));
+        }
+        let text = format!("{id} is not healthy: {}. Look at its disks:", stated_reason(why));
         return Some(step(text, "df -h", at));
     }
-    if node.controller_listens == Some(false) {
-        let command = match node.controller_java {
-            Some(true) => "hdfs --daemon start zkfc",
-            _ => "systemctl start zkfc-rs",
+    if node.controller.is_down() {
+        let command = match node.controller.is_hadoop() {
+            true => "hdfs --daemon start zkfc",
+            false => "systemctl start zkfc-rs",
         };
-        return Some(step(
-            format!("The controller of {id} does not answer. Start it:"),
-            command,
-            at,
-        ));
+        let text = format!("The controller of {id} does not answer. Start it:");
+        return Some(step(text, command, at));
     }
-    if node.state == Some(NameNodeState::Standby) && node.ready == Some(false) {
-        let why = node.not_ready_reason.as_deref().unwrap_or("it does not say why");
-        let text = format!("{id} is not ready: {}. Look again:", why.trim_end_matches('.'));
-        return Some(step(text, "zkfc-rs status", None));
+    match &node.readiness {
+        Ok(Readiness::NotReady(why)) if node.is(NameNodeState::Standby) => {
+            Some(match node.known_safe_mode() {
+                Some(safe_mode) => leave_safe_mode(situation, node, safe_mode),
+                None => {
+                    let text = format!("{id} is not ready: {}. Look again:", stated_reason(why));
+                    step(text, "zkfc-rs status", None)
+                }
+            })
+        }
+        _ => None,
     }
-    None
+}
+
+/// Returns the way out of safe mode. Forcing it would lose blocks that have not been reported yet.
+pub(super) fn leave_safe_mode(
+    situation: &Situation<'_>,
+    node: &NameNodeInfo,
+    safe_mode: &SafeMode,
+) -> Step {
+    let (id, at) = (brief(&node.id), Some(host(&node.address)));
+    match safe_mode.cause {
+        SafeModeCause::Manual => {
+            let text = format!(
+                "An operator has put {id} into safe mode. When the maintenance is over, run as the HDFS \
+                 superuser:"
+            );
+            step(text, situation.dfsadmin("-safemode leave"), None)
+        }
+        SafeModeCause::LowDiskSpace => {
+            let text = format!(
+                "{id} is in safe mode because a disk is nearly full. Free some space, then leave safe \
+                 mode with `{}`:",
+                situation.dfsadmin("-safemode leave")
+            );
+            step(text, "df -h", at)
+        }
+        SafeModeCause::MissingBlocks => {
+            let text = format!(
+                "{id} leaves safe mode when the DataNodes have reported its blocks. If that takes too \
+                 long, check that they run:"
+            );
+            step(text, "hdfs --daemon status datanode", Some("each DataNode host"))
+        }
+        SafeModeCause::Unknown => {
+            let text = format!("{id} is in safe mode. Its web page and its log give the reason:");
+            step(text, situation.dfsadmin("-safemode get"), None)
+        }
+    }
 }
 
 /// Steps that are left to make sure that the active NameNode can be fenced.
-pub(super) fn fencing_tests(situation: &Situation<'_>, active: &NameNode) -> Vec<Step> {
-    let is_standby = |node: &&NameNode| node.state == Some(NameNodeState::Standby);
+pub(super) fn fencing_tests(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<Step> {
+    let is_standby = |node: &&NameNodeInfo| node.is(NameNodeState::Standby);
     let standbys = situation.ns.namenodes.iter().filter(is_standby);
     let steps = standbys.filter_map(|standby| {
-        let obstacle = takeover::fencing(situation, active, standby)?;
+        // A controller that is down has its own step, and tests fencing when it starts.
+        let obstacle = takeover::fencing(situation, active, standby)
+            .filter(|_| !standby.controller.is_down())?;
         if !obstacle.is_known && takeover::waits_for_self_fencing(active, standby) {
             return None;
         }
         let mut tests = active.fencing.iter().filter(|test| test.by == standby.id);
         tests.find_map(|test| remedy(situation, test)).or_else(|| {
             let (id, active_id) = (brief(&standby.id), brief(&active.id));
-            let text = match standby.controller_java {
-                _ if obstacle.is_known => format!("{}. See why:", obstacle.why),
-                Some(true) => format!(
-                    "Java's controller of {id} never tests that it can fence {active_id}. Do it by \
-                     hand:"
-                ),
-                _ => format!("Test that {id} can fence {active_id}:"),
+            let text = match obstacle.is_known {
+                true => format!("{}. See why:", obstacle.why),
+                false => format!("Test that {id} can fence {active_id}:"),
             };
             Some(step(text, "zkfc-rs check-fence", Some(host(&standby.address))))
         })

@@ -3,8 +3,9 @@
 use super::margins::summary;
 use super::names::{brief, list};
 use super::{Situation, margins};
+use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, SelfFencing};
+use crate::cluster::poll_error::{Polled, is_restricted};
 use crate::cluster::verdict::Margin;
-use crate::overview::model::{NameNode, NameNodeState};
 
 /// A fencing test proves nothing for longer than this. Controllers repeat it every few minutes.
 const TEST_LIFETIME_MS: u64 = 3_600_000;
@@ -29,7 +30,7 @@ impl Obstacle {
 /// The number of NameNodes that may fail, the active one among them, and the obstacle to more.
 pub(super) fn of_namenodes(
     situation: &Situation<'_>,
-    active: &NameNode,
+    active: &NameNodeInfo,
 ) -> (Margin, Vec<Obstacle>) {
     let others = situation.ns.namenodes.iter().filter(|other| may_stand_by(other, active));
     let (mut ready, mut obstacles) = (Vec::new(), Vec::new());
@@ -63,8 +64,8 @@ pub(super) fn of_namenodes(
     (margin, obstacles)
 }
 
-fn may_stand_by(other: &NameNode, active: &NameNode) -> bool {
-    !std::ptr::eq(other, active) && other.state != Some(NameNodeState::Observer)
+fn may_stand_by(other: &NameNodeInfo, active: &NameNodeInfo) -> bool {
+    !std::ptr::eq(other, active) && !other.is(NameNodeState::Observer)
 }
 
 /// The obstacle that keeps every NameNode from taking over.
@@ -72,8 +73,9 @@ fn whole_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
     if situation.zookeeper.spare.is_some_and(|spare| spare < 0) {
         return Some(Obstacle::known("too few servers of ZooKeeper answer"));
     }
-    let Some(election) = &situation.ns.election else {
-        return Some(Obstacle::missing("the election in ZooKeeper could not be read"));
+    let Some(election) = situation.election() else {
+        let is_fault = !is_restricted(&situation.ns.election);
+        return is_fault.then(|| Obstacle::missing("the election in ZooKeeper could not be read"));
     };
     if election.formatted == Some(false) {
         return Some(Obstacle::known("ZooKeeper is not prepared for it"));
@@ -82,63 +84,90 @@ fn whole_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
 }
 
 /// The obstacle that keeps this one from taking over from the active one.
-fn obstacle(situation: &Situation<'_>, active: &NameNode, other: &NameNode) -> Option<Obstacle> {
+fn obstacle(
+    situation: &Situation<'_>,
+    active: &NameNodeInfo,
+    other: &NameNodeInfo,
+) -> Option<Obstacle> {
     let can_wait = waits_for_self_fencing(active, other);
     readiness(other).or_else(|| fencing(situation, active, other).filter(|_| !can_wait))
 }
 
 /// Whether this one takes over also if no method works, seconds later. Java's controller does not.
-pub(super) fn waits_for_self_fencing(active: &NameNode, other: &NameNode) -> bool {
-    active.self_fencing == Some(true) && other.controller_java != Some(true)
+pub(super) fn waits_for_self_fencing(active: &NameNodeInfo, other: &NameNodeInfo) -> bool {
+    active.controller.self_fencing == Some(SelfFencing::On) && !other.controller.is_hadoop()
 }
 
 /// The obstacle that keeps this one from becoming active, if there were no old active to fence.
-pub(super) fn readiness(node: &NameNode) -> Option<Obstacle> {
+pub(super) fn readiness(node: &NameNodeInfo) -> Option<Obstacle> {
     let id = brief(&node.id);
-    match node.state {
-        None if node.state_error.is_some() => {
+    match &node.role {
+        Err(error) if error.is_fault() => {
             return Some(Obstacle::known(format!("{id} does not answer")));
         }
-        None => return Some(Obstacle::missing(format!("{id} was not asked"))),
-        Some(NameNodeState::Initializing) => {
+        Err(error) if !error.is_restriction() => {
+            return Some(Obstacle::missing(format!("{id} was not asked")));
+        }
+        Ok(NameNodeState::Initializing) => {
             return Some(Obstacle::known(format!("{id} is starting")));
         }
-        Some(_) => {}
+        _ => {}
     }
-    let questions = [
-        (node.healthy, format!("{id} is not healthy"), format!("{id} does not report its health")),
-        (
-            node.ready,
-            format!("{id} is not ready"),
-            format!("{id} does not report whether it is ready"),
-        ),
-        (
-            node.controller_listens,
+    let health = check(
+        &node.health,
+        &Health::Healthy,
+        [format!("{id} is not healthy"), format!("{id} does not report its health")],
+    );
+    let readiness = check(
+        &node.readiness,
+        &Readiness::Ready,
+        [format!("{id} is not ready"), format!("{id} does not report whether it is ready")],
+    );
+    let controller = check(
+        &node.controller.listens,
+        &(),
+        [
             format!("the controller of {id} does not answer"),
             format!("the controller of {id} was not asked"),
-        ),
-    ];
-    questions.into_iter().find_map(|(answer, no, unknown)| match answer {
-        Some(true) => None,
-        Some(false) => Some(Obstacle::known(no)),
-        None => Some(Obstacle::missing(unknown)),
-    })
+        ],
+    );
+    health.or(readiness).or(controller)
+}
+
+/// Returns the first text if a fact is bad, and the second if nobody has polled for it.
+fn check<T: PartialEq>(
+    fact: &Polled<T>,
+    good: &T,
+    [bad, missing]: [String; 2],
+) -> Option<Obstacle> {
+    match fact {
+        Ok(fact) if fact == good => None,
+        Err(error) if error.is_restriction() => None,
+        Err(error) if !error.is_fault() => Some(Obstacle::missing(missing)),
+        _ => Some(Obstacle::known(bad)),
+    }
+}
+
+/// Whether no fencing test of this NameNode's controller can be read: Hadoop's ZKFC makes none, and
+/// another controller may deny its report.
+pub(super) fn is_fencing_unchecked(node: &NameNodeInfo) -> bool {
+    node.controller.is_hadoop() || is_restricted(&node.controller.implementation)
 }
 
 /// The obstacle that keeps the controller of this one from fencing the active one.
 pub(super) fn fencing(
     situation: &Situation<'_>,
-    active: &NameNode,
-    other: &NameNode,
+    active: &NameNodeInfo,
+    other: &NameNodeInfo,
 ) -> Option<Obstacle> {
     let (id, active_id) = (brief(&other.id), brief(&active.id));
     let tests = active.fencing.iter().filter(|test| test.by == other.id);
     let Some(test) = tests.max_by_key(|test| test.tested_ms) else {
-        return Some(Obstacle::missing(format!(
-            "{id} has not tested that it can fence {active_id}"
-        )));
+        let untested =
+            Obstacle::missing(format!("{id} has not tested that it can fence {active_id}"));
+        return (!is_fencing_unchecked(other)).then_some(untested);
     };
-    let limit_ms = situation.overview.at_ms.saturating_sub(TEST_LIFETIME_MS);
+    let limit_ms = situation.cluster.at_ms.saturating_sub(TEST_LIFETIME_MS);
     let is_recent = test.tested_ms.is_some_and(|tested_ms| tested_ms >= limit_ms);
     match test.ok {
         Some(false) => Some(Obstacle::known(format!("{id} cannot fence {active_id}"))),

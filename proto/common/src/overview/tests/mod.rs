@@ -30,6 +30,8 @@ macro_rules! states {
                 let overview = state(json);
                 let written = serde_json::to_string(&overview).unwrap();
                 assert_eq!(serde_json::from_str::<Overview>(&written).unwrap(), overview);
+                let converted = Overview::from(&crate::cluster::ClusterInfo::from(&overview));
+                assert_eq!(converted.judge().to_text(), overview.to_text());
             }
         }
     };
@@ -61,10 +63,8 @@ nsd1907: WARNING: nn1 is active. The loss of one more JournalNode stops the serv
   1. The writer continues without jn3 until it begins a new segment. Have it do so now, as HDFS's superuser:
      on any host:  hdfs dfsadmin -rollEdits
 "
-    what_javas_daemons_do_not_tell_is_not_known "mixed-with-java.json" "\
-nsd1907: NOT KNOWN: nn1 is active. How many more failures the service survives is not known: nn2 has not tested that it can fence nn1.
-  1. Java's controller of nn2 never tests that it can fence nn1. Do it by hand:
-     on nn02:  zkfc-rs check-fence
+    hadoops_daemons_get_a_verdict_on_what_can_be_checked "mixed-with-java.json" "\
+nsd1907: nn1 is active. As far as could be checked, the service survives the loss of one more NameNode, JournalNode or ZooKeeper server.
 "
     an_old_active_that_cannot_be_fenced_needs_a_person "no-active.json" "\
 nsd1907: TROUBLE: No NameNode is active. nn2 waits: nn1 may still run, and cannot be fenced.

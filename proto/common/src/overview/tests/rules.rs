@@ -275,7 +275,7 @@ fn the_worst_is_said_first_and_all_of_a_kind_together() {
         silence(namenode(state, 1));
         state.zookeeper.voters = None;
     });
-    let text = "The loss of one more JournalNode stops the service. If it fails, no other takes \
+    let text = "The loss of one more JournalNode may stop the service. If it fails, no other takes \
                 over: nn2 does not answer.";
     assert_eq!((verdict.level, &*verdict.sentence), (WARNING, text));
 }
@@ -316,7 +316,8 @@ fn without_an_active_the_cause_is_named() {
     let quorum = none(|state| {
         (0..2).for_each(|at| journalnode(state, at).state = Some(JournalNodeState::NotFormatted));
     });
-    let text = "No NameNode is active. None can be: 1 of 3 JournalNodes is in step, 2 are needed.";
+    let text =
+        "No NameNode is active. None can be: 1 of 3 JournalNodes is available, 2 are needed.";
     expect(&quorum, TROUBLE, text, &["jn1: df -h", "jn2: df -h"]);
     let zookeeper = none(|state| state.nameservices[0].election = None);
     let text = "No NameNode is active. ZooKeeper does not answer, so none can take over.";

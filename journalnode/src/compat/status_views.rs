@@ -1,12 +1,14 @@
+//! The released views of `journalnode status`. The tool itself uses the cluster model.
+
 use std::fmt;
 
-use hadoop_common::conf::nameservices::{SharedEditsError, internal_nameservices, shared_journal};
-use hadoop_common::conf::{Configuration, HostPort, QuorumJournalUri};
-use hadoop_common::internal::ExpectedTxids;
-use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_common::overview::{Journal, JournalNode, JournalNodeState, JournalReport};
-use hadoop_common::tools::ToolExit;
+use hadoop_common::conf::HostPort;
+use hadoop_common::internal::cluster::{
+    JournalInfo, JournalNodeInfo, PollError, PollErrorKind, Standing, SyncState,
+};
+use hadoop_common::tools::time::now_ms;
 
+use crate::tools::status::Quorum;
 use crate::types::{Epoch, TxId};
 
 /// A snapshot of all JournalNodes of one journal.
@@ -29,17 +31,9 @@ impl QuorumView {
 
     /// Returns the state of a node compared with the others, by the rules of the overview page.
     pub fn state(&self, node: &NodeView) -> NodeState {
-        self.compared(node).as_ref().map_or(NodeState::Unreachable, NodeState::from_overview)
-    }
-
-    /// Returns what the comparison finds wrong with a node.
-    pub(super) fn fault(&self, node: &NodeView) -> Option<String> {
-        self.compared(node)?.reason.map(|reason| reason.to_string())
-    }
-
-    fn compared(&self, node: &NodeView) -> Option<JournalNode> {
-        let at = self.nodes.iter().position(|one| std::ptr::eq(one, node))?;
-        compared(self.nodes.iter(), self.committed).into_iter().nth(at)
+        let index = self.nodes.iter().position(|one| std::ptr::eq(one, node));
+        let states = compare(self.nodes.iter(), self.committed);
+        index.and_then(|index| states.get(index).copied()).unwrap_or(NodeState::Unreachable)
     }
 
     /// Returns the number of nodes in step.
@@ -52,34 +46,16 @@ impl QuorumView {
     pub fn has_quorum(&self) -> bool {
         self.in_step() >= self.majority()
     }
-
-    /// Returns the transactions that these nodes should all have.
-    pub(super) fn expected_of(nodes: &[NodeView]) -> ExpectedTxids {
-        ExpectedTxids::of(&nodes.iter().map(NodeView::report).collect::<Vec<_>>())
-    }
-
-    /// Returns the committed transaction to compare these nodes with.
-    pub(super) fn committed_of(nodes: &[NodeView], expected: ExpectedTxids) -> Option<TxId> {
-        to_txid(expected.committed(&nodes.iter().map(NodeView::report).collect::<Vec<_>>()))
-    }
-}
-
-pub(super) fn to_txid(number: Option<u64>) -> Option<TxId> {
-    i64::try_from(number?).ok().filter(|txid| *txid > 0).map(TxId)
-}
-
-/// Returns the exit status for these views.
-pub(super) fn exit(views: &[QuorumView]) -> ToolExit {
-    let all_in_step = views.iter().all(|view| view.in_step() == view.nodes.len());
-    if all_in_step { ToolExit::Clean } else { ToolExit::Found }
 }
 
 /// Compares nodes with each other, and with what is committed.
-fn compared<'a>(
+fn compare<'a>(
     nodes: impl Iterator<Item = &'a NodeView>,
     committed: Option<TxId>,
-) -> Vec<JournalNode> {
-    Journal::of_reports(nodes.map(NodeView::report).collect(), committed.and_then(known)).0.nodes
+) -> Vec<NodeState> {
+    let nodes = nodes.map(NodeView::to_info).collect();
+    let journal = JournalInfo::compare(nodes, committed.and_then(known), false, now_ms());
+    journal.nodes.iter().map(NodeState::from_info).collect()
 }
 
 /// Returns a transaction as the overview has it. Edits start at 1.
@@ -178,56 +154,35 @@ pub enum NodeState {
 impl NodeView {
     /// Returns the state of this node in a quorum with this committed transaction.
     pub fn state(&self, committed: Option<TxId>) -> NodeState {
-        let nodes = compared(std::iter::once(self), committed);
-        nodes.first().map_or(NodeState::Unreachable, NodeState::from_overview)
+        compare(std::iter::once(self), committed).pop().unwrap_or(NodeState::Unreachable)
     }
 
-    /// Returns its answers and metrics; empty ones where it has none.
-    pub(super) fn figures(&self) -> (Answer, JmxFigures) {
-        let answer = self.answer.clone().unwrap_or_else(|_| Answer::not_formatted());
-        let jmx = answer.jmx.clone().unwrap_or_default();
-        (answer, jmx)
-    }
-
-    /// Returns its answers in the form of the overview.
-    fn report(&self) -> JournalReport {
-        let state = |state| JournalNode { state: Some(state), ..JournalNode::default() };
-        let node = match &self.answer {
-            Ok(answer) if answer.formatted => answer.node(),
-            Ok(_) => state(JournalNodeState::NotFormatted),
-            Err(_) => state(JournalNodeState::Unreachable),
+    fn to_info(&self) -> JournalNodeInfo {
+        let state = match &self.answer {
+            Ok(answer) if answer.formatted => return answer.to_info(),
+            Ok(_) => Ok(SyncState::NotFormatted),
+            Err(why) => Err(PollError::new(PollErrorKind::Failed, why)),
         };
-        let committed = self.answer.as_ref().ok().and_then(|answer| answer.committed);
-        let committed_txid = committed.and_then(known);
-        JournalReport { committed_txid, node, ..JournalReport::default() }
+        JournalNodeInfo { state, ..JournalNodeInfo::default() }
     }
 }
 
 impl Answer {
-    /// Creates a node without the journal.
-    pub(super) fn not_formatted() -> Self {
-        let jmx = Err("not asked".to_owned());
-        let (promised_epoch, http, segment, last, committed) = Default::default();
-        let refusals = Vec::new();
-        Self { formatted: false, promised_epoch, http, segment, last, committed, jmx, refusals }
-    }
-
-    fn node(&self) -> JournalNode {
+    fn to_info(&self) -> JournalNodeInfo {
         let jmx = self.jmx.clone().unwrap_or_default();
-        let is_mute = self.last.is_none() && !self.refusals.is_empty();
-        JournalNode {
-            state: Some(match jmx.out_of_service {
-                Some(true) => JournalNodeState::OutOfService,
-                _ if is_mute => JournalNodeState::Unreachable,
-                _ => JournalNodeState::Ok,
-            }),
-            standing: jmx.standing.as_deref().map(Into::into),
-            // One without edits lacks all.
+        JournalNodeInfo {
+            state: match (jmx.out_of_service, self.last, self.refusals.first()) {
+                (Some(true), ..) => Ok(SyncState::OutOfService),
+                (_, None, Some(refusal)) => Err(PollError::new(PollErrorKind::Failed, refusal)),
+                _ => Ok(SyncState::InSync),
+            },
+            standing: jmx.standing.as_deref().and_then(Standing::from_name),
+            // A node without edits lacks all committed ones.
             last_txid: Some(self.last.and_then(known).unwrap_or(0)),
             free_bytes: jmx.free_bytes,
             reserve_bytes: jmx.reserve_bytes,
             last_write_ms: jmx.last_write_ms,
-            ..JournalNode::default()
+            ..JournalNodeInfo::default()
         }
     }
 
@@ -239,16 +194,16 @@ impl Answer {
 }
 
 impl NodeState {
-    fn from_overview(node: &JournalNode) -> Self {
-        match node.state {
-            Some(JournalNodeState::Ok) => Self::Ok,
-            Some(JournalNodeState::Behind) => {
-                Self::Behind { txns: node.lag_txns.unwrap_or(0).try_into().unwrap_or(i64::MAX) }
+    fn from_info(node: &JournalNodeInfo) -> Self {
+        match (&node.state, node.lag_txns) {
+            (Ok(SyncState::Lagging | SyncState::Excluded), Some(txns @ 1..)) => {
+                Self::Behind { txns: txns.try_into().unwrap_or(i64::MAX) }
             }
-            Some(JournalNodeState::OutOfStep) => Self::OutOfStep,
-            Some(JournalNodeState::OutOfService) => Self::OutOfService,
-            Some(JournalNodeState::NotFormatted) => Self::NotFormatted,
-            Some(JournalNodeState::Unreachable) | None => Self::Unreachable,
+            (Ok(SyncState::InSync | SyncState::Lagging), _) => Self::Ok,
+            (Ok(SyncState::Excluded), _) => Self::OutOfStep,
+            (Ok(SyncState::OutOfService), _) => Self::OutOfService,
+            (Ok(SyncState::NotFormatted), _) => Self::NotFormatted,
+            (Err(_), _) => Self::Unreachable,
         }
     }
 
@@ -285,43 +240,13 @@ impl fmt::Display for IndexView {
     }
 }
 
-/// The JournalNodes of one journal.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Quorum {
-    /// The nameservice of the edits; none in a cluster without nameservices. It is part of each
-    /// request, because JournalNodes may keep each nameservice in its own directory.
-    pub nameservice: Option<String>,
-    /// The JournalNodes and the journal.
-    pub uri: QuorumJournalUri,
-}
-
-/// Returns all configured quorums, in the order of the nameservices. May ask the name server.
-pub fn quorums(conf: &Configuration) -> Result<Vec<Quorum>, SharedEditsError> {
-    let mut nameservices: Vec<_> = internal_nameservices(conf)?.into_iter().map(Some).collect();
-    if nameservices.is_empty() {
-        nameservices.push(None);
-    }
-    let mut found: Vec<Quorum> = Vec::new();
-    for nameservice in nameservices {
-        let Some(written) = shared_journal(conf, nameservice.as_deref())? else { continue };
-        let uri = SharedJournal::new(conf, written).resolve()?;
-        // By convention the journal has the name of its nameservice.
-        let is_own = nameservice.as_deref() == Some(uri.journal_id.as_str());
-        match found.iter_mut().find(|quorum| quorum.uri == uri) {
-            Some(known) if is_own => known.nameservice = nameservice,
-            Some(_) => {}
-            None => found.push(Quorum { nameservice, uri }),
-        }
-    }
-    Ok(found)
-}
-
 #[cfg(test)]
 mod tests {
     use std::time::{SystemTime, UNIX_EPOCH};
 
+    use hadoop_common::conf::QuorumJournalUri;
+
     use super::*;
-    use crate::settings::conf_of;
 
     const URI: &str = "qjournal://n1:1;n2:1;n3:1/j";
 
@@ -331,7 +256,10 @@ mod tests {
             last: Some(TxId(100)),
             committed: Some(TxId(99)),
             jmx: Ok(JmxFigures::default()),
-            ..Answer::not_formatted()
+            promised_epoch: None,
+            http: None,
+            segment: None,
+            refusals: Vec::new(),
         };
         change(&mut answer);
         let address = HostPort { host: "n".to_owned(), port: 1 };
@@ -340,8 +268,7 @@ mod tests {
 
     fn view(nodes: [NodeView; 3]) -> QuorumView {
         let quorum = Quorum { nameservice: None, uri: QuorumJournalUri::parse(URI).unwrap() };
-        let committed = JournalReport::committed(&nodes.each_ref().map(NodeView::report));
-        let committed = to_txid(committed);
+        let committed = nodes.iter().filter_map(|node| node.answer.as_ref().ok()?.committed).max();
         QuorumView { quorum, committed, nodes: nodes.into() }
     }
 
@@ -354,13 +281,13 @@ mod tests {
         let view = view([node(|_| {}), node(|a| a.last = Some(TxId(99))), node(|_| {})]);
         assert_eq!(states(&view), [NodeState::Ok; 3]);
         assert!(view.has_quorum());
-        assert_eq!(exit(&[view]), ToolExit::Clean);
+        assert_eq!(view.in_step(), 3);
     }
 
     #[test]
     fn one_bad_node_is_found_and_the_quorum_stands() {
         let gone = NodeView { answer: Err("refused".to_owned()), ..node(|_| {}) };
-        let empty = node(|a| *a = Answer::not_formatted());
+        let empty = node(|a| a.formatted = false);
         let behind = node(|a| a.last = Some(TxId(90)));
         let full = node(|a| {
             let (free_bytes, reserve_bytes) = (Some(1), Some(2));
@@ -381,7 +308,7 @@ mod tests {
             let view = view([node(|_| {}), bad, node(|_| {})]);
             assert_eq!(states(&view)[1], state);
             assert!(view.has_quorum());
-            assert_eq!(exit(&[view]), ToolExit::Found);
+            assert_eq!(view.in_step(), 2);
         }
     }
 
@@ -400,7 +327,7 @@ mod tests {
             let view = view([standing(others), standing(restarted), standing(others)]);
             assert_eq!(states(&view)[1], state, "{restarted} beside {others}");
             assert!(view.has_quorum());
-            assert_eq!(exit(&[view]) == ToolExit::Clean, state == NodeState::Ok);
+            assert_eq!(view.in_step() == 3, state == NodeState::Ok);
         }
         let javas = |last_write_ms| {
             node(|a| a.jmx = Ok(JmxFigures { last_write_ms, ..JmxFigures::default() }))
@@ -424,7 +351,7 @@ mod tests {
     fn a_quorum_that_was_just_formatted_is_fine() {
         let fresh = || node(|a| (a.last, a.committed) = (None, None));
         let view = view([fresh(), fresh(), fresh()]);
-        assert_eq!(exit(&[view]), ToolExit::Clean);
+        assert_eq!(view.in_step(), 3);
     }
 
     #[test]
@@ -434,30 +361,5 @@ mod tests {
         };
         assert_eq!(view("ready", 0, 0), "ready");
         assert_eq!(view("rebuilding", 30, 100_000), "rebuilding 30 of 100000");
-    }
-
-    fn of(pairs: &[(&str, &str)]) -> Vec<(Option<String>, String)> {
-        let conf = conf_of(pairs);
-        let found = quorums(&conf).unwrap().into_iter();
-        found.map(|quorum| (quorum.nameservice, quorum.uri.to_string())).collect()
-    }
-
-    const KEY: &str = "dfs.namenode.shared.edits.dir";
-
-    #[test]
-    fn each_nameservice_has_its_quorum() {
-        let (a, b) = ("qjournal://n1:1;n2:1/a", "qjournal://n3:1/b");
-        let (key_a, key_b) = (format!("{KEY}.a"), format!("{KEY}.b"));
-        let found = of(&[("dfs.nameservices", "a,b,c"), (&key_a, a), (&key_b, b)]);
-        assert_eq!(found, [(Some("a".into()), a.into()), (Some("b".into()), b.into())]);
-    }
-
-    #[test]
-    fn one_quorum_of_several_nameservices_is_asked_once() {
-        let uri = "qjournal://n1:1/b";
-        let found = of(&[("dfs.nameservices", "a,b"), (KEY, uri)]);
-        assert_eq!(found, [(Some("b".into()), uri.into())]);
-        assert_eq!(of(&[(KEY, uri)]), [(None, uri.into())]);
-        assert_eq!(of(&[]), []);
     }
 }

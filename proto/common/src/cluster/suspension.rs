@@ -1,13 +1,12 @@
 use std::fmt;
 
-use hadoop_common::tools::time::utc;
 use serde::{Deserialize, Serialize};
 
-use super::NameNodeProcess;
+use crate::tools::time::utc;
 
 /// A NameNode process that is in the stopped state. Its text says who stopped it and how to resume it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Suspension {
+pub struct Suspension {
     pid: i32,
     by: SuspendedBy,
     /// When it began, in milliseconds since 1970, if that is known.
@@ -25,22 +24,22 @@ enum SuspendedBy {
 
 impl Suspension {
     /// Describes a suspension by self-fencing.
-    pub(crate) fn by_controller(process: NameNodeProcess, since_ms: u64) -> Self {
-        Self { pid: process.identity().0, by: SuspendedBy::Controller, since_ms: Some(since_ms) }
+    pub fn by_controller(pid: i32, since_ms: u64) -> Self {
+        Self { pid, by: SuspendedBy::Controller, since_ms: Some(since_ms) }
     }
 
     /// Describes a suspension that the running controller did not cause.
-    pub(crate) fn by_other_program(process: NameNodeProcess) -> Self {
-        Self { pid: process.identity().0, by: SuspendedBy::OtherProgram, since_ms: None }
+    pub fn by_other_program(pid: i32) -> Self {
+        Self { pid, by: SuspendedBy::OtherProgram, since_ms: None }
     }
 
     /// Describes a suspension while the controller does not respond.
-    pub(crate) fn without_controller(process: NameNodeProcess) -> Self {
-        Self { pid: process.identity().0, by: SuspendedBy::Unknown, since_ms: None }
+    pub fn without_controller(pid: i32) -> Self {
+        Self { pid, by: SuspendedBy::Unknown, since_ms: None }
     }
 
     /// Returns the state and its cause.
-    pub(crate) fn description(&self) -> String {
+    pub fn description(&self) -> String {
         let since = self.since_ms.map(|at| format!(" at {}", utc(at))).unwrap_or_default();
         match self.by {
             SuspendedBy::Controller => format!(
@@ -58,7 +57,7 @@ impl Suspension {
     }
 
     /// Returns the way to resume the NameNode.
-    pub(crate) fn remedy(&self) -> String {
+    pub fn remedy(&self) -> String {
         let by_hand = format!("run `kill -CONT {}` on its host", self.pid);
         let if_alone = "if you are sure that no other NameNode is active";
         match self.by {

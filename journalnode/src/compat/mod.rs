@@ -1,5 +1,8 @@
-//! Deprecated names that a release offered. They are kept so that programs written against that
-//! release still compile. Each name is reachable at its old path. New code must not use them.
+//! What a release offered and this crate no longer needs in that form: deprecated names, and views of the
+//! cluster model. Programs written against that release still compile, and each item is reachable at its
+//! old path. New code must not use them.
+
+pub(crate) mod status_views;
 
 use std::ffi::OsStr;
 use std::sync::Arc;

@@ -1,5 +1,8 @@
-//! Deprecated names that a release offered. They are kept so that programs written against that
-//! release still compile. Each name is reachable at its old path. New code must not use them.
+//! What a release offered and this crate no longer needs in that form: deprecated names, and views of the
+//! cluster model. Programs written against that release still compile, and each item is reachable at its
+//! old path. New code must not use them.
+
+pub(crate) mod views;
 
 use std::panic::{RefUnwindSafe, UnwindSafe};
 
@@ -40,8 +43,9 @@ pub(crate) mod settings {
 }
 
 pub(crate) mod tools_cluster {
+    pub use super::views::read_view as look;
+    pub use super::views::{NameNodeView, NameserviceView, read_view};
     pub use crate::tools::cluster::NodeRecord as Named;
-    pub use crate::tools::cluster::read_view as look;
 }
 
 pub(crate) mod tools {

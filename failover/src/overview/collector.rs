@@ -1,0 +1,223 @@
+//! Polls all nameservices, and adds ZooKeeper and this host's processes to what the shared poller finds.
+
+use std::time::{Duration, Instant};
+
+use futures_util::FutureExt;
+use futures_util::future::join_all;
+use hadoop_cluster::internal::{ClusterAccess, NameservicePoller, Reader, needs_another_poll};
+use hadoop_cluster::journal::Caller;
+use hadoop_cluster::web::Credentials;
+use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_common::host::ports::try_bind;
+use hadoop_common::internal::cluster::{
+    ClusterInfo, Condition, EnsembleInfo, NameNodeInfo, NameserviceInfo, OngoingFailover, Phases,
+    Sources, Suspension, Text, record_poll,
+};
+use hadoop_common::tools::time::now_ms;
+use hadoop_ipc::net::resolve;
+use tokio::time::sleep;
+
+use super::election::{self, KeptSession};
+use crate::cluster::{ElectionView, Members, NameserviceSnapshot};
+use crate::namenode::{CallOptions, HealthSettings, NameNodeProcess};
+use crate::settings::NameserviceSettings;
+
+/// A health check timeout above this stands for no timeout.
+const MAX_HEALTH_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
+
+/// The time that a standby under Hadoop's ZKFC gets to become active after it has taken the lock.
+const TAKEOVER_TIMEOUT_MS: u64 = 60_000;
+
+/// The time for which a tool keeps polling while a NameNode may have stalled.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(20);
+
+const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(300);
+
+/// The collector of the overview. It keeps its connections between polls.
+pub(crate) struct Collector {
+    by: Text,
+    nameservices: Vec<NameserviceClient>,
+    sources: Sources,
+}
+
+/// The judged result of one poll.
+pub(crate) struct ClusterSnapshot {
+    pub(crate) cluster: ClusterInfo,
+    /// The nameservices of `cluster`, each with its details of ZooKeeper.
+    pub(crate) nameservices: Vec<NameserviceSnapshot>,
+}
+
+struct NameserviceClient {
+    timeout: Duration,
+    health_timeout_ms: Option<u64>,
+    settings: NameserviceSettings,
+    poller: NameservicePoller,
+    session: KeptSession,
+}
+
+impl Collector {
+    /// Creates the clients without calling any server. `files` is the configuration as it is in the site
+    /// files: the values of the local NameNode must not apply to other nameservices.
+    pub(crate) fn new(
+        files: &Configuration,
+        local_nameservice: Option<&str>,
+        nameservices: Vec<NameserviceSettings>,
+        (calls, credentials): (&CallOptions, &Credentials),
+        reader: Reader,
+    ) -> Self {
+        let mut conf = files.clone();
+        if let Some(local) = local_nameservice {
+            conf.set("dfs.nameservice.id", local, "this host's NameNode");
+        }
+        let access = ClusterAccess {
+            to_journalnodes: (Caller::NameNode, calls.to_journalnodes.clone()),
+            to_namenodes: calls.identity.clone(),
+            credentials: credentials.clone(),
+        };
+        let health_timeout = HealthSettings::from_conf(&conf).ok().map(|health| health.rpc_timeout);
+        let health_timeout = health_timeout.filter(|timeout| *timeout < MAX_HEALTH_TIMEOUT);
+        let client = |settings: NameserviceSettings| NameserviceClient {
+            timeout: reader.timeout(),
+            health_timeout_ms: health_timeout.map(|timeout| timeout.as_millis() as u64),
+            poller: NameservicePoller::new(&conf, &settings.name, &access, reader),
+            session: KeptSession::default(),
+            settings,
+        };
+        let by = rustix::system::uname().nodename().to_string_lossy().into_owned();
+        let nameservices = nameservices.into_iter().map(client).collect();
+        Self { by: by.into(), nameservices, sources: Sources::default() }
+    }
+
+    /// Polls all servers at the same time.
+    pub(crate) async fn poll(&self) -> ClusterSnapshot {
+        let polls = self.nameservices.iter().map(|one| one.poll(&self.sources));
+        let (polled, ensembles): (Vec<_>, Vec<_>) = join_all(polls).await.into_iter().unzip();
+        let cluster = ClusterInfo {
+            at_ms: now_ms(),
+            by: self.by.clone(),
+            silent: self.sources.silent(),
+            zookeeper: ensembles.into_iter().next().unwrap_or_default(),
+            nameservices: polled.iter().map(|snapshot| snapshot.info.clone()).collect(),
+            foreign: Vec::new(),
+            clocks_ahead_ms: self.sources.clocks_ahead_ms(),
+        };
+        let cluster = cluster.judge();
+        let judged = polled.into_iter().filter_map(|snapshot| {
+            let info =
+                cluster.nameservices.iter().find(|judged| judged.name == snapshot.info.name)?;
+            Some(NameserviceSnapshot { info: info.clone(), ..snapshot })
+        });
+        ClusterSnapshot { nameservices: judged.collect(), cluster }
+    }
+
+    /// Polls until every sign of a stalled NameNode is confirmed or has gone. A tool has no earlier polls.
+    pub(crate) async fn poll_until_certain(&self) -> ClusterSnapshot {
+        let begun = Instant::now();
+        loop {
+            let snapshot = self.poll().await;
+            if !needs_another_poll(&snapshot.cluster) || begun.elapsed() >= CONFIRMATION_TIMEOUT {
+                return snapshot;
+            }
+            sleep(CONFIRMATION_INTERVAL).await;
+        }
+    }
+}
+
+impl NameserviceClient {
+    async fn poll(&self, sources: &Sources) -> (NameserviceSnapshot, EnsembleInfo) {
+        let read = self.session.read(&self.settings, self.timeout).boxed().shared();
+        let lock_holder = read.clone().map(|read| lock_holder(&read.ok()?.view));
+        let (mut info, read, (seen, servers)) = tokio::join!(
+            self.poller.poll(lock_holder, sources),
+            read,
+            election::servers(&self.settings, self.timeout)
+        );
+        record_poll(sources, format!("ZooKeeper for {}", self.settings.name), &read);
+        join_all(info.namenodes.iter_mut().map(explain_local_suspension)).await;
+        info.health_timeout_ms = self.health_timeout_ms;
+        info.election =
+            read.as_ref().map(|read| election::election(&read.view)).map_err(Clone::clone);
+        let voters_and_observers = read.as_ref().ok().and_then(|read| read.voters_and_observers);
+        let election = read.map_err(|error| error.to_string()).map(|read| {
+            let responsive = info.namenodes.iter().filter(|node| node.role.is_ok());
+            let are_active: Vec<_> = responsive.map(NameNodeInfo::is_active).collect();
+            info.to_be_fenced = read.view.to_be_fenced(&are_active).map(Into::into);
+            info.failover = info.failover.take().or_else(|| taking_over(&read.view, &info));
+            info.failovers = election::failovers(read.failovers);
+            read.view
+        });
+        let members = Members { seen, voters_and_observers };
+        let ensemble = election::ensemble(&members, servers);
+        (NameserviceSnapshot { info, election, members }, ensemble)
+    }
+}
+
+/// Returns the ID of the NameNode that holds the lock, and the port of its controller.
+fn lock_holder(election: &ElectionView) -> Option<(String, u16)> {
+    let holder = election.holder()?;
+    let port = u16::try_from(holder.zkfc_port).ok().filter(|port| *port > 0)?;
+    Some((holder.id.namenode.clone(), port))
+}
+
+/// Looks in this host's `/proc` for the reason why a NameNode is silent.
+async fn explain_local_suspension(node: &mut NameNodeInfo) {
+    if !node.is_silent() || matches!(node.condition, Some(Condition::Suspended(_))) {
+        return;
+    }
+    if let Some(process) = local_process(&node.address).await.filter(NameNodeProcess::is_stopped) {
+        let (pid, _) = process.identity();
+        node.explain_silence(Condition::Suspended(match node.controller.listens {
+            Ok(()) => Suspension::by_other_program(pid),
+            Err(_) => Suspension::without_controller(pid),
+        }));
+    }
+}
+
+/// Returns the process of the NameNode at an address, if it runs on this host.
+async fn local_process(address: &str) -> Option<NameNodeProcess> {
+    let address = HostPort::parse(address, 0).ok()?;
+    resolve(&address.host, 0).await.ok()?.into_iter().find(|own| try_bind(*own).is_ok())?;
+    NameNodeProcess::find(&address).await.ok()
+}
+
+/// Returns a failover by Hadoop's ZKFC, as far as it is visible from outside.
+fn taking_over(election: &ElectionView, info: &NameserviceInfo) -> Option<OngoingFailover> {
+    let lock = election.lock.as_ref()?;
+    let next = lock.node.as_ref().ok()?;
+    let is_late = now_ms().saturating_sub(lock.written_ms) > TAKEOVER_TIMEOUT_MS;
+    if is_late || info.active().is_some() || info.namenode(&next.id.namenode)?.role.is_err() {
+        return None;
+    }
+    let old = election.breadcrumb.as_ref().and_then(|breadcrumb| breadcrumb.node.as_ref().ok());
+    Some(OngoingFailover {
+        from: old.filter(|old| old.id != next.id).map(|old| old.id.to_string().into()),
+        to: next.id.to_string().into(),
+        why: "the lock was free".into(),
+        cause: None,
+        began_ms: lock.written_ms,
+        phases: Phases::default(),
+        attempts: None,
+        reason: None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use hadoop_common::overview::NameNodeState;
+
+    use super::*;
+    use crate::cluster::tests::healthy;
+
+    #[test]
+    fn a_standby_that_took_the_lock_lately_is_taking_over() {
+        let (mut election, mut info) = (healthy().election.unwrap(), healthy().info);
+        assert_eq!(taking_over(&election, &info), None, "a NameNode is active");
+        info.namenodes[0].role = Ok(NameNodeState::Standby);
+        assert_eq!(taking_over(&election, &info), None, "the lock is old");
+        let lock = election.lock.as_mut().unwrap();
+        lock.written_ms = now_ms();
+        lock.node.as_mut().unwrap().id.namenode = "nn2".to_owned();
+        let failover = taking_over(&election, &info).unwrap();
+        assert_eq!((&*failover.to, failover.from.as_deref()), ("nsd1907/nn2", Some("nsd1907/nn1")));
+    }
+}

@@ -1,0 +1,130 @@
+//! The reports of a running controller.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use hadoop_cluster::internal::{NameNodeAddresses, Reader, ServiceProbe};
+use hadoop_cluster::web::Credentials;
+use hadoop_common::internal::cluster::{self, ClusterInfo, FullControllerReport};
+use hadoop_common::internal::{PollCache, overview_data};
+use hadoop_common::overview::{ControllerReport, OngoingFailover, Overview, Response};
+use hadoop_common::tools::time::now_ms;
+
+use super::collector::Collector;
+use super::fencing_checks::FencingTests;
+use crate::controller::ControllerHandle;
+use crate::http::StatusSource;
+use crate::namenode::CallOptions;
+use crate::rpc::Reports;
+use crate::self_fencing::LeaseEnforcer;
+use crate::settings::ControllerSettings;
+use crate::types::{Health, NameNodeId, ServiceState};
+
+/// The age above which an overview is not used for metrics.
+const METRICS_TTL: Duration = Duration::from_secs(180);
+
+/// The reports of a running controller.
+pub(crate) struct Reporter {
+    controller: ControllerHandle,
+    fencing: FencingTests,
+    enforcer: LeaseEnforcer,
+    collector: Collector,
+    /// The probe of the local NameNode.
+    probe: Option<ServiceProbe>,
+    latest: PollCache<ClusterInfo>,
+}
+
+impl Reporter {
+    pub(crate) fn new(
+        controller: ControllerHandle,
+        fencing: FencingTests,
+        enforcer: LeaseEnforcer,
+        (settings, calls, credentials): (&ControllerSettings, &CallOptions, &Credentials),
+    ) -> Self {
+        let (files, NameNodeId { nameservice, namenode }) =
+            (settings.conf.base(), &settings.local.id);
+        let nameservices = settings.nameservices();
+        let collector = Collector::new(
+            files,
+            Some(nameservice),
+            nameservices,
+            (calls, credentials),
+            Reader::Page,
+        );
+        let addresses = NameNodeAddresses::from_conf(files, nameservice, Some(namenode));
+        let probe =
+            addresses.map(|addresses| ServiceProbe::new(&addresses.client, calls.identity.clone()));
+        Self { controller, fencing, enforcer, collector, probe, latest: PollCache::default() }
+    }
+
+    /// Returns the parts of the report that the released [`ControllerReport`] cannot hold.
+    pub(crate) async fn additions(&self) -> FullControllerReport {
+        let status = self.controller.status();
+        let service_check = match (&self.probe, status.reported_state) {
+            (Some(probe), Some(ServiceState::Active)) => probe.check().await.ok(),
+            (Some(probe), Some(_)) => {
+                probe.reset();
+                None
+            }
+            _ => None,
+        };
+        FullControllerReport {
+            suspension: self.enforcer.suspension().or_else(|| self.controller.foreign_suspension()),
+            health: match status.health {
+                Health::Healthy => Some(cluster::Health::Healthy),
+                Health::Unhealthy => Some(cluster::Health::Unhealthy(status.health_reason.into())),
+                _ => None,
+            },
+            service_check,
+            ..FullControllerReport::default()
+        }
+    }
+}
+
+impl Reports for Reporter {
+    fn report(&self) -> ControllerReport {
+        let (at_ms, failover) = (now_ms(), self.controller.ongoing_failover());
+        let mut fencing = self.fencing.latest();
+        // A real attempt is more reliable than any test.
+        if let Some(OngoingFailover { from: Some(from), reason: Some(reason), .. }) = &failover {
+            let name = from.split('/').next_back().unwrap_or(from);
+            let test = fencing.entry(name.into()).or_default();
+            (test.ok, test.tested_ms) = (Some(false), Some(at_ms));
+            test.found = Some(reason.clone());
+        }
+        let guarded = self.enforcer.status();
+        ControllerReport {
+            at_ms,
+            failover,
+            fencing,
+            self_fencing: guarded.as_ref().map(Result::is_ok),
+            self_fencing_error: guarded.and_then(Result::err).map(Into::into),
+        }
+    }
+
+    fn tested_report(&self) -> BoxFuture<'_, ControllerReport> {
+        async move {
+            // A failover suspends the tests, and no caller must wait for them then.
+            if self.controller.ongoing_failover().is_none() {
+                self.fencing.renew().await;
+            }
+            self.report()
+        }
+        .boxed()
+    }
+
+    fn overview(&self) -> BoxFuture<'_, Response> {
+        let poll = self.collector.poll().map(|snapshot| snapshot.cluster);
+        self.latest.read(poll).map(|cluster| overview_data(&cluster)).boxed()
+    }
+
+    fn last_overview(&self) -> Option<Arc<Overview>> {
+        self.last_poll().map(|cluster| Arc::new(Overview::from(&*cluster)))
+    }
+
+    fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
+        self.latest.latest().filter(|(_, age)| *age < METRICS_TTL).map(|(cluster, _)| cluster)
+    }
+}

@@ -1,0 +1,90 @@
+//! The journals that the site files name.
+
+use hadoop_common::conf::nameservices::{SharedEditsError, internal_nameservices, shared_journal};
+use hadoop_common::conf::{Configuration, QuorumJournalUri};
+use hadoop_common::internal::own_journal;
+use hadoop_common::journal_nodes::SharedJournal;
+
+/// The JournalNodes of one journal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Quorum {
+    /// The nameservice of the edits; none in a cluster without nameservices. It is part of each
+    /// request, because JournalNodes may keep each nameservice in its own directory.
+    pub nameservice: Option<String>,
+    /// The JournalNodes and the journal.
+    pub uri: QuorumJournalUri,
+}
+
+/// Returns all configured quorums, in the order of the nameservices. May ask the name server.
+pub fn quorums(conf: &Configuration) -> Result<Vec<Quorum>, SharedEditsError> {
+    let mut nameservices: Vec<_> = internal_nameservices(conf)?.into_iter().map(Some).collect();
+    if nameservices.is_empty() {
+        nameservices.push(None);
+    }
+    let mut found: Vec<Quorum> = Vec::new();
+    for nameservice in nameservices {
+        let Some(written) = shared_journal(conf, nameservice.as_deref())? else { continue };
+        let uri = SharedJournal::new(conf, written).resolve()?;
+        // A key without a suffix applies to several nameservices, but only one of them writes the journal.
+        let is_own = nameservice.as_deref().is_some_and(|name| own_journal(conf, name).is_ok());
+        match found.iter_mut().find(|quorum| quorum.uri == uri) {
+            Some(known) if is_own => known.nameservice = nameservice,
+            Some(_) => {}
+            None => found.push(Quorum { nameservice, uri }),
+        }
+    }
+    Ok(found)
+}
+
+/// Returns a warning for each nameservice whose journal the site files do not show. A tool that works on
+/// "all journals" or on "the only journal" leaves that nameservice out.
+pub(crate) fn missing_journals(conf: &Configuration) -> Vec<String> {
+    let names =
+        internal_nameservices(conf).ok().filter(|names| names.len() > 1).unwrap_or_default();
+    let warning = |name: &String| {
+        let why = own_journal(conf, name).err()?;
+        Some(format!(
+            "the journal of the nameservice {name} is not known: {why}. If {name} belongs to Routers or \
+             to another cluster, leave it out of dfs.internal.nameservices"
+        ))
+    };
+    names.iter().filter_map(warning).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::conf_of;
+
+    #[test]
+    fn a_nameservice_without_a_journal_is_not_left_out_silently() {
+        let conf = conf_of(&[("dfs.nameservices", "a,b"), (KEY, "qjournal://n1:1/a")]);
+        let [warning] = &missing_journals(&conf)[..] else { panic!() };
+        assert!(warning.contains(&format!("set {KEY}.b")), "{warning}");
+    }
+
+    fn of(pairs: &[(&str, &str)]) -> Vec<(Option<String>, String)> {
+        let conf = conf_of(pairs);
+        let found = quorums(&conf).unwrap().into_iter();
+        found.map(|quorum| (quorum.nameservice, quorum.uri.to_string())).collect()
+    }
+
+    const KEY: &str = "dfs.namenode.shared.edits.dir";
+
+    #[test]
+    fn each_nameservice_has_its_quorum() {
+        let (a, b) = ("qjournal://n1:1;n2:1/a", "qjournal://n3:1/b");
+        let (key_a, key_b) = (format!("{KEY}.a"), format!("{KEY}.b"));
+        let found = of(&[("dfs.nameservices", "a,b,c"), (&key_a, a), (&key_b, b)]);
+        assert_eq!(found, [(Some("a".into()), a.into()), (Some("b".into()), b.into())]);
+    }
+
+    #[test]
+    fn one_quorum_of_several_nameservices_is_asked_once() {
+        let uri = "qjournal://n1:1/b";
+        let found = of(&[("dfs.nameservices", "a,b"), (KEY, uri)]);
+        assert_eq!(found, [(Some("b".into()), uri.into())]);
+        assert_eq!(of(&[(KEY, uri)]), [(None, uri.into())]);
+        assert_eq!(of(&[]), []);
+    }
+}

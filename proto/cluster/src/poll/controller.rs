@@ -1,0 +1,167 @@
+//! Polls the failover controller of one NameNode.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use hadoop_common::conf::HostPort;
+use hadoop_common::internal::cluster::{
+    ControllerInfo, ControllerReport, FullControllerReport, Implementation, PollError,
+    PollErrorKind, Polled, SelfFencing, Sources, record_poll,
+};
+use hadoop_common::overview::Overview;
+use hadoop_common::tools::time::now_ms;
+use hadoop_ipc::client::{Client, ClientError, Identity};
+use hadoop_ipc::net::connect_within;
+use hadoop_proto::JsonProto;
+
+use super::denial::DenialCache;
+use super::{HadoopDaemonCache, Reader, locked, rpc_client};
+use crate::is_unknown_method;
+use crate::poll_error::{kind_of_connect, of_call};
+
+const ZKFC_PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
+
+/// A controller polls other servers before it returns its overview.
+const OVERVIEW_TIMEOUT: Duration = Duration::from_millis(4500);
+
+/// The client for one controller.
+pub struct ControllerPoller {
+    address: HostPort,
+    identity: Identity,
+    reader: Reader,
+    /// The client, kept for its connection.
+    client: Mutex<Option<Arc<Client>>>,
+    hadoop: HadoopDaemonCache,
+    denials: DenialCache,
+    last_report: Mutex<Option<ControllerReport>>,
+}
+
+/// The result of one poll.
+pub(super) struct PolledController {
+    pub(super) info: ControllerInfo,
+    /// The report that the controller has just sent.
+    pub(super) report: Option<FullControllerReport>,
+    /// The last report of a controller that no longer responds.
+    pub(super) outdated_report: Option<ControllerReport>,
+}
+
+impl ControllerPoller {
+    pub(super) fn new(address: HostPort, identity: Identity, reader: Reader) -> Self {
+        Self {
+            address,
+            identity,
+            reader,
+            client: Mutex::default(),
+            hadoop: HadoopDaemonCache::default(),
+            denials: DenialCache::default(),
+            last_report: Mutex::default(),
+        }
+    }
+
+    /// Returns the JSON of the controller's overview; `None` if it is Hadoop's ZKFC or does not respond.
+    pub async fn overview(&self) -> Option<String> {
+        let json = self
+            .call(&self.client(self.address.port), Overview::METHOD, "", OVERVIEW_TIMEOUT)
+            .await;
+        json.ok()?.filter(|json| serde_json::from_str::<Overview>(json).is_ok())
+    }
+
+    /// Polls the controller. `port_in_lock` replaces the configured port.
+    pub(super) async fn poll(
+        &self,
+        namenode: &str,
+        port_in_lock: Option<u16>,
+        sources: &Sources,
+    ) -> PolledController {
+        let address =
+            HostPort { port: port_in_lock.unwrap_or(self.address.port), ..self.address.clone() };
+        let sent_ms = now_ms();
+        let result = self.report(&address).await;
+        let listens = match &result {
+            Err(error) if error.is_fault() => Err(error.clone()),
+            // These results may come from a cache.
+            Ok(None) | Err(_) => self.probe_port(&address).await,
+            Ok(Some(_)) => Ok(()),
+        };
+        record_poll(sources, format!("controller of {namenode}, {address}"), &listens);
+        let was_hadoop = matches!(result, Ok(None));
+        let implementation = if was_hadoop { Implementation::Hadoop } else { Implementation::Rust };
+        let implementation = result.as_ref().map(|_| implementation).map_err(Clone::clone);
+        let report = result.ok().flatten();
+        let mut last_report = locked(&self.last_report);
+        if let Some(FullControllerReport { report, .. }) = &report {
+            sources.note_clock(&address.to_string(), report.at_ms, sent_ms);
+            *last_report = Some(report.clone());
+        } else if listens.is_ok() {
+            *last_report = None;
+        }
+        // A controller that no longer responds may be partitioned, and its self-fencing then applies.
+        let self_fencing = last_report.as_ref().and_then(|last| {
+            SelfFencing::from_report(last.self_fencing, last.self_fencing_error.clone())
+        });
+        let outdated_report = last_report.clone().filter(|_| report.is_none());
+        PolledController {
+            info: ControllerInfo { listens, implementation, self_fencing },
+            report,
+            outdated_report,
+        }
+    }
+
+    /// Returns the controller's report; `None` if it is Hadoop's ZKFC.
+    async fn report(&self, address: &HostPort) -> Polled<Option<FullControllerReport>> {
+        if address.port == 0 {
+            let why = "dfs.ha.zkfc.port is 0 and it holds no lock that shows the port";
+            return Err(PollError::new(PollErrorKind::Failed, why));
+        }
+        let wants_test = self.reader == Reader::Tool && locked(&self.last_report).is_none();
+        let request = if wants_test { ControllerReport::TEST_FENCING } else { "" };
+        let client = self.client(address.port);
+        let json =
+            self.call(&client, ControllerReport::METHOD, request, self.reader.timeout()).await?;
+        Ok(json.map(|json| serde_json::from_str(&json).unwrap_or_default()))
+    }
+
+    /// Calls a method that only `zkfc-rs` has.
+    async fn call(
+        &self,
+        client: &Client,
+        method: &str,
+        request: &str,
+        timeout: Duration,
+    ) -> Polled<Option<String>> {
+        if self.hadoop.is_hadoop() {
+            return Ok(None);
+        }
+        let request = JsonProto { json: request.to_owned() };
+        let call = async {
+            let response: Result<JsonProto, ClientError> =
+                client.call_within(timeout, method, &request).await;
+            match response {
+                Ok(JsonProto { json }) => Ok(Some(json)),
+                Err(error) if is_unknown_method(&error) => {
+                    self.hadoop.remember(client.target(), self.reader.timeout()).await;
+                    Ok(None)
+                }
+                Err(error) => Err(of_call(&error)),
+            }
+        };
+        self.denials.call(call).await
+    }
+
+    fn client(&self, port: u16) -> Arc<Client> {
+        let mut kept = locked(&self.client);
+        kept.take_if(|client| client.target().port != port);
+        let address = HostPort { port, ..self.address.clone() };
+        let create =
+            || Arc::new(rpc_client(ZKFC_PROTOCOL, &address, &self.identity, self.reader.timeout()));
+        Arc::clone(kept.get_or_insert_with(create))
+    }
+
+    async fn probe_port(&self, address: &HostPort) -> Polled<()> {
+        let connection = connect_within(self.reader.timeout(), &address.host, address.port).await;
+        connection.map(drop).map_err(|error| {
+            self.hadoop.forget();
+            PollError::new(kind_of_connect(&error), format!("cannot connect: {error}"))
+        })
+    }
+}

@@ -1,0 +1,61 @@
+//! Remembers that a server is one of Hadoop's daemons, until that process exits.
+
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use futures_util::FutureExt;
+use hadoop_ipc::client::Target;
+use hadoop_ipc::net::{TcpStream, connect_within};
+use tokio::io::AsyncReadExt;
+
+use super::locked;
+use crate::JAVA_LASTS;
+
+/// Hadoop's daemons log each call of a method that they do not know, so such a call is not repeated. An
+/// idle connection shows when the daemon exits, and its successor is then asked at once. The TTL covers a
+/// host that has lost power, which closes no connection.
+#[derive(Default)]
+pub struct HadoopDaemonCache(Mutex<Option<(TcpStream, Instant)>>);
+
+impl HadoopDaemonCache {
+    /// Whether the process that was found to be Hadoop's still runs.
+    pub fn is_hadoop(&self) -> bool {
+        locked(&self.0).as_mut().is_some_and(|(connection, since)| {
+            since.elapsed() < JAVA_LASTS && connection.read(&mut [0]).now_or_never().is_none()
+        })
+    }
+
+    /// Records that the server has just responded as one of Hadoop's daemons.
+    pub async fn remember(&self, server: &Target, timeout: Duration) {
+        let connection = connect_within(timeout, &server.host, server.port).await;
+        *locked(&self.0) = connection.ok().map(|connection| (connection, Instant::now()));
+    }
+
+    /// Forgets the process, after it has failed to respond.
+    pub(super) fn forget(&self) {
+        *locked(&self.0) = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_daemon_is_forgotten_as_soon_as_it_exits() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let target = Target::new("127.0.0.1", listener.local_addr().unwrap().port());
+        let cache = HadoopDaemonCache::default();
+        assert!(!cache.is_hadoop());
+        cache.remember(&target, Duration::from_secs(5)).await;
+        let connection = listener.accept().unwrap();
+        assert!(cache.is_hadoop());
+        drop(connection);
+        let forgotten = async {
+            while cache.is_hadoop() {
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(10), forgotten).await.unwrap();
+    }
+}

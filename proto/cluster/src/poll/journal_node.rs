@@ -1,0 +1,261 @@
+//! Polls one JournalNode. `journalnode` sends a report. The state of Hadoop's JournalNode is put together
+//! from its RPC responses and its beans.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use hadoop_common::conf::HostPort;
+use hadoop_common::internal::cluster::{
+    Implementation, JournalNodeInfo, PollError, PollErrorKind, Polled, Sources, SyncState,
+    record_poll,
+};
+use hadoop_common::overview::JournalReport;
+use hadoop_common::tools::time::now_ms;
+use hadoop_ipc::client::ClientError;
+use hadoop_proto::qjournal::GetEditLogManifestResponseProto;
+use serde_json::Value;
+
+use super::denial::DenialCache;
+use super::{HadoopDaemonCache, locked};
+use crate::journal::JournalNodeClient;
+use crate::poll_error::of_call;
+use crate::web::HttpClient;
+
+/// A little more than the ten seconds for which Hadoop caches its metrics.
+const METRICS_TTL: Duration = Duration::from_secs(13);
+
+/// Hadoop's node does not say how to repair a VERSION file that an upgrade has damaged.
+const NO_CLUSTER_ID: &str =
+    "Put it back there from the VERSION of a NameNode: journalnode set-cluster-id DIR VERSION";
+
+/// The amount that a poll reads. Hadoop's node scans its in-progress segment for each manifest, so pages
+/// request one only if the cached metrics leave doubt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Detail {
+    Summary,
+    CurrentTxid,
+    Everything,
+}
+
+pub(super) struct JournalNodePoller {
+    pub(super) address: HostPort,
+    client: JournalNodeClient,
+    http: Arc<HttpClient>,
+    timeout: Duration,
+    hadoop: HadoopDaemonCache,
+    call_denials: DenialCache,
+    page_denials: DenialCache,
+    history: Mutex<EarlierPolls>,
+}
+
+#[derive(Default)]
+struct EarlierPolls {
+    /// The last response, with its time.
+    last: Option<(JournalNodeInfo, u64)>,
+    /// The last transaction in the beans, and the time at which that value was seen to grow.
+    cached_txid: Option<u64>,
+    advanced: Option<Instant>,
+}
+
+impl JournalNodePoller {
+    pub(super) fn new(
+        address: HostPort,
+        client: JournalNodeClient,
+        http: Arc<HttpClient>,
+        timeout: Duration,
+    ) -> Self {
+        Self {
+            address,
+            client,
+            http,
+            timeout,
+            hadoop: HadoopDaemonCache::default(),
+            call_denials: DenialCache::default(),
+            page_denials: DenialCache::default(),
+            history: Mutex::default(),
+        }
+    }
+
+    /// Polls the node. A page keeps showing the last values of a node that does not respond.
+    pub(super) async fn poll(&self, detail: Detail, sources: &Sources) -> JournalNodeInfo {
+        let result = self.call_denials.call(self.read(detail, sources)).await;
+        record_poll(sources, format!("JournalNode {}", self.address), &result);
+        let (address, mut history) = (self.address.to_string().into(), locked(&self.history));
+        match result {
+            Ok(node) => {
+                history.last.insert((JournalNodeInfo { address, ..node }, now_ms())).0.clone()
+            }
+            Err(error) => {
+                self.hadoop.forget();
+                let (last, as_of_ms) =
+                    history.last.clone().filter(|_| detail != Detail::Everything).unzip();
+                let outdated = JournalNodeInfo {
+                    committed_txid: None,
+                    accepts_edits: None,
+                    ..last.unwrap_or_default()
+                };
+                JournalNodeInfo {
+                    address,
+                    state: Err(error),
+                    lag_txns: None,
+                    as_of_ms,
+                    archive: None,
+                    ..outdated
+                }
+            }
+        }
+    }
+
+    async fn read(&self, detail: Detail, sources: &Sources) -> Polled<JournalNodeInfo> {
+        if detail != Detail::Everything {
+            return match self.report(sources).await? {
+                Some(node) => Ok(node),
+                None => self.read_like_hadoop(detail, sources).await,
+            };
+        }
+        let node = self.read_like_hadoop(detail, sources).await?;
+        // If the beans show that the node is Hadoop's, it is spared a call that it would log.
+        let has_beans = node.details.as_ref().is_some_and(|details| details.beans_error.is_none());
+        if has_beans && node.implementation == Some(Implementation::Hadoop) {
+            return Ok(node);
+        }
+        Ok(match self.report(sources).await {
+            Ok(Some(reported)) => JournalNodeInfo { details: node.details, ..reported },
+            _ => node,
+        })
+    }
+
+    /// Returns the report of a `journalnode`; `None` if the node is Hadoop's.
+    async fn report(&self, sources: &Sources) -> Polled<Option<JournalNodeInfo>> {
+        if self.hadoop.is_hadoop() {
+            return Ok(None);
+        }
+        let sent_ms = now_ms();
+        let Some(json) = self.client.report_json().await.map_err(|error| advised(&error))? else {
+            self.hadoop.remember(self.client.target(), self.timeout).await;
+            return Ok(None);
+        };
+        let json: Value = serde_json::from_str(&json).unwrap_or_default();
+        let accepts_edits = json["restart"]["accepts_edits"].as_bool();
+        let report: JournalReport = serde_json::from_value(json).unwrap_or_default();
+        if report.at_ms > 0 {
+            sources.note_clock(&self.address.to_string(), report.at_ms, sent_ms);
+        }
+        let web_address = report.node.web_address.as_deref();
+        let web_address = web_address.map(|own| self.client.web_address(Some(own), 0).into());
+        Ok(Some(JournalNodeInfo { accepts_edits, web_address, ..report.into() }))
+    }
+
+    /// The calls fail independently: Hadoop's node cannot list its segments for a while after a restart.
+    async fn read_like_hadoop(&self, detail: Detail, sources: &Sources) -> Polled<JournalNodeInfo> {
+        let hadoop = JournalNodeInfo {
+            implementation: Some(Implementation::Hadoop),
+            ..JournalNodeInfo::default()
+        };
+        if !self.client.is_formatted().await.map_err(|error| advised(&error))? {
+            return Ok(JournalNodeInfo { state: Ok(SyncState::NotFormatted), ..hadoop });
+        }
+        let state = self.client.state().await;
+        let web_address = state
+            .as_ref()
+            .ok()
+            .map(|state| self.client.web_address(state.from_url.as_deref(), state.http_port));
+        let beans = match &web_address {
+            Some(web) => self.page_denials.call(self.client.poll_beans(&self.http, web)).await,
+            None => {
+                Err(PollError::new(PollErrorKind::Failed, "it does not report its HTTP address"))
+            }
+        };
+        record_poll(sources, format!("web server of JournalNode {}", self.address), &beans);
+        let mut node = beans.as_ref().map_or(hadoop, |beans| beans.to_info());
+        node.state = node.state.or(Ok(SyncState::InSync));
+        node.promised_epoch = state.as_ref().ok().map(|state| state.last_promised_epoch);
+        node.web_address = web_address.map(Into::into);
+        let mut refusals: Vec<_> =
+            state.err().iter().map(|error| refusal("getJournalState", error)).collect();
+        node.is_txid_cached = self.is_advancing(node.last_txid)
+            && detail == Detail::CurrentTxid
+            && node.accepts_edits == Some(true);
+        if beans.is_err() || detail != Detail::Summary && !node.is_txid_cached {
+            // Limits the list to recent segments, because there may be many old ones.
+            let earlier = locked(&self.history).last.as_ref().and_then(|(last, _)| last.last_txid);
+            match self.client.manifest(node.last_txid.or(earlier).unwrap_or(0), true).await {
+                Ok(manifest) => add_manifest(&mut node, &manifest),
+                Err(error) => refusals.push(refusal("getEditLogManifest", &error)),
+            }
+        }
+        if let (None, Some(refusal)) = (node.last_txid, refusals.first()) {
+            node.state = Err(PollError::new(PollErrorKind::Failed, refusal));
+        }
+        let details = node.details.get_or_insert_default();
+        (details.refusals, details.beans_error) =
+            (refusals, beans.err().map(|error| error.message));
+        Ok(node)
+    }
+
+    /// Records the last transaction in the beans, and returns whether it has grown recently.
+    fn is_advancing(&self, cached_txid: Option<u64>) -> bool {
+        let mut history = locked(&self.history);
+        if history.cached_txid.is_some() && cached_txid > history.cached_txid {
+            history.advanced = Some(Instant::now());
+        }
+        history.cached_txid = cached_txid;
+        history.advanced.is_some_and(|at| at.elapsed() < METRICS_TTL)
+    }
+}
+
+fn add_manifest(node: &mut JournalNodeInfo, response: &GetEditLogManifestResponseProto) {
+    // Hadoop sends a negative number for a transaction that it does not know.
+    let known = |txid: u64| i64::try_from(txid).is_ok().then_some(txid);
+    let (logs, cached_txid) = (&response.manifest.logs, node.last_txid);
+    // A node that has written to an in-progress segment since its metrics were cached has that segment
+    // open. For ten seconds after its start it has no metrics, and its old segment must not count.
+    let has_written = logs.iter().any(|log| {
+        let is_open = log.is_in_progress == Some(true) && log.end_tx_id >= log.start_tx_id;
+        is_open && cached_txid.is_some() && known(log.end_tx_id) > cached_txid
+    });
+    if has_written && node.implementation == Some(Implementation::Hadoop) {
+        (node.accepts_edits, node.standing) = (Some(true), None);
+    }
+    // A node without edits lacks all committed ones.
+    node.last_txid =
+        logs.iter().map(|log| known(log.end_tx_id)).fold(cached_txid, Option::max).or(Some(0));
+    node.committed_txid =
+        response.manifest.committed_txn_id.and_then(known).filter(|txid| *txid > 0);
+    node.details.get_or_insert_default().segment =
+        logs.iter().filter_map(|log| known(log.start_tx_id)).max();
+}
+
+fn refusal(method: &str, error: &ClientError) -> String {
+    format!("{method}: {}", advised(error))
+}
+
+/// Classifies an error, and adds the advice that Hadoop's message lacks.
+fn advised(error: &ClientError) -> PollError {
+    let error = of_call(error);
+    match error.message.ends_with("file VERSION has clusterID missing.") {
+        true => PollError::new(error.kind, format!("{error} {NO_CLUSTER_ID}")),
+        false => error,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hadoop_ipc::call::RpcException;
+    use hadoop_ipc::client::RemoteException;
+
+    use super::*;
+
+    #[test]
+    fn a_hadoop_node_without_a_cluster_id_is_shown_with_the_remedy() {
+        let message =
+            "Directory /j is in an inconsistent state: file VERSION has clusterID missing.";
+        let exception = RpcException::new("InconsistentFSStateException", message);
+        let error =
+            advised(&ClientError::Remote(RemoteException { exception, code: None, fatal: false }));
+        assert!(
+            error.message.contains(message) && error.message.contains("journalnode set-cluster-id"),
+            "{error}"
+        );
+    }
+}

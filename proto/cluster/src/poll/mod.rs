@@ -1,0 +1,82 @@
+//! The poller that fills the cluster model. It changes nothing in the cluster.
+//!
+//! A poller keeps its connections and what it has learned between polls. `zkfc-rs` adds the state of
+//! ZooKeeper to its results.
+
+mod controller;
+mod denial;
+mod hadoop_daemon;
+mod journal;
+mod journal_node;
+mod namenode;
+mod nameservice;
+mod service_probe;
+mod unsynced_edits;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use hadoop_common::conf::HostPort;
+use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
+
+use crate::journal::Caller;
+use crate::web::Credentials;
+
+pub use controller::ControllerPoller;
+pub use denial::DenialCache;
+pub use hadoop_daemon::HadoopDaemonCache;
+pub use journal::{JournalPoller, PolledJournal};
+pub use namenode::NameNodeAddresses;
+pub use nameservice::{NameservicePoller, needs_another_poll};
+pub use service_probe::ServiceProbe;
+
+/// The protocol for the roles and the health of NameNodes.
+pub const HA_PROTOCOL: &str = "org.apache.hadoop.ha.HAServiceProtocol";
+
+/// The kind of program that reads a poller's results.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reader {
+    /// Pages and metrics. They poll all the time, and wait 5 s for all responses together.
+    Page,
+    /// A command-line tool. It waits longer and reads every detail, and controllers test fencing for it.
+    Tool,
+}
+
+impl Reader {
+    /// Returns the timeout for one call.
+    pub fn timeout(self) -> Duration {
+        Duration::from_secs(match self {
+            Self::Page => 2,
+            Self::Tool => 5,
+        })
+    }
+}
+
+/// The identities with which this process calls the servers of a cluster.
+#[derive(Clone, Debug)]
+pub struct ClusterAccess {
+    /// The identity for JournalNodes, and the protocol that admits it.
+    pub to_journalnodes: (Caller, Identity),
+    /// The identity for NameNodes and their controllers.
+    pub to_namenodes: Identity,
+    /// The credentials for web servers.
+    pub credentials: Credentials,
+}
+
+fn rpc_client(
+    protocol: &str,
+    address: &HostPort,
+    identity: &Identity,
+    timeout: Duration,
+) -> Client {
+    let options = ClientOptions {
+        connect_timeout: timeout,
+        call_timeout: timeout,
+        ..ClientOptions::new(protocol, 1, identity.clone())
+    };
+    Client::new(Target::new(address.host.clone(), address.port), options)
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,328 @@
+//! Polls one NameNode and its controller.
+
+use std::sync::Mutex;
+
+use hadoop_common::conf::nameservices::{
+    NAMENODE_RPC_PORT, NameNodeAddress, effective_key, namenode_web_servers, suffixed_key,
+};
+use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_common::internal::cluster::{
+    Condition, FullControllerReport, Health, NameNodeInfo, NameNodeProgress, NameNodeState,
+    PollError, PollErrorKind, Polled, Readiness, SafeMode, ServiceCheck, Sources, record_poll,
+};
+use hadoop_common::internal::transition_began_ms;
+use hadoop_ipc::call::class_name::HEALTH_CHECK_FAILED;
+use hadoop_ipc::client::{Client, ClientError};
+use hadoop_proto::common::{
+    GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
+    MonitorHealthRequestProto, MonitorHealthResponseProto,
+};
+
+use super::controller::{ControllerPoller, PolledController};
+use super::denial::DenialCache;
+use super::{ClusterAccess, HA_PROTOCOL, Reader, ServiceProbe, locked, rpc_client};
+use crate::file_system::FileSystemClient;
+use crate::namenode::{NameNodeIdentity, NameNodePages};
+use crate::poll_error::of_call;
+use crate::reason;
+
+const ZKFC_PORT: i32 = 8019;
+
+/// The addresses of one NameNode.
+#[derive(Clone, Debug)]
+pub struct NameNodeAddresses {
+    /// The RPC address for clients.
+    pub client: HostPort,
+    service: HostPort,
+    lifeline: Option<HostPort>,
+    controller: HostPort,
+    web_servers: Vec<String>,
+}
+
+impl NameNodeAddresses {
+    /// Reads the addresses; `None` if the NameNode has no valid RPC address. The daemons and `doctor`
+    /// report invalid values.
+    pub fn from_conf(conf: &Configuration, nameservice: &str, id: Option<&str>) -> Option<Self> {
+        let address = |key| {
+            conf.optional_address(&suffixed_key(key, Some(nameservice), id), NAMENODE_RPC_PORT)
+                .ok()?
+        };
+        let client = address("dfs.namenode.rpc-address");
+        let service = address("dfs.namenode.servicerpc-address").or_else(|| client.clone())?;
+        let port =
+            conf.int_or(&effective_key(conf, "dfs.ha.zkfc.port", nameservice, id), ZKFC_PORT);
+        let port = u16::try_from(port.ok()?).ok()?;
+        let (nameservice, namenode) = (Some(nameservice.to_owned()), id.map(str::to_owned));
+        let namenode = NameNodeAddress { nameservice, namenode, address: service.clone() };
+        Some(Self {
+            client: client.unwrap_or_else(|| service.clone()),
+            lifeline: address("dfs.namenode.lifeline.rpc-address"),
+            controller: HostPort { host: service.host.clone(), port },
+            web_servers: namenode_web_servers(conf, &namenode).unwrap_or_default(),
+            service,
+        })
+    }
+}
+
+/// The clients for one NameNode.
+pub(super) struct NameNodePoller {
+    pub(super) id: String,
+    address: HostPort,
+    service: Client,
+    lifeline: Option<Client>,
+    pub(super) file_system: FileSystemClient,
+    probe: ServiceProbe,
+    pages: NameNodePages,
+    pub(super) controller: ControllerPoller,
+    pub(super) denials: NameNodeDenials,
+    /// Read once for each run of the NameNode.
+    identity: Mutex<Option<NameNodeIdentity>>,
+}
+
+#[derive(Default)]
+pub(super) struct NameNodeDenials {
+    status: DenialCache,
+    health: DenialCache,
+    pages: DenialCache,
+    client_calls: DenialCache,
+    pub(super) listing: DenialCache,
+}
+
+/// The result of one poll.
+pub(super) struct PolledNameNode {
+    pub(super) info: NameNodeInfo,
+    pub(super) controller: PolledController,
+    pub(super) checkpoint_txid: Option<u64>,
+    pub(super) major_version: Option<u32>,
+}
+
+type Status = (NameNodeState, Polled<Readiness>);
+
+impl NameNodePoller {
+    pub(super) fn new(
+        id: String,
+        addresses: NameNodeAddresses,
+        access: &ClusterAccess,
+        reader: Reader,
+    ) -> Self {
+        let (identity, timeout) = (&access.to_namenodes, reader.timeout());
+        let client = |address| rpc_client(HA_PROTOCOL, address, identity, timeout);
+        Self {
+            id,
+            service: client(&addresses.service),
+            lifeline: addresses.lifeline.as_ref().map(client),
+            file_system: FileSystemClient::new(&addresses.client, identity.clone(), timeout),
+            probe: ServiceProbe::new(&addresses.client, identity.clone()),
+            pages: NameNodePages::new(addresses.web_servers, timeout, &access.credentials),
+            controller: ControllerPoller::new(addresses.controller, identity.clone(), reader),
+            denials: NameNodeDenials::default(),
+            identity: Mutex::default(),
+            address: addresses.service,
+        }
+    }
+
+    pub(super) async fn poll(
+        &self,
+        controller_port: Option<u16>,
+        sources: &Sources,
+    ) -> PolledNameNode {
+        let (status, health, web, controller) = tokio::join!(
+            self.status(),
+            self.health(),
+            self.denials.pages.call(self.pages.poll()),
+            self.controller.poll(&self.id, controller_port, sources),
+        );
+        let report = controller.report.as_ref();
+        let mut info = NameNodeInfo::new(self.id.as_str().into(), self.address.to_string().into());
+        (info.role, info.readiness) = match status {
+            Ok((role, readiness)) => (Ok(role), readiness),
+            Err(error) if error.is_restriction() => {
+                (self.role_for_any_user(&error).await, Err(error))
+            }
+            Err(error) => (Err(error), Err(PollError::not_polled())),
+        };
+        info.health = health.or_else(|error| {
+            report
+                .and_then(|report| report.health.clone())
+                .filter(|_| error.is_restriction())
+                .ok_or(error)
+        });
+        let is_up = info.role.is_ok();
+        // The web server of a NameNode that is down is no news.
+        let web = if is_up { web } else { Err(PollError::not_polled()) };
+        record_poll(
+            sources,
+            format!("web server of NameNode {}", self.id),
+            &if is_up { web.clone().map(drop) } else { Ok(()) },
+        );
+        info.service_check = self.check_service(&info, report).await;
+        let explanation = web.as_ref().ok().and_then(|(_, explanation)| explanation.as_deref());
+        self.add_safe_mode(&mut info, explanation).await;
+        explain_silence(&mut info, report);
+        self.record_role(&info, sources);
+        let identity = self.identity(web.is_ok()).await.unwrap_or_default();
+        let checkpoint_txid = web.as_ref().ok().and_then(|(figures, _)| figures.checkpoint_txid);
+        info.progress = web.map(|(figures, _)| NameNodeProgress {
+            since_ms: figures.since_ms,
+            last_txid: figures.last_txid,
+            checkpoint_ms: figures.checkpoint_ms,
+            cluster_id: identity.cluster_id,
+            ..NameNodeProgress::default()
+        });
+        info.controller = controller.info.clone();
+        PolledNameNode { info, controller, checkpoint_txid, major_version: identity.major_version }
+    }
+
+    fn record_role(&self, info: &NameNodeInfo, sources: &Sources) {
+        let is_router = |error: &PollError| error.kind == PollErrorKind::UnknownProtocol;
+        let result = info
+            .role
+            .clone()
+            .map(drop)
+            .or_else(|error| is_router(&error).then_some(()).ok_or(error));
+        record_poll(sources, format!("NameNode {}, {}", self.id, self.address), &result);
+    }
+
+    /// A NameNode whose service handlers are all busy still responds at its lifeline address.
+    async fn status(&self) -> Polled<Status> {
+        let call = async |client: &Client| {
+            let response = client.call("getServiceStatus", &GetServiceStatusRequestProto {}).await;
+            response.map(status).map_err(|error| of_call(&error))
+        };
+        let both = async {
+            let Some(lifeline) = &self.lifeline else { return call(&self.service).await };
+            let (service, lifeline) = tokio::join!(call(&self.service), call(lifeline));
+            service.or_else(|error| lifeline.map_err(|_| error))
+        };
+        self.denials.status.call(both).await
+    }
+
+    async fn health(&self) -> Polled<Health> {
+        let client = self.lifeline.as_ref().unwrap_or(&self.service);
+        let call = async {
+            match client.call("monitorHealth", &MonitorHealthRequestProto {}).await {
+                Ok(MonitorHealthResponseProto {}) => Ok(Health::Healthy),
+                Err(error) if has_failed_check(&error) => {
+                    Ok(Health::Unhealthy(reason(&error).into()))
+                }
+                Err(error) => Err(of_call(&error)),
+            }
+        };
+        self.denials.health.call(call).await
+    }
+
+    /// Hadoop 2 reserves `getServiceStatus` for the superuser. The web server and a client call also show
+    /// the role, and show whether the NameNode still runs.
+    async fn role_for_any_user(&self, denial: &PollError) -> Polled<NameNodeState> {
+        if let Ok(Some(role)) = self.denials.pages.call(self.pages.role()).await {
+            return Ok(role);
+        }
+        let call = async { self.file_system.is_active().await.map_err(|error| of_call(&error)) };
+        match self.denials.client_calls.call(call).await {
+            Ok(true) => Ok(NameNodeState::Active),
+            Ok(false) => Ok(NameNodeState::Standby),
+            Err(error) if error.is_fault() => Err(error),
+            Err(_) => Err(self
+                .service
+                .connect()
+                .await
+                .err()
+                .map(|error| of_call(&error))
+                .filter(PollError::is_fault)
+                .unwrap_or_else(|| denial.clone())),
+        }
+    }
+
+    /// Uses the check of the NameNode's own controller if there is one, so that only one call waits.
+    async fn check_service(
+        &self,
+        info: &NameNodeInfo,
+        report: Option<&FullControllerReport>,
+    ) -> Polled<ServiceCheck> {
+        if !info.is_active() {
+            // The call of a NameNode that is merely silent may still occupy a handler.
+            if !info.is_silent() {
+                self.probe.reset();
+            }
+            return Err(PollError::not_polled());
+        }
+        match report.and_then(|report| report.service_check) {
+            Some(check) => Ok(check),
+            None => self.probe.check().await,
+        }
+    }
+
+    async fn add_safe_mode(&self, info: &mut NameNodeInfo, explanation: Option<&str>) {
+        info.safe_mode = match (explanation, &info.readiness) {
+            (Some(text), _) => Ok((!text.is_empty()).then(|| SafeMode::from_explanation(text))),
+            (None, Ok(Readiness::NotReady(why))) if why.contains("safemode") => {
+                Ok(Some(SafeMode::from_explanation(why)))
+            }
+            (None, Ok(_)) => Ok(None),
+            // A NameNode that has stalled gets no further call.
+            _ if info.service_check == Ok(ServiceCheck::Replied)
+                || info.is(NameNodeState::Standby) =>
+            {
+                let call = async {
+                    self.file_system.is_in_safe_mode().await.map_err(|error| of_call(&error))
+                };
+                let is_on = self.denials.client_calls.call(call).await;
+                is_on.map(|is_on| is_on.then(|| SafeMode::from_explanation("")))
+            }
+            _ => Err(PollError::not_polled()),
+        };
+        if info.readiness.as_ref().is_err_and(PollError::is_restriction) {
+            info.readiness = match &info.safe_mode {
+                _ if !info.is(NameNodeState::Standby) => Err(PollError::not_polled()),
+                Ok(None) => Ok(Readiness::Ready),
+                Ok(Some(safe_mode)) => Ok(Readiness::NotReady(
+                    format!("The NameNode is in safemode. {}", safe_mode.explanation).into(),
+                )),
+                Err(error) => Err(error.clone()),
+            };
+        }
+    }
+
+    async fn identity(&self, has_web_server: bool) -> Option<NameNodeIdentity> {
+        let known = locked(&self.identity).take().filter(|_| has_web_server);
+        let identity = match known {
+            None if has_web_server => self.pages.identity().await,
+            known => known,
+        };
+        locked(&self.identity).clone_from(&identity);
+        identity
+    }
+}
+
+fn has_failed_check(error: &ClientError) -> bool {
+    matches!(error, ClientError::Remote(remote) if remote.exception.class == HEALTH_CHECK_FAILED)
+}
+
+fn status(response: GetServiceStatusResponseProto) -> Status {
+    let role = match HaServiceStateProto::try_from(response.state) {
+        Ok(HaServiceStateProto::Active) => NameNodeState::Active,
+        Ok(HaServiceStateProto::Standby) => NameNodeState::Standby,
+        Ok(HaServiceStateProto::Observer) => NameNodeState::Observer,
+        _ => NameNodeState::Initializing,
+    };
+    let is_ready = response.ready_to_become_active.unwrap_or(false);
+    let readiness = match response.not_ready_reason.filter(|why| !is_ready && !why.is_empty()) {
+        _ if matches!(role, NameNodeState::Active | NameNodeState::Observer) => {
+            Err(PollError::not_polled())
+        }
+        Some(why) => Ok(Readiness::NotReady(why.into())),
+        None => Ok(Readiness::Ready),
+    };
+    (role, readiness)
+}
+
+/// Replaces a timeout with its cause, if the NameNode's controller knows it.
+fn explain_silence(info: &mut NameNodeInfo, report: Option<&FullControllerReport>) {
+    let Some(FullControllerReport { report, suspension, .. }) = report else { return };
+    let transition = report.failover.as_ref().and_then(transition_began_ms).map(|began_ms| {
+        Condition::BecomingActive { seconds: report.at_ms.saturating_sub(began_ms) / 1000 }
+    });
+    if let Some(condition) = suspension.clone().map(Condition::Suspended).or(transition) {
+        info.explain_silence(condition);
+    }
+}

@@ -1,0 +1,215 @@
+//! Polls the NameNodes, controllers and JournalNodes of one nameservice, and combines their responses.
+
+use std::sync::Mutex;
+
+use futures_util::future::join_all;
+use hadoop_common::conf::Configuration;
+use hadoop_common::conf::nameservices::namenode_ids;
+use hadoop_common::internal::cluster::{
+    ClusterInfo, FencingTest, JournalInfo, NameNodeInfo, NameNodeState, NameserviceInfo,
+    ServiceCheck, Sources, Text,
+};
+use hadoop_common::internal::own_journal;
+use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_common::tools::time::now_ms;
+
+use super::namenode::{NameNodeAddresses, NameNodePoller, PolledNameNode};
+use super::unsynced_edits::{SyncPolicy, UnsyncedEditsWatch};
+use super::{ClusterAccess, ControllerPoller, JournalPoller, PolledJournal, Reader, locked};
+use crate::poll_error::of_call;
+
+/// A tool waits at most this long to confirm the sign of a stall.
+const MAX_CONFIRMATION_MS: u64 = 20_000;
+
+/// The clients for the servers of one nameservice.
+pub struct NameservicePoller {
+    name: Text,
+    is_declared_internal: bool,
+    reader: Reader,
+    namenodes: Vec<NameNodePoller>,
+    journal: Result<JournalPoller, Text>,
+    sync_policy: SyncPolicy,
+    history: Mutex<EarlierPolls>,
+}
+
+#[derive(Default)]
+struct EarlierPolls {
+    unsynced_edits: UnsyncedEditsWatch,
+    /// The first of the latest polls in a row that found no NameNode serving writes.
+    down_since_ms: Option<u64>,
+    had_unfinished_restore: bool,
+}
+
+impl NameservicePoller {
+    /// Creates the clients without calling any server. A NameNode without a valid address is left out.
+    pub fn new(conf: &Configuration, name: &str, access: &ClusterAccess, reader: Reader) -> Self {
+        let ids = namenode_ids(conf, name).unwrap_or_default();
+        let ids = if ids.is_empty() { vec![None] } else { ids.into_iter().map(Some).collect() };
+        let namenodes = ids.into_iter().filter_map(|id| {
+            let addresses = NameNodeAddresses::from_conf(conf, name, id.as_deref())?;
+            Some(NameNodePoller::new(id.unwrap_or_default(), addresses, access, reader))
+        });
+        let journal = own_journal(conf, name).map_err(|error| Text::from(error.to_string()));
+        let journal = journal.map(|uri| {
+            JournalPoller::new(SharedJournal::new(conf, uri), Some(name), access, reader)
+        });
+        Self {
+            name: name.into(),
+            is_declared_internal: conf
+                .strings("dfs.internal.nameservices")
+                .is_ok_and(|names| !names.is_empty()),
+            reader,
+            namenodes: namenodes.collect(),
+            journal,
+            sync_policy: SyncPolicy::from_conf(conf),
+            history: Mutex::default(),
+        }
+    }
+
+    /// Returns the clients of the controllers.
+    pub fn controllers(&self) -> impl Iterator<Item = &ControllerPoller> {
+        self.namenodes.iter().map(|namenode| &namenode.controller)
+    }
+
+    /// Polls all servers at the same time. `lock_holder` yields the ID of the NameNode that holds the lock,
+    /// with the port of its controller.
+    pub async fn poll(
+        &self,
+        lock_holder: impl Future<Output = Option<(String, u16)>>,
+        sources: &Sources,
+    ) -> NameserviceInfo {
+        let journal = async {
+            match &self.journal {
+                Ok(journal) => journal.poll(sources).await,
+                Err(_) => PolledJournal::default(),
+            }
+        };
+        let namenodes = async {
+            let holder = lock_holder.await;
+            let port = |id: &str| {
+                holder.as_ref().filter(|(holder, _)| holder == id).map(|(_, port)| *port)
+            };
+            join_all(self.namenodes.iter().map(|one| one.poll(port(&one.id), sources))).await
+        };
+        let (journal, polled) = tokio::join!(journal, namenodes);
+        let active = polled.iter().position(|one| one.info.is_active());
+        let configuration_error = self.journal.as_ref().err().cloned();
+        let mut reports = polled.iter().filter_map(|one| one.controller.report.as_ref());
+        let mut nameservice = NameserviceInfo {
+            is_declared_internal: self.is_declared_internal,
+            namenodes: polled.iter().map(|one| combine(one, &polled)).collect(),
+            failover: reports.find_map(|report| report.report.failover.clone()),
+            journal: JournalInfo { configuration_error, ..journal.compare(active.is_some()) },
+            ..NameserviceInfo::new(self.name.clone())
+        };
+        self.add_unsynced_edits(
+            &mut nameservice,
+            active.map(|index| (index, polled[index].major_version)),
+        );
+        self.add_down_since(&mut nameservice, &polled);
+        if let Some(index) = active {
+            nameservice.has_unfinished_restore =
+                self.has_hold_files(&self.namenodes[index], &polled[index].info).await;
+        }
+        nameservice
+    }
+
+    fn add_unsynced_edits(
+        &self,
+        nameservice: &mut NameserviceInfo,
+        active: Option<(usize, Option<u32>)>,
+    ) {
+        let journal_txid = nameservice.journal.majority_txid();
+        let threshold_ms = self.sync_policy.threshold_ms(active.and_then(|(_, version)| version));
+        let active = active.map(|(index, _)| &mut nameservice.namenodes[index]);
+        let txids =
+            active.as_ref().and_then(|active| active.known_progress().last_txid).zip(journal_txid);
+        let stall = locked(&self.history).unsynced_edits.observe(txids, now_ms(), threshold_ms);
+        if let Some(active) = active {
+            active.unsynced_edits = stall;
+        }
+    }
+
+    /// Every candidate is a time at which nothing served writes. A later write shows that HDFS has been up
+    /// since, so the result is a lower bound of the outage.
+    fn add_down_since(&self, nameservice: &mut NameserviceInfo, polled: &[PolledNameNode]) {
+        let (now_ms, mut history) = (now_ms(), locked(&self.history));
+        if nameservice.active().is_some_and(|active| active.known_safe_mode().is_none()) {
+            history.down_since_ms = None;
+            return;
+        }
+        let first_poll_ms = *history.down_since_ms.get_or_insert(now_ms);
+        if nameservice.active().is_some() {
+            // A NameNode in safe mode writes to the journal when it rolls its edit log.
+            nameservice.down_since_ms = Some(first_poll_ms);
+            return;
+        }
+        let reported =
+            polled.iter().filter_map(|one| one.controller.report.as_ref()?.no_active_for_ms);
+        let transitions = nameservice.namenodes.iter().map(|node| {
+            node.known_progress().since_ms.filter(|_| !node.is(NameNodeState::Initializing))
+        });
+        let all_standby_since_ms =
+            transitions.collect::<Option<Vec<_>>>().and_then(|all| all.into_iter().max());
+        let candidates = reported.map(|ms| now_ms.saturating_sub(ms)).chain(all_standby_since_ms);
+        let earliest_ms = candidates.fold(first_poll_ms, u64::min);
+        nameservice.down_since_ms =
+            Some(earliest_ms.max(nameservice.journal.last_write_ms().unwrap_or(0)).min(now_ms));
+    }
+
+    /// A restored namespace starts in safe mode, so a page lists the root directory only from then on.
+    async fn has_hold_files(&self, active: &NameNodePoller, info: &NameNodeInfo) -> bool {
+        let had_files = locked(&self.history).had_unfinished_restore;
+        let is_suspected =
+            had_files || self.reader == Reader::Tool || info.known_safe_mode().is_some();
+        if !is_suspected || info.service_check != Ok(ServiceCheck::Replied) {
+            return had_files;
+        }
+        let listing =
+            async { active.file_system.hold_files().await.map_err(|error| of_call(&error)) };
+        let has_files =
+            active.denials.listing.call(listing).await.map_or(had_files, |files| !files.is_empty());
+        locked(&self.history).had_unfinished_restore = has_files;
+        has_files
+    }
+}
+
+/// Adds to a NameNode what follows from the responses of the others.
+fn combine(one: &PolledNameNode, all: &[PolledNameNode]) -> NameNodeInfo {
+    let mut info = one.info.clone();
+    let active_txid = all
+        .iter()
+        .find(|other| other.info.is_active())
+        .and_then(|active| active.info.known_progress().last_txid);
+    let distance = |from: Option<u64>, to: Option<u64>| Some(to?.saturating_sub(from?));
+    if let Ok(progress) = &mut info.progress {
+        if one.info.is_active() {
+            progress.txns_since_checkpoint = distance(one.checkpoint_txid, progress.last_txid);
+        } else {
+            (progress.lag_txns, progress.checkpoint_ms) =
+                (distance(progress.last_txid, active_txid), None);
+        }
+    }
+    info.fencing = all.iter().filter_map(|other| fencing_test(other, &info.id)).collect();
+    info
+}
+
+/// A controller that does not respond cannot be counted on, whatever its last test found.
+fn fencing_test(tester: &PolledNameNode, target: &Text) -> Option<FencingTest> {
+    let by = tester.info.id.clone();
+    if let Some(report) = &tester.controller.report {
+        return Some(FencingTest { by, ..report.report.fencing.get(target)?.clone() });
+    }
+    let tested_ms = tester.controller.outdated_report.as_ref()?.fencing.get(target)?.tested_ms;
+    let found = Some("its controller does not respond".into());
+    Some(FencingTest { by, tested_ms, found, ..FencingTest::default() })
+}
+
+/// Whether a tool should poll again, to confirm or dismiss the sign of a stall.
+pub fn needs_another_poll(cluster: &ClusterInfo) -> bool {
+    let mut namenodes = cluster.nameservices.iter().flat_map(|nameservice| &nameservice.namenodes);
+    namenodes.any(|node| {
+        node.stall().is_none()
+            && node.stall_signs().any(|sign| sign.threshold_ms <= MAX_CONFIRMATION_MS)
+    })
+}

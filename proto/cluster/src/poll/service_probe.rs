@@ -1,0 +1,118 @@
+//! Checks whether an active NameNode serves clients, with `getFileInfo("/")`.
+//!
+//! A call that waits for the namespace lock occupies one of the NameNode's handlers. Further calls would
+//! take the handlers that health checks need and so cause a failover. A probe therefore has at most one
+//! call in flight, and that call has practically no timeout.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use hadoop_common::conf::HostPort;
+use hadoop_common::internal::cluster::{Polled, ServiceCheck};
+use hadoop_ipc::client::{ClientError, Identity};
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+use super::denial::DenialCache;
+use super::locked;
+use crate::file_system::FileSystemClient;
+use crate::poll_error::{is_access_denied, of_call};
+
+/// The timeout of the call, which only ends it if the NameNode's host has vanished.
+const CALL_TIMEOUT: Duration = Duration::from_secs(900);
+
+/// The time for which a check waits for the reply, before it reports that it is still waiting.
+const REPLY_TIMEOUT: Duration = Duration::from_millis(700);
+
+/// The time for which a reply is reused. Each call adds a line to the NameNode's audit log.
+const REPLY_TTL: Duration = Duration::from_secs(2);
+
+/// The probe of one NameNode.
+pub struct ServiceProbe {
+    client: Arc<(FileSystemClient, DenialCache)>,
+    latest: Mutex<Option<ProbeCall>>,
+}
+
+#[derive(Clone)]
+struct ProbeCall {
+    sent: Instant,
+    result: watch::Receiver<Option<Polled<()>>>,
+}
+
+impl ServiceProbe {
+    /// Creates a probe for the RPC address that clients use.
+    pub fn new(address: &HostPort, identity: Identity) -> Self {
+        let client = FileSystemClient::new(address, identity, CALL_TIMEOUT);
+        Self { client: Arc::new((client, DenialCache::default())), latest: Mutex::default() }
+    }
+
+    /// Sends a call unless one is in flight or recent, and waits briefly for its reply.
+    pub async fn check(&self) -> Polled<ServiceCheck> {
+        let ProbeCall { sent, mut result } = self.current_call();
+        let _ = timeout(REPLY_TIMEOUT, result.wait_for(Option::is_some)).await;
+        let result = result.borrow().clone();
+        match result {
+            Some(result) => result.map(|()| ServiceCheck::Replied),
+            None => Ok(ServiceCheck::Waiting { for_ms: sent.elapsed().as_millis() as u64 }),
+        }
+    }
+
+    /// Forgets the call in flight, after the NameNode was seen not to be active.
+    pub fn reset(&self) {
+        *locked(&self.latest) = None;
+    }
+
+    fn current_call(&self) -> ProbeCall {
+        let mut latest = locked(&self.latest);
+        latest.take_if(|call| call.result.borrow().is_some() && call.sent.elapsed() >= REPLY_TTL);
+        latest.get_or_insert_with(|| self.send()).clone()
+    }
+
+    fn send(&self) -> ProbeCall {
+        let (sender, result) = watch::channel(None);
+        let shared = Arc::clone(&self.client);
+        tokio::spawn(async move {
+            let (client, denials) = &*shared;
+            let call = async {
+                match client.exists("/").await {
+                    // An exception is a reply too.
+                    Err(error)
+                        if is_access_denied(&error) || !matches!(error, ClientError::Remote(_)) =>
+                    {
+                        Err(of_call(&error))
+                    }
+                    _ => Ok(()),
+                }
+            };
+            tokio::select! {
+                result = denials.call(call) => drop(sender.send(Some(result))),
+                () = sender.closed() => {}
+            }
+        });
+        ProbeCall { sent: Instant::now(), result }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_namenode_that_does_not_reply_gets_one_call_only() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address =
+            HostPort { host: "127.0.0.1".to_owned(), port: listener.local_addr().unwrap().port() };
+        let probe = ServiceProbe::new(&address, Identity::Claimed(None));
+        let mut waited_ms = 0;
+        while waited_ms <= REPLY_TTL.as_millis() as u64 + 1000 {
+            let Ok(ServiceCheck::Waiting { for_ms }) = probe.check().await else { panic!() };
+            assert!(for_ms > waited_ms);
+            waited_ms = for_ms;
+        }
+        let mut received = vec![0; 4096];
+        let length = listener.accept().unwrap().0.read(&mut received).unwrap();
+        assert_eq!(String::from_utf8_lossy(&received[..length]).matches("getFileInfo").count(), 1);
+    }
+}

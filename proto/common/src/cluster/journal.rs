@@ -1,0 +1,389 @@
+//! The JournalNodes of one journal, and their comparison with each other.
+
+use serde::{Deserialize, Serialize};
+
+use super::hours::Hours;
+use super::namenode::Implementation;
+use super::poll_error::{PollError, Polled};
+use super::text::Text;
+
+/// The time without writes after which a Hadoop JournalNode counts as having no writer. A standby makes
+/// the active NameNode roll its edit log every two minutes.
+const WRITER_TIMEOUT_MS: u64 = 240_000;
+
+/// The JournalNodes of a nameservice.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct JournalInfo {
+    /// The number of nodes that a writer needs.
+    pub needed: Option<u64>,
+    /// The highest transaction that is known to be committed.
+    pub committed_txid: Option<u64>,
+    /// The nodes, in the order of the configuration.
+    pub nodes: Vec<JournalNodeInfo>,
+    /// The reason why the site files do not show which nodes these are.
+    pub configuration_error: Option<Text>,
+    /// The latest report of an archiver.
+    pub archive: Option<Archive>,
+    /// The samples of all nodes.
+    pub hours: Option<Hours>,
+}
+
+/// The backup of a namespace, as `journalnode archive` reports it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Archive {
+    /// When it last had everything, by the clock of its host.
+    pub at_ms: u64,
+    /// The last transaction in it.
+    pub last_txid: Option<u64>,
+    /// Its location.
+    pub place: Text,
+    /// The reason why it has not got on since.
+    pub error: Option<Text>,
+}
+
+/// One JournalNode.
+#[derive(Clone, Debug, PartialEq)]
+pub struct JournalNodeInfo {
+    /// `host:port` of the RPC server.
+    pub address: Text,
+    /// The node's state. Only [`JournalInfo::compare`] finds that a node lags or is excluded.
+    pub state: Polled<SyncState>,
+    /// The reason why the state is not [`SyncState::InSync`].
+    pub reason: Option<Text>,
+    /// The node's own view of its writer.
+    pub standing: Option<Standing>,
+    /// Whether the node has a segment open and would accept the next batch.
+    pub accepts_edits: Option<bool>,
+    /// The node's program.
+    pub implementation: Option<Implementation>,
+    /// The node's last transaction.
+    pub last_txid: Option<u64>,
+    /// Whether `last_txid` comes from Hadoop's metrics, which are cached for ten seconds, and is known to
+    /// advance. Such a value is not compared with those of other nodes.
+    pub is_txid_cached: bool,
+    /// The highest transaction that the node knows to be committed.
+    pub committed_txid: Option<u64>,
+    /// The number of committed transactions that the node lacks.
+    pub lag_txns: Option<u64>,
+    /// The median sync latency over the last minute.
+    pub sync_p50_micros: Option<u64>,
+    /// The 99th percentile of the sync latency over the last minute.
+    pub sync_p99_micros: Option<u64>,
+    /// The free space on the node's disk.
+    pub free_bytes: Option<u64>,
+    /// The free space below which the node starts no segment.
+    pub reserve_bytes: Option<u64>,
+    /// The time of the last batch since the node started.
+    pub last_write_ms: Option<u64>,
+    /// The time of these values, if the node has stopped responding since.
+    pub as_of_ms: Option<u64>,
+    /// The promised epoch.
+    pub promised_epoch: Option<u64>,
+    /// `http://host:port` of the web server, or `https`.
+    pub web_address: Option<Text>,
+    /// The node's own samples.
+    pub hours: Option<Hours>,
+    /// The last report that the node has received from an archiver.
+    pub archive: Option<Archive>,
+    /// The values that only `journalnode status` shows.
+    pub details: Option<JournalNodeDetails>,
+}
+
+/// The state of a JournalNode that responds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SyncState {
+    /// The node has every committed transaction, and nothing shows that it is excluded.
+    InSync,
+    /// The node lacks committed transactions, but the writer may still be sending to it.
+    Lagging,
+    /// The writer sends the node nothing until the next segment.
+    Excluded,
+    /// The node's disk has failed or is full.
+    OutOfService,
+    /// The node does not have the journal.
+    NotFormatted,
+}
+
+/// A JournalNode's own view of its writer. The names are part of the JSON and of the metrics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
+pub enum Standing {
+    /// The node has a segment open, and its writer has called recently.
+    #[display("in-step")]
+    InSync,
+    /// No writer has called for a long time.
+    #[display("idle")]
+    Idle,
+    /// No segment has been started since the node's start or since a new epoch.
+    #[display("awaiting-writer")]
+    AwaitingWriter,
+    /// The writer has shown that it continues without the node.
+    #[display("out-of-step")]
+    Excluded,
+}
+
+impl Standing {
+    /// Reads the name in a report or a bean.
+    pub fn from_name(name: &str) -> Option<Self> {
+        let all = [Self::InSync, Self::Idle, Self::AwaitingWriter, Self::Excluded];
+        all.into_iter().find(|standing| standing.to_string() == name)
+    }
+}
+
+/// The values of a JournalNode from its manifest and its beans. Hadoop's node lacks most of them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct JournalNodeDetails {
+    /// The first transaction of the newest segment.
+    pub segment: Option<u64>,
+    /// The calls that the node has refused, each with its error.
+    pub refusals: Vec<String>,
+    /// The reason why the beans are missing.
+    pub beans_error: Option<Text>,
+    /// The version and revision of the program.
+    pub version: Option<Text>,
+    /// The epoch of the last writer.
+    pub writer_epoch: Option<u64>,
+    /// The address and epoch of the last writer.
+    pub last_writer: Option<Text>,
+    /// The bean `LastWrittenTxId`.
+    pub last_written_txid: Option<u64>,
+    /// The bean `CurrentLagTxns`: the node's lag at its last write.
+    pub current_lag_txns: Option<u64>,
+    /// Whether the journal rejects changes.
+    pub is_out_of_service: Option<bool>,
+    /// The number of segments that a disk failure has closed.
+    pub failed_segments: Option<u64>,
+    /// The number of corrupt finalized segments.
+    pub damaged_segments: Option<u64>,
+    /// The time for which a disk operation has been running.
+    pub stalled_ms: Option<u64>,
+    /// The index, which all journals of the node share.
+    pub index: Option<IndexProgress>,
+}
+
+/// The state of a JournalNode's index.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct IndexProgress {
+    /// `off`, `opening`, `rebuilding` or `ready`. It is only shown.
+    pub state: Text,
+    /// The number of finalized segments that a rebuild has read.
+    pub rebuilt: u64,
+    /// The number of segments that the rebuild has to read; 0 without a rebuild.
+    pub needed: u64,
+    /// The estimated time until the rebuild ends.
+    pub seconds_left: Option<u64>,
+}
+
+/// Describes a disk that has no room for another segment; `None` if it has room.
+pub fn full_disk(free_bytes: Option<u64>, reserve_bytes: Option<u64>) -> Option<String> {
+    let (free, reserve) = (free_bytes?, reserve_bytes?);
+    (free < reserve).then(|| {
+        format!("its disk is full: {} MiB are free, {} are needed", free >> 20, reserve >> 20)
+    })
+}
+
+impl Default for JournalNodeInfo {
+    fn default() -> Self {
+        Self {
+            address: Text::default(),
+            state: Err(PollError::not_polled()),
+            reason: None,
+            standing: None,
+            accepts_edits: None,
+            implementation: None,
+            last_txid: None,
+            is_txid_cached: false,
+            committed_txid: None,
+            lag_txns: None,
+            sync_p50_micros: None,
+            sync_p99_micros: None,
+            free_bytes: None,
+            reserve_bytes: None,
+            last_write_ms: None,
+            as_of_ms: None,
+            promised_epoch: None,
+            web_address: None,
+            hours: None,
+            archive: None,
+            details: None,
+        }
+    }
+}
+
+impl JournalNodeInfo {
+    /// Whether the node responds and is in this state.
+    pub fn is(&self, state: SyncState) -> bool {
+        self.state.as_ref().is_ok_and(|own| *own == state)
+    }
+
+    /// Whether a new writer could use the node.
+    pub fn is_available(&self) -> bool {
+        matches!(self.state, Ok(SyncState::InSync | SyncState::Lagging | SyncState::Excluded))
+    }
+
+    /// Describes the node's disk if it has no room for another segment.
+    pub fn full_disk(&self) -> Option<String> {
+        full_disk(self.free_bytes, self.reserve_bytes)
+    }
+
+    /// Whether the node itself shows that a NameNode writes to it.
+    fn has_writer(&self, now_ms: u64) -> bool {
+        match self.standing {
+            Some(standing) => standing == Standing::InSync,
+            None => {
+                self.last_write_ms.is_some_and(|at| now_ms.saturating_sub(at) < WRITER_TIMEOUT_MS)
+            }
+        }
+    }
+
+    fn compare(&mut self, committed_txid: u64, has_writer: bool) {
+        if !self.is(SyncState::InSync) {
+            return;
+        }
+        if !self.is_txid_cached {
+            self.lag_txns = self.last_txid.map(|last| committed_txid.saturating_sub(last));
+        }
+        let has_no_segment = match self.accepts_edits {
+            Some(accepts_edits) => !accepts_edits,
+            None => self.standing == Some(Standing::AwaitingWriter),
+        };
+        let is_excluded = self.standing == Some(Standing::Excluded) || has_no_segment && has_writer;
+        let (state, reason) = match (self.full_disk(), self.lag_txns) {
+            // A full disk comes first, because no roll brings the node back.
+            (Some(full), _) => (SyncState::OutOfService, full.into()),
+            _ if is_excluded => (SyncState::Excluded, "its writer continues without it".into()),
+            (_, Some(1..)) => (SyncState::Lagging, "it lacks committed transactions".into()),
+            _ => return,
+        };
+        (self.state, self.reason) = (Ok(state), Some(reason));
+    }
+}
+
+impl JournalInfo {
+    /// Compares the nodes with each other, and with a transaction that was committed before they
+    /// responded. On a quiet cluster, only `has_active_namenode` shows that there is a writer.
+    pub fn compare(
+        mut nodes: Vec<JournalNodeInfo>,
+        committed_txid: Option<u64>,
+        has_active_namenode: bool,
+        now_ms: u64,
+    ) -> Self {
+        let responsive = || nodes.iter().filter(|node| node.state.is_ok());
+        let has_writer = has_active_namenode || responsive().any(|node| node.has_writer(now_ms));
+        let archives = nodes.iter().filter_map(|node| node.archive.as_ref());
+        let archive = archives.max_by_key(|archive| archive.at_ms).cloned();
+        let samples: Vec<_> =
+            nodes.iter().map(|node| (&node.address, node.hours.as_ref())).collect();
+        let hours = Hours::merge(&samples);
+        for node in &mut nodes {
+            node.compare(committed_txid.unwrap_or(0), has_writer);
+        }
+        let needed = (!nodes.is_empty()).then_some(nodes.len() as u64 / 2 + 1);
+        Self { needed, committed_txid, nodes, configuration_error: None, archive, hours }
+    }
+
+    /// Returns the number of nodes that are in sync.
+    pub fn in_sync(&self) -> usize {
+        self.nodes.iter().filter(|node| node.is(SyncState::InSync)).count()
+    }
+
+    /// Returns the highest transaction that a majority of the nodes has now.
+    pub fn majority_txid(&self) -> Option<u64> {
+        majority_txid(&self.nodes)
+    }
+
+    /// Returns the time of the latest write to any node.
+    pub fn last_write_ms(&self) -> Option<u64> {
+        self.nodes.iter().filter_map(|node| node.last_write_ms).max()
+    }
+}
+
+/// A transaction that a majority has is committed, although the nodes only learn that from the next
+/// batch.
+fn majority_txid(nodes: &[JournalNodeInfo]) -> Option<u64> {
+    let current = |node: &JournalNodeInfo| node.last_txid.filter(|_| node.as_of_ms.is_none());
+    let mut last_txids: Vec<_> = nodes.iter().map(current).collect();
+    last_txids.sort_unstable_by(|one, other| other.cmp(one));
+    last_txids.get(last_txids.len() / 2).copied().flatten()
+}
+
+/// The transactions that every JournalNode of a journal should have, as of one poll.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ExpectedTxids {
+    committed: Option<u64>,
+    held_by_majority: Option<u64>,
+}
+
+impl ExpectedTxids {
+    /// Reads the expectation from the first responses.
+    pub fn of(nodes: &[JournalNodeInfo]) -> Self {
+        let held_by_majority = majority_txid(nodes);
+        let reported = nodes.iter().filter_map(|node| node.committed_txid).max();
+        Self { committed: reported.or(held_by_majority), held_by_majority }
+    }
+
+    /// Returns the highest transaction that a node reports as committed, or else that a majority has.
+    pub fn reported(self) -> Option<u64> {
+        self.committed
+    }
+
+    /// Returns the transaction below which a node has to be polled again.
+    pub fn highest(self) -> Option<u64> {
+        self.committed.max(self.held_by_majority)
+    }
+
+    /// Returns the committed transaction to show after that second poll. It is the one that the nodes
+    /// report, unless that would hide a node which has missed only the last batch.
+    pub fn committed(self, nodes: &[JournalNodeInfo]) -> Option<u64> {
+        let hidden = self.committed.unwrap_or(0)..self.highest().unwrap_or(0);
+        let mut last_txids = nodes.iter().filter_map(|node| node.last_txid);
+        if last_txids.any(|last| hidden.contains(&last)) { self.highest() } else { self.committed }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn nodes(last_txids: [u64; 3]) -> [JournalNodeInfo; 3] {
+        last_txids.map(|last| JournalNodeInfo {
+            state: Ok(SyncState::InSync),
+            standing: Some(Standing::InSync),
+            last_txid: Some(last),
+            committed_txid: Some(last - 1),
+            ..JournalNodeInfo::default()
+        })
+    }
+
+    #[test]
+    fn a_node_that_has_missed_only_the_last_batch_is_not_hidden() {
+        let expected = ExpectedTxids::of(&nodes([29, 28, 29]));
+        assert_eq!(expected.highest(), Some(29));
+        assert_eq!(expected.committed(&nodes([29, 28, 29])), Some(29));
+        assert_eq!(expected.committed(&nodes([29, 29, 29])), Some(28));
+        let in_flight = nodes([29, 28, 28]);
+        assert_eq!(ExpectedTxids::of(&in_flight).committed(&in_flight), Some(28));
+    }
+
+    #[test]
+    fn a_slow_node_lags_but_is_not_excluded() {
+        let state = |change: fn(&mut JournalNodeInfo)| {
+            let mut nodes = nodes([500, 200, 500]);
+            change(&mut nodes[1]);
+            JournalInfo::compare(nodes.into(), Some(500), true, 0).nodes.swap_remove(1).state
+        };
+        assert_eq!(state(|_| ()), Ok(SyncState::Lagging));
+        assert_eq!(state(|node| node.standing = Some(Standing::Excluded)), Ok(SyncState::Excluded));
+        assert_eq!(state(|node| node.is_txid_cached = true), Ok(SyncState::InSync));
+    }
+
+    #[test]
+    fn a_node_without_an_open_segment_is_excluded_only_if_a_namenode_is_active() {
+        let in_sync = |has_active_namenode| {
+            let mut nodes = nodes([9; 3]);
+            nodes.iter_mut().for_each(|node| node.standing = Some(Standing::Idle));
+            nodes[1].accepts_edits = Some(false);
+            JournalInfo::compare(nodes.into(), Some(9), has_active_namenode, 0).in_sync()
+        };
+        assert_eq!([false, true].map(in_sync), [3, 2]);
+    }
+}

@@ -1,0 +1,351 @@
+//! A NameNode and its controller.
+
+use serde::{Deserialize, Serialize};
+
+use super::election::FencingTest;
+use super::poll_error::{PollError, PollErrorKind, Polled, error_kind};
+use super::suspension::Suspension;
+use super::text::Text;
+
+/// One NameNode and its controller.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NameNodeInfo {
+    /// The NameNode's ID within its nameservice.
+    pub id: Text,
+    /// `host:port` of its service RPC server.
+    pub address: Text,
+    /// Its HA state.
+    pub role: Polled<NameNodeState>,
+    /// The result of `monitorHealth`.
+    pub health: Polled<Health>,
+    /// Whether a standby could become active.
+    pub readiness: Polled<Readiness>,
+    /// The NameNode's safe mode; `None` if it has left safe mode.
+    pub safe_mode: Polled<Option<SafeMode>>,
+    /// Whether an active NameNode responds to clients.
+    pub service_check: Polled<ServiceCheck>,
+    /// The time for which edits of an active NameNode have not reached the JournalNodes.
+    pub unsynced_edits: Option<Stall>,
+    /// The known reason why the NameNode does not respond.
+    pub condition: Option<Condition>,
+    /// The values from the NameNode's web server.
+    pub progress: Polled<NameNodeProgress>,
+    /// The NameNode's controller.
+    pub controller: ControllerInfo,
+    /// The other controllers' latest tests of fencing this NameNode.
+    pub fencing: Vec<FencingTest>,
+}
+
+impl NameNodeInfo {
+    /// Creates a NameNode that has not been polled.
+    pub fn new(id: Text, address: Text) -> Self {
+        Self {
+            id,
+            address,
+            role: Err(PollError::not_polled()),
+            health: Err(PollError::not_polled()),
+            readiness: Err(PollError::not_polled()),
+            safe_mode: Err(PollError::not_polled()),
+            service_check: Err(PollError::not_polled()),
+            unsynced_edits: None,
+            condition: None,
+            progress: Err(PollError::not_polled()),
+            controller: ControllerInfo::default(),
+            fencing: Vec::new(),
+        }
+    }
+
+    /// Whether the NameNode reports this HA state.
+    pub fn is(&self, state: NameNodeState) -> bool {
+        self.role.as_ref().is_ok_and(|role| *role == state)
+    }
+
+    /// Whether the NameNode reports that it is active.
+    pub fn is_active(&self) -> bool {
+        self.is(NameNodeState::Active)
+    }
+
+    /// Whether the NameNode certainly does not run.
+    pub fn is_stopped(&self) -> bool {
+        error_kind(&self.role) == Some(PollErrorKind::Refused)
+    }
+
+    /// Whether the NameNode has sent nothing before the timeout.
+    pub fn is_silent(&self) -> bool {
+        error_kind(&self.role) == Some(PollErrorKind::Silent)
+    }
+
+    /// Records why the NameNode is silent, in place of the timeouts. Has no effect if it responds.
+    pub fn explain_silence(&mut self, condition: Condition) {
+        if !self.is_silent() {
+            return;
+        }
+        let error = PollError::new(PollErrorKind::Silent, condition.to_string());
+        if error_kind(&self.health) == Some(PollErrorKind::Silent) {
+            self.health = Err(error.clone());
+        }
+        (self.role, self.condition) = (Err(error), Some(condition));
+    }
+
+    /// Returns the NameNode's safe mode, if it is known to be in safe mode.
+    pub fn known_safe_mode(&self) -> Option<&SafeMode> {
+        self.safe_mode.as_ref().ok()?.as_ref()
+    }
+
+    /// Returns the values from the web server, which are all `None` if it did not respond.
+    pub fn known_progress(&self) -> NameNodeProgress {
+        self.progress.clone().unwrap_or_default()
+    }
+
+    /// Returns the signs that the NameNode may have stalled, whether or not they are confirmed.
+    pub fn stall_signs(&self) -> impl Iterator<Item = Stall> {
+        let no_reply = match self.service_check {
+            Ok(ServiceCheck::Waiting { for_ms }) => Some(Stall::no_reply(for_ms)),
+            _ => None,
+        };
+        no_reply.into_iter().chain(self.unsynced_edits)
+    }
+
+    /// Returns the confirmed stall of an active NameNode.
+    pub fn stall(&self) -> Option<Stall> {
+        self.stall_signs().find(|stall| stall.is_confirmed())
+    }
+}
+
+/// The state that a NameNode reports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, derive_more::Display)]
+#[display(rename_all = "lowercase")]
+#[serde(rename_all = "lowercase")]
+pub enum NameNodeState {
+    /// Serves writers.
+    Active,
+    /// Follows the log, and may become active.
+    Standby,
+    /// Follows the log and serves readers.
+    Observer,
+    /// Starting or stopping, or something newer than this program.
+    #[serde(other)]
+    Initializing,
+}
+
+/// The result of a health check that the NameNode has responded to.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Health {
+    /// The check has passed.
+    Healthy,
+    /// The check has failed, with the NameNode's reason.
+    Unhealthy(Text),
+}
+
+/// Whether a standby could become active now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Readiness {
+    /// The standby would serve writes at once.
+    Ready,
+    /// The standby would not, with its reason.
+    NotReady(Text),
+}
+
+/// The safe mode of a NameNode.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SafeMode {
+    /// The reason why the NameNode is in safe mode.
+    pub cause: SafeModeCause,
+    /// Hadoop's own explanation; empty if the web server did not provide it.
+    pub explanation: Text,
+}
+
+/// The reasons for safe mode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SafeModeCause {
+    /// An operator has entered it.
+    Manual,
+    /// A disk of the NameNode is nearly full.
+    LowDiskSpace,
+    /// The NameNode waits for DataNodes and their blocks.
+    MissingBlocks,
+    /// The NameNode gave no explanation.
+    Unknown,
+}
+
+impl SafeMode {
+    /// Reads the explanation in the `Safemode` bean or in a response to `getServiceStatus`.
+    pub fn from_explanation(text: &str) -> Self {
+        let prefixes = ["Safe mode is ON.", "The NameNode is in safemode."];
+        let explanation = prefixes.iter().find_map(|prefix| text.strip_prefix(prefix));
+        let explanation = Text::from(explanation.unwrap_or(text));
+        let cause = match &*explanation {
+            "" => SafeModeCause::Unknown,
+            text if text.contains("Resources are low") => SafeModeCause::LowDiskSpace,
+            text if text.contains("turned on manually") => SafeModeCause::Manual,
+            _ => SafeModeCause::MissingBlocks,
+        };
+        Self { cause, explanation }
+    }
+}
+
+/// The state of a `getFileInfo("/")` call, which needs a free handler and the namespace lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ServiceCheck {
+    /// The NameNode has replied.
+    Replied,
+    /// The call is still waiting for its reply.
+    Waiting {
+        /// The time since the call was sent.
+        for_ms: u64,
+    },
+}
+
+/// A sign that an active NameNode serves nobody. It is never a reason for a failover, because a large
+/// delete looks the same.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Stall {
+    /// What was observed.
+    pub sign: StallSign,
+    /// The time for which the sign has lasted.
+    pub duration_ms: u64,
+    /// The duration from which the sign is reported.
+    pub threshold_ms: u64,
+}
+
+/// The signs of a [`Stall`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StallSign {
+    /// `getFileInfo("/")` gets no reply.
+    NoReply,
+    /// The NameNode's transaction ID is ahead of the JournalNodes', and theirs does not advance.
+    UnsyncedEdits,
+}
+
+impl Stall {
+    /// Hadoop itself warns about a lock that is held for five seconds.
+    const NO_REPLY_THRESHOLD_MS: u64 = 5000;
+
+    fn no_reply(duration_ms: u64) -> Self {
+        Self { sign: StallSign::NoReply, duration_ms, threshold_ms: Self::NO_REPLY_THRESHOLD_MS }
+    }
+
+    /// Whether the sign has lasted long enough to be reported.
+    pub fn is_confirmed(self) -> bool {
+        self.duration_ms >= self.threshold_ms
+    }
+}
+
+/// A known reason why a NameNode does not respond.
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+pub enum Condition {
+    /// The process is in the stopped state.
+    #[display("{_0}")]
+    Suspended(Suspension),
+    /// The NameNode runs `transitionToActive`, which blocks its other HA calls.
+    #[display("becoming active ({seconds} s so far)")]
+    BecomingActive {
+        /// The duration of the transition so far.
+        seconds: u64,
+    },
+}
+
+/// The values from a NameNode's web server.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct NameNodeProgress {
+    /// The time of the last HA transition.
+    pub since_ms: Option<u64>,
+    /// The last transaction that the NameNode has written or applied.
+    pub last_txid: Option<u64>,
+    /// The number of transactions by which the NameNode lags the active NameNode.
+    pub lag_txns: Option<u64>,
+    /// The time of the last checkpoint, for the active NameNode only.
+    pub checkpoint_ms: Option<u64>,
+    /// The number of transactions since that checkpoint.
+    pub txns_since_checkpoint: Option<u64>,
+    /// The ID of the cluster that the NameNode belongs to.
+    pub cluster_id: Option<Text>,
+}
+
+/// The program behind a JournalNode or a controller.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Implementation {
+    /// Hadoop's JournalNode or ZKFC.
+    Hadoop,
+    /// `journalnode` or `zkfc-rs`.
+    Rust,
+}
+
+/// The failover controller of a NameNode.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ControllerInfo {
+    /// Whether the controller accepts connections.
+    pub listens: Polled<()>,
+    /// The controller's program, or the reason why its report is missing.
+    pub implementation: Polled<Implementation>,
+    /// Whether the controller suspends its NameNode in a network partition.
+    pub self_fencing: Option<SelfFencing>,
+}
+
+impl Default for ControllerInfo {
+    fn default() -> Self {
+        let (listens, implementation) =
+            (Err(PollError::not_polled()), Err(PollError::not_polled()));
+        Self { listens, implementation, self_fencing: None }
+    }
+}
+
+impl ControllerInfo {
+    /// Whether the controller is Hadoop's ZKFC.
+    pub fn is_hadoop(&self) -> bool {
+        self.implementation == Ok(Implementation::Hadoop)
+    }
+
+    /// Whether the controller was polled and does not respond.
+    pub fn is_down(&self) -> bool {
+        self.listens.as_ref().is_err_and(PollError::is_fault)
+    }
+
+    /// Returns the reason why self-fencing is off, if the controller gives one.
+    pub fn self_fencing_error(&self) -> Option<&Text> {
+        match &self.self_fencing {
+            Some(SelfFencing::Off(why)) => why.as_ref(),
+            _ => None,
+        }
+    }
+
+    /// Returns whether self-fencing works, if the controller reports it.
+    pub fn has_self_fencing(&self) -> Option<bool> {
+        self.self_fencing.as_ref().map(|state| *state == SelfFencing::On)
+    }
+}
+
+/// The state of a controller's self-fencing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SelfFencing {
+    /// The controller would suspend its NameNode.
+    On,
+    /// The controller would not, with the reason.
+    Off(Option<Text>),
+}
+
+impl SelfFencing {
+    /// Combines the two fields of a report.
+    pub fn from_report(works: Option<bool>, error: Option<Text>) -> Option<Self> {
+        works.map(|works| if works { Self::On } else { Self::Off(error) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cause_of_safe_mode_is_read_from_hadoops_explanation() {
+        let cause = |text| SafeMode::from_explanation(text).cause;
+        assert_eq!(cause("Safe mode is ON. It was turned on manually. Use"), SafeModeCause::Manual);
+        assert_eq!(cause("Safe mode is ON. Resources are low on NN."), SafeModeCause::LowDiskSpace);
+        let blocks =
+            SafeMode::from_explanation("The NameNode is in safemode. The reported\nblocks");
+        assert_eq!(blocks.cause, SafeModeCause::MissingBlocks);
+        assert_eq!(&*blocks.explanation, "The reported blocks");
+        assert_eq!(cause("The NameNode is in safemode. "), SafeModeCause::Unknown);
+    }
+}

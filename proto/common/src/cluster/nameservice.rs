@@ -1,0 +1,143 @@
+//! A cluster and its nameservices.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use super::election::{Election, Failover, OngoingFailover};
+use super::journal::JournalInfo;
+use super::namenode::NameNodeInfo;
+use super::poll_error::{PollError, Polled};
+use super::sources::SilentSource;
+use super::text::Text;
+use super::verdict::Verdict;
+use super::zookeeper::EnsembleInfo;
+
+/// The result of one poll of a cluster.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ClusterInfo {
+    /// The time of the poll.
+    pub at_ms: u64,
+    /// The host that has polled.
+    pub by: Text,
+    /// The servers that did not respond.
+    pub silent: Vec<SilentSource>,
+    /// The ensemble that all nameservices share.
+    pub zookeeper: EnsembleInfo,
+    /// The nameservices of this cluster, in the order of the configuration.
+    pub nameservices: Vec<NameserviceInfo>,
+    /// The entries of `dfs.nameservices` that do not belong to this cluster.
+    pub foreign: Vec<ForeignNameservice>,
+    /// The lead of other servers' clocks over this host's, by server.
+    pub clocks_ahead_ms: BTreeMap<Text, i64>,
+}
+
+/// One nameservice.
+#[derive(Clone, Debug, PartialEq)]
+pub struct NameserviceInfo {
+    /// The nameservice's name.
+    pub name: Text,
+    /// Whether `dfs.internal.nameservices` lists it, which settles that it belongs to this cluster.
+    pub is_declared_internal: bool,
+    /// The election in ZooKeeper.
+    pub election: Polled<Election>,
+    /// `nameservice/namenode` of an old active NameNode that must be fenced before a takeover.
+    pub to_be_fenced: Option<Text>,
+    /// The NameNodes, in the order of the configuration.
+    pub namenodes: Vec<NameNodeInfo>,
+    /// The timeout of the controllers' health checks.
+    pub health_timeout_ms: Option<u64>,
+    /// The failover that is in progress.
+    pub failover: Option<OngoingFailover>,
+    /// Past failovers, the latest first.
+    pub failovers: Vec<Failover>,
+    /// The JournalNodes.
+    pub journal: JournalInfo,
+    /// Whether the namespace has the hold files of a restore.
+    pub has_unfinished_restore: bool,
+    /// The earliest time since which no NameNode is known to have served writes.
+    pub down_since_ms: Option<u64>,
+    /// The verdict, which [`ClusterInfo::judge`] fills in.
+    pub verdict: Verdict,
+    /// What could not be checked, and who can check it. [`ClusterInfo::judge`] fills it in.
+    pub unchecked: Vec<Text>,
+}
+
+impl NameserviceInfo {
+    /// Creates a nameservice that has not been polled.
+    pub fn new(name: Text) -> Self {
+        Self {
+            name,
+            is_declared_internal: false,
+            election: Err(PollError::not_polled()),
+            to_be_fenced: None,
+            namenodes: Vec::new(),
+            health_timeout_ms: None,
+            failover: None,
+            failovers: Vec::new(),
+            journal: JournalInfo::default(),
+            has_unfinished_restore: false,
+            down_since_ms: None,
+            verdict: Verdict::default(),
+            unchecked: Vec::new(),
+        }
+    }
+
+    /// Returns the first NameNode that reports that it is active.
+    pub fn active(&self) -> Option<&NameNodeInfo> {
+        self.namenodes.iter().find(|node| node.is_active())
+    }
+
+    /// Returns the NameNode with this ID.
+    pub fn namenode(&self, id: &str) -> Option<&NameNodeInfo> {
+        self.namenodes.iter().find(|node| *node.id == *id)
+    }
+}
+
+/// An entry of `dfs.nameservices` that clients use, but that this cluster does not run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ForeignNameservice {
+    /// The nameservice's name.
+    pub name: Text,
+    /// What it stands for.
+    pub kind: ForeignKind,
+}
+
+/// The kinds of [`ForeignNameservice`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ForeignKind {
+    /// The Routers of a Router-based federation.
+    Routers,
+    /// The NameNodes of another cluster.
+    RemoteCluster,
+}
+
+impl fmt::Display for ForeignNameservice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let what = match self.kind {
+            ForeignKind::Routers => "its servers are Routers, not NameNodes",
+            ForeignKind::RemoteCluster => "it appears to belong to another cluster",
+        };
+        write!(
+            f,
+            "{} is not checked, because {what}. List this cluster's own nameservices in \
+             dfs.internal.nameservices.",
+            self.name
+        )
+    }
+}
+
+/// The verdicts, for a terminal.
+impl fmt::Display for ClusterInfo {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for nameservice in &self.nameservices {
+            write!(f, "{}: {}", nameservice.name, nameservice.verdict)?;
+            if !nameservice.unchecked.is_empty() {
+                writeln!(f, "  Not checked:")?;
+            }
+            for item in &nameservice.unchecked {
+                writeln!(f, "  - {item}")?;
+            }
+        }
+        self.foreign.iter().try_for_each(|foreign| writeln!(f, "{foreign}"))
+    }
+}

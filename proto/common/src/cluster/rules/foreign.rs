@@ -1,0 +1,54 @@
+//! Recognizes the entries of `dfs.nameservices` that this cluster does not run.
+
+use crate::cluster::nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceInfo};
+use crate::cluster::poll_error::{PollErrorKind, error_kind};
+use crate::cluster::text::Text;
+
+/// Moves Routers and remote clusters from the nameservices to the foreign ones.
+pub(super) fn set_aside(cluster: &mut ClusterInfo) {
+    let kinds: Vec<_> = cluster.nameservices.iter().map(|ns| kind(cluster, ns)).collect();
+    for (ns, kind) in std::mem::take(&mut cluster.nameservices).into_iter().zip(kinds) {
+        match kind {
+            Some(kind) => cluster.foreign.push(ForeignNameservice { name: ns.name, kind }),
+            None => cluster.nameservices.push(ns),
+        }
+    }
+}
+
+fn kind(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Option<ForeignKind> {
+    let mut errors = ns.namenodes.iter().map(|node| error_kind(&node.role));
+    let has_router = errors.any(|kind| kind == Some(PollErrorKind::UnknownProtocol));
+    if has_router && ns.namenodes.iter().all(|node| node.role.is_err()) {
+        return Some(ForeignKind::Routers);
+    }
+    is_remote(cluster, ns).then_some(ForeignKind::RemoteCluster)
+}
+
+/// A nameservice is remote if this cluster's ZooKeeper does not know it, and either the site files name no
+/// journal for it or its NameNodes have another cluster ID.
+fn is_remote(cluster: &ClusterInfo, ns: &NameserviceInfo) -> bool {
+    let others = || cluster.nameservices.iter().filter(|other| other.name != ns.name);
+    let own_ids: Vec<_> = others().filter(|other| is_local(other)).filter_map(cluster_id).collect();
+    let has_other_id =
+        cluster_id(ns).is_some_and(|id| !own_ids.is_empty() && !own_ids.contains(&id));
+    let has_same_id = cluster_id(ns).is_some_and(|id| own_ids.contains(&id));
+    let is_unconfigured = ns.journal.nodes.is_empty() && others().any(is_local);
+    match has_znode(ns) {
+        _ if ns.is_declared_internal || has_same_id => false,
+        Some(true) => false,
+        Some(false) => is_unconfigured || has_other_id,
+        None => is_unconfigured && has_other_id,
+    }
+}
+
+fn has_znode(ns: &NameserviceInfo) -> Option<bool> {
+    ns.election.as_ref().ok()?.formatted
+}
+
+fn is_local(ns: &NameserviceInfo) -> bool {
+    has_znode(ns).unwrap_or(!ns.journal.nodes.is_empty())
+}
+
+fn cluster_id(ns: &NameserviceInfo) -> Option<&Text> {
+    ns.namenodes.iter().find_map(|node| node.progress.as_ref().ok()?.cluster_id.as_ref())
+}

@@ -1,0 +1,143 @@
+//! The rules for NameNodes that run, but do not serve writes.
+
+use std::time::Duration;
+
+use super::names::{brief, host, list};
+use super::steps::{leave_safe_mode, step};
+use super::{Opinion, Situation};
+use crate::cluster::namenode::{NameNodeInfo, NameNodeState, SafeMode, Stall, StallSign};
+use crate::cluster::verdict::{Level, Step};
+use crate::tools::time::span;
+
+/// Replaces the opinion about a nameservice if its active NameNode does not serve writes.
+pub(super) fn overrule(
+    situation: &Situation<'_>,
+    active: &NameNodeInfo,
+    usual: Opinion,
+) -> Opinion {
+    if situation.ns.has_unfinished_restore {
+        return unfinished_restore(situation, active, usual);
+    }
+    // A NameNode without a quorum of JournalNodes stalls too, and the usual opinion says why.
+    if usual.level == Some(Level::Trouble) {
+        return usual;
+    }
+    match (active.stall(), active.known_safe_mode()) {
+        (Some(stall), _) => stalled(situation, active, stall, usual),
+        (None, Some(safe_mode)) => in_safe_mode(situation, active, safe_mode, usual),
+        (None, None) => usual,
+    }
+}
+
+fn in_safe_mode(
+    situation: &Situation<'_>,
+    active: &NameNodeInfo,
+    safe_mode: &SafeMode,
+    usual: Opinion,
+) -> Opinion {
+    let mut steps = vec![leave_safe_mode(situation, active, safe_mode)];
+    // One command reaches all NameNodes.
+    let first_command = steps[0].command.clone();
+    steps.extend(usual.steps.into_iter().filter(|step| step.command != first_command));
+    Opinion {
+        level: Some(Level::Trouble),
+        headline: format!("{} is active, but in safe mode.", brief(&active.id)),
+        sentence: format!("Writes fail. {}", safe_mode.explanation),
+        since_ms: situation.ns.down_since_ms,
+        steps,
+        ..usual
+    }
+}
+
+fn stalled(
+    situation: &Situation<'_>,
+    active: &NameNodeInfo,
+    stall: Stall,
+    usual: Opinion,
+) -> Opinion {
+    let (id, at) = (brief(&active.id), Some(host(&active.address)));
+    let duration = span(Duration::from_millis(stall.duration_ms));
+    let (sign, check) = match stall.sign {
+        StallSign::NoReply => (
+            "A read of / gets no reply: the namespace lock is held, or all handlers are busy.",
+            step(
+                format!(
+                    "A large delete or a GC pause ends by itself. {id} has stalled for {duration}. A \
+                     thread dump in its .out file shows what it is doing:"
+                ),
+                "pkill -QUIT -f proc_namenode",
+                at,
+            ),
+        ),
+        StallSign::UnsyncedEdits => (
+            "Its edits do not reach the JournalNodes, so its own disk may hang.",
+            step(format!("{id} has stalled for {duration}. Check for disk errors:"), "dmesg", at),
+        ),
+    };
+    let stop = format!("If {id} does not recover, stop it, so that a standby takes over:");
+    let mut steps = vec![check, step(stop, "hdfs --daemon stop namenode", at)];
+    steps.extend(usual.steps);
+    Opinion {
+        level: Some(Level::Trouble),
+        headline: format!("{id} is active, but has stalled."),
+        sentence: format!("{sign} No failover follows while it passes its health checks."),
+        since_ms: Some(situation.cluster.at_ms.saturating_sub(stall.duration_ms)),
+        steps,
+        ..usual
+    }
+}
+
+/// The usual step for a stopped NameNode is to start it, but one that has not joined the restore cannot
+/// load its namespace.
+fn unfinished_restore(situation: &Situation<'_>, active: &NameNodeInfo, usual: Opinion) -> Opinion {
+    let restored_txid = active.known_progress().last_txid;
+    let namenodes = situation.ns.namenodes.iter();
+    let mut steps: Vec<_> = namenodes.filter_map(|node| join_step(node, restored_txid)).collect();
+    let finish = "Check your files, then let the DataNodes delete what the restore gives up:";
+    steps.push(step(finish, "journalnode restore --finish", None));
+    steps.extend(super::steps::servers(situation, Some(active)));
+    Opinion {
+        level: Some(Level::Trouble),
+        sentence: "A restore is not finished. Until it is, the NameNodes start in safe mode."
+            .into(),
+        since_ms: situation.ns.down_since_ms,
+        steps,
+        ..usual
+    }
+}
+
+fn join_step(namenode: &NameNodeInfo, restored_txid: Option<u64>) -> Option<Step> {
+    let id = brief(&namenode.id);
+    let text = match namenode.known_progress().last_txid.zip(restored_txid) {
+        Some((own, restored)) if own > restored => {
+            format!("{id} has the abandoned timeline. Stop it, run this, and start it:")
+        }
+        _ if namenode.role.as_ref().is_err_and(|error| error.is_fault()) => format!(
+            "{id} does not respond. With a checkpoint of the abandoned timeline it cannot start. Unless \
+             it has joined and is loading, run this, and start it:"
+        ),
+        _ => return None,
+    };
+    Some(step(text, "journalnode restore --join", Some(host(&namenode.address))))
+}
+
+/// Returns the NameNodes that respond and could become active.
+pub(super) fn candidates<'a>(situation: &Situation<'a>) -> impl Iterator<Item = &'a NameNodeInfo> {
+    situation.ns.namenodes.iter().filter(|node| node.is(NameNodeState::Standby))
+}
+
+/// Explains why no NameNode is active when all candidates fail their health checks.
+pub(super) fn why_none_is_healthy(situation: &Situation<'_>) -> String {
+    let in_safe_mode: Vec<_> =
+        candidates(situation).filter_map(|node| Some((node, node.known_safe_mode()?))).collect();
+    let Some((_, safe_mode)) = in_safe_mode.first() else {
+        return "No NameNode passes its health check.".to_owned();
+    };
+    let names: Vec<_> = in_safe_mode.iter().map(|(node, _)| brief(&node.id)).collect();
+    let are = if names.len() == 1 { "is" } else { "are" };
+    format!(
+        "No NameNode passes its health check, and {} {are} in safe mode. {}",
+        list(&names, "and"),
+        safe_mode.explanation
+    )
+}

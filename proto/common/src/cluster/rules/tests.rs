@@ -1,0 +1,229 @@
+//! The rules for facts that the released overview types cannot hold. The other rules are tested through
+//! those types, in `overview::tests`.
+
+use crate::cluster::PollErrorKind::{
+    Denied, NotLoggedIn, Refused, Silent, Unavailable, UnknownProtocol,
+};
+use crate::cluster::{
+    ClusterInfo, Election, Health, Implementation, JournalInfo, Level, NameNodeState,
+    NameserviceInfo, PollError, PollErrorKind, Polled, SafeMode, ServiceCheck, Stall, StallSign,
+    SyncState, Verdict, ZooKeeperRole,
+};
+use crate::overview::Overview;
+
+const MANUAL: &str = "Safe mode is ON. It was turned on manually.";
+
+fn healthy() -> ClusterInfo {
+    let overview: Overview =
+        serde_json::from_str(include_str!("../../overview/testdata/all-well.json")).unwrap();
+    ClusterInfo::from(&overview)
+}
+
+fn judged(change: impl FnOnce(&mut NameserviceInfo)) -> NameserviceInfo {
+    let mut cluster = healthy();
+    change(&mut cluster.nameservices[0]);
+    cluster.judge().nameservices.swap_remove(0)
+}
+
+fn failed<T>(kind: PollErrorKind) -> Polled<T> {
+    Err(PollError::new(kind, "the server's message"))
+}
+
+fn commands(verdict: &Verdict) -> Vec<&str> {
+    verdict.steps.iter().filter_map(|step| step.command.as_deref()).collect()
+}
+
+#[test]
+fn an_active_namenode_in_safe_mode_is_trouble_with_hadoops_reason() {
+    for (explanation, command) in [
+        (MANUAL, "hdfs dfsadmin -safemode leave"),
+        ("Safe mode is ON. Resources are low on NN.", "df -h"),
+        (
+            "Safe mode is ON. The reported blocks 0 needs additional 2 blocks.",
+            "hdfs --daemon status datanode",
+        ),
+    ] {
+        let NameserviceInfo { verdict, .. } = judged(|ns| {
+            ns.namenodes[0].safe_mode = Ok(Some(SafeMode::from_explanation(explanation)));
+            ns.down_since_ms = Some(7);
+        });
+        assert_eq!((verdict.level, verdict.since_ms), (Some(Level::Trouble), Some(7)));
+        assert_eq!(&*verdict.headline, "nn1 is active, but in safe mode.");
+        assert_eq!(*verdict.sentence, explanation.replace("Safe mode is ON.", "Writes fail."));
+        assert_eq!(commands(&verdict), [command]);
+    }
+}
+
+#[test]
+fn safe_mode_is_named_as_the_reason_why_no_namenode_becomes_active() {
+    let NameserviceInfo { verdict, .. } = judged(|ns| {
+        ns.election.as_mut().unwrap().lock = None;
+        ns.to_be_fenced = Some("nsd1907/nn1".into());
+        for node in &mut ns.namenodes {
+            node.role = Ok(NameNodeState::Standby);
+            node.health =
+                Ok(Health::Unhealthy("configured to report UNHEALTHY in Safemode".into()));
+            node.safe_mode = Ok(Some(SafeMode::from_explanation(MANUAL)));
+        }
+    });
+    assert!(
+        verdict.sentence.ends_with("nn1 and nn2 are in safe mode. It was turned on manually."),
+        "{verdict}"
+    );
+    assert_eq!(commands(&verdict), ["hdfs dfsadmin -safemode leave"; 2]);
+}
+
+#[test]
+fn a_stall_is_trouble_once_it_is_confirmed() {
+    let waiting = |for_ms| {
+        judged(|ns| ns.namenodes[0].service_check = Ok(ServiceCheck::Waiting { for_ms })).verdict
+    };
+    let unsynced = |duration_ms| {
+        let stall = Stall { sign: StallSign::UnsyncedEdits, duration_ms, threshold_ms: 12_000 };
+        judged(|ns| ns.namenodes[0].unsynced_edits = Some(stall)).verdict
+    };
+    assert_eq!([waiting(4999).level, unsynced(11_999).level], [Some(Level::Ok); 2]);
+    for verdict in [waiting(5000), unsynced(12_000)] {
+        assert_eq!(
+            (verdict.level, &*verdict.headline),
+            (Some(Level::Trouble), "nn1 is active, but has stalled.")
+        );
+        assert!(verdict.sentence.contains("No failover follows"), "{verdict}");
+    }
+}
+
+#[test]
+fn each_kind_of_denial_is_listed_once_and_raises_no_alarm() {
+    let mut cluster = healthy();
+    for server in &mut cluster.zookeeper.servers {
+        (server.role, server.error) =
+            (ZooKeeperRole::Restricted, Some("srvr is not allowed".into()));
+    }
+    cluster.zookeeper.voters_up = Some(0);
+    let ns = &mut cluster.nameservices[0];
+    ns.election = failed(Denied);
+    ns.journal.nodes.iter_mut().for_each(|node| node.state = failed(NotLoggedIn));
+    for node in &mut ns.namenodes {
+        (node.health, node.controller.implementation) = (failed(Denied), failed(Denied));
+        node.fencing.clear();
+    }
+    let NameserviceInfo { verdict, unchecked, .. } = cluster.judge().nameservices.swap_remove(0);
+    assert_eq!((verdict.level, verdict.steps.len()), (Some(Level::Ok), 0), "{verdict}");
+    let survives =
+        "As far as could be checked, the service survives the loss of one more NameNode.";
+    assert_eq!(&*verdict.sentence, survives);
+    let subjects: Vec<_> = unchecked.iter().filter_map(|item| item.split(". ").next()).collect();
+    let expected = [
+        "The health of nn1 and nn2",
+        "The fencing tests and self-fencing of nn1 and nn2",
+        "The state of jn1, jn2 and jn3",
+        "The election in ZooKeeper",
+        "The roles of the ZooKeeper servers",
+    ];
+    assert_eq!(subjects, expected);
+    assert!(unchecked[0].contains("superuser") && unchecked[2].contains("kinit"), "{unchecked:?}");
+}
+
+#[test]
+fn roles_that_are_denied_are_not_an_outage() {
+    let ns = judged(|ns| ns.namenodes.iter_mut().for_each(|node| node.role = failed(NotLoggedIn)));
+    assert_eq!(
+        (ns.verdict.level, &*ns.verdict.headline),
+        (None, "The active NameNode is not known.")
+    );
+}
+
+#[test]
+fn a_healthy_cluster_of_hadoops_daemons_gets_a_verdict_from_a_journalnode_too() {
+    let mut cluster = ClusterInfo { zookeeper: Default::default(), ..healthy() };
+    let ns = &mut cluster.nameservices[0];
+    ns.election = failed(Unavailable);
+    for node in &mut ns.namenodes {
+        (node.controller.implementation, node.fencing) = (Ok(Implementation::Hadoop), Vec::new());
+    }
+    let ns = cluster.judge().nameservices.swap_remove(0);
+    assert_eq!((ns.verdict.level, ns.unchecked.len()), (Some(Level::Ok), 2), "{ns:?}");
+    assert!(ns.unchecked[0].starts_with("Whether nn2 can fence nn1."));
+}
+
+#[test]
+fn routers_and_remote_clusters_are_set_aside() {
+    let foreign = |change: fn(&mut NameserviceInfo)| {
+        let mut cluster = healthy();
+        cluster.nameservices[0].namenodes[0].progress.as_mut().unwrap().cluster_id =
+            Some("ours".into());
+        let mut other = NameserviceInfo { name: "other".into(), ..cluster.nameservices[0].clone() };
+        other.election = Ok(Election { formatted: Some(false), ..Election::default() });
+        change(&mut other);
+        cluster.nameservices.push(other);
+        let cluster = cluster.judge();
+        assert_eq!(cluster.nameservices.len() + cluster.foreign.len(), 2);
+        cluster.foreign.first().map(ToString::to_string).unwrap_or_default()
+    };
+    let routers = foreign(|ns| {
+        (ns.namenodes[0].role, ns.namenodes[1].role) = (failed(UnknownProtocol), failed(Refused))
+    });
+    assert!(routers.contains("are Routers") && routers.contains("dfs.internal.nameservices"));
+    fn of_other_cluster(ns: &mut NameserviceInfo) {
+        ns.namenodes[0].progress.as_mut().unwrap().cluster_id = Some("theirs".into());
+    }
+    assert!(foreign(of_other_cluster).contains("another cluster"));
+    let unreachable = foreign(|ns| {
+        (ns.journal, ns.namenodes[0].progress) = (JournalInfo::default(), failed(Silent));
+    });
+    assert!(unreachable.contains("another cluster"));
+    assert_eq!(foreign(|ns| ns.journal = JournalInfo::default()), "", "it has this cluster's ID");
+    let declared = foreign(|ns| {
+        of_other_cluster(ns);
+        ns.is_declared_internal = true;
+    });
+    assert_eq!(declared, "");
+}
+
+#[test]
+fn namenodes_that_are_not_started_are_not_blamed_on_the_journalnodes() {
+    let NameserviceInfo { verdict, .. } = judged(|ns| {
+        ns.namenodes.iter_mut().for_each(|node| node.role = failed(Refused));
+        ns.journal.nodes[1..].iter_mut().for_each(|node| node.state = Ok(SyncState::Excluded));
+        ns.down_since_ms = Some(7);
+    });
+    assert_eq!((&*verdict.sentence, verdict.since_ms), ("None of them runs.", Some(7)));
+    assert_eq!(verdict.margins.journalnodes.spare, Some(1));
+    assert_eq!(commands(&verdict), ["hdfs --daemon start namenode"; 2]);
+}
+
+#[test]
+fn no_takeover_is_promised_while_health_checks_pass() {
+    let ns =
+        judged(|ns| (ns.namenodes[0].role, ns.health_timeout_ms) = (failed(Silent), Some(45_000)));
+    assert!(ns.verdict.sentence.ends_with("so no failover follows."), "{}", ns.verdict);
+}
+
+#[test]
+fn a_lagging_journalnode_is_not_called_excluded() {
+    let ns = judged(|ns| ns.journal.nodes[2].state = Ok(SyncState::Lagging));
+    assert_eq!(commands(&ns.verdict), ["iostat -x 1"]);
+    let rejoining = judged(|ns| {
+        let node = &mut ns.journal.nodes[2];
+        (node.state, node.accepts_edits) = (Ok(SyncState::Excluded), Some(false));
+        node.implementation = Some(Implementation::Rust);
+    });
+    assert_eq!(commands(&rejoining.verdict), ["journalctl -u journalnode"]);
+}
+
+#[test]
+fn a_namenode_that_is_stopped_or_ahead_of_the_restored_one_must_join() {
+    let must_join = |role, last_txid| {
+        let ns = judged(|ns| {
+            ns.has_unfinished_restore = true;
+            ns.namenodes[0].progress.as_mut().unwrap().last_txid = Some(100);
+            ns.namenodes[1].progress.as_mut().unwrap().last_txid = last_txid;
+            ns.namenodes[1].role = role;
+        });
+        assert_eq!(commands(&ns.verdict).last(), Some(&"journalnode restore --finish"));
+        commands(&ns.verdict).contains(&"journalnode restore --join")
+    };
+    let standby = || Ok(NameNodeState::Standby);
+    assert!(must_join(failed(Refused), None) && must_join(standby(), Some(101)));
+    assert!(!must_join(standby(), Some(100)) && !must_join(standby(), None));
+}

@@ -1,0 +1,86 @@
+//! The released methods of the overview types. Each converts to the cluster model and back.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::to_overview::extended_json;
+use crate::cluster::{ClusterInfo, ExpectedTxids, Hours, JournalInfo, JournalNodeInfo};
+use crate::overview::{Journal, JournalReport, Overview, Response, json_response};
+use crate::poll_cache::{POLL_TTL, PollCache};
+use crate::tools::time::now_ms;
+
+impl Overview {
+    /// Gives each nameservice its verdict, in place of any that it has.
+    #[must_use]
+    pub fn judge(self) -> Self {
+        self.judge_with_model().0
+    }
+
+    fn judge_with_model(mut self) -> (Self, ClusterInfo) {
+        let cluster = ClusterInfo::from(&self).judge_all();
+        for (released, judged) in self.nameservices.iter_mut().zip(&cluster.nameservices) {
+            released.verdict = Some(judged.verdict.clone());
+        }
+        (self, cluster)
+    }
+
+    /// Returns the verdicts and their steps, for a terminal. A nameservice without a verdict is left out.
+    pub fn to_text(&self) -> String {
+        let judged = self.nameservices.iter().filter_map(|nameservice| {
+            Some(format!("{}: {}", nameservice.nameservice, nameservice.verdict.as_ref()?))
+        });
+        judged.collect()
+    }
+}
+
+impl Response {
+    /// Returns the data of the page, with a verdict for each nameservice.
+    pub fn data(overview: Overview) -> Self {
+        let (overview, cluster) = overview.judge_with_model();
+        json_response(extended_json(&overview, &cluster))
+    }
+}
+
+impl JournalReport {
+    /// Returns the highest transaction that a node reports as committed, or else that a majority has.
+    pub fn committed(reports: &[Self]) -> Option<u64> {
+        let nodes: Vec<_> = reports.iter().cloned().map(JournalNodeInfo::from).collect();
+        ExpectedTxids::of(&nodes).reported()
+    }
+}
+
+impl Journal {
+    /// Compares the JournalNodes of a journal with each other, and with a transaction that was committed
+    /// before they responded.
+    pub fn of_reports(
+        reports: Vec<JournalReport>,
+        committed: Option<u64>,
+    ) -> (Self, Option<Hours>) {
+        let nodes = reports.into_iter().map(JournalNodeInfo::from).collect();
+        let journal = JournalInfo::compare(nodes, committed, false, now_ms());
+        (Self::from(&journal), journal.hours)
+    }
+}
+
+/// The latest overview of a daemon. It is collected only when it is read, once for all readers.
+#[derive(Debug, Default)]
+pub struct SharedOverview(PollCache<(Arc<Overview>, Response)>);
+
+impl SharedOverview {
+    /// The age at which a reader collects the overview again. Pages reload their data every 2 s.
+    pub const LIFETIME: Duration = POLL_TTL;
+
+    /// Returns the latest data, from `collect` if it is too old.
+    pub async fn read(&self, collect: impl Future<Output = Overview>) -> Response {
+        let judged = async {
+            let overview = collect.await.judge();
+            (Arc::new(overview.clone()), Response::data(overview))
+        };
+        self.0.read(judged).await.1.clone()
+    }
+
+    /// Returns the latest judged overview with its age, without waiting.
+    pub fn last_read(&self) -> Option<(Arc<Overview>, Duration)> {
+        self.0.latest().map(|(latest, age)| (Arc::clone(&latest.0), age))
+    }
+}

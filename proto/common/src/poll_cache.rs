@@ -1,0 +1,43 @@
+//! Shares one poll among all readers of a page.
+
+use std::sync::{Arc, PoisonError, RwLock};
+use std::time::{Duration, Instant};
+
+use tokio::sync::Mutex;
+
+/// The age at which a result is replaced. Pages reload their data every 2 s.
+pub(crate) const POLL_TTL: Duration = Duration::from_millis(1500);
+
+/// The result of the latest poll. A poll runs only when somebody reads.
+#[derive(Debug)]
+pub struct PollCache<T> {
+    /// Held by the reader that polls, while the others wait.
+    poller: Mutex<()>,
+    latest: RwLock<Option<(Arc<T>, Instant)>>,
+}
+
+impl<T> Default for PollCache<T> {
+    fn default() -> Self {
+        Self { poller: Mutex::default(), latest: RwLock::default() }
+    }
+}
+
+impl<T> PollCache<T> {
+    /// Returns the latest result, after running `poll` if that result has expired.
+    pub async fn read(&self, poll: impl Future<Output = T>) -> Arc<T> {
+        let _poller = self.poller.lock().await;
+        if let Some((latest, _)) = self.latest().filter(|(_, age)| *age < POLL_TTL) {
+            return latest;
+        }
+        let result = Arc::new(poll.await);
+        let latest = Some((Arc::clone(&result), Instant::now()));
+        *self.latest.write().unwrap_or_else(PoisonError::into_inner) = latest;
+        result
+    }
+
+    /// Returns the latest result with its age, without waiting.
+    pub fn latest(&self) -> Option<(Arc<T>, Duration)> {
+        let latest = self.latest.read().unwrap_or_else(PoisonError::into_inner);
+        latest.as_ref().map(|(result, at)| (Arc::clone(result), at.elapsed()))
+    }
+}
