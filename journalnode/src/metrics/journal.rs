@@ -72,6 +72,10 @@ impl Default for SyncWindows {
 
 impl JournalMetrics {
     /// Counts a batch that was written, and synced unless it was `lagging`.
+    ///
+    /// Only synced batches count towards the sync latency, unlike in Hadoop's JournalNode. A node
+    /// with a slow disk catches up through hundreds of unsynced batches after each sync, so
+    /// counting those batches would make the slowest disk look the fastest.
     pub fn batch_written(&self, txns: u64, bytes: u64, lagging: bool, sync: Duration) {
         self.counters.batches.fetch_add(1, Relaxed);
         self.counters.txns.fetch_add(txns, Relaxed);
@@ -79,9 +83,9 @@ impl JournalMetrics {
         self.last_journal_timestamp_ms.store(now_ms(), Relaxed);
         if lagging {
             self.counters.lagging_batches.fetch_add(1, Relaxed);
-        } else {
-            self.times.syncs.record(sync);
+            return;
         }
+        self.times.syncs.record(sync);
         let now = Instant::now();
         let mut windows = self.syncs.lock().unwrap_or_else(PoisonError::into_inner);
         windows.0.iter_mut().for_each(|window| window.record(sync, now));
@@ -168,8 +172,8 @@ impl JournalMetrics {
         }
     }
 
-    /// Returns for each window its length in seconds, and the time that write and sync of a batch
-    /// took.
+    /// Returns each window's length in seconds, and the quantiles of the time to write and sync a
+    /// batch. Batches that were written without a sync are not included.
     pub fn sync_quantiles(&self) -> [(u64, LatencyQuantiles); 3] {
         let now = Instant::now();
         let mut windows = self.syncs.lock().unwrap_or_else(PoisonError::into_inner);
@@ -326,6 +330,28 @@ impl Samples {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn unsynced_batches_do_not_hide_a_slow_disk() {
+        // One minute at 188 writes a second: the node catches up without syncing after each sync.
+        let metrics = JournalMetrics::default();
+        for _ in 0..40 {
+            metrics.batch_written(1, 100, false, Duration::from_millis(1500));
+            for _ in 0..281 {
+                metrics.batch_written(1, 100, true, Duration::from_micros(40));
+            }
+        }
+        for window in &mut metrics.syncs.lock().unwrap().0 {
+            let window_end = Instant::now() + Duration::from_secs(window.seconds());
+            let quantiles = window.quantiles(window_end);
+            assert_eq!(quantiles.count, 40);
+            assert!((1_485_000..=1_515_000).contains(&quantiles.p50), "{quantiles:?}");
+        }
+        let counters = metrics.counters();
+        assert_eq!(counters.batches_written, 40 * 282);
+        assert_eq!(counters.batches_written_while_lagging, 40 * 281);
+        assert_eq!(counters.txns_written, 40 * 282);
+    }
 
     #[test]
     fn a_sample_counts_what_came_since_the_last_and_a_pause_is_a_gap() {
