@@ -8,6 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
+import { VARIANTS } from './variants.mjs';
+
 const [modules, browserPath, server, stateFiles, folder, ...only] = process.argv.slice(2);
 const require = createRequire(join(modules, 'package.json'));
 const { chromium } = require('playwright-core');
@@ -102,13 +104,34 @@ async function compare(page, state, address) {
   check(state, (await page.evaluate(() => document.getAnimations().length)) === 0, 'something moves');
 }
 
+/** Opens a state with patched data, and checks what the variant expects. */
+async function checkVariant(browser, name, pages, { base = 'all-well', patch, texts = {}, counts = {}, verify }) {
+  const page = await open(browser, name, pages.get(base), (page) => page.route('**/overview.json', async (route) => {
+    const json = await (await route.fetch()).json();
+    patch(json.nameservices[0], json);
+    await route.fulfill({ json });
+  }));
+  for (const [selector, patterns] of Object.entries(texts)) {
+    const found = await page.locator(selector).allInnerTexts();
+    for (const pattern of patterns) check(name, found.length === 1 && pattern.test(found[0]), `${selector} shows ${JSON.stringify(found)}, not ${pattern}`);
+  }
+  for (const [selector, expected] of Object.entries(counts)) {
+    const found = await page.locator(selector).count();
+    check(name, found === expected, `${selector} occurs ${found} times, not ${expected} times`);
+  }
+  await verify?.(page, (isRight, about) => check(name, isRight, about));
+  await inspect(page, name);
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+  await page.close();
+}
+
 /** A server that falls silent and comes back, and one that never answered. */
 async function silence(browser, address) {
   const page = await open(browser, 'silent-server', address, (page) => page.clock.install());
   await page.route('**/overview.json', (route) => route.abort());
   await page.clock.runFor(15000);
   const headline = await page.locator('.verdict h1').innerText();
-  check('silent-server', headline.includes('No news from nn01 since'), `of a silent server it says ${headline}`);
+  check('silent-server', headline.includes('No update from nn01 since'), `of a silent server it says ${headline}`);
   await inspect(page, 'silent-server');
   await page.unroute('**/overview.json');
   await page.clock.runFor(3000);
@@ -139,7 +162,7 @@ async function keyboard(browser, address) {
     }
     if (focus.what === 'time') {
       await page.keyboard.press('ArrowLeft');
-      check(name, !(await page.locator('label.time').innerText()).includes('now'), 'the figures are still those of now');
+      check(name, (await page.locator('label.time').innerText()).startsWith('Values at'), 'the slider still shows the latest values');
     }
   }
   for (const wanted of ['pause', 'time', '#archive', 'zkfc-rs check-fence']) check(name, reached.includes(wanted), `Tab does not reach ${wanted}, only ${reached}`);
@@ -164,6 +187,11 @@ try {
     await inspect(page, state);
     await page.close();
     console.log(state);
+  }
+  for (const [name, variant] of Object.entries(VARIANTS)) {
+    if (only.length && !only.includes(name)) continue;
+    await checkVariant(browser, name, pages, variant);
+    console.log(name);
   }
   await silence(browser, pages.get('all-well'));
   await keyboard(browser, pages.get('several-nameservices'));

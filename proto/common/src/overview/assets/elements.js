@@ -1,5 +1,5 @@
 
-// ---- Elements. Whatever comes from outside becomes text, never markup.
+// ---- Elements. Data from the server is always inserted as text, never as markup.
 
 function build(node, attributes, children) {
   for (const [name, value] of Object.entries(attributes ?? {})) {
@@ -13,7 +13,7 @@ const h = (tag, attributes, ...children) => build(document.createElement(tag), a
 const s = (tag, attributes, ...children) =>
   build(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
 
-// Changes only what differs, so that selections, focus and screen readers are left in peace.
+// Changes only what differs, so that a refresh does not disturb selections, the focus or screen readers.
 function morph(old, next) {
   if (old.nodeName !== next.nodeName) {
     old.replaceWith(next);
@@ -39,7 +39,10 @@ const hidden = (...children) => h('span', { class: 'hidden' }, children);
 const small = (...children) => h('small', null, children);
 const bold = (...children) => h('b', null, children);
 
-// A shape and a word for each level, so that colour alone says nothing.
+// Backticks in the server's text mark commands.
+const withCommands = (text) => text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? h('code', null, part) : part));
+
+// Each level has a shape and a word, so that no information depends on colour alone.
 const CIRCLE = 'M8 0a8 8 0 0 1 0 16A8 8 0 0 1 8 0z';
 const MARKS = {
   ok: { word: 'All is well', colour: '#17734a', shape: CIRCLE, sign: 'M4.5 8.4 7 10.8l4.6-5.2' },
@@ -49,7 +52,7 @@ const MARKS = {
     shape: 'M4.7 0h6.6L16 4.7v6.6L11.3 16H4.7L0 11.3V4.7z', sign: 'm5.2 5.2 5.6 5.6m0-5.6-5.6 5.6',
   },
   busy: { word: 'In progress', colour: '#1d5fb8', shape: CIRCLE, sign: 'M8 4v4.2l2.8 1.7' },
-  unknown: { word: 'Not known', colour: '#55616d', shape: 'M1 1h14v14H1z', sign: 'M4.5 8h7' },
+  unknown: { word: 'Unknown', colour: '#55616d', shape: 'M1 1h14v14H1z', sign: 'M4.5 8h7' },
 };
 
 const mark = (look) => s('svg', { class: `mark ${look}`, viewBox: '0 0 16 16', 'aria-hidden': 'true' },

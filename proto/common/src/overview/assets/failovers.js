@@ -1,28 +1,28 @@
 
 // ---- Failovers, as timelines.
 
-const PHASES = [['noticed', 'noticed_ms'], ['lock', 'lock_ms'], ['fencing', 'fence_ms'], ['breadcrumb', 'breadcrumb_ms'], ['transition', 'transition_ms']];
+const PHASES = [['detection', 'noticed_ms'], ['lock', 'lock_ms'], ['fencing', 'fence_ms'], ['breadcrumb', 'breadcrumb_ms'], ['transition', 'transition_ms']];
 const total = ({ phases }) => (phases.noticed_ms ?? 0) + (phases.total_ms ?? 0);
 const way = (failover) => [failover.from ? name(failover.from) : 'none', ' → ', bold(name(failover.to))];
 
-// The one that is under way.
+// Shows the failover that is in progress.
 function ongoing(data, ns) {
   const { failover } = ns;
   const age = data.at_ms - failover.began_ms;
-  // It begins with the lock. How long the phases before took may not be known.
+  // A failover becomes visible once the lock is acquired, so the durations of earlier phases may be unknown.
   const at = Math.max(2, PHASES.findLastIndex(([, key]) => known(failover.phases[key])) + 1);
   const before = PHASES.reduce((sum, [, key]) => sum + (failover.phases[key] ?? 0), 0);
   const phase = ([title, key], i) => {
     const isNow = i === at;
-    const took = known(failover.phases[key]) ? span(failover.phases[key]) : isNow ? `for ${span(Math.max(0, age - before))}` : dim(i < at ? 'done' : 'to come');
+    const took = known(failover.phases[key]) ? span(failover.phases[key]) : isNow ? `for ${span(Math.max(0, age - before))}` : dim(i < at ? 'done' : 'pending');
     return h('li', { class: isNow ? 'now' : i < at && 'done', 'aria-current': isNow && 'step' }, bold(title), ' ', took);
   };
   return section(way(failover), `${failover.cause ?? failover.why}, ${span(age)} ago`, failover.reason ? 'wide stuck' : 'wide',
     h('ol', { class: 'phases' }, PHASES.map(phase)),
-    failover.reason && h('p', { class: 'dim' }, `${known(failover.attempts) ? `${failover.attempts} attempt${failover.attempts === 1 ? '' : 's'}` : 'Attempts'} failed, the last one: ${failover.reason}`));
+    failover.reason && h('p', { class: 'dim' }, `${known(failover.attempts) ? `${failover.attempts} attempt${failover.attempts === 1 ? '' : 's'}` : 'Attempts'} failed. Last error: ${failover.reason}`));
 }
 
-// One that ended. All share one scale, so that a slow one stands out.
+// Shows a past failover. All failovers share one scale, so that a slow failover stands out.
 function ended(failover, scale) {
   const { phases } = failover;
   const failed = failover.outcome.failed;
@@ -43,6 +43,6 @@ function ended(failover, scale) {
 function failovers(ns) {
   const latest = ns.failovers.slice(0, 6);
   const scale = Math.max(1000, ...latest.map(total));
-  return section('Failovers', latest.length ? 'and how long no NameNode was active' : 'none is recorded', 'wide',
+  return section('Failovers', latest.length ? 'with the time during which no NameNode was active' : 'none recorded', 'wide',
     h('ol', { class: 'failovers' }, latest.map((failover) => ended(failover, scale))));
 }

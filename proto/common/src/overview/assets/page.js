@@ -1,13 +1,13 @@
 
 // ---- The page.
 
-const EVERY_MS = 2000;
-const PATIENCE_MS = 5000;
-// What is older is old news. Ages are counted by the server's clock, and since its last answer by a
-// clock of the browser that never jumps.
-const STALE_MS = 10000;
+const REFRESH_INTERVAL_MS = 2000;
+const REQUEST_TIMEOUT_MS = 5000;
+// Older data is marked as stale. Ages are measured by the server's clock and, since the last response,
+// by the browser's monotonic clock.
+const DATA_TTL_MS = 10000;
 
-// `hover` and `chosen` are times in the plots: where the pointer is, and what the slider says.
+// `hover` and `chosen` are times in the charts: the position of the pointer and the position of the slider.
 const state = { data: null, got: 0, error: null, isPaused: false, copied: null, hover: null, chosen: null };
 const byId = (id) => document.getElementById(id);
 
@@ -16,10 +16,10 @@ function lookOf({ verdict: { level }, failover }) {
 }
 const URGENCY = ['ok', 'warning', 'busy', 'unknown', 'trouble'];
 
-// The nameservice that the address names, else the one with the worst state.
+// Returns the nameservice that the URL names, or else the nameservice in the worst state.
 function choose(nameservices) {
   let wanted = location.hash.slice(1);
-  try { wanted = decodeURIComponent(wanted); } catch { /* It stays as it is. */ }
+  try { wanted = decodeURIComponent(wanted); } catch { /* A malformed name is compared as it is. */ }
   const urgency = (ns) => URGENCY.indexOf(lookOf(ns));
   return nameservices.find((ns) => ns.nameservice === wanted)
     ?? nameservices.reduce((worst, ns) => (urgency(ns) > urgency(worst) ? ns : worst));
@@ -27,18 +27,30 @@ function choose(nameservices) {
 
 const elsewhere = { text: 'Open this page on another host, or run:', command: 'zkfc-rs status', host: null };
 
-// The verdict of now; of what is old, that it is old.
-function shown(data, ns, isStale) {
-  const { verdict: now } = ns;
-  if (isStale) {
-    return {
-      look: 'unknown', headline: `No news from ${brief(data.by)} since ${clock(data.at_ms)}.`,
-      sentence: `Last known: ${now.headline} ${now.sentence}`, note: `Reason: ${state.error}.`, steps: [elsewhere],
-    };
-  }
-  const note = known(now.since_ms) && `Since ${clock(now.since_ms)}, for ${span(data.at_ms - now.since_ms)}.`;
-  return { ...now, look: lookOf(ns), note };
+const NO_NAMESERVICE = {
+  look: 'unknown', headline: 'No nameservice is checked.', sentence: 'The configuration lists only Routers or remote clusters.', steps: [],
+};
+
+// `since_ms` is the earliest time at which the outage is known to have existed, so the duration is a lower bound.
+function outage(ns, duration) {
+  if (duration < 1000) return 'This outage was detected just now.';
+  const servesReads = ns.namenodes.some((node) => node.state === 'active' && node.safe_mode && !known(node.stalled_ms));
+  return [servesReads ? 'HDFS has not accepted writes for ' : 'HDFS has been down for ', bold(`${atLeast(duration)}.`)];
 }
+
+function currentVerdict(data, ns) {
+  if (!ns) return NO_NAMESERVICE;
+  const current = { ...ns.verdict, look: lookOf(ns) };
+  const { since_ms: since } = current;
+  if (!known(since)) return current;
+  const date = day(since) === day(data.at_ms) ? '' : `${day(since)} `;
+  return { ...current, outage: outage(ns, data.at_ms - since), note: `The outage began at ${date}${clock(since)} or earlier.` };
+}
+
+const staleVerdict = (data, last) => ({
+  look: 'unknown', headline: `No update from ${brief(data.by)} since ${clock(data.at_ms)}.`,
+  sentence: `Last known state: ${last.headline} ${last.sentence}`, note: `Reason: ${state.error}.`, steps: [elsewhere],
+});
 
 function tabs(nameservices, chosen) {
   const tab = (ns) => h('li', null, h('a', { href: `#${encodeURIComponent(ns.nameservice)}`, 'aria-current': ns === chosen && 'true' },
@@ -48,34 +60,40 @@ function tabs(nameservices, chosen) {
 
 function announce({ look, headline, sentence }, nameservice) {
   const text = `${MARKS[look].word}: ${headline} ${sentence}`;
-  // A screen reader says it again if it is set again.
+  // A screen reader repeats the text whenever it is set, even if it has not changed.
   if (byId('said').textContent !== text) byId('said').textContent = text;
   document.title = `${{ ok: '✓', warning: '▲', trouble: '✕', busy: '…', unknown: '?' }[look]} ${nameservice}: ${headline}`;
   if (byId('icon').href !== icon(look)) byId('icon').href = icon(look);
 }
 
+const details = (data, ns) => [margins(ns.verdict.margins), silent(data), h('div', { class: 'grid' },
+  ns.failover && ongoing(data, ns), namenodes(data, ns), journalnodes(data, ns), zookeeper(data), plots(ns), failovers(ns))];
+
+// A failed failover in the history is not a current fault.
+const showsFault = (element) => element.querySelector('.mark:is(.warning, .trouble, .busy):not(.failovers *)') !== null;
+
 function draw() {
   const { data } = state;
-  const main = h('main', { id: 'main' });
   if (!data) {
     if (!state.error) return;
-    const nothing = { look: 'unknown', headline: 'Nothing is known yet.', sentence: `This page gets no data: ${state.error}.`, steps: [elsewhere] };
-    main.append(verdict(nothing));
+    const nothing = { look: 'unknown', headline: 'Nothing is known yet.', sentence: `This page cannot load its data: ${state.error}.`, steps: [elsewhere] };
     announce(nothing, 'HDFS');
-    morph(byId('main'), main);
+    morph(byId('main'), h('main', { id: 'main' }, verdict(nothing)));
     return;
   }
   const age = performance.now() - state.got;
-  const isStale = !state.isPaused && state.error !== null && age > STALE_MS;
-  const ns = choose(data.nameservices);
-  const now = shown(data, ns, isStale);
-  const parts = [tabs(data.nameservices, ns), verdict(now), margins(ns.verdict.margins), silent(data),
-    h('div', { class: 'grid' }, [ns.failover && ongoing(data, ns), namenodes(data, ns), journalnodes(data, ns), zookeeper(data), plots(ns), failovers(ns)].filter(Boolean))];
-  main.append(...parts.filter(Boolean));
-  if (isStale) main.classList.add('stale');
-  announce(now, ns.nameservice);
-  morph(byId('name'), h('b', { id: 'name' }, brief(ns.nameservice)));
-  const news = state.isPaused ? `Not refreshed since ${clock(data.at_ms)}` : `${isStale ? 'Last news' : 'Updated'} ${Math.round(age / 1000)} s ago`;
+  const isStale = !state.isPaused && state.error !== null && age > DATA_TTL_MS;
+  const ns = data.nameservices.length > 0 ? choose(data.nameservices) : null;
+  const current = currentVerdict(data, ns);
+  const shown = isStale ? staleVerdict(data, current) : current;
+  const placeholder = h('div');
+  const main = h('main', { id: 'main', class: isStale && 'stale' }, tabs(data.nameservices, ns), placeholder,
+    unchecked([...ns?.unchecked ?? [], ...data.notes ?? []]), ns && details(data, ns));
+  placeholder.replaceWith(verdict(shown, shown.look === 'ok' && !showsFault(main)));
+  const title = ns?.nameservice ?? 'HDFS';
+  announce(shown, title);
+  morph(byId('name'), h('b', { id: 'name' }, brief(title)));
+  const news = state.isPaused ? `Not refreshed since ${clock(data.at_ms)}` : `${isStale ? 'Last updated' : 'Updated'} ${Math.round(age / 1000)} s ago`;
   morph(byId('news'), h('p', { id: 'news' }, news, h('span', { class: 'by' }, ` by ${brief(host(data.by))}`)));
   morph(byId('main'), main);
 }
@@ -84,23 +102,22 @@ function render() {
   try {
     draw();
   } catch (error) {
-    // A newer server may send what this page does not know.
-    byId('news').textContent = `This page cannot show what it gets (${error.message}). Reload it.`;
+    // A newer server may send data that this page does not understand.
+    byId('news').textContent = `This page cannot display the server's data (${error.message}). Reload the page.`;
     throw error;
   }
 }
 
 async function load() {
   try {
-    const answer = await fetch('overview.json', { cache: 'no-store', signal: AbortSignal.timeout(PATIENCE_MS) });
-    if (!answer.ok) throw new Error(`it answers with status ${answer.status}`);
-    const data = await answer.json();
-    if (!data.nameservices.length) throw new Error('it knows no nameservice');
-    // A server whose figures stand still has no news either.
-    if (data.at_ms === state.data?.at_ms) throw new Error('its figures stand still');
+    const response = await fetch('overview.json', { cache: 'no-store', signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+    if (!response.ok) throw new Error(`the server responds with HTTP status ${response.status}`);
+    const data = await response.json();
+    if (!data.nameservices.length && !data.notes?.length) throw new Error('the server knows no nameservice');
+    if (data.at_ms === state.data?.at_ms) throw new Error("the timestamp of the server's data has stopped advancing");
     Object.assign(state, { data, got: performance.now(), error: null });
   } catch (error) {
-    state.error = { TimeoutError: 'no answer within 5 s', TypeError: 'it does not answer' }[error.name] ?? error.message;
+    state.error = { TimeoutError: 'the server did not respond within 5 s', TypeError: 'the server does not respond' }[error.name] ?? error.message;
   }
 }
 
@@ -110,7 +127,7 @@ async function turn() {
   if (!state.isPaused && !document.hidden) await load();
   render();
   clearTimeout(next);
-  next = setTimeout(turn, EVERY_MS);
+  next = setTimeout(turn, REFRESH_INTERVAL_MS);
 }
 
 // Selects the command too, for browsers that do not let a page copy.
@@ -140,7 +157,8 @@ for (const type of ['pointermove', 'pointerdown']) {
     const area = target.closest?.('.data');
     const before = state.hover;
     state.hover = null;
-    if (area) {
+    // A single sample has no slider, and no other time to point at.
+    if (area && byId('time')) {
       const { left, width } = area.getBoundingClientRect();
       const { from, step } = byId('time').dataset;
       const place = Math.round(Math.min(1, Math.max(0, (clientX - left) / width)) * area.viewBox.baseVal.width);

@@ -1,9 +1,11 @@
 
-// ---- The last hours.
+// ---- Charts of the last hours.
 
 const HEIGHT = 112;
+// Up to this number of samples, each sample is marked with a dot.
+const FEW_SAMPLES = 12;
 
-// The marks of the scale, and where a value stands on it.
+// A scale consists of its ticks and a function that maps a value to a y coordinate.
 function linear(top) {
   const third = top / 3;
   const unit = 10 ** Math.floor(Math.log10(third));
@@ -20,7 +22,7 @@ function logarithmic(top, values) {
   return { ticks, y: (value) => HEIGHT - 2 - ((Math.log10(Math.max(value, 10 ** low)) - low) / (high - low)) * (HEIGHT - 10) };
 }
 
-// Runs of samples that are known, each with the place of its first.
+// Splits a series at its gaps. Each run has the index of its first sample.
 function runs(values) {
   const found = [];
   values.forEach((value, i) => {
@@ -31,16 +33,29 @@ function runs(values) {
   return found;
 }
 const points = (run, y) => run.values.map((value, i) => `${run.from + i} ${y(value).toFixed(1)}`).join('L');
-// A sample between two gaps is a short dash.
-const line = (values, y) => runs(values).map((run) => `M${points(run, y)}${run.values.length > 1 ? '' : 'h.4'}`).join('');
+const line = (values, y) => runs(values).map((run) => `M${points(run, y)}`).join('');
 const area = (values, y) => runs(values).map((run) => `M${run.from} ${y(0)}L${points(run, y)}V${y(0)}z`).join('');
+// A sample between two gaps has no line, so it always needs a dot.
+const dots = (values, y, hasFewSamples) => runs(values).filter((run) => hasFewSamples || run.values.length === 1)
+  .flatMap((run) => run.values.map((value, i) => `M${run.from + i} ${y(value).toFixed(1)}h0`)).join('');
+
+// Labels up to four samples with their times.
+function timeAxis(time) {
+  const last = time.count - 1;
+  const label = (i, share, anchor) => s('text', { x: `${share * 100}%`, y: 15, 'text-anchor': anchor }, time.name(i));
+  const indexes = [...new Set([0, 1, 2, 3].map((third) => Math.round((last * third) / 3)))];
+  return s('svg', { class: 'times', 'aria-hidden': 'true' }, last === 0 ? label(0, 0.5, 'middle')
+    : indexes.map((i) => label(i, i / last, { 0: 'start', [last]: 'end' }[i] ?? 'middle')));
+}
 
 function plot(title, time, lines, show, { least, scale }) {
   const values = lines.flatMap((one) => one.values).filter(known);
-  const top = values.reduce((most, value) => Math.max(most, value), least);
-  const { ticks, y } = scale(top, values);
+  if (!values.length) return h('figure', null, h('figcaption', null, h('h3', null, title)), h('p', { class: 'dim' }, 'No samples in this period.'));
+  const highest = values.reduce((a, b) => Math.max(a, b));
+  const { ticks, y } = scale(Math.max(highest, least), values);
   const last = time.count - 1;
-  const most = values.length ? `at most ${show(values.reduce((a, b) => Math.max(a, b)))}` : 'nothing is known';
+  // The x coordinate is the index of a sample. A single sample is centred.
+  const [left, width] = last === 0 ? [-0.5, 1] : [0, last];
   const key = (one, i) => h('span', null,
     lines.length > 1 && s('svg', { 'aria-hidden': 'true' }, s('path', { class: `line line${i % 5}`, d: 'M0 4H20' })),
     one.name && `${one.name} `, bold(known(one.values[time.at]) ? show(one.values[time.at]) : '–'));
@@ -48,39 +63,56 @@ function plot(title, time, lines, show, { least, scale }) {
     h('figcaption', null, h('h3', null, title), h('div', { class: 'key' }, lines.map(key))),
     h('div', { class: 'area' },
       s('svg', { 'aria-hidden': 'true' }, ticks.map((tick) => s('text', { x: 44, y: y(tick) + 4, 'text-anchor': 'end' }, show(tick)))),
-      s('svg', { class: 'data', viewBox: `0 0 ${last} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img', 'aria-label': `${title} from ${time.name(0)} to ${time.name(last)}: ${most}` },
-        ticks.map((tick) => s('path', { class: 'rule', d: `M0 ${y(tick)}H${last}` })),
+      s('svg', {
+        class: 'data', viewBox: `${left} 0 ${width} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img',
+        'aria-label': `${title} from ${time.name(0)} to ${time.name(last)}: at most ${show(highest)}`,
+      },
+        ticks.map((tick) => s('path', { class: 'rule', d: `M${left} ${y(tick)}h${width}` })),
         lines.length === 1 && s('path', { class: 'fill', d: area(lines[0].values, y) }),
-        lines.map((one, i) => s('path', { class: `line line${i % 5}`, d: line(one.values, y) })),
+        lines.map((one, i) => [s('path', { class: `line line${i % 5}`, d: line(one.values, y) }),
+          s('path', { class: `dots line${i % 5}`, d: dots(one.values, y, time.count <= FEW_SAMPLES) })]),
         time.events.map((i) => s('path', { class: 'event', d: `M${i} 0V${HEIGHT}` })),
         time.isPast && s('path', { class: 'cursor', d: `M${time.at} 0V${HEIGHT}` })),
-      s('svg', { class: 'times', 'aria-hidden': 'true' }, [0, 1, 2, 3].map((third) => s('text', {
-        x: `${(third * 100) / 3}%`, y: 15, 'text-anchor': ['start', 'middle', 'middle', 'end'][third],
-      }, time.name(Math.round((last * third) / 3)))))));
+      timeAxis(time)));
+}
+
+// The server pads every series to three hours. Returns the series from the first sample on, or null if there is none.
+function withoutLeadingGap(hours) {
+  const series = [hours.txns_per_second, ...hours.nodes.flatMap((node) => [node.sync_p99_micros, node.lag_txns])];
+  const first = Math.min(...series.map((values) => values.findIndex(known)).filter((i) => i >= 0));
+  if (first === Infinity) return null;
+  return {
+    count: Math.max(...series.map((values) => values.length)) - first,
+    from_ms: hours.from_ms + first * hours.step_ms,
+    step_ms: hours.step_ms,
+    txns_per_second: hours.txns_per_second.slice(first),
+    nodes: hours.nodes.map((node) => ({ ...node, sync_p99_micros: node.sync_p99_micros.slice(first), lag_txns: node.lag_txns.slice(first) })),
+  };
 }
 
 function plots(ns) {
-  const { hours } = ns;
-  const series = hours ? [hours.txns_per_second, ...hours.nodes.flatMap((node) => [node.sync_p99_micros, node.lag_txns])] : [];
-  const count = Math.max(0, ...series.map((values) => values.length));
-  if (count < 2) return null;
-  const place = (ms) => (ms - hours.from_ms) / hours.step_ms;
+  if (!ns.hours) return null;
+  const hours = withoutLeadingGap(ns.hours);
+  if (!hours) return section('History', 'no samples yet', 'history');
+  const { count } = hours;
+  const index = (ms) => (ms - hours.from_ms) / hours.step_ms;
   const chosen = state.hover ?? state.chosen;
-  const at = chosen === null ? count - 1 : Math.min(count - 1, Math.max(0, Math.round(place(chosen))));
+  const at = chosen === null ? count - 1 : Math.min(count - 1, Math.max(0, Math.round(index(chosen))));
   const began = [...ns.failovers.map((failover) => failover.at_ms), ns.failover?.began_ms].filter(known);
   const time = {
     count, at, isPast: at < count - 1, name: (i) => clock(hours.from_ms + i * hours.step_ms).slice(0, 5),
-    events: began.map(place).filter((i) => i >= 0 && i < count),
+    events: began.map(index).filter((i) => i >= 0 && i <= count - 1),
   };
   const nodes = named(hours.nodes);
   const lines = (key) => nodes.map((node) => ({ name: node.name, values: node[key] }));
-  const slider = h('label', { class: 'time' }, `Figures of ${time.isPast ? time.name(at) : 'now'}`, h('input', {
-    type: 'range', id: 'time', min: 0, max: count - 1, value: at, 'aria-label': 'Time of the figures', 'aria-valuetext': time.name(at),
+  const slider = count > 1 && h('label', { class: 'time' }, time.isPast ? `Values at ${time.name(at)}` : 'Latest values', h('input', {
+    type: 'range', id: 'time', min: 0, max: count - 1, value: at, 'aria-label': 'Time of the values', 'aria-valuetext': time.name(at),
     'data-from': hours.from_ms, 'data-step': hours.step_ms,
   }));
-  const title = h('h2', null, 'Last hours', time.events.length > 0 && small('dotted line: failover'));
-  return h('section', null, h('div', { class: 'title' }, title, slider), h('div', { class: 'plots' },
-    plot('Journal sync, p99', time, lines('sync_p99_micros'), micros, { least: 1000, scale: logarithmic }),
+  const period = count > 1 ? `last ${span((count - 1) * hours.step_ms).replace(/ 0 (s|min)$/, '')}` : 'one sample so far';
+  const title = h('h2', null, 'History', small(period, time.events.length > 0 && '; a dotted vertical line marks a failover'));
+  return h('section', { class: 'history' }, h('div', { class: 'title' }, title, slider), h('div', { class: 'plots' },
+    plot('Journal sync latency, p99', time, lines('sync_p99_micros'), micros, { least: 1000, scale: logarithmic }),
     plot('Transactions per second', time, [{ values: hours.txns_per_second }], short, { least: 10, scale: linear }),
     plot('Lag in transactions', time, lines('lag_txns'), short, { least: 100, scale: linear })));
 }

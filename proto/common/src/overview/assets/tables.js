@@ -6,36 +6,52 @@ function command(step) {
     h('button', { type: 'button', 'data-copy': step.command }, state.copied === step.command ? 'Copied' : 'Copy', hidden(` ${step.command}`)));
 }
 
-function verdict({ look, headline, sentence, note, steps }) {
-  return h('section', { class: `verdict is-${look}`, 'aria-label': 'Verdict' }, mark(look),
-    h('div', null, h('h1', null, hidden(`${MARKS[look].word}: `), headline), h('p', { class: 'sentence' }, sentence), note && h('p', { class: 'note' }, note)),
-    h('div', { class: 'steps' }, h('h2', null, steps.length ? 'What to do' : 'Nothing to do'),
-      steps.length > 0 && h('ol', null, steps.map((step) => h('li', null, step.text, step.command && command(step))))));
+// `isAllClear` means that nothing on the page calls for action.
+function verdict({ look, headline, sentence, outage, note, steps }, isAllClear = false) {
+  const advice = steps.length > 0
+    ? [h('h2', null, 'What to do'), h('ol', null, steps.map((step) => h('li', null, withCommands(step.text), step.command && command(step))))]
+    : isAllClear && h('h2', null, 'Nothing to do');
+  return h('section', { class: `verdict is-${look}${advice ? '' : ' no-steps'}`, 'aria-label': 'Verdict' }, mark(look),
+    h('div', null, h('h1', null, hidden(`${MARKS[look].word}: `), headline), outage && h('p', { class: 'outage' }, outage),
+      h('p', { class: 'sentence' }, sentence), note && h('p', { class: 'note' }, note)),
+    advice && h('div', { class: 'steps' }, advice));
 }
 
-// A box for each server: filled if it works, and green if it is more than needed.
+const unchecked = (items) => items.length > 0 && h('section', { class: 'unchecked' }, h('h2', null, 'Not checked'),
+  h('ul', null, items.map((item) => h('li', null, withCommands(item)))));
+
+// Each server is drawn as a square. The kinds differ in shape as well as in colour.
+const SQUARES = {
+  working: { meaning: 'working' },
+  extra: { meaning: 'working, spare', sign: 'M8 4v8M4 8h8' },
+  silent: { meaning: 'no response or not checked' },
+  lost: { meaning: 'down or not usable', sign: 'm4.5 4.5 7 7m0-7-7 7' },
+};
+const square = (kind) => s('svg', { class: `square ${kind}`, viewBox: '0 0 16 16', 'aria-hidden': 'true' },
+  s('rect', { x: 1, y: 1, width: 14, height: 14 }), SQUARES[kind].sign && s('path', { d: SQUARES[kind].sign }));
+
 function gauge({ spare, total, working, silent, needed }) {
   if (total > 9) return null;
-  const serves = known(spare) && spare >= 0;
-  const boxes = Array.from({ length: total }, (_, i) => {
-    const x = i * 20 + 1;
-    const box = (kind) => s('rect', { class: kind, x: x + 1, y: 4, width: 14, height: 14 });
-    if (i < working) return serves ? s('rect', { class: i < needed ? 'base' : 'more', x, y: 3, width: 16, height: 16 }) : box('idle');
-    return i < working + silent ? box('silent') : [box('lost'), s('path', { class: 'lost', d: `M${x + 4} 7l8 8m0-8-8 8` })];
-  });
-  return s('svg', { class: 'gauge', width: total * 20, height: 22, 'aria-hidden': 'true' }, boxes);
+  const kind = (i) => {
+    if (i < working) return spare > 0 && i >= needed ? 'extra' : 'working';
+    return i < working + silent ? 'silent' : 'lost';
+  };
+  return h('div', { class: 'gauge' }, Array.from({ length: total }, (_, i) => square(kind(i))));
 }
+
+const legend = () => h('p', { class: 'legend' }, h('span', null, 'Each square is one server:'),
+  Object.entries(SQUARES).map(([kind, { meaning }]) => h('span', null, square(kind), meaning)));
 
 function margin(title, about) {
   const look = !known(about.spare) ? 'unknown' : about.spare < 0 ? 'trouble' : 'warning';
   return h('div', null, h('h2', null, title), gauge(about),
     h('p', { class: 'spare' }, about.spare > 0 ? bold(about.summary) : trouble(about.summary, look)), h('p', { class: 'dim' }, about.detail));
 }
-const margins = ({ namenodes, journalnodes, zookeeper }) => h('section', { class: 'margins', 'aria-label': 'What may still fail' },
-  margin('NameNodes', namenodes), margin('JournalNodes', journalnodes), margin('ZooKeeper', zookeeper));
+const margins = ({ namenodes, journalnodes, zookeeper }) => h('section', { class: 'margins', 'aria-label': 'Failure tolerance' },
+  margin('NameNodes', namenodes), margin('JournalNodes', journalnodes), margin('ZooKeeper', zookeeper), legend());
 
 const silent = (data) => data.silent.length > 0 && h('ul', { class: 'silence' }, data.silent.map((source) => h('li', null,
-  trouble(`No answer from ${source.source}`, 'unknown'), ` for ${span(data.at_ms - source.since_ms)}: ${source.error}.`)));
+  trouble(`No response from ${source.source}`, 'unknown'), ` for ${span(data.at_ms - source.since_ms)}: ${source.error}.`)));
 
 const section = (title, about, type, ...children) => h('section', { class: type }, h('h2', null, title, about && small(about)), children);
 
@@ -48,66 +64,95 @@ function table(label, heads, rows) {
     h('tbody', { role: 'rowgroup' }, rows.map((row) => h('tr', { role: 'row', class: row.isOld && 'old' }, row.cells.map((content, i) => cell(heads[i], content, i))))));
 }
 
-function fencing(node, now) {
-  if (!node.fencing.length) return ['not known', small('never tested')];
-  return node.fencing.map((test) => {
-    const by = brief(test.by);
-    const result = { true: `yes, by ${by}`, false: trouble(`no, not by ${by}`) }[test.ok] ?? `not known, by ${by}`;
-    const about = [test.ok ? test.method : test.found, known(test.tested_ms) && `tested ${ago(now - test.tested_ms)}`];
-    return h('div', null, result, small(about.filter(Boolean).join(', ')));
-  });
+function fencingTest(test, tester, now) {
+  const by = brief(test.by);
+  const tested = known(test.tested_ms) && `tested ${ago(now - test.tested_ms)}`;
+  const result = (answer, ...details) => h('div', null, answer, small(details.filter(Boolean).join('; ')));
+  if (test.ok === false) return result(trouble(`no, not by ${by}`), test.found, tested);
+  // An older server keeps reporting the last successful test of a controller that is down.
+  const isTesterDown = tester?.controller_listens === false;
+  if (test.ok && !isTesterDown) return result(`yes, by ${by}`, test.method, tested);
+  const reason = (!test.ok && test.found) || (isTesterDown && `the controller of ${by} does not respond`);
+  return result(trouble(`not confirmed by ${by}`, 'unknown'), reason, tested && `last ${tested}`);
 }
+
+function fencing(node, ns, now) {
+  const tests = node.fencing.map((test) => fencingTest(test, ns.namenodes.find((other) => other.id === test.by), now));
+  const hadoop = ns.namenodes.filter((other) => other !== node && other.controller_java && other.state !== 'observer'
+    && !node.fencing.some((test) => test.by === other.id));
+  if (!hadoop.length) return tests.length ? tests : ['not tested', small('no test result is available')];
+  const by = tests.length ? ` by ${join(hadoop.map((other) => brief(other.id)))}` : '';
+  return [tests, h('div', null, `not tested${by}`, small("Hadoop's ZKFC does not test fencing"))];
+}
+
+const unanswered = (node, error) => [trouble(node.access_denied ? 'access denied' : 'no response', 'unknown'), small(error)];
 
 function namenodes(data, ns) {
   const lock = ns.election?.lock;
   const role = (node) => {
-    if (node.is_stopped) return [trouble('does not run', 'warning'), small(node.state_error)];
-    if (!known(node.state)) return [trouble(node.state_error ? 'no answer' : 'not known', 'unknown'), small(node.state_error)];
+    if (node.is_stopped) return [trouble('not running', 'warning'), small(node.state_error)];
+    if (!known(node.state)) return node.state_error || node.access_denied ? unanswered(node, node.state_error) : trouble('unknown', 'unknown');
     return [h('span', { class: `role ${node.state}` }, node.state), known(node.since_ms) && small(`for ${span(data.at_ms - node.since_ms)}`),
       known(node.lag_txns) && small(`${short(node.lag_txns)} transactions behind`)];
   };
   const health = (node) => {
-    if (!known(node.state) || !known(node.healthy)) return orDash(null);
-    if (!node.healthy) return [trouble('not healthy', 'warning'), small(node.health_error)];
-    if (!known(node.ready)) return 'healthy';
-    return node.ready ? ['healthy', small('ready to take over')] : [trouble('not ready', 'warning'), small(node.not_ready_reason)];
+    const isActive = node.state === 'active';
+    const fault = (title, look, detail) => h('div', null, trouble(title, look), detail && small(detail));
+    // A NameNode passes its health check while it is stalled or in safe mode, so "healthy" would mislead.
+    const faults = [
+      known(node.stalled_ms) && fault('stalled', 'trouble', `for ${atLeast(node.stalled_ms)}`),
+      node.safe_mode && (isActive ? fault('in safe mode', 'trouble', 'writes fail') : fault('in safe mode', 'warning')),
+      known(node.state) && node.healthy === false && fault('unhealthy', 'warning', node.health_error),
+      known(node.state) && node.healthy && node.ready === false && fault('not ready', 'warning', node.not_ready_reason),
+    ].filter(Boolean);
+    if (faults.length) return faults;
+    if (!known(node.state)) return orDash(null);
+    if (!known(node.healthy)) return 'not checked';
+    return ['healthy', node.ready && small('ready to take over')];
   };
   const controller = (node) => orDash(node.controller_listens, (listens) => (listens
-    ? ['listens', small(node.controller_java ? "Java's" : 'zkfc-rs')] : [trouble('no answer', 'warning'), small(node.controller_error)]));
+    ? ['running', known(node.controller_java) && small(node.controller_java ? "Hadoop's ZKFC" : 'zkfc-rs')]
+    : [trouble('no response', 'warning'), small(node.controller_error)]));
   const holds = (node) => {
     if (!ns.election) return orDash(null);
-    return lock?.namenode?.split('/').pop() === node.id ? [bold('holds it'), small(`for ${span(data.at_ms - lock.written_ms)}`)] : 'no';
+    return lock?.namenode?.split('/').pop() === node.id ? [bold('yes'), small(`for ${span(data.at_ms - lock.written_ms)}`)] : 'no';
   };
-  const heads = [['NameNode'], ['Role'], ['Health'], ['Lock'], ['Controller'], ['Could be fenced now', 'wide']];
+  const heads = [['NameNode'], ['Role'], ['Health'], ['Holds the lock'], ['Controller'], ['Could be fenced now', 'wide']];
   return section('NameNodes', null, 'cards', table('NameNodes', heads, ns.namenodes.map((node) => ({
-    cells: [[bold(brief(node.id)), small(brief(node.address))], role(node), health(node), holds(node), controller(node), fencing(node, data.at_ms)],
+    cells: [[bold(brief(node.id)), small(brief(node.address))], role(node), health(node), holds(node), controller(node), fencing(node, ns, data.at_ms)],
   }))));
 }
 
-// What the writer makes of a JournalNode.
-const STATES = {
-  behind: 'left out until the next segment', 'out-of-step': 'left out until the next segment',
-  'out-of-service': 'its disk failed or is full', 'not-formatted': 'it has no journal',
+// The title and the default explanation of each state in which a JournalNode is not in sync.
+const JOURNALNODE_FAULTS = {
+  behind: ['lagging', 'lacks committed transactions'],
+  'out-of-step': ['excluded', 'the writer skips this node until the next segment'],
+  'out-of-service': ['out of service', 'the disk has failed or is full'],
+  'not-formatted': ['not formatted', 'the journal does not exist on this node'],
 };
+// A lagging node may still receive every batch. Only its standing shows that the writer has excluded it.
+const syncState = ({ state, standing }) => (standing === 'out-of-step' && ['ok', 'behind'].includes(state) ? standing : state);
+
 function journalnodes(data, ns) {
   const nodes = named(ns.journal.nodes);
-  const java = nodes.filter((node) => node.java).map((node) => brief(node.name));
-  const inStep = (node) => node.state === 'ok' && node.standing !== 'out-of-step';
-  const inStepCell = (node) => {
-    if (!known(node.state)) return orDash(null);
-    if (node.state === 'unreachable') return [trouble('no answer', 'unknown'), small(node.reason)];
-    if (!inStep(node)) return [trouble('no', 'warning'), small(node.reason ?? STATES[node.state])];
-    return node.java ? ['yes', small('by its last transaction')] : ['yes', node.standing === 'idle' && small('no writer')];
+  const hadoop = nodes.filter((node) => node.java).map((node) => brief(node.name));
+  const stateCell = (node) => {
+    const current = syncState(node);
+    if (!known(current)) return orDash(null);
+    if (current === 'unreachable') return unanswered(node, node.reason);
+    if (current === 'ok') return ['in sync', node.java ? small('judged by its last transaction') : node.standing === 'idle' && small('no writer')];
+    const [title, explanation] = JOURNALNODE_FAULTS[current] ?? [current];
+    return [trouble(title, 'warning'), small(node.reason ?? explanation)];
   };
-  const lag = (node) => orDash(node.lag_txns, (txns) => (txns > 0 && !inStep(node) ? h('b', { class: 'warning' }, digits(txns)) : digits(txns)));
-  const heads = [['JournalNode'], ['In step'], ['Last txid', 'number'], ['Lag', 'number'], ['Sync p50', 'number'], ['Sync p99', 'number'], ['Free', 'number']];
-  return section('JournalNodes', known(ns.journal.committed_txid) && `committed: ${ns.journal.committed_txid}`, 'cards two',
+  const lag = (node) => orDash(node.lag_txns, (txns) => (txns > 0 && syncState(node) !== 'ok' ? h('b', { class: 'warning' }, digits(txns)) : digits(txns)));
+  const heads = [['JournalNode'], ['State'], ['Last txid', 'number'], ['Lag', 'number'], ['Sync p50', 'number'], ['Sync p99', 'number'], ['Free space', 'number']];
+  return section('JournalNodes', known(ns.journal.committed_txid) && `committed txid: ${ns.journal.committed_txid}`, 'cards two',
     table('JournalNodes', heads, nodes.map((node) => ({
       isOld: known(node.as_of_ms),
-      cells: [[address(node), known(node.as_of_ms) && small(`figures are ${span(data.at_ms - node.as_of_ms)} old`)], inStepCell(node),
+      cells: [[address(node), known(node.as_of_ms) && small(`data is ${span(data.at_ms - node.as_of_ms)} old`)], stateCell(node),
         orDash(node.last_txid, digits), lag(node), orDash(node.sync_p50_micros, micros), orDash(node.sync_p99_micros, micros), orDash(node.free_bytes, bytes)],
     }))),
-    java.length > 0 && h('p', { class: 'dim' }, `${join(java)} ${java.length > 1 ? 'are' : 'is'} Java's, which reports less.`),
+    hadoop.length > 0 && h('p', { class: 'dim' }, `${join(hadoop)} ${hadoop.length > 1 ? 'run' : 'runs'} Hadoop's JournalNode, which reports fewer metrics.`),
     backup(data, ns.journal.archive));
 }
 
@@ -119,10 +164,12 @@ function backup(data, archive) {
 
 function zookeeper(data) {
   const role = (server) => {
-    if (server.error) return [trouble(server.role ?? 'not known', 'warning'), small(server.error)];
+    const shownRole = server.role ?? 'unknown';
+    // A server that refuses to report its role may well be healthy.
+    if (server.error) return [trouble(shownRole, shownRole === 'unknown' ? 'unknown' : 'warning'), small(server.error)];
     return orDash(server.role, (word) => h(word === 'leader' ? 'b' : 'span', { class: word.length < 12 && 'word' }, word));
   };
-  const heads = [['Server'], ['Role'], ['Latency', 'number'], ['Highest', 'number']];
+  const heads = [['Server'], ['Role'], ['Avg latency', 'number'], ['Max', 'number']];
   const ms = (value) => `${+value.toFixed(1)} ms`;
   return section('ZooKeeper', null, 'one', table('ZooKeeper', heads, named(data.zookeeper.servers).map((server) => ({
     cells: [address(server), role(server), orDash(server.latency_avg_ms, ms), orDash(server.latency_max_ms, ms)],

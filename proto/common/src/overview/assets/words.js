@@ -1,14 +1,14 @@
 
-// ---- Words. What is not known is null.
+// ---- Formatting. An unknown value is null, or absent if an older server responds.
 
 const known = (value) => value !== null && value !== undefined;
-// No real name is that long, and a long one would push all others aside.
+// Truncates overlong names, which would break the layout.
 const brief = (text) => (text.length > 80 ? `${[...text].slice(0, 79).join('')}…` : text);
 const name = (id) => brief(id.split('/').pop());
 const join = (words) => (words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)}`);
-const orDash = (value, show) => (known(value) ? show(value) : [h('span', { class: 'dim', 'aria-hidden': 'true' }, '–'), hidden('not known')]);
+const orDash = (value, show) => (known(value) ? show(value) : [h('span', { class: 'dim', 'aria-hidden': 'true' }, '–'), hidden('unknown')]);
 
-// The last time that has a name.
+// The end of the year 9999, the latest time that ISO 8601 writes with four digits.
 const LAST_MS = 253402300799999;
 const iso = (ms) => new Date(Math.min(ms, LAST_MS)).toISOString();
 const clock = (ms) => iso(ms).slice(11, 19);
@@ -22,6 +22,8 @@ function span(ms) {
   if (minutes < 60) return `${minutes} min${minutes < 10 ? ` ${Math.floor(ms / 1000) % 60} s` : ''}`;
   return hours < 48 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
 }
+// A lower bound must be rounded down.
+const atLeast = (ms) => `at least ${span(Math.floor(ms / 1000) * 1000)}`;
 const ago = (ms) => `${span(ms).replace(/ \d+ s$/, '')} ago`;
 
 const short = (n) => {
@@ -37,10 +39,10 @@ const bytes = (n) => {
   return n < 2 ** 40 ? `${Math.round(n / 2 ** 30)} GiB` : `${(n / 2 ** 40).toFixed(1)} TiB`;
 };
 
-// Groups of three to read, one number to copy.
+// Digits are displayed in groups of three, but are copied as one number.
 const digits = (n) => String(n).split(/(?=(?:\d{3})+$)/).map((part) => h('span', { class: 'digits' }, part));
 
-// Hosts by their first label, where that is enough to tell them apart.
+// A host is shown by its first DNS label if that label is unique.
 const host = (address) => (/^[\d[]/.test(address) ? address : address.split(/[.:]/)[0]);
 function named(nodes) {
   const hosts = nodes.map((node) => host(node.address));

@@ -1,0 +1,161 @@
+// Variants of the overview page's data that the example server cannot produce, because it drops the
+// keys that the released types lack. Each variant patches the JSON of a state in the browser:
+//   base     the state to patch; all-well by default
+//   patch    changes the first nameservice, or the whole response
+//   texts    for each selector, the patterns that the text of its one element must match
+//   counts   for each selector, the number of elements that it must find
+//   verify   further checks
+
+const cell = (table, row, column) => `table[aria-label="${table}"] tbody tr:nth-child(${row}) td[data-label="${column}"]`;
+const fenced = (row) => cell('NameNodes', row, 'Could be fenced now');
+const health = (row) => cell('NameNodes', row, 'Health');
+const journalState = (row) => cell('JournalNodes', row, 'State');
+const NOTHING_TO_DO = 'h2:text-is("Nothing to do")';
+const ROUTERS = 'fed is not checked, because its servers are Routers, not NameNodes. List this cluster\'s own nameservices in dfs.internal.nameservices.';
+
+/** Pads the series as the server does when the JournalNodes have taken only `count` samples. */
+function keepSamples({ hours }, count) {
+  const series = [hours.txns_per_second, ...hours.nodes.flatMap((node) => [node.sync_p99_micros, node.lag_txns])];
+  for (const values of series) values.fill(null, 0, values.length - count);
+}
+
+/** Returns the left and right end of the chart of transactions, as shares of the chart's width. */
+const extent = (page) => page.locator('figure:nth-child(2) .data').evaluate((chart) => {
+  const [line, view] = [chart.querySelector('.line').getBBox(), chart.viewBox.baseVal];
+  return [line.x, line.x + line.width].map((x) => (x - view.x) / view.width).join();
+});
+
+export const VARIANTS = {
+  'older-controller': {
+    patch() {},
+    texts: { '.legend': [/working\s+working, spare\s+no response or not checked\s+down or not usable/], [fenced(1)]: [/^yes, by nn2/] },
+    counts: { [NOTHING_TO_DO]: 1, '.unchecked': 0, '.outage': 0, '.gauge .working': 5, '.gauge .extra': 3 },
+    async verify(page, check) {
+      const fills = await page.locator('.gauge rect').evaluateAll((squares) => squares.map((square) => getComputedStyle(square).fill));
+      const green = await page.locator('.verdict > .mark').evaluate((mark) => getComputedStyle(mark).fill);
+      check(fills.every((fill) => fill === green), `working servers are drawn in ${fills}`);
+    },
+  },
+  outage: {
+    base: 'no-active',
+    patch(ns, data) { ns.verdict.since_ms = data.at_ms - 51_900; },
+    texts: { '.is-trouble .outage': [/^HDFS has been down for at least 51 s\.$/] },
+    counts: { [NOTHING_TO_DO]: 0 },
+  },
+  'safe-mode': {
+    patch(ns, data) {
+      Object.assign(ns.verdict, {
+        level: 'trouble', headline: 'nn1 is active, but in safe mode.', sentence: 'Writes fail. It was turned on manually.', since_ms: data.at_ms - 252_000,
+        steps: [{ text: 'Check with `hdfs dfsadmin -safemode get`, then leave safe mode:', command: 'hdfs dfsadmin -safemode leave', host: null }],
+      });
+      Object.assign(ns.namenodes[0], { safe_mode: true, stalled_ms: null });
+      Object.assign(ns.namenodes[1], { safe_mode: false, stalled_ms: null });
+    },
+    texts: {
+      '.is-trouble .outage': [/^HDFS has not accepted writes for at least 4 min 12 s\.$/],
+      '.steps li > code': [/^hdfs dfsadmin -safemode get$/],
+      [health(1)]: [/^\s*in safe mode\s+writes fail$/], [health(2)]: [/^healthy/],
+    },
+  },
+  'stalled-without-steps': {
+    patch(ns, data) {
+      Object.assign(ns.verdict, { level: 'trouble', headline: 'nn1 is active, but has stalled.', sentence: 'A read of / gets no reply.', since_ms: data.at_ms - 34_000 });
+      Object.assign(ns.namenodes[0], { safe_mode: null, stalled_ms: 34_000 });
+    },
+    texts: { '.is-trouble .outage': [/^HDFS has been down for at least 34 s\.$/], [health(1)]: [/^\s*stalled\s+for at least 34 s$/] },
+    counts: { [NOTHING_TO_DO]: 0 },
+  },
+  'warning-without-steps': {
+    base: 'paused',
+    patch(ns) { ns.verdict.steps = []; },
+    counts: { '.is-warning': 1, [NOTHING_TO_DO]: 0 },
+  },
+  'ok-beside-a-warning': {
+    patch(ns) { ns.namenodes[1].safe_mode = true; },
+    texts: { [health(2)]: [/^\s*in safe mode$/] },
+    counts: { '.is-ok': 1, [NOTHING_TO_DO]: 0 },
+  },
+  'hadoop-as-ordinary-user': {
+    patch(ns, data) {
+      ns.verdict.sentence = 'No fault was found in what could be checked.';
+      ns.unchecked = [
+        'The health of nn1 and nn2. Only the HDFS superuser may check it.',
+        'Whether nn2 can fence nn1. Hadoop\'s ZKFC never tests that. `zkfc-rs check-fence` on nn02 prints the result of a test.',
+      ];
+      data.notes = [ROUTERS];
+      ns.hours = null;
+      for (const node of ns.namenodes) Object.assign(node, { healthy: null, ready: null, controller_java: true, fencing: [] });
+    },
+    texts: {
+      '.unchecked': [/^Not checked/, /Only the HDFS superuser/, /servers are Routers/], '.unchecked code': [/^zkfc-rs check-fence$/],
+      [fenced(1)]: [/^not tested\s+Hadoop's ZKFC does not test fencing$/], [health(1)]: [/^not checked$/],
+    },
+    counts: { '.is-ok': 1, '.unchecked li': 3, 'table .mark': 0, '.history': 0 },
+  },
+  'access-denied': {
+    patch(ns) {
+      const denied = { access_denied: true };
+      Object.assign(ns.namenodes[1], denied, { state: null, state_error: 'User alice is not authorized' });
+      Object.assign(ns.journal.nodes[0], denied, { state: 'unreachable', reason: 'User alice is not authorized' });
+      Object.assign(ns.journal.nodes[1], { access_denied: false, state: 'unreachable', reason: 'timed out' });
+      ns.unchecked = ['<img src=x> `<img src=x>` and an unmatched ` backtick'];
+    },
+    texts: {
+      [cell('NameNodes', 2, 'Role')]: [/^\s*access denied/], [journalState(1)]: [/^\s*access denied/], [journalState(2)]: [/^\s*no response/],
+      '.unchecked li': [/^<img src=x> <img src=x> and an unmatched ` backtick$/],
+    },
+    counts: { 'main img': 0 },
+  },
+  'only-routers': {
+    patch(_, data) { Object.assign(data, { nameservices: [], notes: [ROUTERS] }); },
+    texts: { '.verdict h1': [/No nameservice is checked\./], '.unchecked li': [/dfs\.internal\.nameservices/] },
+    counts: { [NOTHING_TO_DO]: 0 },
+  },
+  'lagging-and-excluded': {
+    base: 'journalnode-left-out',
+    patch({ journal: { nodes } }) {
+      Object.assign(nodes[0], { state: 'behind', standing: 'in-step', lag_txns: 280, sync_p50_micros: 1_500_000, sync_p99_micros: 1_500_000 });
+      Object.assign(nodes[1], { state: 'out-of-step', standing: null });
+    },
+    texts: { [journalState(1)]: [/^\s*lagging\s+lacks committed transactions$/], [journalState(2)]: [/^\s*excluded/], [journalState(3)]: [/^\s*excluded/] },
+  },
+  'fencing-controller-down': {
+    base: 'paused',
+    patch({ namenodes }) {
+      for (const node of namenodes) Object.assign(node, { controller_listens: false, controller_error: 'timed out' });
+      // An older controller leaves the test of the other NameNode successful.
+      Object.assign(namenodes[0].fencing[0], { ok: null, found: 'its controller does not respond' });
+    },
+    texts: {
+      [fenced(1)]: [/^\s*not confirmed by nn2\s+its controller does not respond; last tested/],
+      [fenced(2)]: [/^\s*not confirmed by nn1\s+the controller of nn1 does not respond/],
+    },
+  },
+  'no-samples': {
+    patch(ns) { keepSamples(ns, 0); },
+    texts: { '.history': [/no samples yet/] },
+    counts: { figure: 0 },
+  },
+  'one-sample': {
+    patch(ns) { keepSamples(ns, 1); },
+    counts: { '.data': 3, '.times text': 3, '#time': 0 },
+    async verify(page, check) {
+      check((await extent(page)) === '0.5,0.5', 'the sample is not centred');
+      await page.locator('.data').first().hover();
+    },
+  },
+  'three-samples': {
+    patch(ns) {
+      keepSamples(ns, 3);
+      for (const node of ns.hours.nodes) node.sync_p99_micros.fill(null);
+    },
+    texts: { '.history h2': [/last 4 min$/], 'figure:nth-child(1)': [/No samples in this period/] },
+    counts: { 'figure:nth-child(2) .times text': 3 },
+    async verify(page, check) {
+      check((await extent(page)) === '0,1', 'the samples do not span the chart');
+      const firstTime = await page.locator('.times text').first().textContent();
+      await page.locator('.data').first().hover({ position: { x: 2, y: 50 } });
+      check((await page.locator('label.time').innerText()).includes(firstTime), 'the pointer does not select the first sample');
+    },
+  },
+};
