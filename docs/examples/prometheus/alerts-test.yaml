@@ -1,7 +1,7 @@
 # Each alert fires when it should, and not before. Run by scripts/alerts.
 #
-# The figures of all tests but the last were scraped from a cluster of `scripts/quickstart` to which that was done, and
-# are continued at the rate that they had there. Those of the last one, with broken disks and clocks, are calculated.
+# The values of the first four tests were scraped from a cluster of `scripts/quickstart` after the fault that the test
+# names, and are extrapolated at the rate that they had there. The values of the other tests are synthetic.
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:
@@ -166,7 +166,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, nameservice: nsd1907, kind: namenode}
             exp_annotations:
-              summary: nsd1907 does not survive the loss of one more namenode
+              summary: nsd1907 would not survive the loss of one more namenode
               description: "nn2 is active. If it fails, no other takes over: nn1 cannot fence nn2. Run zkfc-rs status."
               manual: docs/monitoring.md#alert-hdfsnospareserver
       - eval_time: 15m
@@ -174,8 +174,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, namenode: nn2, instance: "nn01:8029"}
             exp_annotations:
-              summary: nn01:8029 could not fence nn2
-              description: If nn2 hangs, the controller at nn01:8029 takes over later, or not at all. Run zkfc-rs check-fence there.
+              summary: The controller at nn01:8029 would fail to fence nn2
+              description: If nn2 hangs, the controller at nn01:8029 takes over late or not at all. Run zkfc-rs check-fence on that controller's host.
               manual: docs/monitoring.md#alert-hdfsfencingwouldfail
 
   # Four scrapes, a minute apart, while three clients wrote; times count from the first. The journal's disk had 512 MiB.
@@ -206,7 +206,7 @@ tests:
           - exp_labels: {severity: warning, nameservice: nsd1907}
             exp_annotations:
               summary: nsd1907 has had no checkpoint for 7h 2m 25s
-              description: The standby makes one an hour. Without it edits pile up, and a start takes ever longer.
+              description: The standby normally creates a checkpoint every hour. Without checkpoints, edits accumulate and NameNode restarts take longer. Check the standby's log.
               manual: docs/monitoring.md#alert-hdfsnocheckpoint
       - eval_time: 7h
         alertname: HdfsEditsPileUp
@@ -214,7 +214,7 @@ tests:
           - exp_labels: {severity: warning, nameservice: nsd1907}
             exp_annotations:
               summary: nsd1907 has 5.643M transactions since the last checkpoint
-              description: A NameNode that starts reads them all first. See why the standby makes no checkpoint.
+              description: A NameNode must replay all of these transactions when it starts. Find out why the standby does not create checkpoints.
               manual: docs/monitoring.md#alert-hdfseditspileup
       - eval_time: 90m
         alertname: HdfsObserverBehind
@@ -222,7 +222,7 @@ tests:
           - exp_labels: {severity: warning, nameservice: nsd1907, namenode: nn3}
             exp_annotations:
               summary: The observer nn3 of nsd1907 is 1.212M transactions behind
-              description: Its readers wait, or get old data.
+              description: Clients that read from this observer have to wait or get stale reads. Check its load and dfs.ha.tail-edits.period.
               manual: docs/monitoring.md#alert-hdfsobserverbehind
       - eval_time: 20m
         alertname: HdfsBackupOld
@@ -230,15 +230,15 @@ tests:
           - exp_labels: {severity: warning, nameservice: nsd1907}
             exp_annotations:
               summary: The backup of nsd1907 is 20m 24s old
-              description: What is lost with all NameNodes and JournalNodes is what came since. See the archiver's log.
+              description: If all NameNodes and JournalNodes are lost, every change since the last backup is lost too. Check the archiver's log.
               manual: docs/monitoring.md#alert-hdfsbackupold
       - eval_time: 61m
         alertname: JournalNodeDiskFills
         exp_alerts:
           - exp_labels: {severity: warning, journal: nsd1907, instance: "node3:8480"}
             exp_annotations:
-              summary: The disk of node3:8480 is full in 4h 31m 21s at this rate
-              description: Checkpoints let old segments go. If they are made, the disk is too small, or others fill it.
+              summary: The disk of node3:8480 will be full in 4h 31m 21s at the current rate
+              description: Old segments are purged only after a checkpoint. If checkpoints succeed, the disk is too small or another program is filling it.
               manual: docs/monitoring.md#alert-journalnodediskfills
       - eval_time: 333m
         alertname: JournalNodeDiskFull
@@ -246,7 +246,7 @@ tests:
           - exp_labels: {severity: critical, journal: nsd1907, instance: "node3:8480"}
             exp_annotations:
               summary: The disk of node3:8480 is full
-              description: It takes no further segment of nsd1907. With two such nodes of three, HDFS stops.
+              description: The JournalNode cannot start a new segment of nsd1907. If two of three JournalNodes are full, HDFS stops.
               manual: docs/monitoring.md#alert-journalnodediskfull
 
   - name: one server has trouble
@@ -275,23 +275,23 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: No controller reports the state of HDFS
-              description: Either no zkfc-rs runs, or Prometheus cannot read its /metrics.
+              description: Either no zkfc-rs is running, or Prometheus cannot scrape /metrics on any controller.
               manual: docs/monitoring.md#alert-hdfsoverviewmissing
       - eval_time: 15m
         alertname: HdfsFencingWouldFail
         exp_alerts:
           - exp_labels: {severity: warning, namenode: nn1, instance: "nn02:8029"}
             exp_annotations:
-              summary: nn02:8029 could not fence nn1
-              description: If nn1 hangs, the controller at nn02:8029 takes over later, or not at all. Run zkfc-rs check-fence there.
+              summary: The controller at nn02:8029 would fail to fence nn1
+              description: If nn1 hangs, the controller at nn02:8029 takes over late or not at all. Run zkfc-rs check-fence on that controller's host.
               manual: docs/monitoring.md#alert-hdfsfencingwouldfail
       - eval_time: 10m
         alertname: JournalNodeLeftOut
         exp_alerts:
           - exp_labels: {severity: warning, journal: ns, instance: "jn1:8480"}
             exp_annotations:
-              summary: The writer of ns continues without jn1:8480
-              description: The JournalNode could not bring itself back in sync. Its log says why.
+              summary: The active NameNode of ns has excluded the JournalNode jn1:8480
+              description: The JournalNode could not get back in sync by itself. Check the JournalNode's log for the reason.
               manual: docs/monitoring.md#alert-journalnodeleftout
       - eval_time: 10m
         alertname: JournalNodeSlowDisk
@@ -299,45 +299,129 @@ tests:
           - exp_labels: {severity: warning, journal: ns, instance: "jn1:8480", window: 300s, quantile: "0.5"}
             exp_annotations:
               summary: The disk of jn1:8480 is slow
-              description: Half of its syncs take longer than 250ms.
+              description: The JournalNode's median sync latency is 250ms. Check the disk with iostat -x 1.
               manual: docs/monitoring.md#alert-journalnodeslowdisk
       - eval_time: 1m
         alertname: JournalNodeDiskStalled
         exp_alerts:
           - exp_labels: {severity: critical, journal: ns, instance: "jn1:8480"}
             exp_annotations:
-              summary: The disk of jn1:8480 does not answer
-              description: One operation has taken 12s so far.
+              summary: The disk of jn1:8480 does not respond
+              description: A disk operation has been running for 12s. Check dmesg for disk errors.
               manual: docs/monitoring.md#alert-journalnodediskstalled
       - eval_time: 10m
         alertname: HdfsClockOff
         exp_alerts:
           - exp_labels: {severity: warning, server: "jn1:8485", instance: "nn01:8029"}
             exp_annotations:
-              summary: The clock of jn1:8485 is off
-              description: It is 30s away from that of nn01:8029.
+              summary: The clock of jn1:8485 is skewed
+              description: The clock differs by 30s from the clock of nn01:8029. Check time synchronization on both hosts.
               manual: docs/monitoring.md#alert-hdfsclockoff
       - eval_time: 1h
         alertname: JournalNodeCertificateExpires
         exp_alerts:
           - exp_labels: {severity: warning, instance: "jn1:8480"}
             exp_annotations:
-              summary: The certificate of jn1:8480 ends soon
-              description: It ends in 1d 0h 0m 0s. Renew its keystore.
+              summary: The TLS certificate of jn1:8480 expires soon
+              description: The certificate expires in 1d 0h 0m 0s. Put a new certificate into the keystore.
               manual: docs/monitoring.md#alert-journalnodecertificateexpires
       - eval_time: 12m
         alertname: JournalNodeTicketExpires
         exp_alerts:
           - exp_labels: {severity: critical, instance: "jn1:8480"}
             exp_annotations:
-              summary: The Kerberos ticket of jn1:8480 is not renewed
-              description: It ends in 49m 0s. Check the KDC and the keytab.
+              summary: The Kerberos ticket of jn1:8480 has not been renewed
+              description: The ticket expires in 49m 0s. Check the KDC and the keytab.
               manual: docs/monitoring.md#alert-journalnodeticketexpires
       - eval_time: 12m
         alertname: ControllerTicketExpires
         exp_alerts:
           - exp_labels: {severity: critical, instance: "nn01:8029"}
             exp_annotations:
-              summary: The Kerberos ticket of the controller at nn01:8029 is not renewed
-              description: It ends in 49m 0s. Check the KDC and the keytab.
+              summary: The Kerberos ticket of the controller at nn01:8029 has not been renewed
+              description: The ticket expires in 49m 0s. Check the KDC and the keytab.
               manual: docs/monitoring.md#alert-controllerticketexpires
+
+  - name: safe mode alerts once, and only if the active NameNode stays in it
+    interval: 1m
+    input_series:
+      - series: zkfc_namenode_safe_mode{nameservice="ns", namenode="nn1", role="active", instance="nn01:8029"}
+        values: 0 1x9 0x9
+      - series: zkfc_namenode_safe_mode{nameservice="ns", namenode="nn1", role="active", instance="nn02:8029"}
+        values: 0 1x9 0x9
+      - series: zkfc_namenode_safe_mode{nameservice="ns", namenode="nn2", role="standby", instance="nn01:8029"}
+        values: 1x20
+      - series: zkfc_namenode_safe_mode{nameservice="ns", namenode="nn3", role="observer", instance="nn01:8029"}
+        values: 1x20
+      - series: zkfc_namenode_safe_mode{nameservice="restarted", namenode="nn1", role="active", instance="nn01:8029"}
+        values: 1x3 0x16
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HdfsActiveInSafeMode, exp_alerts: []}
+      - eval_time: 6m
+        alertname: HdfsActiveInSafeMode
+        exp_alerts:
+          - exp_labels: {severity: critical, nameservice: ns, namenode: nn1}
+            exp_annotations:
+              summary: The active NameNode nn1 of ns is in safe mode
+              description: All writes fail while the active NameNode is in safe mode. Run zkfc-rs status to see the reason.
+              manual: docs/monitoring.md#alert-hdfsactiveinsafemode
+      - {eval_time: 11m, alertname: HdfsActiveInSafeMode, exp_alerts: []}
+
+  - name: a long stall alerts once, and a short stall does not alert
+    interval: 1m
+    input_series:
+      - series: zkfc_namenode_stalled_seconds{nameservice="ns", namenode="nn1", instance="nn01:8029"}
+        values: 0 12 0 30 90 0
+      - series: zkfc_namenode_stalled_seconds{nameservice="ns", namenode="nn1", instance="nn02:8029"}
+        values: 0 8 0 26 86 0
+    alert_rule_test:
+      - {eval_time: 1m, alertname: HdfsNameNodeStalled, exp_alerts: []}
+      - eval_time: 3m
+        alertname: HdfsNameNodeStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, nameservice: ns, namenode: nn1}
+            exp_annotations:
+              summary: The active NameNode nn1 of ns has stalled for 30s
+              description: Client requests hang. No failover happens while the NameNode passes its health checks. Run zkfc-rs status.
+              manual: docs/monitoring.md#alert-hdfsnamenodestalled
+      - {eval_time: 5m, alertname: HdfsNameNodeStalled, exp_alerts: []}
+
+  - name: a restore is left unfinished
+    interval: 1m
+    input_series:
+      - series: zkfc_restore_unfinished{nameservice="ns", instance="nn01:8029"}
+        values: 1x40 0x5
+      - series: zkfc_restore_unfinished{nameservice="ns", instance="nn02:8029"}
+        values: 1x40 0x5
+      - series: zkfc_restore_unfinished{nameservice="other", instance="nn01:8029"}
+        values: 0x46
+    alert_rule_test:
+      - {eval_time: 29m, alertname: HdfsRestoreUnfinished, exp_alerts: []}
+      - eval_time: 30m
+        alertname: HdfsRestoreUnfinished
+        exp_alerts:
+          - exp_labels: {severity: warning, nameservice: ns}
+            exp_annotations:
+              summary: The restore of ns is not finished
+              description: The NameNodes start in safe mode until the restore is finished. Check your files, then run journalnode restore --finish.
+              manual: docs/monitoring.md#alert-hdfsrestoreunfinished
+      - {eval_time: 41m, alertname: HdfsRestoreUnfinished, exp_alerts: []}
+
+  # The median changes only when a window of 5 minutes is complete.
+  - name: the syncs of one JournalNode take 1.5 s under load
+    interval: 1m
+    input_series:
+      - series: journalnode_sync_seconds{journal="ns", instance="jn1:8480", window="300s", quantile="0.5"}
+        values: 0.0005x4 1.5x15
+      - series: journalnode_sync_seconds{journal="ns", instance="jn2:8480", window="300s", quantile="0.5"}
+        values: 0.0005x20
+    alert_rule_test:
+      - {eval_time: 14m, alertname: JournalNodeSlowDisk, exp_alerts: []}
+      - eval_time: 15m
+        alertname: JournalNodeSlowDisk
+        exp_alerts:
+          - exp_labels: {severity: warning, journal: ns, instance: "jn1:8480", window: 300s, quantile: "0.5"}
+            exp_annotations:
+              summary: The disk of jn1:8480 is slow
+              description: The JournalNode's median sync latency is 1.5s. Check the disk with iostat -x 1.
+              manual: docs/monitoring.md#alert-journalnodeslowdisk

@@ -1,7 +1,7 @@
-# Alerts for HDFS high availability. Prometheus reads /metrics of every controller (zkfc-rs) and
+# Alerts for HDFS high availability. Prometheus scrapes /metrics of every controller (zkfc-rs) and
 # JournalNode. Check changes with scripts/alerts.
 #
-# The sentence in a description is that of the overview page and of `zkfc-rs status`.
+# Some descriptions quote the verdict, which the overview page and `zkfc-rs status` also show.
 groups:
   - name: hdfs-high-availability
     rules:
@@ -15,13 +15,43 @@ groups:
             {{ range query (printf "max by (sentence) (zkfc_verdict{nameservice=%q})" $labels.nameservice) }}{{ .Labels.sentence }} {{ end }}Run zkfc-rs status.
           manual: docs/monitoring.md#alert-hdfsnoactivenamenode
 
+      - alert: HdfsActiveInSafeMode
+        expr: max by (nameservice, namenode) (zkfc_namenode_safe_mode{role="active"}) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The active NameNode {{ $labels.namenode }} of {{ $labels.nameservice }} is in safe mode
+          description: All writes fail while the active NameNode is in safe mode. Run zkfc-rs status to see the reason.
+          manual: docs/monitoring.md#alert-hdfsactiveinsafemode
+
+      # The metric is already a duration, so the rule needs no "for".
+      - alert: HdfsNameNodeStalled
+        expr: max by (nameservice, namenode) (zkfc_namenode_stalled_seconds) >= 30
+        labels: {severity: critical}
+        annotations:
+          summary: The active NameNode {{ $labels.namenode }} of {{ $labels.nameservice }} has stalled for {{ $value | humanizeDuration }}
+          description: >-
+            Client requests hang. No failover happens while the NameNode passes its health checks. Run zkfc-rs status.
+          manual: docs/monitoring.md#alert-hdfsnamenodestalled
+
+      - alert: HdfsRestoreUnfinished
+        expr: max by (nameservice) (zkfc_restore_unfinished) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The restore of {{ $labels.nameservice }} is not finished
+          description: >-
+            The NameNodes start in safe mode until the restore is finished. Check your files, then run journalnode
+            restore --finish.
+          manual: docs/monitoring.md#alert-hdfsrestoreunfinished
+
       - alert: HdfsOverviewMissing
         expr: absent(zkfc_verdict)
         for: 10m
         labels: {severity: critical}
         annotations:
           summary: No controller reports the state of HDFS
-          description: Either no zkfc-rs runs, or Prometheus cannot read its /metrics.
+          description: Either no zkfc-rs is running, or Prometheus cannot scrape /metrics on any controller.
           manual: docs/monitoring.md#alert-hdfsoverviewmissing
 
       - alert: HdfsNoCheckpoint
@@ -30,7 +60,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.nameservice }} has had no checkpoint for {{ $value | humanizeDuration }}"
-          description: The standby makes one an hour. Without it edits pile up, and a start takes ever longer.
+          description: The standby normally creates a checkpoint every hour. Without checkpoints, edits accumulate and NameNode restarts take longer. Check the standby's log.
           manual: docs/monitoring.md#alert-hdfsnocheckpoint
 
       - alert: HdfsEditsPileUp
@@ -39,7 +69,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.nameservice }} has {{ $value | humanize }} transactions since the last checkpoint"
-          description: A NameNode that starts reads them all first. See why the standby makes no checkpoint.
+          description: A NameNode must replay all of these transactions when it starts. Find out why the standby does not create checkpoints.
           manual: docs/monitoring.md#alert-hdfseditspileup
 
       - alert: HdfsObserverBehind
@@ -48,7 +78,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The observer {{ $labels.namenode }} of {{ $labels.nameservice }} is {{ $value | humanize }} transactions behind"
-          description: Its readers wait, or get old data.
+          description: Clients that read from this observer have to wait or get stale reads. Check its load and dfs.ha.tail-edits.period.
           manual: docs/monitoring.md#alert-hdfsobserverbehind
 
       - alert: HdfsBackupOld
@@ -57,7 +87,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backup of {{ $labels.nameservice }} is {{ $value | humanizeDuration }} old"
-          description: What is lost with all NameNodes and JournalNodes is what came since. See the archiver's log.
+          description: If all NameNodes and JournalNodes are lost, every change since the last backup is lost too. Check the archiver's log.
           manual: docs/monitoring.md#alert-hdfsbackupold
 
       - alert: HdfsFencingWouldFail
@@ -65,10 +95,10 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} could not fence {{ $labels.namenode }}"
+          summary: The controller at {{ $labels.instance }} would fail to fence {{ $labels.namenode }}
           description: >-
-            If {{ $labels.namenode }} hangs, the controller at {{ $labels.instance }} takes over later, or not at
-            all. Run zkfc-rs check-fence there.
+            If {{ $labels.namenode }} hangs, the controller at {{ $labels.instance }} takes over late or not at
+            all. Run zkfc-rs check-fence on that controller's host.
           manual: docs/monitoring.md#alert-hdfsfencingwouldfail
 
       - alert: HdfsNoSpareServer
@@ -76,7 +106,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.nameservice }} does not survive the loss of one more {{ $labels.kind }}"
+          summary: "{{ $labels.nameservice }} would not survive the loss of one more {{ $labels.kind }}"
           description: >-
             {{ range query (printf "max by (sentence) (zkfc_verdict{nameservice=%q})" $labels.nameservice) }}{{ .Labels.sentence }} {{ end }}Run zkfc-rs status.
           manual: docs/monitoring.md#alert-hdfsnospareserver
@@ -86,8 +116,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The writer of {{ $labels.journal }} continues without {{ $labels.instance }}
-          description: The JournalNode could not bring itself back in sync. Its log says why.
+          summary: The active NameNode of {{ $labels.journal }} has excluded the JournalNode {{ $labels.instance }}
+          description: The JournalNode could not get back in sync by itself. Check the JournalNode's log for the reason.
           manual: docs/monitoring.md#alert-journalnodeleftout
 
       - alert: JournalNodeDiskFull
@@ -95,7 +125,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The disk of {{ $labels.instance }} is full
-          description: It takes no further segment of {{ $labels.journal }}. With two such nodes of three, HDFS stops.
+          description: The JournalNode cannot start a new segment of {{ $labels.journal }}. If two of three JournalNodes are full, HDFS stops.
           manual: docs/monitoring.md#alert-journalnodediskfull
 
       - alert: JournalNodeDiskFills
@@ -105,8 +135,8 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The disk of {{ $labels.instance }} is full in {{ $value | humanizeDuration }} at this rate
-          description: Checkpoints let old segments go. If they are made, the disk is too small, or others fill it.
+          summary: The disk of {{ $labels.instance }} will be full in {{ $value | humanizeDuration }} at the current rate
+          description: Old segments are purged only after a checkpoint. If checkpoints succeed, the disk is too small or another program is filling it.
           manual: docs/monitoring.md#alert-journalnodediskfills
 
       - alert: JournalNodeSlowDisk
@@ -115,15 +145,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The disk of {{ $labels.instance }} is slow
-          description: Half of its syncs take longer than {{ $value | humanizeDuration }}.
+          description: The JournalNode's median sync latency is {{ $value | humanizeDuration }}. Check the disk with iostat -x 1.
           manual: docs/monitoring.md#alert-journalnodeslowdisk
 
       - alert: JournalNodeDiskStalled
         expr: journalnode_disk_stalled_seconds > 5
         labels: {severity: critical}
         annotations:
-          summary: The disk of {{ $labels.instance }} does not answer
-          description: One operation has taken {{ $value | humanizeDuration }} so far.
+          summary: The disk of {{ $labels.instance }} does not respond
+          description: A disk operation has been running for {{ $value | humanizeDuration }}. Check dmesg for disk errors.
           manual: docs/monitoring.md#alert-journalnodediskstalled
 
       - alert: HdfsClockOff
@@ -131,8 +161,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The clock of {{ $labels.server }} is off
-          description: It is {{ $value | humanizeDuration }} away from that of {{ $labels.instance }}.
+          summary: The clock of {{ $labels.server }} is skewed
+          description: The clock differs by {{ $value | humanizeDuration }} from the clock of {{ $labels.instance }}. Check time synchronization on both hosts.
           manual: docs/monitoring.md#alert-hdfsclockoff
 
       - alert: JournalNodeCertificateExpires
@@ -140,8 +170,8 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The certificate of {{ $labels.instance }} ends soon
-          description: It ends in {{ $value | humanizeDuration }}. Renew its keystore.
+          summary: The TLS certificate of {{ $labels.instance }} expires soon
+          description: The certificate expires in {{ $value | humanizeDuration }}. Put a new certificate into the keystore.
           manual: docs/monitoring.md#alert-journalnodecertificateexpires
 
       - alert: JournalNodeTicketExpires
@@ -149,8 +179,8 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: The Kerberos ticket of {{ $labels.instance }} is not renewed
-          description: It ends in {{ $value | humanizeDuration }}. Check the KDC and the keytab.
+          summary: The Kerberos ticket of {{ $labels.instance }} has not been renewed
+          description: The ticket expires in {{ $value | humanizeDuration }}. Check the KDC and the keytab.
           manual: docs/monitoring.md#alert-journalnodeticketexpires
 
       - alert: ControllerTicketExpires
@@ -158,6 +188,6 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: The Kerberos ticket of the controller at {{ $labels.instance }} is not renewed
-          description: It ends in {{ $value | humanizeDuration }}. Check the KDC and the keytab.
+          summary: The Kerberos ticket of the controller at {{ $labels.instance }} has not been renewed
+          description: The ticket expires in {{ $value | humanizeDuration }}. Check the KDC and the keytab.
           manual: docs/monitoring.md#alert-controllerticketexpires
