@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_common::overview::{Nameservice, Overview};
+use hadoop_common::overview::{JournalNodeState, Nameservice, Overview};
 use system_tests::cluster::Load;
 use system_tests::ha::HaCluster;
 use system_tests::hadoop::FailoverControllerKind::{self, Java, Rust};
@@ -39,6 +39,7 @@ fn each_rung_is_climbed_and_taken_back() {
         await_seen(page.address(), "nn1 is active.", |seen| {
             let [nn1, nn2] = seen.namenodes.as_slice() else { return false };
             nn1.controller_java == Some(true)
+                && seen.journal.nodes.iter().all(|node| node.state == Some(JournalNodeState::Ok))
                 && nn1.checkpoint_ms.is_some()
                 && nn2.lag_txns.is_some()
                 && seen.journal.nodes.iter().all(|node| node.last_write_ms.is_some())
@@ -54,6 +55,12 @@ fn each_rung_is_climbed_and_taken_back() {
         // Without one of our controllers, a JournalNode's page asks the NameNodes itself.
         ensure_journalnode_shows_lag(&cluster)?;
         replace_controllers(&mut cluster, 1, Rust)?;
+        // The observer notices the swaps at once, and keeps the failover of Hadoop's ZKFC.
+        await_seen(page.address(), "nn1 is active.", |seen| {
+            seen.namenodes.iter().all(|node| node.controller_java == Some(false))
+                && seen.journal.nodes.iter().all(|node| node.java == Some(false))
+                && seen.failovers.iter().map(|failover| &*failover.to).eq(["ns1/nn1", "ns1/nn2"])
+        })?;
         under_a_pause(&mut cluster, page.address())?;
         cluster.recover(1)?;
         replace_controllers(&mut cluster, 0, Java)?;

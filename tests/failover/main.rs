@@ -58,6 +58,7 @@ mod first_start;
 mod haadmin;
 mod ladder;
 mod manual;
+mod not_serving;
 mod overview;
 mod planned;
 mod setups;

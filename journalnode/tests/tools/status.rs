@@ -200,7 +200,7 @@ fn a_node_that_cannot_list_its_segments_is_shown_with_all_else_that_it_says() {
     assert!(ran.out.contains(refusal), "{refusal} is not in {}", ran.out);
     // Java's NameNode ends itself if it loses one more before the next roll.
     assert!(ran.out.contains("2 of 3 in step, 2 needed: quorum"), "{}", ran.out);
-    assert!(ran.out.contains("remedy: hdfs dfsadmin -rollEdits"), "{}", ran.out);
+    assert!(ran.out.contains("if it does not rejoin within seconds"), "{}", ran.out);
 }
 
 #[test]

@@ -128,7 +128,7 @@ fn seconds(ms: u64) -> String {
 /// What follows if the holder of the lock stays silent.
 fn outlook(situation: &Situation<'_>, holder: &str) -> String {
     let Some(holder) = situation.ns.namenode(holder) else { return String::new() };
-    if holder.health.is_ok() {
+    if holder.health == Ok(Health::Healthy) {
         return " It still passes health checks, so no failover follows.".to_owned();
     }
     let has_controller = holder.controller.listens.is_ok();

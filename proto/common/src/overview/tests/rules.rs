@@ -463,7 +463,7 @@ fn commands_name_the_nameservice_where_there_are_several() {
     let confirm = changed(NO_ACTIVE, several);
     assert_eq!(outline(&confirm).2, ["any: zkfc-rs confirm-fenced nsd1907/nn1"]);
     let roll = changed(ALL_WELL, |state| {
-        journalnode(state, 0).state = Some(JournalNodeState::Behind);
+        journalnode(state, 0).state = Some(JournalNodeState::OutOfStep);
         several(state);
     });
     assert_eq!(outline(&roll).2, ["any: hdfs dfsadmin -fs hdfs://nsd1907 -rollEdits"]);

@@ -1,0 +1,99 @@
+import java.io.File;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.lang.reflect.Field;
+
+import org.apache.hadoop.fs.permission.FsPermission;
+import org.apache.hadoop.hdfs.server.namenode.EditLogFileOutputStream;
+import org.apache.hadoop.hdfs.server.namenode.FSEditLog;
+import org.apache.hadoop.hdfs.server.namenode.JournalSet;
+import org.apache.hadoop.hdfs.server.namenode.NameNode;
+import org.apache.hadoop.util.ServicePlugin;
+
+/**
+ * Makes a NameNode stall while it keeps passing health checks. Name it in dfs.namenode.plugins. A test controls it
+ * through two files in the parent of the NameNode's name directory:
+ *
+ * hold-lock: the namespace lock is held while the file exists.
+ * hang-disk: writes to the local edit log block while the file exists, and two operations wait for them.
+ */
+public final class StallPlugin implements ServicePlugin {
+  private interface Task {
+    void run() throws Exception;
+  }
+
+  @Override
+  public void start(Object service) {
+    NameNode namenode = (NameNode) service;
+    File root = namenode.getFSImage().getStorage().getStorageDir(0).getRoot().getParentFile();
+    File holdLock = new File(root, "hold-lock");
+    File hangDisk = new File(root, "hang-disk");
+    inBackground(() -> {
+      awaitExistence(holdLock, true);
+      namenode.getNamesystem().writeLock();
+      awaitExistence(holdLock, false);
+      namenode.getNamesystem().writeUnlock();
+    });
+    inBackground(() -> {
+      awaitExistence(hangDisk, true);
+      // The first operation reaches the JournalNodes before it blocks. The second one does not.
+      blockLocalEdits(namenode, hangDisk, () -> mkdir(namenode, "/second"));
+      mkdir(namenode, "/first");
+    });
+  }
+
+  private static void blockLocalEdits(NameNode namenode, File trigger, Task whenBlocked) throws Exception {
+    Object journalSet = field(FSEditLog.class, "journalSet").get(namenode.getFSImage().getEditLog());
+    for (Object journal : (Iterable<?>) field(JournalSet.class, "journals").get(journalSet)) {
+      Object stream = field(journal.getClass(), "stream").get(journal);
+      if (stream instanceof EditLogFileOutputStream) {
+        Field file = field(EditLogFileOutputStream.class, "fp");
+        FileOutputStream real = (FileOutputStream) file.get(stream);
+        file.set(stream, new FileOutputStream(real.getFD()) {
+          @Override
+          public void write(byte[] bytes, int offset, int length) throws IOException {
+            if (trigger.exists()) {
+              inBackground(whenBlocked);
+              awaitExistence(trigger, false);
+            }
+            real.write(bytes, offset, length);
+          }
+        });
+      }
+    }
+  }
+
+  private static void mkdir(NameNode namenode, String path) throws IOException {
+    namenode.getRpcServer().mkdirs(path, FsPermission.getDefault(), true);
+  }
+
+  private static Field field(Class<?> owner, String name) throws NoSuchFieldException {
+    Field field = owner.getDeclaredField(name);
+    field.setAccessible(true);
+    return field;
+  }
+
+  private static void awaitExistence(File file, boolean exists) {
+    while (file.exists() != exists) {
+      java.util.concurrent.locks.LockSupport.parkNanos(100_000_000L);
+    }
+  }
+
+  private static void inBackground(Task task) {
+    Thread thread = new Thread(() -> {
+      try {
+        task.run();
+      } catch (Exception failure) {
+        throw new IllegalStateException(failure);
+      }
+    }, "stall-plugin");
+    thread.setDaemon(true);
+    thread.start();
+  }
+
+  @Override
+  public void stop() {}
+
+  @Override
+  public void close() {}
+}
