@@ -38,7 +38,11 @@ fn each_rung_is_climbed_and_taken_back() {
         let _observer = observe(root, &cluster, page.address())?;
         await_seen(page.address(), "nn1 is active.", |seen| {
             let [nn1, nn2] = seen.namenodes.as_slice() else { return false };
+            let spare_namenodes =
+                seen.verdict.as_ref().map(|verdict| verdict.margins.namenodes.spare);
             nn1.controller_java == Some(true)
+                // An ordinary user may not check the health, and Hadoop's ZKFC does not report it.
+                && (nn1.healthy, spare_namenodes) == (None, Some(Some(1)))
                 && seen.journal.nodes.iter().all(|node| node.state == Some(JournalNodeState::Ok))
                 && nn1.checkpoint_ms.is_some()
                 && nn2.lag_txns.is_some()
@@ -137,7 +141,7 @@ fn serve_both(cluster: &HaCluster) -> Result<()> {
 
 fn observe(root: &Path, cluster: &HaCluster, page: SocketAddrV4) -> Result<Daemon> {
     let mut command = Rust.command(&Launcher::default(), &cluster.controllers[0].conf_dir())?;
-    command.args(["observe", "--listen", &page.to_string()]);
+    command.env("HADOOP_USER_NAME", "alice").args(["observe", "--listen", &page.to_string()]);
     Daemon::spawn("observer", command, &root.join("observer.log"))
 }
 
