@@ -231,7 +231,9 @@ fn fc_013_credentials_may_be_in_a_provider() {
         env!("CARGO_MANIFEST_DIR"),
         "/../proto/common/src/keystore/testdata/credentials.jceks"
     );
-    let provider = format!("localjceks://file{FILE}");
+    // The lookup has to continue past a missing provider and past one in HDFS.
+    let provider =
+        format!("jceks://file/no/such.jceks,jceks://hdfs/x.jceks,localjceks://file{FILE}");
     let settings = settings(&[("hadoop.security.credential.provider.path", &provider)]);
     assert_eq!(settings.zookeeper.auth[0].credentials, "hdfs-zkfcs:Schlüssel");
     assert_eq!(settings.warning(), None);

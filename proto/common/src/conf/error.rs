@@ -25,7 +25,10 @@ pub(super) const STORE_PASSWORD: &str = "none";
 #[derive(Debug, thiserror::Error)]
 pub enum ProviderProblem {
     /// In HDFS, which may need this daemon first, or of a kind that is not known.
-    #[error("only jceks://file/… and localjceks://file/… are read, files of this host")]
+    #[error(
+        "only jceks://file/… and localjceks://file/… are read, files of this host; copy the \
+         provider to this host, and add the copy to hadoop.security.credential.provider.path"
+    )]
     Elsewhere,
     /// The file with the password of the keystore.
     #[error("{STORE_PASSWORD_FILE} names {}: {source}", path.display())]

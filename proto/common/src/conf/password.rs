@@ -1,5 +1,5 @@
 use std::{
-    fs,
+    fs, io,
     path::{Path, PathBuf},
 };
 
@@ -7,7 +7,7 @@ use url::Url;
 
 use super::error::{STORE_PASSWORD, STORE_PASSWORD_FILE, STORE_PASSWORD_VARIABLE};
 use super::{ConfError, Configuration, ProviderProblem};
-use crate::keystore::{KeyStore, KeyStoreError, Passwords};
+use crate::keystore::{KeyStore, KeyStoreError, Passwords, Problem};
 
 const PROVIDERS: &str = "hadoop.security.credential.provider.path";
 const CLEAR_TEXT: &str = "hadoop.security.credential.clear-text-fallback";
@@ -16,24 +16,29 @@ impl Configuration {
     /// A password: what a credential provider has under this key, else the value of the key
     /// (`Configuration.getPassword`).
     ///
-    /// With a provider that cannot be asked Java gives up; here the value counts, if there is one.
+    /// A provider that is missing, is not on this host or cannot be read is skipped. If the password is
+    /// then found nowhere, [`ConfError::Provider`] names a skipped provider, which may be the reason. A
+    /// caller for which the password is optional treats that error as `None`.
     pub fn password(&self, key: &str) -> Result<Option<String>, ConfError> {
         let is_allowed = self.boolean_or(CLEAR_TEXT, true)?;
         let value = if is_allowed { self.string(key)? } else { None };
         let value = value.filter(|value| !value.is_empty());
         let password_file = self.trimmed(STORE_PASSWORD_FILE)?;
+        let mut skipped = Vec::new();
         for provider in self.strings(PROVIDERS)? {
             match self.secret(&provider, password_file.as_deref(), key) {
                 Ok(None) => {}
                 Ok(found) => return Ok(found),
-                Err(_) if value.is_some() => {}
-                Err(problem) => {
-                    let (key, problem) = (key.to_owned(), Box::new(problem));
-                    return Err(ConfError::Provider { key, provider, problem });
-                }
+                Err(problem) => skipped.push((provider, Box::new(problem))),
             }
         }
-        Ok(value)
+        // A missing file holds no password, so any other skipped provider is the likelier reason.
+        match skipped.into_iter().min_by_key(|(_, problem)| is_missing(problem)) {
+            Some((provider, problem)) if value.is_none() => {
+                Err(ConfError::Provider { key: key.to_owned(), provider, problem })
+            }
+            _ => Ok(value),
+        }
     }
 
     fn secret(
@@ -63,6 +68,14 @@ impl Configuration {
             Err(source) => Err(ProviderProblem::StorePassword { path, source }),
         }
     }
+}
+
+fn is_missing(problem: &ProviderProblem) -> bool {
+    matches!(
+        problem,
+        ProviderProblem::KeyStore(KeyStoreError { problem: Problem::Read(error), .. })
+            if error.kind() == io::ErrorKind::NotFound
+    )
 }
 
 /// The keystore behind a provider's address (`ProviderUtils.unnestUri`); `None` for `user:///`,
@@ -120,6 +133,23 @@ mod tests {
         assert_eq!(conf.password("ssl.server.keystore.PASSWORD").unwrap().unwrap(), "storepass");
         assert_eq!(conf.password("other").unwrap().unwrap(), "its value");
         assert_eq!(conf.password("nothing").unwrap(), None);
+    }
+
+    #[test]
+    fn the_lookup_continues_after_a_provider_that_cannot_be_read() {
+        let empty = tempfile::NamedTempFile::new().unwrap();
+        let empty = format!("localjceks://file{}", empty.path().display());
+        for skipped in ["jceks://file/no/such.jceks", "jceks://hdfs@nn1/x.jceks", &empty] {
+            let providers = format!("{skipped},{}", provider());
+            let found = conf(&[(PROVIDERS, &providers)]).password(AUTH);
+            assert_eq!(found.unwrap().unwrap(), "digest:hdfs-zkfcs:Schlüssel", "{skipped}");
+        }
+    }
+
+    #[test]
+    fn the_error_names_the_provider_that_may_hold_the_password() {
+        let message = failure(&[(PROVIDERS, "jceks://file/no/such.jceks,jceks://hdfs/x.jceks")]);
+        assert!(message.contains("jceks://hdfs/x.jceks"), "{message}");
     }
 
     #[test]

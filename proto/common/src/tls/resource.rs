@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{IdentitySource, TrustSource};
 use crate::conf::{ConfError, Configuration};
-use crate::keystore::Passwords;
+use crate::keystore::{KeyStore, Passwords, Problem};
 
 /// PEM files in the place of keystores, for the HTTPS port and for fetching from others.
 const CERTIFICATE: &str = "dfs.journalnode.https.tls.certificate";
@@ -59,13 +59,34 @@ impl SslResource {
     }
 
     /// Returns a keystore or a truststore, if one is named.
+    ///
+    /// Both passwords are optional. A credential provider that cannot be read is therefore an error only
+    /// if the store does not open without it.
     pub fn store(&self, kind: &str) -> Result<Option<(PathBuf, Passwords)>, ConfError> {
         let Some(path) = self.value(&format!("{kind}.location"))? else { return Ok(None) };
-        let passwords = Passwords {
-            store: self.conf.password(&self.full(&format!("{kind}.password")))?,
-            key: self.conf.password(&self.full(&format!("{kind}.keypassword")))?,
-        };
-        Ok(Some((PathBuf::from(path), passwords)))
+        let path = PathBuf::from(path);
+        let (store, store_error) = self.optional_password(&format!("{kind}.password"))?;
+        let (key, key_error) = self.optional_password(&format!("{kind}.keypassword"))?;
+        let passwords = Passwords { store, key };
+        let problem = || KeyStore::read(&path, &passwords).err().map(|error| error.problem);
+        match (store_error, key_error) {
+            (Some(error), _) if problem().is_some() => Err(error),
+            (None, Some(error)) if matches!(problem(), Some(Problem::WrongKeyPassword)) => {
+                Err(error)
+            }
+            _ => Ok(Some((path, passwords))),
+        }
+    }
+
+    /// Returns a password, or the error of a credential provider that may hold it.
+    fn optional_password(
+        &self,
+        key: &str,
+    ) -> Result<(Option<String>, Option<ConfError>), ConfError> {
+        match self.conf.password(&self.full(key)) {
+            Err(error @ ConfError::Provider { .. }) => Ok((None, Some(error))),
+            found => Ok((found?, None)),
+        }
     }
 
     fn full(&self, key: &str) -> String {
@@ -104,4 +125,44 @@ pub fn reload_interval(conf: &Configuration) -> Result<Option<Duration>, ConfErr
 /// Whether a key is one of those that set how other servers are reached over TLS.
 pub fn is_own_key(key: &str) -> bool {
     [CERTIFICATE, KEY, AUTHORITIES, STORES_RELOAD].contains(&key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::conf::Environment;
+
+    const DATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/keystore/testdata");
+    const SKIPPED: &str = "jceks://file/no/such.jceks,jceks://hdfs@nn1/x.jceks";
+
+    fn passwords(kind: &str, file: &str, providers: &str) -> Result<Passwords, String> {
+        let mut conf = Configuration::empty(Environment::empty());
+        conf.set("hadoop.security.credential.provider.path", providers, "test");
+        conf.set(&format!("ssl.server.{kind}.location"), &format!("{DATA}/{file}"), "test");
+        let store = SslResource::within(&conf, "test".to_owned(), "ssl.server").store(kind);
+        store.map(|store| store.unwrap().1).map_err(|error| error.to_string())
+    }
+
+    /// The last provider has the password of the keystore, but not that of its key.
+    fn all_providers() -> String {
+        format!("{SKIPPED},localjceks://file{DATA}/credentials.jceks")
+    }
+
+    #[test]
+    fn a_skipped_provider_is_no_error_if_the_store_opens() {
+        let found = passwords("keystore", "identity.p12", &all_providers()).unwrap();
+        assert_eq!((found.store.as_deref(), found.key), (Some("storepass"), None));
+        assert_eq!(passwords("truststore", "trust.jks", SKIPPED).unwrap().store, None);
+    }
+
+    #[test]
+    fn a_skipped_provider_is_named_with_the_password_that_is_missing() {
+        for (file, providers, key) in [
+            ("identity.p12", SKIPPED, "ssl.server.keystore.password"),
+            ("identity.jks", &all_providers(), "ssl.server.keystore.keypassword"),
+        ] {
+            let message = passwords("keystore", file, providers).unwrap_err();
+            assert!(message.starts_with(key) && message.contains("jceks://hdfs@nn1"), "{message}");
+        }
+    }
 }
