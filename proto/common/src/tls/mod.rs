@@ -7,12 +7,15 @@ mod constraints;
 mod exchange;
 mod names;
 mod path;
+mod policies;
 mod refusal;
 mod renewed;
 mod resource;
 mod signature;
 mod signing;
 mod sources;
+#[cfg(test)]
+mod tests;
 mod verifier;
 mod weakness;
 
@@ -26,6 +29,7 @@ pub use renewed::Renewed;
 pub use resource::{SslResource, is_own_key, pem_authorities, pem_identity, reload_interval};
 pub use sources::{IdentitySource, TlsError, Trust, TrustSource, first_end};
 pub use verifier::CallerVerifier;
+pub(crate) use verifier::check_server;
 pub use weakness::Weakness;
 
 /// The configuration of a client, which shows its certificate to servers that ask for one.

@@ -3,12 +3,19 @@
 
 use std::net::IpAddr;
 
+use encoding_rs::UTF_16BE;
 use rustls::{
     CertificateError,
     pki_types::{CertificateDer, ServerName},
 };
+use x509_parser::asn1_rs::Tag;
 use x509_parser::parse_x509_certificate;
 use x509_parser::{certificate::X509Certificate, extensions::GeneralName, x509::X509Name};
+
+/// Second-level labels under which Hadoop's verifier accepts no wildcard in a country's domain, as in
+/// `*.co.uk`.
+const PUBLIC_SECOND_LEVELS: [&str; 14] =
+    ["ac", "co", "com", "ed", "edu", "go", "gouv", "gov", "info", "lg", "ne", "net", "or", "org"];
 
 /// The rule for the host name in a certificate (`hadoop.ssl.hostname.verifier`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -68,10 +75,7 @@ impl Names {
     }
 
     pub(super) fn in_certificate(certificate: &X509Certificate<'_>) -> Self {
-        let mut names = Self {
-            common: common_name(certificate.subject()).map(str::to_owned),
-            ..Self::default()
-        };
+        let mut names = Self { common: common_name(certificate.subject()), ..Self::default() };
         for name in alternative_names(certificate) {
             match name {
                 GeneralName::DNSName(name) => names.hosts.push((*name).to_owned()),
@@ -80,6 +84,10 @@ impl Names {
             }
         }
         names
+    }
+
+    pub(super) fn without_common_name(self) -> Self {
+        Self { common: None, ..self }
     }
 
     /// Whether only the common name names a host.
@@ -91,11 +99,19 @@ impl Names {
     /// `HttpsURLConnection` asks both.
     fn fit_hadoop(&self, host: &str, any_depth: bool) -> bool {
         let host = host.strip_suffix('.').unwrap_or(host);
-        if host.parse().is_ok_and(|address| self.addresses.contains(&address)) {
-            return true;
-        }
         let mut names = self.hosts.iter().chain(&self.common);
-        names.any(|name| matches(name, host) || (any_depth && is_below(name, host)))
+        self.fit_https(host)
+            || names.any(|name| name.eq_ignore_ascii_case(host) || is_below(name, host, any_depth))
+    }
+
+    /// Java's own rule: an IP address needs an alternative name of that type, and the common name
+    /// counts only if there is no DNS name.
+    fn fit_https(&self, host: &str) -> bool {
+        match host.parse() {
+            Ok(address) => self.addresses.contains(&address),
+            Err(_) if self.hosts.is_empty() => self.common.iter().any(|name| matches(name, host)),
+            Err(_) => self.hosts.iter().any(|name| matches(name, host)),
+        }
     }
 
     /// ZooKeeper's rule (`ZKHostnameVerifier`): the common name counts only where there are no other
@@ -127,8 +143,15 @@ pub(super) fn alternative_names<'a>(
     names.into_iter().flat_map(|names| &names.value.general_names)
 }
 
-pub(super) fn common_name<'a>(subject: &'a X509Name<'a>) -> Option<&'a str> {
-    subject.iter_common_name().filter_map(|name| name.as_str().ok()).last()
+/// Returns the most specific common name, whatever its string type is.
+pub(super) fn common_name(subject: &X509Name<'_>) -> Option<String> {
+    let name = subject.iter_common_name().last()?;
+    let bytes = name.as_slice();
+    match name.attr_value().tag() {
+        Tag::T61String => Some(bytes.iter().copied().map(char::from).collect()),
+        Tag::BmpString => Some(UTF_16BE.decode_without_bom_handling(bytes).0.into_owned()),
+        _ => name.as_str().ok().map(str::to_owned),
+    }
 }
 
 fn address(bytes: &[u8]) -> Option<IpAddr> {
@@ -141,20 +164,25 @@ fn is_local(host: &str) -> bool {
 }
 
 /// Whether a name in a certificate is that of a host. A `*` stands for any letters within the first
-/// component.
+/// component of a DNS name, and never for a part of an IP address.
 fn matches(name: &str, host: &str) -> bool {
     let (name, host) = (name.to_ascii_lowercase(), host.to_ascii_lowercase());
     let Some((before, after)) = name.split_once('*') else { return name == host };
     let within = host.strip_prefix(before).and_then(|rest| rest.strip_suffix(after));
-    after.contains('.') && within.is_some_and(|within| !format!("{before}{within}").contains('.'))
+    after.contains('.')
+        && host.parse::<IpAddr>().is_err()
+        && within.is_some_and(|within| !format!("{before}{within}").contains('.'))
 }
 
-fn is_below(name: &str, host: &str) -> bool {
-    let domain = name.strip_prefix('*').filter(|domain| domain.starts_with('.'));
-    domain.is_some_and(|domain| {
-        host.to_ascii_lowercase().ends_with(&domain.to_ascii_lowercase())
-            && host.parse::<IpAddr>().is_err()
-    })
+/// Whether a host matches a wildcard by the rule of Hadoop's verifier.
+fn is_below(name: &str, host: &str, any_depth: bool) -> bool {
+    let (name, host) = (name.to_ascii_lowercase(), host.to_ascii_lowercase());
+    let Some(domain) = name.strip_prefix("*.") else { return false };
+    let (second_level, top_level) = domain.rsplit_once('.').unwrap_or(("", domain));
+    let is_numeric = top_level.starts_with(|first: char| first.is_ascii_digit());
+    let is_public = top_level.len() == 2 && PUBLIC_SECOND_LEVELS.contains(&second_level);
+    let labels = host.strip_suffix(domain).and_then(|labels| labels.strip_suffix('.'));
+    !is_numeric && !is_public && labels.is_some_and(|labels| any_depth || !labels.contains('.'))
 }
 
 pub(super) fn parse<'a>(

@@ -13,12 +13,13 @@ use rustls::{
     pki_types::{CertificateDer, UnixTime},
 };
 use x509_parser::certificate::X509Certificate;
-use x509_parser::extensions::ParsedExtension;
+use x509_parser::extensions::{ParsedExtension, X509Extension};
 use x509_parser::oid_registry::Oid;
 use x509_parser::x509::{X509Name, X509Version};
 
-use super::constraints::{allow, plain};
-use super::names::parse;
+use super::constraints::{allow, allow_common_name, has_distances, is_self_issued, plain};
+use super::names::{Names, parse};
+use super::policies;
 use super::refusal::refused;
 use super::signature::{PublicKey, check_certificate};
 use super::sources::Trust;
@@ -29,14 +30,15 @@ const MAX_BETWEEN: usize = 5;
 /// The certificates that are examined for one peer: its own may name each other in circles.
 const MAX_EXAMINED: u32 = 100;
 
-/// The critical extensions that are checked here, or cannot restrict a path without policies.
-const KNOWN_EXTENSIONS: [&str; 9] = [
+/// The critical extensions that are checked here, in `constraints` or in `policies`.
+const KNOWN_EXTENSIONS: [&str; 10] = [
     "2.5.29.15",
     "2.5.29.17",
     "2.5.29.19",
     "2.5.29.30",
     "2.5.29.32",
     "2.5.29.33",
+    "2.5.29.36",
     "2.5.29.37",
     "2.5.29.54",
     "2.16.840.1.113730.1.1",
@@ -49,23 +51,31 @@ pub(super) enum Side {
     Client,
 }
 
-/// Checks a peer's certificate with the others that it has sent.
+/// Checks a peer's certificate with the others that it has sent. Returns the names for which the
+/// certificate is valid.
 pub(super) fn check(
     trust: &Trust,
     certificate: &CertificateDer<'_>,
     others: &[CertificateDer<'_>],
     side: Side,
     now: UnixTime,
-) -> Result<(), CertificateError> {
-    if trust.knows(certificate) {
-        return Ok(());
-    }
+) -> Result<Names, CertificateError> {
     let owner = parse(certificate)?;
+    let names = Names::in_certificate(&owner);
+    if trust.knows(certificate) {
+        return Ok(names);
+    }
     let others: Vec<_> = others.iter().filter_map(|other| parse(other).ok()).collect();
     let search = Search { trust, others: &others, now, examined: Cell::new(0) };
     search.check_one(&owner)?;
-    search.check_above(&mut vec![&owner])?;
-    check_purpose(&owner, side)
+    let mut path = vec![&owner];
+    search.check_above(&mut path)?;
+    check_purpose(&owner, side)?;
+    // Java exempts the common name from the constraints if there are alternative names, but Hadoop
+    // still compares it with the host. A constrained CA could then sign for any host.
+    let mut constraints = path.iter().skip(1).filter_map(|ca| ca.name_constraints().ok().flatten());
+    let is_permitted = constraints.all(|found| allow_common_name(found.value, &owner));
+    Ok(if is_permitted { names } else { names.without_common_name() })
 }
 
 struct Search<'a> {
@@ -77,6 +87,7 @@ struct Search<'a> {
 
 impl<'a> Search<'a> {
     /// Looks for the issuer of the last certificate of a path that begins with the peer's own.
+    /// On success, `path` is complete except for the trust anchor.
     fn check_above(&self, path: &mut Vec<&'a X509Certificate<'a>>) -> Result<(), CertificateError> {
         let Some(last) = path.last().copied() else { return Err(CertificateError::UnknownIssuer) };
         let issuer = plain(last.issuer());
@@ -84,7 +95,8 @@ impl<'a> Search<'a> {
         for anchor in self.trust.named(&issuer) {
             match parse(anchor).and_then(|anchor| {
                 check_anchor(&anchor)?;
-                check_signature(last, &anchor)
+                check_signature(last, &anchor)?;
+                policies::check(path)
             }) {
                 Ok(()) => return Ok(()),
                 Err(error) => reason = error,
@@ -125,6 +137,11 @@ impl<'a> Search<'a> {
         }
         // Else the common name would count in place of damaged names.
         one.subject_alternative_name().map_err(|_| CertificateError::BadEncoding)?;
+        let is_malformed = |one: &X509Extension<'_>| one.parsed_extension().error().is_some();
+        let has_duplicates = one.extensions_map().is_err();
+        if has_duplicates || one.extensions().iter().any(|one| one.critical && is_malformed(one)) {
+            return Err(CertificateError::BadEncoding);
+        }
         let known = |id: &Oid<'_>| KNOWN_EXTENSIONS.contains(&id.to_id_string().as_str());
         let unknown = one.extensions().iter().find(|one| one.critical && !known(&one.oid));
         match unknown {
@@ -154,22 +171,31 @@ fn check_authority(
     authority: &X509Certificate<'_>,
     below: &[&X509Certificate<'_>],
 ) -> Result<(), CertificateError> {
-    let between = below.iter().skip(1).filter(|one| plain(one.subject()) != plain(one.issuer()));
+    let between = below.iter().skip(1).filter(|one| !is_self_issued(one));
     let max_between = check_right_to_sign(authority)?.unwrap_or(MAX_BETWEEN);
-    if below.len() > MAX_BETWEEN || between.count() > max_between {
+    if below.len() > MAX_BETWEEN || between.clone().count() > max_between {
         return Err(refused(format!(
             "the authority {} may not sign for authorities below it",
             named(authority.subject())
         )));
     }
     let constraints = authority.name_constraints().map_err(|_| CertificateError::BadEncoding)?;
-    match constraints {
-        Some(found) if !below.iter().all(|one| allow(found.value, one)) => Err(refused(format!(
-            "the authority {} may not sign for names like these",
+    let Some(constraints) = constraints else { return Ok(()) };
+    if has_distances(authority) {
+        return Err(refused(format!(
+            "the name constraints of the CA {} have a minimum or maximum, which Java refuses too; \
+             issue the certificate of the CA again without them",
             named(authority.subject())
-        ))),
-        _ => Ok(()),
+        )));
     }
+    if !below.first().into_iter().chain(between).all(|one| allow(constraints.value, one)) {
+        return Err(refused(format!(
+            "the authority {} may not sign for names like these; issue the certificate again with \
+             names within the nameConstraints of that CA",
+            named(authority.subject())
+        )));
+    }
+    Ok(())
 }
 
 /// Returns the number of authorities that may follow, if there is a limit.

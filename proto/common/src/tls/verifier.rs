@@ -5,11 +5,10 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
-use super::names::parse;
 use super::path::{Side, check};
 use super::signature::{check_handshake, offered};
 use super::sources::Trust;
-use super::{HostCheck, Names, Wildcard};
+use super::{HostCheck, Wildcard};
 
 /// A verifier of servers.
 #[derive(Debug)]
@@ -33,6 +32,19 @@ impl CallerVerifier {
     }
 }
 
+/// Checks the chain of a server, and that its certificate names the host.
+pub(crate) fn check_server(
+    trust: &Trust,
+    (host_check, wildcard): (HostCheck, Wildcard),
+    certificate: &CertificateDer<'_>,
+    others: &[CertificateDer<'_>],
+    host: &ServerName<'_>,
+    now: UnixTime,
+) -> Result<(), Error> {
+    let names = check(trust, certificate, others, Side::Server, now)?;
+    Ok(host_check.check(&names, host, wildcard)?)
+}
+
 impl ServerCertVerifier for PeerVerifier {
     fn verify_server_cert(
         &self,
@@ -42,9 +54,7 @@ impl ServerCertVerifier for PeerVerifier {
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        check(&self.trust, certificate, others, Side::Server, now)?;
-        let (host_check, wildcard) = self.host_check;
-        host_check.check(&Names::in_certificate(&parse(certificate)?), host, wildcard)?;
+        check_server(&self.trust, self.host_check, certificate, others, host, now)?;
         Ok(ServerCertVerified::assertion())
     }
 
