@@ -3,6 +3,7 @@
 
 pub mod acceptor;
 pub mod descriptors;
+pub(crate) mod dns;
 pub mod files;
 pub mod ports;
 

@@ -1,15 +1,15 @@
 use std::{
     net::{IpAddr, ToSocketAddrs},
+    sync::mpsc,
+    thread,
     time::{Duration, Instant},
 };
 
+use dns_lookup::{LookupError, LookupErrorKind, lookup_addr};
 use ipnet::IpNet;
 
 use super::{error::SecurityError, expiring_cache::ExpiringCache};
-use crate::{
-    conf::trimmed_strings,
-    process::{LOOKUP_LIMIT, run_with_timeout},
-};
+use crate::{conf::trimmed_strings, host::dns::is_reverse_name_absent, process::LOOKUP_LIMIT};
 
 /// Longest wait if an earlier answer is known: connections wait for it, and name servers may be down.
 const PATIENCE: Duration = Duration::from_millis(250);
@@ -36,7 +36,7 @@ pub trait HostNames: Send + Sync + std::fmt::Debug {
 
 /// The names the operating system knows: hosts file, DNS and what else its name service switch
 /// asks. Blocks while asking. Answers to `name_of` are remembered for a minute, and for longer while
-/// there are no new ones.
+/// DNS is slow or down.
 #[derive(Debug)]
 pub struct SystemHostNames {
     names: ExpiringCache<IpAddr, String>,
@@ -62,8 +62,9 @@ impl HostNames for SystemHostNames {
         self.names.find_or_ask(&address, Instant::now(), |earlier| {
             let earlier = earlier.filter(|name| *name != text);
             let limit = if earlier.is_some() { PATIENCE } else { LOOKUP_LIMIT };
-            let line = run_with_timeout("getent", &["hosts", &text], limit);
-            let name = line.as_deref().and_then(name_in_hosts_line).or(earlier);
+            let has_earlier = earlier.is_some();
+            let is_absent = move || !has_earlier || is_reverse_name_absent(address);
+            let name = reverse_lookup(move || lookup_addr(&address), is_absent, limit, earlier);
             (name.unwrap_or_else(|| text.clone()), NAME_GOOD_FOR)
         })
     }
@@ -81,10 +82,24 @@ impl HostNames for SystemHostNames {
     }
 }
 
-/// The name in a line of a hosts file, which is also what `getent hosts` prints.
-fn name_in_hosts_line(line: &str) -> Option<String> {
-    let name = line.split_whitespace().nth(1)?;
-    Some(name.strip_suffix('.').unwrap_or(name).to_owned())
+/// Returns the name that a reverse lookup finds. Returns `None` if the lookup reports that there is no
+/// name and `is_absent` confirms that. After any other failure, or after `timeout`, returns the
+/// `earlier` name.
+fn reverse_lookup(
+    look_up: impl FnOnce() -> Result<String, LookupError> + Send + 'static,
+    is_absent: impl Fn() -> bool + Send + 'static,
+    timeout: Duration,
+    earlier: Option<String>,
+) -> Option<String> {
+    let (sender, result) = mpsc::channel();
+    // A temporary failure drops the sender, as does a thread that cannot start.
+    let run = move || match look_up().map_err(|error| error.kind()) {
+        Ok(name) => sender.send(Some(name.strip_suffix('.').unwrap_or(&name).to_owned())),
+        Err(LookupErrorKind::NoName | LookupErrorKind::NoData) if is_absent() => sender.send(None),
+        Err(_) => Ok(()),
+    };
+    let _ = thread::Builder::new().name("lookup".to_owned()).spawn(run);
+    result.recv_timeout(timeout).unwrap_or(earlier)
 }
 
 /// A list of hosts by address, address range or name; `*` alone matches every host, an empty list
@@ -158,10 +173,17 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_hosts_line_names_the_host_second() {
-        let name = name_in_hosts_line("10.0.0.1       nn01.example. nn01\n");
-        assert_eq!(name.as_deref(), Some("nn01.example"));
-        assert_eq!(name_in_hosts_line("10.0.0.1\n"), None);
+    fn an_earlier_name_survives_an_outage_of_dns_but_not_its_deletion() {
+        let earlier = || Some("old.example".to_owned());
+        let after = |found| reverse_lookup(move || found, || true, LOOKUP_LIMIT, earlier());
+        assert_eq!(after(Ok("nn01.example.".to_owned())).as_deref(), Some("nn01.example"));
+        assert_eq!(after(Err(LookupError::new(libc::EAI_NONAME))), None);
+        assert_eq!(after(Err(LookupError::new(libc::EAI_AGAIN))), earlier());
+        let hidden_outage = || Err(LookupError::new(libc::EAI_NONAME));
+        assert_eq!(reverse_lookup(hidden_outage, || false, LOOKUP_LIMIT, earlier()), earlier());
+        let (_reply, pending) = mpsc::channel();
+        let hangs = move || Ok(pending.recv().unwrap_or_default());
+        assert_eq!(reverse_lookup(hangs, || true, Duration::ZERO, earlier()), earlier());
     }
 
     #[test]

@@ -23,8 +23,8 @@ pub struct Destination {
 }
 
 impl Destination {
-    /// Looks a name up. The last known address counts while name servers are slow or down. A name
-    /// without an address is an error of kind `NotFound`.
+    /// Looks a name up. The last known address counts while name servers are slow or down, but not
+    /// after they report that the name does not exist. A name without an address is an error of kind `NotFound`.
     pub async fn look_up(host: &str, port: u16) -> io::Result<Self> {
         let (addresses, reached) = match host.parse::<IpAddr>() {
             Ok(address) => (vec![(address, port).into()], None),

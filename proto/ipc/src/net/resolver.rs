@@ -1,18 +1,22 @@
 use std::{
     collections::HashMap,
     io,
-    net::{SocketAddr, ToSocketAddrs},
+    net::SocketAddr,
     sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError},
     thread,
     time::Duration,
 };
 
+use dns_lookup::{AddrInfoHints, LookupErrorKind, SockType, getaddrinfo};
+use hadoop_common::internal::is_name_absent;
 use itertools::Itertools;
 use tokio::{
     sync::watch,
     time::{Instant, timeout_at},
 };
 use tracing::{info, warn};
+
+use LookupFailure::{NoSuchName, TryAgain};
 
 /// The wait for a lookup if an earlier answer is known.
 const PATIENCE: Duration = Duration::from_millis(250);
@@ -28,7 +32,17 @@ const MAX_NAMES: usize = 1024;
 const MAX_PORTS: usize = 16;
 
 /// The addresses of a name with port 0, or the reason why there are none.
-type Found = Result<Vec<SocketAddr>, Arc<str>>;
+type Found = Result<Vec<SocketAddr>, LookupFailure>;
+
+/// The reason why a lookup returned no address.
+#[derive(Clone, Debug, derive_more::Display)]
+pub(super) enum LookupFailure {
+    /// DNS replied that the name does not exist or has no address. An earlier address may belong to
+    /// another host by now, so it must not be used.
+    NoSuchName(String),
+    /// DNS did not reply, or failed. An earlier address is probably still correct.
+    TryAgain(String),
+}
 
 /// Begins a lookup, which reports to the [`Resolution`] from any thread.
 type Ask = Box<dyn Fn(Resolution) + Send + Sync>;
@@ -36,19 +50,20 @@ type Ask = Box<dyn Fn(Resolution) + Send + Sync>;
 /// Looks names up, and remembers the last good answer of each.
 ///
 /// Each use of a name begins a lookup, unless one runs: a host may have moved. The known answer is
-/// used if that fails or takes long, and while name servers are known to be slow, at once.
+/// used if that fails or takes long, and while name servers are known to be slow, at once. A name
+/// that no longer exists loses its known answer.
 pub(super) struct Resolver {
     ask: Ask,
     names: Mutex<HashMap<String, Name>>,
 }
 
 struct Name {
-    /// Empty before the first good answer.
+    /// Empty before the first good answer, and after the name was deleted.
     known: Vec<SocketAddr>,
     /// Those that last took a connection, one for each port.
     reached: Vec<SocketAddr>,
     lookup: Option<Lookup>,
-    /// Whether the last lookup failed or took longer than [`PATIENCE`].
+    /// Whether the last lookup failed temporarily or took longer than [`PATIENCE`].
     is_slow: bool,
     used: Instant,
 }
@@ -64,6 +79,8 @@ struct Lookup {
 pub(super) struct Resolution {
     resolver: Arc<Resolver>,
     name: String,
+    /// Whether the name has a known address, which "no such name" would discard.
+    has_known: bool,
     found: watch::Sender<Option<Found>>,
 }
 
@@ -74,11 +91,29 @@ pub(super) static SYSTEM: LazyLock<Arc<Resolver>> =
 /// Asks the system on a thread of its own: a process can end while it waits for a name server.
 fn ask_system(answer: Resolution) {
     let ask = move || {
-        let found = (answer.name.as_str(), 0).to_socket_addrs().map(Iterator::collect);
+        let found = look_up(&answer.name, answer.has_known);
         answer.give(found);
     };
     if let Err(error) = thread::Builder::new().name("lookup".to_owned()).spawn(ask) {
         warn!("cannot start a thread that looks a name up: {error}");
+    }
+}
+
+/// Calls `getaddrinfo`, which blocks. On some systems it reports an outage of DNS as "no such name",
+/// so that result is confirmed before it discards a known address.
+fn look_up(name: &str, has_known: bool) -> Found {
+    let hints = AddrInfoHints { socktype: SockType::Stream.into(), ..AddrInfoHints::default() };
+    match getaddrinfo(Some(name), None, Some(hints)) {
+        Ok(found) => Ok(found.flatten().map(|found| found.sockaddr).collect()),
+        Err(error)
+            if !matches!(error.kind(), LookupErrorKind::NoName | LookupErrorKind::NoData) =>
+        {
+            Err(TryAgain(error.to_string()))
+        }
+        Err(_) if has_known && !is_name_absent(name) => {
+            Err(TryAgain("no name server gave a usable reply".into()))
+        }
+        Err(error) => Err(NoSuchName(error.to_string())),
     }
 }
 
@@ -102,13 +137,13 @@ impl Resolver {
         };
         let ended = timeout_at(lookup.begun + patience, lookup.found.wait_for(Option::is_some));
         let found = match ended.await {
-            Ok(Ok(found)) => found.clone().unwrap_or_else(|| Err("no answer".into())),
-            Ok(Err(_)) => Err("the lookup was given up".into()),
-            Err(_) => Err(format!("no name server answered within {patience:?}").into()),
+            Ok(Ok(found)) => found.clone().unwrap_or_else(|| Err(TryAgain("no answer".into()))),
+            Ok(Err(_)) => Err(TryAgain("the lookup was given up".into())),
+            Err(_) => Err(TryAgain(format!("no name server answered within {patience:?}"))),
         };
         let mut addresses = match found {
-            Err(why) if known.is_empty() => return Err(unresolved(name, &why)),
-            Err(_) => known,
+            Err(TryAgain(_)) if !known.is_empty() => known,
+            Err(why) => return Err(unresolved(name, &why)),
             Ok(addresses) => addresses,
         };
         addresses.iter_mut().for_each(|address| address.set_port(port));
@@ -155,7 +190,12 @@ impl Resolver {
         let lookup = Lookup { begun: now, found };
         entry.lookup = Some(lookup.clone());
         drop(names);
-        (self.ask)(Resolution { resolver: Arc::clone(self), name: name.to_owned(), found: sender });
+        (self.ask)(Resolution {
+            resolver: Arc::clone(self),
+            name: name.to_owned(),
+            has_known: !known.is_empty(),
+            found: sender,
+        });
         (lookup, known, is_slow)
     }
 
@@ -183,12 +223,22 @@ impl Name {
     /// Takes the result of the lookup. Logs when lookups become slow, and when they are fast again.
     fn note(&mut self, name: &str, found: &Found) {
         let took = self.lookup.take().map_or(Duration::ZERO, |lookup| lookup.begun.elapsed());
-        let was_slow = std::mem::replace(&mut self.is_slow, found.is_err() || took > PATIENCE);
+        let is_slow = matches!(found, Err(TryAgain(_))) || took > PATIENCE;
+        let was_slow = std::mem::replace(&mut self.is_slow, is_slow);
         match found {
             Ok(addresses) => self.known.clone_from(addresses),
             // The caller reports it.
             Err(_) if self.known.is_empty() => return,
-            Err(_) => {}
+            Err(TryAgain(_)) => {}
+            Err(NoSuchName(why)) => {
+                self.known.clear();
+                self.reached.clear();
+                warn!(
+                    "{name} no longer resolves, so its last address is not used any more: {why}; if \
+                     the host still exists, restore its name in DNS or in /etc/hosts"
+                );
+                return;
+            }
         }
         match (was_slow, found) {
             (true, Ok(_)) if !self.is_slow => info!("{name} is looked up quickly again"),
@@ -206,12 +256,12 @@ impl Name {
 
 impl Resolution {
     /// Ends the lookup.
-    pub(super) fn give(self, found: io::Result<Vec<SocketAddr>>) {
+    pub(super) fn give(self, found: Found) {
         let found = match found {
-            Ok(addresses) if addresses.is_empty() => Err("the name has none".into()),
+            Ok(addresses) if addresses.is_empty() => Err(NoSuchName("the name has none".into())),
             // `/etc/hosts` may have an address twice.
             Ok(addresses) => Ok(addresses.into_iter().unique().collect()),
-            Err(error) => Err(error.to_string().into()),
+            Err(failure) => Err(failure),
         };
         if let Some(name) = self.resolver.names().get_mut(&self.name) {
             name.note(&self.name, &found);
@@ -221,7 +271,7 @@ impl Resolution {
     }
 }
 
-fn unresolved(name: &str, why: &str) -> io::Error {
+fn unresolved(name: &str, why: &LookupFailure) -> io::Error {
     let text = format!(
         "{name} has no address: {why}; check the name, /etc/hosts, and the name servers in \
          /etc/resolv.conf"
@@ -246,16 +296,13 @@ mod tests {
     }
 
     /// Answers every lookup after a while, with the addresses that the test has set by then.
-    fn delayed(delay: Duration, found: &Arc<Mutex<io::Result<u8>>>) -> Arc<Resolver> {
+    fn delayed(delay: Duration, found: &Arc<Mutex<Result<u8, LookupFailure>>>) -> Arc<Resolver> {
         let found = Arc::clone(found);
         Resolver::new(Box::new(move |answer| {
             let found = Arc::clone(&found);
             tokio::spawn(async move {
                 sleep(delay).await;
-                let found = match &*found.lock().unwrap() {
-                    Ok(last) => Ok(at(*last)),
-                    Err(error) => Err(error.kind().into()),
-                };
+                let found = found.lock().unwrap().clone().map(at);
                 answer.give(found);
             });
         }))
@@ -298,7 +345,7 @@ mod tests {
         let found = Arc::new(Mutex::new(Ok(1)));
         let resolver = delayed(Duration::from_millis(5), &found);
         assert_eq!(last(&resolver).await, 1);
-        *found.lock().unwrap() = Err(io::ErrorKind::TimedOut.into());
+        *found.lock().unwrap() = Err(TryAgain("timed out".into()));
         for _ in 0..3 {
             assert_eq!(last(&resolver).await, 1);
             sleep(Duration::from_secs(3600)).await;
@@ -307,6 +354,32 @@ mod tests {
         last(&resolver).await;
         sleep(Duration::from_secs(1)).await;
         assert_eq!(last(&resolver).await, 2);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_deleted_name_loses_its_address_until_it_exists_again() {
+        let found = Arc::new(Mutex::new(Ok(1)));
+        let resolver = delayed(Duration::from_millis(5), &found);
+        assert_eq!(last(&resolver).await, 1);
+        // An outage of DNS after the deletion must not bring the address back.
+        for failure in [NoSuchName("deleted".into()), TryAgain("timed out".into())] {
+            *found.lock().unwrap() = Err(failure);
+            let error = resolver.resolve("nn1", 8020).await.unwrap_err();
+            assert_eq!(error.kind(), io::ErrorKind::NotFound);
+        }
+        *found.lock().unwrap() = Ok(2);
+        assert_eq!(last(&resolver).await, 2);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_deletion_counts_even_if_no_caller_waits_for_the_reply() {
+        let found = Arc::new(Mutex::new(Ok(1)));
+        let resolver = delayed(Duration::from_secs(5), &found);
+        assert_eq!(last(&resolver).await, 1);
+        *found.lock().unwrap() = Err(NoSuchName("deleted".into()));
+        assert_eq!(last(&resolver).await, 1);
+        sleep(Duration::from_secs(6)).await;
+        assert!(resolver.resolve("nn1", 8020).await.is_err());
     }
 
     #[tokio::test(start_paused = true)]

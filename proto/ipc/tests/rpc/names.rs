@@ -1,10 +1,12 @@
 //! A client whose name servers are slow, then dead, and whose server has an address that drops
-//! packets. The test starts itself again in a network of its own, where it can be the name server.
+//! packets, and a name that is deleted. Each test starts itself again in a network of its own, where it
+//! can be the name server.
 
 use std::{
-    env, fs,
+    env, fs, io,
     net::{Ipv4Addr, SocketAddr, UdpSocket},
     process::Command,
+    sync::atomic::{AtomicU8, Ordering},
     thread,
     time::{Duration, Instant},
 };
@@ -15,16 +17,18 @@ use hadoop_ipc::{
     server::ServerOptions,
 };
 use hadoop_proto::common::GetProtocolVersionsRequestProto;
-use tokio::{net::TcpStream, time::timeout};
+use tokio::{
+    net::TcpStream,
+    time::{sleep, timeout},
+};
 
 use crate::server::{NAME, start};
 
-const TEST: &str = "names::a_call_does_not_wait_for_its_name_servers_or_a_dead_address";
 /// Set in the process that is in the network of its own.
 const INSIDE: &str = "HADOOP_IPC_TEST_OF_NAMES";
-/// Sets the network and `/etc/resolv.conf` up, then becomes the command.
-const ENTER: &str =
-    r#"ip link set lo up && mount --bind "$1" /etc/resolv.conf && shift && exec "$@""#;
+/// Sets the network and the resolver's files up, then becomes the command.
+const ENTER: &str = r#"ip link set lo up && mount --bind "$1/resolv.conf" /etc/resolv.conf &&
+    mount --bind "$1/nsswitch.conf" /etc/nsswitch.conf && shift && exec "$@""#;
 
 const SILENT: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 52);
 const ANSWERING: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 53);
@@ -64,28 +68,31 @@ fn serve_names(socket: UdpSocket, last: &'static str) {
     }
 }
 
-fn start_again() {
+fn start_again(test: &str, sources: &str) {
     let dir = tempfile::tempdir().unwrap();
-    let servers = dir.path().join("resolv.conf");
     let timeout = NEXT_SERVER.as_secs();
     let text = format!(
         "nameserver {SILENT}\nnameserver {ANSWERING}\noptions timeout:{timeout} attempts:1\n"
     );
-    fs::write(&servers, text).unwrap();
+    fs::write(dir.path().join("resolv.conf"), text).unwrap();
+    fs::write(dir.path().join("nsswitch.conf"), format!("hosts: {sources}\n")).unwrap();
     let mut command = Command::new("unshare");
     command.args(["--net", "--mount"]);
     if !rustix::process::geteuid().is_root() {
         command.arg("--map-root-user");
     }
-    command.args(["--", "sh", "-c", ENTER, "enter"]).arg(servers);
-    command.arg(env::current_exe().unwrap()).args([TEST, "--exact", "--nocapture"]);
-    assert!(command.env(INSIDE, "1").status().unwrap().success());
+    command.args(["--", "sh", "-c", ENTER, "enter"]).arg(dir.path());
+    command.arg(env::current_exe().unwrap()).args([test, "--exact", "--nocapture"]);
+    assert!(command.env(INSIDE, "1").status().unwrap().success(), "hosts: {sources}");
 }
 
 #[tokio::test]
 async fn a_call_does_not_wait_for_its_name_servers_or_a_dead_address() {
     if env::var_os(INSIDE).is_none() {
-        return start_again();
+        return start_again(
+            "names::a_call_does_not_wait_for_its_name_servers_or_a_dead_address",
+            "files dns",
+        );
     }
     let _silent = UdpSocket::bind((SILENT, 53)).unwrap();
     let answering = UdpSocket::bind((ANSWERING, 53)).unwrap();
@@ -118,4 +125,53 @@ async fn a_call_does_not_wait_for_its_name_servers_or_a_dead_address() {
     client.disconnect().await;
     assert!(call().await < NEXT_SERVER);
     assert!(connect_within(LIMIT, "server.test", port).await.is_ok());
+}
+
+/// The response codes of DNS.
+const NOERROR: u8 = 0;
+const SERVFAIL: u8 = 2;
+const NXDOMAIN: u8 = 3;
+
+/// Replies to every query with this response code.
+fn serve_code(socket: &UdpSocket, code: &AtomicU8) {
+    let mut query = [0; 512];
+    while let Ok((length, client)) = socket.recv_from(&mut query) {
+        let reply = match code.load(Ordering::SeqCst) {
+            NOERROR => answer_to(&query[..length]),
+            code => [&query[..2], &[0x81, 0x80 | code], &query[4..length]].concat(),
+        };
+        socket.send_to(&reply, client).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn an_address_survives_a_failure_of_dns_but_not_the_deletion_of_its_name() {
+    static CODE: AtomicU8 = AtomicU8::new(NOERROR);
+    if env::var_os(INSIDE).is_none() {
+        let test = "names::an_address_survives_a_failure_of_dns_but_not_the_deletion_of_its_name";
+        start_again(test, "files dns");
+        // With a source after `dns`, glibc reports a failure of DNS as "no such name".
+        return start_again(test, "dns files");
+    }
+    let answering = UdpSocket::bind((ANSWERING, 53)).unwrap();
+    thread::spawn(move || serve_code(&answering, &CODE));
+    let addresses = resolve("server.test", 22).await.unwrap();
+
+    CODE.store(SERVFAIL, Ordering::SeqCst);
+    assert_eq!(resolve("server.test", 22).await.unwrap(), addresses);
+
+    CODE.store(NXDOMAIN, Ordering::SeqCst);
+    // After a failure, the resolver returns the known address without waiting for the next reply.
+    let forgotten = timeout(Duration::from_secs(60), async {
+        loop {
+            match resolve("server.test", 22).await {
+                Ok(_) => sleep(Duration::from_millis(10)).await,
+                Err(error) => break error,
+            }
+        }
+    });
+    assert_eq!(forgotten.await.unwrap().kind(), io::ErrorKind::NotFound);
+
+    CODE.store(NOERROR, Ordering::SeqCst);
+    assert_eq!(resolve("server.test", 22).await.unwrap(), addresses);
 }
