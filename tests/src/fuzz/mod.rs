@@ -4,6 +4,7 @@
 //! libFuzzer calls these functions with inputs of its own (`tests/fuzz/targets`, `scripts/fuzz`);
 //! an ordinary test calls them with every file of `tests/fuzz/corpus` (`tests/fuzz/replay.rs`).
 
+mod certificates;
 mod connection;
 mod files;
 mod mutation;
@@ -22,13 +23,15 @@ pub struct Target {
 }
 
 /// All of them; `tests/fuzz/targets` has a program for each.
-pub const TARGETS: [Target; 10] = [
+pub const TARGETS: [Target; 12] = [
     Target { name: "archive", check: journalnode::check_archive_input },
+    Target { name: "certificates", check: certificates::check_chain },
     Target { name: "configuration", check: settings::check_configuration },
     Target { name: "connection", check: connection::check },
     Target { name: "edits", check: files::check_edits },
     Target { name: "fencing", check: settings::check_fencing },
     Target { name: "frames", check: connection::check_frames },
+    Target { name: "keystore", check: certificates::check_keystore },
     Target { name: "paxos", check: files::check_paxos },
     Target { name: "sasl", check: sasl::check },
     Target { name: "version", check: files::check_version },

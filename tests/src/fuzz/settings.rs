@@ -31,7 +31,7 @@ pub(super) fn check_configuration(data: &[u8]) {
 }
 
 /// Creates a folder, in memory if possible: fuzzing writes a file each time.
-fn directory() -> TempDir {
+pub(super) fn directory() -> TempDir {
     let made = TempDir::new_in("/dev/shm").or_else(|_| TempDir::new());
     made.unwrap_or_else(|error| panic!("{error}"))
 }
