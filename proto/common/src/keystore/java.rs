@@ -16,12 +16,12 @@ use der::{
     asn1::{BitString, ObjectIdentifier, OctetString},
 };
 use des::TdesEde3;
-use jaded::{Content, Parser, Value};
 use md5::{Digest, Md5};
 use ring::digest::{Context, SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use x509_cert::{Certificate, spki::AlgorithmIdentifierOwned};
 
+use super::serialized::ByteFields;
 use super::{Identity, KeyStore, Passwords, Problem};
 
 const KEY_ENTRY: u32 = 1;
@@ -173,15 +173,15 @@ impl Secret {
     /// Takes a `SealedObject` from the front of a keystore.
     pub(super) fn read(alias: String, rest: &mut &[u8]) -> Result<Self, Problem> {
         let object = object(rest)?;
-        let protection = Protection::from_der(&bytes(&object, "encodedParams")?);
-        let sealed = bytes(&object, "encryptedContent")?;
+        let protection = Protection::from_der(bytes(&object, "encodedParams")?);
+        let sealed = bytes(&object, "encryptedContent")?.to_vec();
         Ok(Self { alias, protection: protection.map_err(damaged)?, sealed })
     }
 
     /// Decrypts the text with the keystore's password.
     pub fn open(&self, password: &str) -> Result<String, Problem> {
         let key = self.protection.open(&self.sealed, password)?;
-        String::from_utf8(bytes(&object(&mut &key[..])?, "key")?).map_err(damaged)
+        String::from_utf8(bytes(&object(&mut &key[..])?, "key")?.to_vec()).map_err(damaged)
     }
 }
 
@@ -207,13 +207,12 @@ impl Protection {
 }
 
 /// The serialized Java object that comes next.
-fn object(source: &mut &[u8]) -> Result<Content, Problem> {
-    Parser::new(source).and_then(|mut parser| Ok(parser.read()?)).map_err(damaged)
+fn object<'a>(source: &mut &'a [u8]) -> Result<ByteFields<'a>, Problem> {
+    ByteFields::read(source).ok_or_else(|| damaged("not a serialized key of Java"))
 }
 
-fn bytes(object: &Content, field: &'static str) -> Result<Vec<u8>, Problem> {
-    let object = object.value().and_then(Value::object_data);
-    object.ok_or_else(|| damaged("not an object"))?.get_field_as(field).map_err(damaged)
+fn bytes<'a>(object: &ByteFields<'a>, field: &str) -> Result<&'a [u8], Problem> {
+    object.get(field).ok_or_else(|| damaged(format!("the field {field} is missing")))
 }
 
 fn damaged(error: impl std::fmt::Display) -> Problem {

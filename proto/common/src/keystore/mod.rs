@@ -3,6 +3,7 @@
 //! insist on the configured type either.
 
 mod java;
+mod serialized;
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
