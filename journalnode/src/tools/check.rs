@@ -315,10 +315,7 @@ fn check_journal(journal: &Path) -> Finding {
         let found = format!("in use by {}", process.describe(JOURNALNODE));
         return match process.kind(JOURNALNODE) {
             Kind::Ours => Finding::good(DIRECTORIES, subject, found),
-            Kind::Javas => {
-                let remedy = "stop that first: `hdfs --daemon stop journalnode`";
-                Finding::bad(DIRECTORIES, subject, found, remedy)
-            }
+            Kind::Javas => Finding::bad(DIRECTORIES, subject, found, JOURNALNODE.swap_advice()),
             Kind::Other => Finding::bad(DIRECTORIES, subject, found, "stop that first"),
         };
     }

@@ -163,7 +163,8 @@ fn the_owner_of_the_port_is_named() {
         (
             javas.rpc,
             format!("Java's JournalNode (process {})", javas.pid()),
-            "stop that first (`hdfs --daemon stop journalnode`)",
+            "replace Hadoop's JournalNode as described in docs/swap.md (run `journalnode ok-to-stop \
+             --wait` first, because the active NameNode aborts without a quorum)",
         ),
     ] {
         let config = ConfigDir::new(&[("dfs.journalnode.rpc-address", &address.to_string())]);

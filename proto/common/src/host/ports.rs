@@ -37,6 +37,21 @@ pub const ZKFC: Daemon = Daemon {
     java_name: "zkfc",
 };
 
+impl Daemon {
+    /// Returns the advice for a host on which Hadoop's daemon still runs. Stopping that daemon at the
+    /// wrong moment interrupts HDFS, so the advice names the precondition instead of the command.
+    pub fn swap_advice(&self) -> String {
+        let precondition = if *self == ZKFC {
+            "begin on the standby's host, because stopping the active NameNode's ZKFC causes a \
+             failover"
+        } else {
+            "run `journalnode ok-to-stop --wait` first, because the active NameNode aborts without \
+             a quorum"
+        };
+        format!("replace Hadoop's {} as described in docs/swap.md ({precondition})", self.title)
+    }
+}
+
 /// A process, as far as any user may see it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Process {
@@ -185,9 +200,7 @@ impl Obstacle {
         };
         let kind = owner.as_ref().and_then(|owner| owner.kind(daemon));
         let remedy = match kind {
-            Some(Kind::Javas) => {
-                format!("stop that first (`hdfs --daemon stop {}`)", daemon.java_name)
-            }
+            Some(Kind::Javas) => daemon.swap_advice(),
             Some(Kind::Ours) => "stop that first".to_owned(),
             _ => "stop that (`ss -ltnp` as root shows it)".to_owned(),
         };
@@ -242,8 +255,15 @@ mod tests {
         let java = process(&["/usr/bin/java", "-Xmx1g", JOURNALNODE.java_class]);
         assert_eq!(
             message(JOURNALNODE, &java),
-            "Java's JournalNode (process 7) listens there; stop that first (`hdfs --daemon stop \
-             journalnode`)"
+            "Java's JournalNode (process 7) listens there; replace Hadoop's JournalNode as described \
+             in docs/swap.md (run `journalnode ok-to-stop --wait` first, because the active NameNode \
+             aborts without a quorum)"
+        );
+        assert_eq!(
+            message(ZKFC, &process(&["/usr/bin/java", ZKFC.java_class])),
+            "Java's failover controller (process 7) listens there; replace Hadoop's failover \
+             controller as described in docs/swap.md (begin on the standby's host, because stopping \
+             the active NameNode's ZKFC causes a failover)"
         );
         let ours = process(&["/usr/bin/journalnode", "--config", "/c"]);
         assert_eq!(

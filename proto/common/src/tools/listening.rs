@@ -21,6 +21,8 @@ pub fn check(daemon: Daemon, conf: &Configuration, key: &str, address: SocketAdd
         Some(Some(Kind::Ours)) => Finding::good(AREA, key, found),
         // It may be this daemon, started by another user.
         Some(None) => Finding::unknown(AREA, key, found),
+        // With another port, both daemons would run at the same time.
+        Some(Some(Kind::Javas)) => Finding::bad(AREA, key, found, remedy),
         _ => {
             let remedy = format!("{remedy}, or change {key}; {}", conf.advice_on(key));
             Finding::bad(AREA, key, found, remedy)
