@@ -1,10 +1,12 @@
-//! What the `zkfc-rs` binary needs beyond the public API. Unsupported: it may change in any release.
+//! What the `zkfc-rs` binary and the benchmarks need beyond the public API. Unsupported: it may change
+//! in any release.
 
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
 
 use crate::cli::{Arguments, run_with, watch_lease};
 use crate::self_fencing::watchdog;
 use crate::settings::StartFailure;
+use crate::tools::doctor::clients;
 
 /// Does the same as [`crate::cli::run`], and lets the controller start this binary again as its lease
 /// watchdog. `generic_options` are the options from which `conf` was read.
@@ -14,6 +16,12 @@ pub async fn run(
     generic_options: &[String],
 ) -> Result<u8, StartFailure> {
     run_with(conf, arguments, Some(generic_options)).await
+}
+
+/// Returns the settings that `zkfc-rs doctor` recommends for clients of a Hadoop version, or `None` if
+/// the version cannot be parsed.
+pub fn recommended_client_settings(version: &str) -> Option<Vec<(&'static str, String)>> {
+    clients::recommended_settings(version)
 }
 
 /// Whether a controller has started this process as its lease watchdog.

@@ -3,6 +3,7 @@
 
 #[cfg(feature = "tls")]
 mod certificates;
+pub(crate) mod clients;
 mod clocks;
 mod configuration;
 mod deletions;
@@ -93,6 +94,7 @@ async fn examine(
     findings.extend(fences.iter().map(fencing::check_fencing));
     findings.extend(fencing::check_self_fencing(overview));
     findings.extend(fencing::check_evidence(settings));
+    findings.extend(clients::check(&context.conf, settings, &credentials).await);
     if let Ok(calls) = calls {
         findings.extend(deletions::check(&context.conf, overview, calls.identity).await);
     }
