@@ -1,12 +1,14 @@
 use std::path::Path;
+use std::rc::Rc;
 use std::thread::sleep;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use failover::internal::recommended_client_settings;
 
-use super::rounds::SETTLE;
+use super::rounds::{ClientSettings, SETTLE};
 use super::samples::Stopwatch;
-use super::{Fault, Fencing, Figures};
+use super::{Fault, Fencing, Figures, Selection};
 use crate::cluster::Load;
 use crate::ha::{ElectorZnodes, NAMENODES, QUORUM, UserHosts, UserProcess};
 use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
@@ -19,19 +21,19 @@ const NAMESERVICE: &str = "nsd1907";
 /// The last method stands for one that cuts the power.
 const METHODS: &str = "sshfence\nshell(/bin/true)";
 
-/// Time limit for a client's calls: Hadoop's default is two minutes.
-const CLIENT_TIMEOUT_MS: u32 = 5_000;
+/// A client without an RPC timeout waits until TCP gives up, which takes about 16 minutes.
+const NEXT_WRITE_TIMEOUT: Duration = Duration::from_secs(20 * 60);
 
-/// Takes the power from the active NameNode's host, as often as that, with controllers of one kind.
+/// Takes the power from the active NameNode's host in each round, with controllers of one kind.
 pub(super) fn measure(
     root: &Path,
     kind: FailoverControllerKind,
-    rounds: usize,
-    settings: &[(String, String)],
+    selection: &Selection,
 ) -> Result<Figures> {
+    let rounds = selection.rounds;
     let mut site = Site::new();
-    site.set("dfs.ha.fencing.methods", METHODS).set("ipc.client.rpc-timeout.ms", CLIENT_TIMEOUT_MS);
-    for (key, value) in settings {
+    site.set("dfs.ha.fencing.methods", METHODS);
+    for (key, value) in &selection.settings {
         site.set(key, value);
     }
     let mut hosts = UserHosts::create(root, KeyKind::EcdsaPem, &site)?;
@@ -41,8 +43,9 @@ pub(super) fn measure(
         .map(|name| Ok(format!("{}:2181", hosts.lab.host(name)?.address())))
         .collect::<Result<_>>()?;
     let acked = root.join("lost.acked");
-    let load = Load::start(hosts.client(), "lost", &format!("hdfs://{NAMESERVICE}"), &acked)?
-        .at_full_pace()?;
+    let writer = Rc::new(hosts.start_client("writer", &client_site(selection.client, &site)?)?);
+    let load =
+        Load::start(writer, "lost", &format!("hdfs://{NAMESERVICE}"), &acked)?.at_full_pace()?;
     let mut marks = Vec::new();
     for round in 1..=rounds {
         load.await_more(30)?;
@@ -59,7 +62,7 @@ pub(super) fn measure(
         })?;
         let struck = Instant::now();
         lose(&hosts.lab, active)?;
-        let one = watch.read(struck)?;
+        let one = watch.read_within(struck, NEXT_WRITE_TIMEOUT)?;
         eprintln!("{kind}: {}, {round} of {rounds}: {one:?}", Fault::LoseHost);
         marks.push(one);
         restore(&hosts.lab, active)?;
@@ -72,6 +75,20 @@ pub(super) fn measure(
     }
     load.stop()?;
     Ok(Figures { cases: vec![(Fault::LoseHost, Fencing::Ssh, marks)], ..Figures::default() })
+}
+
+/// Returns the site of the measured client. The cluster's keys override the recommended settings.
+fn client_site(client: ClientSettings, cluster: &Site) -> Result<Site> {
+    let mut site = Site::new();
+    if client == ClientSettings::Recommended {
+        let version = cluster.release()?.hadoop.to_string();
+        for (key, value) in recommended_client_settings(&version).context(version)? {
+            eprintln!("client: {key}={value}");
+            site.set(key, value);
+        }
+    }
+    site.extend(cluster);
+    Ok(site)
 }
 
 /// Cuts a host off. The others do not notice by themselves, as if a router were in between: a host

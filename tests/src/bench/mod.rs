@@ -20,7 +20,7 @@ pub use figures::{Cost, Figures, Marks, json, table};
 pub use journal::cpu_of;
 pub use journal_writer::JournalWriter;
 pub use long_log::{IndexStatus, LongLog};
-pub use rounds::{Fault, Fencing, Selection, measure};
+pub use rounds::{ClientSettings, Fault, Fencing, Selection, measure};
 pub use samples::{Samples, Verdict};
 
 /// Time limit for a JournalNode with many segments to answer.

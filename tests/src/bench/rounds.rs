@@ -58,6 +58,18 @@ pub struct Selection {
     pub link_delay: Option<Duration>,
     /// Keys of the cluster and its clients that differ from the usual ones.
     pub settings: Vec<(String, String)>,
+    /// The settings of the client that writes while a host is lost.
+    pub client: ClientSettings,
+}
+
+/// The timeouts of the measured client.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum ClientSettings {
+    /// Hadoop's defaults.
+    #[default]
+    Default,
+    /// The settings that `zkfc-rs doctor` recommends for the Hadoop release of this run.
+    Recommended,
 }
 
 /// Runs the selected cases with controllers of one kind.
@@ -68,7 +80,7 @@ pub fn measure(
 ) -> Result<Figures> {
     let rounds = selection.rounds;
     if selection.fault == Some(Fault::LoseHost) {
-        return lost_host::measure(root, kind, rounds, &selection.settings);
+        return lost_host::measure(root, kind, selection);
     }
     let mut builder = HaCluster::builder(root, &[kind, kind])
         .set("ha.zookeeper.session-timeout.ms", SESSION_TIMEOUT_MS)

@@ -35,7 +35,7 @@ impl Stopwatch {
         log.seek(SeekFrom::End(0))?;
         let before = znodes.lock_session()?.context("the lock is free")?;
         let lock = thread::spawn(move || {
-            until("another session to hold the lock", || {
+            until("another session to hold the lock", LIMIT, || {
                 Ok(znodes.lock_session()?.filter(|session| *session != before))
             })
         });
@@ -43,9 +43,14 @@ impl Stopwatch {
     }
 
     /// Waits for the end of the failover that `fault` brought about.
-    pub fn read(mut self, fault: Instant) -> Result<Marks> {
+    pub fn read(self, fault: Instant) -> Result<Marks> {
+        self.read_within(fault, LIMIT)
+    }
+
+    /// Waits for the end of the failover, and up to `write_timeout` for the client's next write.
+    pub fn read_within(mut self, fault: Instant, write_timeout: Duration) -> Result<Marks> {
         let mut seen = Vec::new();
-        let promoted = until("the NameNode's transition", || {
+        let promoted = until("the NameNode's transition", LIMIT, || {
             self.log.read_to_end(&mut seen)?;
             Ok(seen
                 .windows(TRANSITION_BEGINS.len())
@@ -53,7 +58,7 @@ impl Stopwatch {
                 .then_some(()))
         })?;
         let before = fs::metadata(&self.acked)?.len();
-        let acknowledged = until("an acknowledged operation", || {
+        let acknowledged = until("an acknowledged operation", write_timeout, || {
             Ok((fs::metadata(&self.acked)?.len() > before).then_some(()))
         })?;
         let lock = self.lock.join().map_err(|_| anyhow!("the lock's watcher died"))??;
@@ -66,14 +71,18 @@ impl Stopwatch {
     }
 }
 
-fn until<T>(what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<Instant> {
-    let deadline = Instant::now() + LIMIT;
+fn until<T>(
+    what: &str,
+    limit: Duration,
+    mut look: impl FnMut() -> Result<Option<T>>,
+) -> Result<Instant> {
+    let deadline = Instant::now() + limit;
     loop {
         if look()?.is_some() {
             return Ok(Instant::now());
         }
         if Instant::now() > deadline {
-            bail!("waited {LIMIT:?} for {what}");
+            bail!("waited {limit:?} for {what}");
         }
         thread::sleep(LOOK_INTERVAL);
     }

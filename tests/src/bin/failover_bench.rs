@@ -4,14 +4,17 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use system_tests::bench::{Fault, Fencing, Figures, Selection, json, measure, table};
+use system_tests::bench::{
+    ClientSettings, Fault, Fencing, Figures, Selection, json, measure, table,
+};
 use system_tests::hadoop::FailoverControllerKind;
 use system_tests::process::WorkDir;
 
 const DEFAULT_ROUNDS: usize = 10;
 
 const USAGE: &str = "usage: scripts/bench failover [ROUNDS] [--fault kill|kill-both|freeze|stop|\
-    switch|lose-host] [--fencing sshfence|shell] [--link-delay MS] [--set KEY=VALUE]... [--ours] [--json FILE]";
+    switch|lose-host] [--client default|recommended] [--fencing sshfence|shell] \
+    [--link-delay MS] [--set KEY=VALUE]... [--ours] [--json FILE]";
 
 fn main() -> Result<()> {
     let Arguments { selection, file, is_ours_alone } = arguments()?;
@@ -50,6 +53,7 @@ fn arguments() -> Result<Arguments> {
         let mut value = || words.next().context(USAGE);
         match word.as_str() {
             "--fault" => selection.fault = Some(fault(&value()?)?),
+            "--client" => selection.client = client(&value()?)?,
             "--fencing" => selection.fencing = Some(fencing(&value()?)?),
             "--link-delay" => {
                 selection.link_delay = Some(Duration::from_millis(value()?.parse()?));
@@ -67,7 +71,19 @@ fn arguments() -> Result<Arguments> {
             },
         }
     }
+    let Selection { client, fault, .. } = arguments.selection;
+    if client == ClientSettings::Recommended && fault != Some(Fault::LoseHost) {
+        bail!("--client recommended requires --fault lose-host");
+    }
     Ok(arguments)
+}
+
+fn client(name: &str) -> Result<ClientSettings> {
+    Ok(match name {
+        "default" => ClientSettings::Default,
+        "recommended" => ClientSettings::Recommended,
+        _ => bail!(USAGE),
+    })
 }
 
 fn fault(name: &str) -> Result<Fault> {

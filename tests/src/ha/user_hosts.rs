@@ -122,6 +122,15 @@ impl UserHosts {
         self.client.clone()
     }
 
+    /// Starts another client on the client's host. Its site files are the user's with `more` added,
+    /// and no daemon reads them.
+    pub fn start_client(&self, name: &str, more: &Site) -> Result<HdfsClient> {
+        let conf = self.conf.with_file_name(format!("{name}-conf"));
+        write_conf(&conf, more)?;
+        let host = self.lab.host("client")?;
+        HdfsClient::start(&host.launcher(), &conf, &host.log(name))
+    }
+
     /// Starts all ZooKeeper servers and does not wait.
     pub fn start_zookeeper(&mut self) -> Result<()> {
         for name in ZOOKEEPERS {
