@@ -11,14 +11,17 @@ use super::decision_log::{log_decision, log_note};
 use super::handle::Input;
 use super::ledger_writer::LedgerWriter;
 use super::namenodes::NameNodes;
+use super::outage::{Observation, OutageTracker};
 use super::recorder::Recorder;
 use super::snapshot::SharedSnapshot;
 use super::timers::Timers;
 use super::{Mailbox, sessions};
-use crate::coordination::ledger::{Confirmation, NameNodeFailure, OperatorRequests, Pause};
+use crate::coordination::ledger::{
+    Confirmation, FailoverRecord, NameNodeFailure, OperatorRequests, Pause,
+};
 use crate::coordination::{LockService, LockSession};
 use crate::engine::{
-    Answer, CallId, Command, Controller, EngineInput, Event, LockError, Reason, SessionSeq,
+    Answer, CallId, Command, Controller, EngineInput, Event, LockError, Note, Reason, SessionSeq,
     Settings, Time,
 };
 use crate::namenode::{HealthReport, TimedOutCheck};
@@ -37,6 +40,7 @@ pub struct EventLoop {
     health: Option<mpsc::Receiver<HealthReport>>,
     executor: Executor,
     recorder: Recorder,
+    outage: OutageTracker,
     latest: SharedSnapshot,
     ledger: LedgerWriter,
     timers: Timers,
@@ -65,8 +69,12 @@ impl EventLoop {
                 if is_suspended { EngineInput::Suspended } else { EngineInput::SuspensionEnded };
             let _ = suspensions.send(Input::Engine(input));
         });
+        // A hung NameNode loses its lock after a health check, and a lost host after its session.
+        let detection_timeout =
+            parts.namenodes.settings.health.rpc_timeout + parts.session_timeout * 2;
         Self {
             engine,
+            outage: OutageTracker::new(own.clone(), detection_timeout),
             received,
             health: Some(parts.health),
             executor: Executor::new(parts.lock, parts.namenodes, inputs.clone()),
@@ -138,6 +146,7 @@ impl EventLoop {
             Input::OperatorRequests(requests) => self.apply_operator_requests(requests),
             Input::Confirmed(confirmation) => self.confirmed(confirmation),
             Input::Unwritten(record) => self.ledger.keep(record),
+            Input::Amended(record) => self.amend(record),
             Input::Health(report) => self.health_reported(report),
             Input::Woken => self.woken(),
         }
@@ -179,6 +188,9 @@ impl EventLoop {
         let output = self.engine.handle(now, input);
         for note in &output.notes {
             log_note(&self.own.id, &self.session_name(), note);
+            if matches!(note, Note::NoJournalQuorum(_)) {
+                self.outage.note_missing_quorum();
+            }
         }
         for reason in &output.step.reasons {
             self.note(now, call, reason);
@@ -235,23 +247,23 @@ impl EventLoop {
             let why = format!("the controller of {} was stopped", self.own.id.namenode);
             self.note_failure(Some((why, Duration::ZERO)));
         }
-        let Some(mut timeline) = self.recorder.note(now, now_ms(), reason) else {
+        let instant = Instant::now();
+        self.outage.note_decision(instant, reason);
+        let complete = |record: &mut FailoverRecord| {
+            self.outage.complete(instant, &self.executor.namenodes.activities(), record);
+        };
+        let Some(timeline) = self.recorder.note_with(now, now_ms(), reason, complete) else {
             return;
         };
-        let record = &mut timeline.record;
-        if let Some(old) = record.from.as_ref().and_then(|id| self.executor.namenodes.find(id)) {
-            // During a pause the lock may be free long before.
-            if let Some(outage) = old.since_active() {
-                record.limit(outage.as_millis() as u64);
-            }
-            // If its host is lost, its own controller cannot report since when it did not serve.
-            if let Some(silence) = old.silence() {
-                let why = format!("{} did not answer", old.namenode().id.namenode);
-                record.explain(silence.as_millis() as u64, why);
-            }
-        }
         info!(namenode = %self.own.id, "{timeline}");
         self.ledger.add(&timeline);
+    }
+
+    fn amend(&mut self, record: FailoverRecord) {
+        if let Some(timeline) = self.recorder.amend(record) {
+            info!(namenode = %self.own.id, "with the report of the old active's controller: {timeline}");
+            self.latest.change(|snapshot| snapshot.copy_failovers(&self.recorder));
+        }
     }
 
     /// Notes a failure of the local NameNode in ZooKeeper, if that is active, or that it is well.
@@ -275,8 +287,11 @@ impl EventLoop {
     fn publish(&self) {
         let now = self.timers.at(Instant::now());
         let ongoing = self.recorder.ongoing(now, now_ms());
+        let peers = self.executor.namenodes.activities();
+        let no_active_since = self.outage.start(Instant::now(), &peers);
         self.latest.change(|snapshot| {
             snapshot.ongoing = ongoing;
+            snapshot.no_active_since = no_active_since;
             snapshot.status = self.engine.status();
             snapshot.session = self.executor.sessions.current_with_start();
             snapshot.note_failovers(&self.recorder);
@@ -352,6 +367,7 @@ impl EventLoop {
             self.note_failure((!is_well).then_some((what, report.detected_after)));
         }
         self.has_timed_out = false;
+        self.observe_own(&report);
         self.latest.change(|snapshot| {
             (snapshot.health_reason, snapshot.stopped_process) = (report.why, None);
         });
@@ -361,9 +377,20 @@ impl EventLoop {
         self.step(Event::Health(report.health));
     }
 
+    fn observe_own(&mut self, report: &HealthReport) {
+        let now = Instant::now();
+        if let Some(state) = report.state {
+            self.outage.observe_own(now, Observation::of_state(state));
+        } else if report.health == Health::NotResponding {
+            let failed_at = now.checked_sub(report.detected_after).unwrap_or(now);
+            self.outage.observe_own(failed_at, Observation::Down);
+        }
+    }
+
     fn check_timed_out(&mut self, check: TimedOutCheck) {
         let since = self.timers.at(check.since);
         if self.engine.counts_timeout(since) {
+            self.outage.observe_own(check.since, Observation::Down);
             // Before the engine closes the session.
             if !std::mem::replace(&mut self.has_timed_out, true) {
                 let what = format!("{} failed: {}", self.own.id.namenode, check.why);
@@ -390,9 +417,18 @@ impl EventLoop {
             self.recorder.note_fencing(tried);
         }
         match &answer {
-            Answer::LockOwner(Ok(owner)) => self.read_holder(owner.is_some()),
+            Answer::LockOwner(Ok(owner)) => {
+                let own = self.executor.sessions.current().map(|session| session.id());
+                if owner.is_some() && *owner != own {
+                    self.outage.note_other_holder();
+                }
+                self.read_holder(owner.is_some());
+            }
             Answer::Breadcrumb(Ok(read)) => {
                 self.ledger.breadcrumb = read.as_ref().map(|breadcrumb| breadcrumb.version);
+                if self.outage.note_breadcrumb(Instant::now(), read.as_ref()) {
+                    self.ledger.forget_last();
+                }
             }
             _ => {}
         }

@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
@@ -42,6 +43,12 @@ impl ControllerHandle {
     /// Returns the last state that the local NameNode was ordered into or reported.
     pub(crate) fn service_state(&self) -> ServiceState {
         self.latest.read().status.service_state
+    }
+
+    /// Returns for how long this controller has known that no NameNode is active, which is a lower bound
+    /// of the outage. Returns `None` if a NameNode is active, or if an unreachable NameNode may be.
+    pub(crate) fn no_active_for(&self) -> Option<Duration> {
+        self.latest.read().no_active_since.map(|since| since.elapsed())
     }
 
     /// Passes a health check that has timed out to the engine.
@@ -143,6 +150,8 @@ pub(super) enum Input {
     Confirmed(Confirmation),
     /// A failover that could not be recorded because ZooKeeper was unreachable.
     Unwritten(FailoverRecord),
+    /// A failover to which the history has added the report of the old active's controller.
+    Amended(FailoverRecord),
     /// A health report; `None`: the health monitor has ended.
     Health(Option<HealthReport>),
     /// A timer, or the tick.

@@ -72,6 +72,11 @@ impl LedgerWriter {
         self.keep(timeline.record.clone());
     }
 
+    /// Makes the next failed attempt count as new, because it belongs to another outage.
+    pub(super) fn forget_last(&mut self) {
+        self.last = None;
+    }
+
     /// Keeps a failover until ZooKeeper can be reached.
     pub(super) fn keep(&mut self, record: FailoverRecord) {
         if self.unwritten.len() == MAX_UNWRITTEN {
@@ -91,7 +96,7 @@ impl LedgerWriter {
         tokio::spawn(async move {
             for record in records {
                 match ledger.record(record.clone()).await {
-                    Ok(()) => (),
+                    Ok(()) => report_amendment(ledger.as_ref(), &record, &inputs).await,
                     Err(problem) if problem.is_lost_contact() => {
                         debug!("the failover is not in the history yet: {problem}");
                         let _ = inputs.send(Input::Unwritten(record));
@@ -111,6 +116,17 @@ impl LedgerWriter {
         self.operator_requests.confirmation = None;
         let taking = async move { take_confirmation(ledger, version, &inputs).await };
         self.taking = Some(AbortOnDropHandle::new(tokio::spawn(taking)));
+    }
+}
+
+/// Reads a failover back from the history, which adds what the old active's controller has reported.
+/// The log must not give a shorter outage or another cause than the history.
+async fn report_amendment(ledger: &dyn Ledger, written: &FailoverRecord, inputs: &Inputs) {
+    let Ok(history) = ledger.history().await else { return };
+    let stored = history.into_iter().find(|one| one.at_ms == written.at_ms && one.to == written.to);
+    let differs = |one: &FailoverRecord| one.why != written.why || one.phases != written.phases;
+    if let Some(amended) = stored.filter(differs) {
+        let _ = inputs.send(Input::Amended(amended));
     }
 }
 

@@ -12,6 +12,7 @@ mod fencing;
 mod handle;
 mod ledger_writer;
 mod namenodes;
+mod outage;
 mod peer;
 mod recorder;
 mod sessions;

@@ -5,6 +5,7 @@ use futures_util::future::join_all;
 use hadoop_ipc::client::Target;
 use tokio_util::task::AbortOnDropHandle;
 
+use super::outage::Activity;
 use super::peer::Peer;
 use super::survey::{QuorumCheck, survey};
 use crate::coordination::LockSession;
@@ -116,9 +117,9 @@ impl NameNodes {
         AbortOnDropHandle::new(tokio::spawn(self.peers().watch()))
     }
 
-    /// Returns another NameNode of the configuration.
-    pub(super) fn find(&self, id: &NameNodeId) -> Option<&Arc<Peer>> {
-        self.peers.0.iter().find(|peer| peer.namenode().id == *id)
+    /// Returns what the polls show about each of the other NameNodes.
+    pub(super) fn activities(&self) -> Vec<(&NameNodeId, Activity)> {
+        self.peers.0.iter().map(|peer| (&peer.namenode().id, peer.activity())).collect()
     }
 
     /// Returns the owner of all that concerns another NameNode. One that is not configured stays known

@@ -84,13 +84,31 @@ impl Recorder {
     }
 
     /// Records a decision. Returns the timeline that it ends, if any. `unix_time_ms` is the time in
-    /// milliseconds since 1970.
-    pub(super) fn note(
+    /// milliseconds since 1970. `complete` extends the record of an attempt to the whole outage.
+    pub(super) fn note_with(
         &mut self,
         now: Time,
         unix_time_ms: u64,
         reason: &Reason,
+        complete: impl FnOnce(&mut FailoverRecord),
     ) -> Option<Timeline> {
+        let mut timeline = self.note(now, unix_time_ms, reason)?;
+        complete(&mut timeline.record);
+        if self.timelines.len() == MAX_TIMELINES {
+            self.timelines.remove(0);
+        }
+        self.timelines.push(timeline.clone());
+        Some(timeline)
+    }
+
+    /// Replaces a record by its version in the history. Returns the timeline if it is still kept.
+    pub(super) fn amend(&mut self, record: FailoverRecord) -> Option<&Timeline> {
+        let timeline = self.timelines.iter_mut().rfind(|one| one.record.at_ms == record.at_ms)?;
+        timeline.record = record;
+        Some(timeline)
+    }
+
+    fn note(&mut self, now: Time, unix_time_ms: u64, reason: &Reason) -> Option<Timeline> {
         self.count(reason);
         match reason {
             Reason::LockFree | Reason::Joining | Reason::FailoverAsked { .. } => {
@@ -190,12 +208,7 @@ impl Recorder {
             },
             fencing: running.fencing,
         };
-        let timeline = Timeline { record, fenced_by: running.fenced_by };
-        if self.timelines.len() == MAX_TIMELINES {
-            self.timelines.remove(0);
-        }
-        self.timelines.push(timeline.clone());
-        Some(timeline)
+        Some(Timeline { record, fenced_by: running.fenced_by })
     }
 
     fn count(&mut self, reason: &Reason) {
@@ -253,7 +266,8 @@ impl fmt::Display for Timeline {
             Outcome::Activated => f.write_str(" done")?,
             Outcome::Failed(why) => write!(f, " failed ({why})")?,
         }
-        write!(f, " in {} ms: ", phases.total_ms)?;
+        let bound = if self.record.is_lower_bound() { "at least " } else { "" };
+        write!(f, " in {bound}{} ms: ", phases.total_ms)?;
         let Phases { lock_ms, fence_ms, breadcrumb_ms, transition_ms, .. } = phases;
         let parts = [
             ("lock", lock_ms),
@@ -290,7 +304,7 @@ mod tests {
     fn timelines_of(steps: &[(u64, Reason)]) -> Vec<Timeline> {
         let mut recorder = Recorder::new(NameNodeId::new("ns1", "nn1"), "host1".to_owned());
         for (ms, reason) in steps {
-            recorder.note(at(*ms), *ms, reason);
+            recorder.note_with(at(*ms), *ms, reason, |_| ());
         }
         recorder.timelines
     }

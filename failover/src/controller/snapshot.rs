@@ -29,6 +29,8 @@ pub(super) struct Snapshot {
     pub(super) failovers: Vec<FailoverSummary>,
     /// The failover that is under way.
     pub(super) ongoing: Option<OngoingFailover>,
+    /// The time since which no NameNode is known to have been active.
+    pub(super) no_active_since: Option<Instant>,
 }
 
 /// The latest snapshot, shared with the HTTP server.
@@ -50,6 +52,7 @@ impl SharedSnapshot {
             counters: Counters::default(),
             failovers: Vec::new(),
             ongoing: None,
+            no_active_since: None,
         })))
     }
 
@@ -70,8 +73,12 @@ impl Snapshot {
         if self.failovers.first().map(|last| last.at_ms)
             != recorder.timelines.last().map(|last| last.record.at_ms)
         {
-            self.failovers = recorder.timelines.iter().rev().map(summary).collect();
+            self.copy_failovers(recorder);
         }
+    }
+
+    pub(super) fn copy_failovers(&mut self, recorder: &Recorder) {
+        self.failovers = recorder.timelines.iter().rev().map(summary).collect();
     }
 
     /// Returns the failover that is under way. Repeated attempts to fence count as one failover.

@@ -6,6 +6,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{NameNodeId, as_text};
 
+/// The start of the list of delays in the reason of a record. This text and the next one are part of the
+/// stored format: as remarks in the reason, earlier releases show them too.
+const DELAYS_PREFIX: &str = " (delayed by ";
+
+/// The end of the reason of a record whose total time is a lower bound.
+const LOWER_BOUND_SUFFIX: &str = "; the outage may have begun earlier";
+
+/// The longest time for which a failed NameNode is assumed to keep reporting that it is active.
+const MAX_REPORT_LEAD_MS: u64 = 60_000;
+
 /// The failover history of a nameservice: one JSON object per line, the latest last. A single znode
 /// holds all records, so that the limits hold even if a writer dies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -92,13 +102,48 @@ impl FailoverRecord {
         self.from.as_ref() == Some(&self.to)
     }
 
-    /// Adds the time before the first sign that the winner had, and what ended the old active.
-    pub(crate) fn explain(&mut self, outage_ms: u64, why: String) {
+    /// Adds the cause and the duration of the outage as the old active's controller has reported them.
+    /// A report that begins long before the observed outage belongs to an earlier one, and is ignored.
+    pub(crate) fn explain(&mut self, outage_ms: u64, mut cause: String) {
+        let total_ms = self.phases.total_ms;
+        if !self.is_lower_bound() && outage_ms > total_ms.saturating_add(MAX_REPORT_LEAD_MS) {
+            return;
+        }
+        let is_lower_bound = self.is_lower_bound() && outage_ms < total_ms;
+        let why = self.why.strip_suffix(LOWER_BOUND_SUFFIX).unwrap_or(&self.why);
+        let delays = why.rfind(DELAYS_PREFIX).and_then(|at| why.get(at..)).unwrap_or_default();
+        // The remarks after the cause must fit into the history.
+        shorten(&mut cause, History::MAX_TEXT_BYTES / 2);
+        self.why = cause + delays;
+        if is_lower_bound {
+            self.mark_as_lower_bound();
+        }
+        self.extend_to(outage_ms);
+    }
+
+    /// Adds the part of the outage before this attempt to the wait for the lock.
+    pub(crate) fn extend_to(&mut self, outage_ms: u64) {
         let phases = &mut self.phases;
         let unseen_ms = outage_ms.saturating_sub(phases.total_ms);
         phases.lock_ms = Some(phases.lock_ms.unwrap_or(0) + unseen_ms);
         phases.total_ms += unseen_ms;
-        self.why = why;
+    }
+
+    /// Names the conditions that prolonged the outage.
+    pub(crate) fn add_delays(&mut self, delays: &[String]) {
+        if !delays.is_empty() {
+            self.why += &format!("{DELAYS_PREFIX}{})", delays.join(", "));
+        }
+    }
+
+    /// Records that the start of the outage is unknown. Call this after [`Self::add_delays`].
+    pub(crate) fn mark_as_lower_bound(&mut self) {
+        self.why += LOWER_BOUND_SUFFIX;
+    }
+
+    /// Whether the outage may have been longer than the total time.
+    pub(crate) fn is_lower_bound(&self) -> bool {
+        self.why.ends_with(LOWER_BOUND_SUFFIX)
     }
 
     /// Takes away the part of the wait for the lock in which the old active still served.
@@ -135,6 +180,7 @@ fn shorten(text: &mut String, limit_bytes: usize) {
 pub struct Phases {
     /// The time to holding the lock: from the last moment at which the old active served, as far as
     /// that is known, else from learning that the lock is free or from the request to take over.
+    /// It includes earlier attempts that failed during the same outage.
     pub lock_ms: Option<u64>,
     /// The time for fencing.
     pub fence_ms: Option<u64>,
@@ -208,6 +254,50 @@ mod tests {
         assert_eq!(limited(11_300), (Some(11_000), 11_300));
         assert_eq!(limited(100), (Some(0), 300));
         assert_eq!(limited(60_000), (Some(22_000), 22_300));
+    }
+
+    fn delayed(is_lower_bound: bool) -> FailoverRecord {
+        let mut record = record(1);
+        record.add_delays(&["2 failed attempts".to_owned()]);
+        if is_lower_bound {
+            record.mark_as_lower_bound();
+        }
+        record
+    }
+
+    #[test]
+    fn the_old_controllers_report_replaces_the_cause_and_keeps_the_delays() {
+        for (is_lower_bound, outage_ms) in [(false, 1_000), (true, 900_000)] {
+            let mut record = delayed(is_lower_bound);
+            record.explain(outage_ms, "nn1 failed".to_owned());
+            assert_eq!(record.why, "nn1 failed (delayed by 2 failed attempts)");
+            assert_eq!(record.phases.total_ms, outage_ms);
+        }
+        let mut record = delayed(true);
+        record.explain(100, "x".repeat(10_000));
+        let stored = record.shortened(History::MAX_TEXT_BYTES);
+        assert!(stored.is_lower_bound() && stored.phases.total_ms == 640, "{stored:?}");
+    }
+
+    #[test]
+    fn a_report_about_an_earlier_outage_is_ignored() {
+        let mut record = delayed(false);
+        record.explain(86_400_000, "the controller of nn1 was stopped".to_owned());
+        assert_eq!(record, delayed(false));
+    }
+
+    #[test]
+    fn delays_and_lower_bounds_need_no_new_json_keys() {
+        let mut history = History::default();
+        history.add(delayed(true));
+        let expected = concat!(
+            r#"{"at_ms":1,"from":"ns/nn1","to":"ns/nn2","why":"the lock was free (delayed by 2 "#,
+            r#"failed attempts); the outage may have begun earlier","outcome":"activated","#,
+            r#""by":"nn02","phases":{"lock_ms":null,"fence_ms":410,"breadcrumb_ms":null,"#,
+            r#""transition_ms":null,"total_ms":640},"fencing":"sshfence: killed"}"#,
+        );
+        assert_eq!(history.text().trim_end(), expected);
+        assert!(history.latest_first()[0].is_lower_bound());
     }
 
     #[test]

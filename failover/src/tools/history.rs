@@ -14,7 +14,8 @@ use crate::coordination::ledger::{FailoverRecord, Outcome};
 /// Show the recorded failovers, the latest first.
 ///
 /// For each: when, why, from and to which NameNode, how long each part took, and how the old active
-/// was fenced.
+/// was fenced. TOTAL is the time without an active NameNode, including earlier failed attempts. It
+/// says "at least" if the controller did not see the outage begin.
 ///
 /// Exit status: 0 if the latest one succeeded or there is none, 1 if it failed, 2 if ZooKeeper
 /// could not be read.
@@ -99,7 +100,7 @@ fn row(record: &FailoverRecord) -> [Cell; 9] {
         time(phases.fence_ms).into(),
         time(phases.breadcrumb_ms).into(),
         time(phases.transition_ms).into(),
-        time(Some(phases.total_ms)).into(),
+        total(record).into(),
     ]
 }
 
@@ -107,6 +108,11 @@ fn row(record: &FailoverRecord) -> [Cell; 9] {
 fn from(record: &FailoverRecord) -> Option<&str> {
     let from = record.from.as_ref()?;
     Some(if record.is_own() { "itself" } else { from.namenode.as_str() })
+}
+
+fn total(record: &FailoverRecord) -> String {
+    let bound = if record.is_lower_bound() { "at least " } else { "" };
+    format!("{bound}{}", time(Some(record.phases.total_ms)))
 }
 
 fn time(ms: Option<u64>) -> String {
@@ -168,6 +174,9 @@ nsd1907, the latest first
     nsd1907/nn2 was the last active itself: nothing to fence
 ";
         let render = |name, history: &[_]| render(name, history, OutputStyle::default());
+        let mut unobserved = done.clone();
+        unobserved.mark_as_lower_bound();
+        assert_eq!(total(&unobserved), "at least 655 ms");
         assert_eq!(render("nsd1907", &[done, failed, again]), expected);
         assert_eq!(render("a", &[]), "a: no failover is recorded\n");
     }

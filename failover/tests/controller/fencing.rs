@@ -127,6 +127,10 @@ async fn a_starting_node_is_not_killed() {
     world.nn2.set_mood(Mood::Well);
     node.is("ACTIVE").await;
     assert!(!mark.exists());
+    // The outage includes the failed attempt, and it began before the controller started.
+    let done = node.failover_that(|record| record.outcome.is_activated()).await;
+    assert!(done.phases.total_ms + 10 >= done.at_ms - timeline.at_ms, "{done:?}");
+    assert!(done.why.contains("failed attempt") && done.why.contains("begun earlier"), "{done:?}");
 }
 
 /// As after `dfs.namenode.servicerpc-address` was added while nn2 was active.

@@ -3,7 +3,7 @@
 
 use std::fs::{self, File};
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
@@ -16,6 +16,8 @@ use crate::kinds::rust;
 use crate::process::health::Watch;
 
 const FENCED_LIMIT: Duration = Duration::from_secs(10);
+
+const POLL_TOLERANCE: Duration = Duration::from_secs(1);
 
 mod kill_active {
     /// The shortest way to see a failover.
@@ -148,14 +150,33 @@ pub(crate) fn fence_refused(
 ) -> Result<()> {
     let load = cluster.start_load("refused")?;
     let breadcrumb = cluster.znodes()?.breadcrumb()?;
+    let before_kill = Instant::now();
     cluster.namenodes[0].kill()?;
+    let killed = Instant::now();
     wait_until("three refusals", Duration::from_secs(60), || {
         Ok((fs::read_to_string(root.join("asked"))?.lines().count() >= 3).then_some(()))
     })?;
     look()?;
     ensure!(cluster.namenodes[1].state()? == "standby", "active without fencing");
     ensure!(cluster.znodes()?.breadcrumb()? == breadcrumb, "the breadcrumb was swept");
+    let shortest = killed.elapsed();
     File::create(root.join("allowed"))?;
     cluster.await_active(1)?;
+    let (line, logged) = logged_outage(cluster)?;
+    // The controller dates the failure by polls, which are half a second apart.
+    let is_true =
+        shortest <= logged + POLL_TOLERANCE && logged <= before_kill.elapsed() + POLL_TOLERANCE;
+    ensure!(is_true, "the outage lasted for more than {shortest:?}: {line}");
+    ensure!(line.contains("because nn1 ") && line.contains(" failed attempts)"), "{line}");
     cluster.conclude(&load, 1)
+}
+
+/// Returns the first log line about the successful failover to nn2, and the duration in it.
+fn logged_outage(cluster: &HaCluster) -> Result<(String, Duration)> {
+    const DONE: &str = "failover from ns1/nn1 to ns1/nn2 done in ";
+    cluster.await_logged(1, DONE)?;
+    let log = cluster.controllers[1].logged()?;
+    let line = log.lines().find_map(|line| Some(line.split_once(DONE)?.1)).context(DONE)?;
+    let ms = line.split(' ').next().and_then(|ms| ms.parse().ok()).context(line.to_owned())?;
+    Ok((line.to_owned(), Duration::from_millis(ms)))
 }

@@ -148,6 +148,7 @@ fn a_person_may_vouch_for_a_lost_host(hosts: &mut UserHosts, load: &Load) -> Res
     cut_until_stuck(hosts, "nn01", "nn02", "nn2")?;
     hosts.tool("nn02", &["confirm-fenced", "nn1", "--yes", "--reason", "cut"])?;
     hosts.await_state("nn2", "active")?;
+    hosts.await_logged("nn02", " failed attempt")?;
     hosts.await_logged("nn02", "failover from nsd1907/nn1 to nsd1907/nn2 done")?;
     load.await_more(30)?;
     hosts.lab.heal("nn01")?;

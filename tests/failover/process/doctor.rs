@@ -74,6 +74,13 @@ fn planted_faults_are_found_each_with_its_fix() {
         let is_in_tmp = data_dir["found"].as_str().is_some_and(|dir| dir.starts_with("/tmp/"));
         ensure!(data_dir["state"] == if is_in_tmp { "doubtful" } else { "ok" }, "{data_dir:#}");
         expect(&report, "znodes", "/hadoop-ha/nsd1907", "doubtful", "ha.zookeeper.acl")?;
+        // No NameNode reports its version, so the settings for every version are printed.
+        for (version, setting) in
+            [("Hadoop 2.7", "ipc.client.ping=false"), ("Hadoop 3.4", "rpc-timeout.ms=20000")]
+        {
+            let row = finding(&report, "clients", version)?;
+            ensure!(row["remedy"].as_str().is_some_and(|text| text.contains(setting)), "{row:#}");
+        }
         let text = tool.stdout(1, &["doctor"]).await?;
         ensure!(text.contains("What to do") && text.contains(" bad, "), "{text}");
         Ok(())

@@ -11,11 +11,12 @@ use hadoop_ipc::net;
 use login::PeerLogin;
 use tokio::time::{sleep, sleep_until, timeout};
 
+use super::outage::{Activity, MAX_POLL_GAP, Observation};
 use crate::evidence::{HostWatch, is_host_silent};
 use crate::fence::{Fencer, keeps_logins};
 use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus, rpc_target};
 use crate::settings::{ControllerSettings, NameNodeSettings};
-use crate::types::{ServiceState, locked};
+use crate::types::locked;
 
 /// The number of questions in the time limit of an answer.
 const PARTS_OF_LIMIT: u32 = 10;
@@ -43,8 +44,7 @@ pub(crate) struct Peer {
     options: CallOptions,
     /// The time since it has answered nothing.
     silent_since: Mutex<Option<Instant>>,
-    /// The time of the last question that it answered as the active one.
-    active_at: Mutex<Option<Instant>>,
+    activity: Mutex<Activity>,
     login: PeerLogin,
     /// The watch of its host, while it does not answer or step down.
     host: Mutex<Option<Arc<HostWatch>>>,
@@ -64,7 +64,7 @@ impl Peer {
             namenode,
             options,
             silent_since: Mutex::default(),
-            active_at: Mutex::default(),
+            activity: Mutex::default(),
             login: PeerLogin::default(),
             host: Mutex::default(),
         })
@@ -84,9 +84,9 @@ impl Peer {
         locked(&self.silent_since).map(|at| at.elapsed())
     }
 
-    /// Returns the time since it was last seen active.
-    pub(super) fn since_active(&self) -> Option<Duration> {
-        locked(&self.active_at).map(|at| at.elapsed())
+    /// Returns what the polls show about the time since this NameNode was last active.
+    pub(super) fn activity(&self) -> Activity {
+        *locked(&self.activity)
     }
 
     /// Returns its state at the configured address.
@@ -179,6 +179,7 @@ impl Peer {
         let period = (limit / PARTS_OF_LIMIT).max(SHORTEST_PERIOD);
         let client = self.client_at(address);
         let (mut answers, mut looked_up, mut suspected) = (true, None::<Instant>, None);
+        let mut last_poll = Instant::now();
         loop {
             if !answers || looked_up.is_none_or(|at| at.elapsed() >= LOOKUP_INTERVAL) {
                 // If this fails, so does the call.
@@ -200,9 +201,7 @@ impl Peer {
                     }
                 }
             };
-            if answer.as_ref().is_ok_and(|status| status.state == ServiceState::Active) {
-                *locked(&self.active_at) = Some(asked);
-            }
+            self.note_poll(&answer, asked, period, &mut last_poll);
             let was_silent = !answers;
             answers = !answer.is_err_and(|fault| fault.is_silence());
             if answers {
@@ -216,6 +215,29 @@ impl Peer {
             }
             sleep_until((asked + period).into()).await;
         }
+    }
+
+    /// Records the result of a poll that began at `asked`, and sets `last_poll` to the current time.
+    fn note_poll(
+        &self,
+        answer: &Result<ServiceStatus, namenode::Fault>,
+        asked: Instant,
+        period: Duration,
+        last_poll: &mut Instant,
+    ) {
+        let now = Instant::now();
+        let observation = match answer {
+            Ok(status) => Observation::of_state(status.state),
+            Err(fault) => Observation::of_fault(fault),
+        };
+        let mut activity = locked(&self.activity);
+        if now.duration_since(std::mem::replace(last_poll, now)) > period + MAX_POLL_GAP {
+            activity.note_gap();
+        }
+        // A timeout dates from the start of its call, unless this process was stalled meanwhile.
+        let is_timeout = observation == Observation::Silent && asked.elapsed() < period * 2;
+        let at = if is_timeout || observation == Observation::Active { asked } else { now };
+        activity.observe(at, observation);
     }
 
     /// Begins what takes long if its host is gone: a login, and the silence that evidence needs.

@@ -62,15 +62,13 @@ impl ZooKeeperLedger {
         let noted = self.read(&self.failed_path).await.ok().flatten();
         let Some(noted) = noted else { return failover };
         let failure = serde_json::from_slice::<NameNodeFailure>(&noted.data).ok();
-        // One that stood by before it ended left no breadcrumb, which would name it.
-        let failure = failure
-            .filter(|failure| failover.from.as_ref().is_none_or(|from| *from == failure.namenode));
+        // Hadoop's ZKFC leaves the report in place, so it may be about an earlier active NameNode.
+        let failure = failure.filter(|failure| failover.from.as_ref() == Some(&failure.namenode));
         let breadcrumb = self.read(&self.znodes.paths().breadcrumb).await.ok().flatten();
         if let (Some(failure), Some(breadcrumb)) = (failure, breadcrumb) {
             let until_breadcrumb_ms = breadcrumb.mtime_ms.saturating_sub(noted.mtime_ms);
             let after_ms = failover.phases.transition_ms.unwrap_or(0);
             let outage_ms = failure.noticed_ms + until_breadcrumb_ms + after_ms;
-            failover.from.get_or_insert(failure.namenode);
             failover.explain(outage_ms, failure.why);
         }
         failover

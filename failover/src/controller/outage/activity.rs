@@ -1,0 +1,80 @@
+//! What the polls of one NameNode show about the time since it was last active.
+
+use std::time::Instant;
+
+use crate::namenode::{Fault, FaultKind};
+use crate::types::ServiceState;
+
+/// The result of one poll.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::controller) enum Observation {
+    /// The NameNode reports that it is active.
+    Active,
+    /// The NameNode reports another state.
+    Inactive,
+    /// The local NameNode has failed its health check without a response.
+    Down,
+    /// The connection was refused. The NameNode does not run, unless a firewall has answered.
+    Refused,
+    /// The poll got no response. The NameNode may be active behind a network partition.
+    Silent,
+    /// The poll failed in a way that shows nothing about the NameNode's state.
+    Inconclusive,
+}
+
+impl Observation {
+    pub(in crate::controller) fn of_state(state: ServiceState) -> Self {
+        if state == ServiceState::Active { Self::Active } else { Self::Inactive }
+    }
+
+    pub(in crate::controller) fn of_fault(fault: &Fault) -> Self {
+        match fault.kind {
+            FaultKind::Refused => Self::Refused,
+            FaultKind::NotStartedYet => Self::Inactive,
+            _ if fault.is_silence() => Self::Silent,
+            _ => Self::Inconclusive,
+        }
+    }
+}
+
+/// The summary of all polls of one NameNode. Each `_since` is the start of an unbroken series of polls
+/// that lasts until now.
+#[derive(Clone, Copy, Debug, Default)]
+pub(in crate::controller) struct Activity {
+    /// The last time at which the NameNode reported that it is active.
+    pub(in crate::controller) last_active: Option<Instant>,
+    /// No poll has found the NameNode active.
+    pub(super) unseen_since: Option<Instant>,
+    /// Every poll has proven that the NameNode is not active, or was refused.
+    pub(super) refused_or_inactive_since: Option<Instant>,
+    /// Every poll has proven that the NameNode is not active.
+    pub(super) inactive_since: Option<Instant>,
+    /// The first conclusive observation after the NameNode was last active.
+    pub(super) symptom: Option<Observation>,
+}
+
+impl Activity {
+    pub(in crate::controller) fn observe(&mut self, at: Instant, observation: Observation) {
+        if observation == Observation::Active {
+            *self = Self { last_active: Some(at), ..Self::default() };
+            return;
+        }
+        let at = self.last_active.map_or(at, |last_active| last_active.max(at));
+        self.unseen_since.get_or_insert(at);
+        let is_proof = matches!(observation, Observation::Inactive | Observation::Down);
+        let continued = |since: Option<Instant>, holds: bool| holds.then(|| since.unwrap_or(at));
+        self.inactive_since = continued(self.inactive_since, is_proof);
+        self.refused_or_inactive_since = continued(
+            self.refused_or_inactive_since,
+            is_proof || observation == Observation::Refused,
+        );
+        if observation != Observation::Inconclusive {
+            self.symptom.get_or_insert(observation);
+        }
+    }
+
+    /// Records that polls were missed. The NameNode may have been active meanwhile.
+    pub(in crate::controller) fn note_gap(&mut self) {
+        (self.inactive_since, self.refused_or_inactive_since) = (None, None);
+    }
+}
