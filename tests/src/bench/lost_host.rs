@@ -21,7 +21,7 @@ const NAMESERVICE: &str = "nsd1907";
 /// The last method stands for one that cuts the power.
 const METHODS: &str = "sshfence\nshell(/bin/true)";
 
-/// A client without an RPC timeout waits until TCP gives up, which takes about 16 minutes.
+/// A client without an RPC timeout waits until TCP gives up, which takes 15 to 17 minutes.
 const NEXT_WRITE_TIMEOUT: Duration = Duration::from_secs(20 * 60);
 
 /// Takes the power from the active NameNode's host in each round, with controllers of one kind.

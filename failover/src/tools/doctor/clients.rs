@@ -150,7 +150,7 @@ impl ClientTimeouts {
 
     fn describe(&self, generation: ClientGeneration) -> String {
         let call = self.call_timeout_ms(generation);
-        let call = call.map_or_else(|| "about 15 minutes".to_owned(), seconds);
+        let call = call.map_or_else(|| "15 minutes or longer".to_owned(), seconds);
         let connect = match self.connect_timeout_ms {
             0 => "about 2 minutes".to_owned(),
             ms => seconds(ms),
@@ -291,11 +291,11 @@ mod tests {
         let no_pings = (PING_KEY, "false");
         let cases: [(&str, &[_], &str); 10] = [
             ("3.4.3", &[], "120 s"),
-            ("3.3.6", &[], "about 15 minutes"),
-            ("2.7.7", &[], "about 15 minutes"),
-            ("2.7.7", &[short], "about 15 minutes"),
+            ("3.3.6", &[], "15 minutes or longer"),
+            ("2.7.7", &[], "15 minutes or longer"),
+            ("2.7.7", &[short], "15 minutes or longer"),
             ("2.10.2", &[short], "5 s"),
-            ("3.4.3", &[none], "about 15 minutes"),
+            ("3.4.3", &[none], "15 minutes or longer"),
             ("3.4.3", &[(RPC_TIMEOUT_KEY, "90000")], "120 s"),
             ("3.4.3", &[no_pings], "120 s"),
             ("3.4.3", &[none, no_pings], "60 s"),
