@@ -24,6 +24,9 @@ const IDLE_LIMIT: Duration = Duration::from_secs(15);
 /// The number of failovers on the page; ZooKeeper has up to a hundred.
 const SHOWN_FAILOVERS: usize = 10;
 
+/// The duration from which the return of the last active NameNode is shown among the failovers.
+const MIN_OUTAGE_MS: u64 = 5000;
+
 /// The state of the election in ZooKeeper.
 #[derive(Clone)]
 pub(super) struct ElectionAnswer {
@@ -182,7 +185,10 @@ pub(super) fn election(view: &ElectionView) -> Election {
 }
 
 pub(super) fn failovers(records: Vec<FailoverRecord>) -> Vec<Failover> {
-    let returns = |record: &FailoverRecord| record.is_own() && record.outcome.is_activated();
+    // A controller that restarts promotes its active NameNode again, which is no outage.
+    let returns = |record: &FailoverRecord| {
+        record.is_own() && record.outcome.is_activated() && record.phases.total_ms < MIN_OUTAGE_MS
+    };
     let real = records.into_iter().filter(|record| !returns(record));
     real.take(SHOWN_FAILOVERS).map(failover).collect()
 }

@@ -53,3 +53,17 @@ pub fn transition_began_ms(failover: &OngoingFailover) -> Option<u64> {
 pub fn relayed_overview_data(json: String) -> Response {
     json_response(json)
 }
+
+/// Checks a server's chain and host name as an HTTPS client does. The fuzz target calls this function.
+#[cfg(feature = "tls")]
+pub fn check_server_chain(
+    trust: &crate::tls::Trust,
+    chain: &[rustls_pki_types::CertificateDer<'_>],
+    host: &rustls_pki_types::ServerName<'_>,
+    now: rustls_pki_types::UnixTime,
+) -> Result<(), rustls::Error> {
+    use crate::tls::{HostCheck, Wildcard, check_server};
+
+    let (server, others) = chain.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
+    check_server(trust, (HostCheck::Named, Wildcard::AnyDepth), server, others, host, now)
+}
