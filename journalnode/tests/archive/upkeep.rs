@@ -40,6 +40,17 @@ fn missing_and_damaged_segments_are_copied_again() {
 }
 
 #[test]
+fn a_repair_that_cannot_copy_a_segment_fails() {
+    let mut site = Site::start();
+    (0..3).for_each(|roll| site.quorum.segment(&ALL, 1 + 2 * roll, 2 + 2 * roll));
+    site.archive_up_to(6);
+    let blocked = site.place().join(segment(3, 4));
+    fs::remove_file(&blocked).unwrap();
+    fs::create_dir(&blocked).unwrap();
+    assert_ended(&site.archive("--repair"), 2, "the repair is incomplete");
+}
+
+#[test]
 fn a_destination_that_takes_nothing_more_is_pruned() {
     let mut site = written();
     site.archive_up_to(5);

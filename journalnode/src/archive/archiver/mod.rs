@@ -183,6 +183,11 @@ impl Archiver {
             && let Err(error) =
                 self.repair.run(follower, &self.journal, self.options.checked_segments).await
         {
+            if self.options.checked_segments == usize::MAX {
+                // A retry has to check all segments again.
+                self.repair = Repair::default();
+                return Err(error.context("the repair is incomplete"));
+            }
             warn!("cannot check the archived segments: {error:#}");
         }
         let timeline = &mut follower.timeline;
