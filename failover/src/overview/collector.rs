@@ -4,14 +4,16 @@ use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use futures_util::future::join_all;
-use hadoop_cluster::internal::{ClusterAccess, NameservicePoller, Reader, needs_another_poll};
+use hadoop_cluster::internal::{
+    ClusterAccess, NameservicePoller, Reader, judge_cluster, needs_another_poll,
+};
 use hadoop_cluster::journal::Caller;
 use hadoop_cluster::web::Credentials;
 use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::host::ports::try_bind;
 use hadoop_common::internal::cluster::{
     ClusterInfo, Condition, EnsembleInfo, NameNodeInfo, NameserviceInfo, OngoingFailover, Phases,
-    Sources, Suspension, Text, record_poll,
+    Suspension, Text, record_poll,
 };
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::net::resolve;
@@ -37,7 +39,6 @@ const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(300);
 pub(crate) struct Collector {
     by: Text,
     nameservices: Vec<NameserviceClient>,
-    sources: Sources,
 }
 
 /// The judged result of one poll.
@@ -85,23 +86,19 @@ impl Collector {
         };
         let by = rustix::system::uname().nodename().to_string_lossy().into_owned();
         let nameservices = nameservices.into_iter().map(client).collect();
-        Self { by: by.into(), nameservices, sources: Sources::default() }
+        Self { by: by.into(), nameservices }
     }
 
     /// Polls all servers at the same time.
     pub(crate) async fn poll(&self) -> ClusterSnapshot {
-        let polls = self.nameservices.iter().map(|one| one.poll(&self.sources));
+        let polls = self.nameservices.iter().map(NameserviceClient::poll);
         let (polled, ensembles): (Vec<_>, Vec<_>) = join_all(polls).await.into_iter().unzip();
-        let cluster = ClusterInfo {
-            at_ms: now_ms(),
-            by: self.by.clone(),
-            silent: self.sources.silent(),
-            zookeeper: ensembles.into_iter().next().unwrap_or_default(),
-            nameservices: polled.iter().map(|snapshot| snapshot.info.clone()).collect(),
-            foreign: Vec::new(),
-            clocks_ahead_ms: self.sources.clocks_ahead_ms(),
-        };
-        let cluster = cluster.judge();
+        let cluster = judge_cluster(
+            self.by.clone(),
+            polled.iter().map(|snapshot| snapshot.info.clone()).collect(),
+            ensembles.into_iter().next().unwrap_or_default(),
+            self.nameservices.iter().map(|one| &one.poller),
+        );
         let judged = polled.into_iter().filter_map(|snapshot| {
             let info =
                 cluster.nameservices.iter().find(|judged| judged.name == snapshot.info.name)?;
@@ -124,15 +121,15 @@ impl Collector {
 }
 
 impl NameserviceClient {
-    async fn poll(&self, sources: &Sources) -> (NameserviceSnapshot, EnsembleInfo) {
+    async fn poll(&self) -> (NameserviceSnapshot, EnsembleInfo) {
         let read = self.session.read(&self.settings, self.timeout).boxed().shared();
         let lock_holder = read.clone().map(|read| lock_holder(&read.ok()?.view));
         let (mut info, read, (seen, servers)) = tokio::join!(
-            self.poller.poll(lock_holder, sources),
+            self.poller.poll(lock_holder),
             read,
             election::servers(&self.settings, self.timeout)
         );
-        record_poll(sources, format!("ZooKeeper for {}", self.settings.name), &read);
+        record_poll(self.poller.sources(), format!("ZooKeeper for {}", self.settings.name), &read);
         join_all(info.namenodes.iter_mut().map(explain_local_suspension)).await;
         info.health_timeout_ms = self.health_timeout_ms;
         info.election =

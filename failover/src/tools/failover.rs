@@ -211,7 +211,7 @@ mod tests {
         let safe_mode = refusal(|info, down| info.namenodes[1] = down.namenodes[1].clone());
         assert!(safe_mode.contains("is in safemode. Try again"), "{safe_mode}");
         let unreachable = refusal(|info, down| {
-            info.namenodes[1].controller = down.namenodes[0].controller.clone()
+            info.namenodes[1].controller = down.namenodes[0].controller.clone();
         });
         assert!(unreachable.contains("controller is unreachable"), "{unreachable}");
         let alone = refusal(|info, down| info.namenodes[0] = down.namenodes[0].clone());

@@ -9,12 +9,12 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::future::{join_all, select_ok};
-use hadoop_cluster::internal::{ClusterAccess, NameservicePoller, Reader};
+use hadoop_cluster::internal::{ClusterAccess, NameservicePoller, Reader, judge_cluster};
 use hadoop_cluster::journal::Caller;
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::internal_nameservices;
 use hadoop_common::internal::cluster::{
-    ClusterInfo, JournalInfo, NameserviceInfo, PollError, PollErrorKind, Sources,
+    ClusterInfo, EnsembleInfo, JournalInfo, NameserviceInfo, PollError, PollErrorKind,
 };
 use hadoop_common::internal::{PollCache, overview_data, relayed_overview_data};
 use hadoop_common::overview::{Hours, JournalNode, JournalNodeState, JournalReport, Response};
@@ -34,7 +34,6 @@ use crate::types::TxId;
 pub struct OverviewRelay {
     node: Arc<node::JournalNode>,
     nameservices: Vec<NameservicePoller>,
-    sources: Sources,
     /// The controller that answered last, counted over all nameservices.
     preferred: AtomicUsize,
     latest: PollCache<Response>,
@@ -72,7 +71,6 @@ impl OverviewRelay {
                 .map(|name| NameservicePoller::new(conf, name, &access, Reader::Page))
                 .collect(),
             node,
-            sources: Sources::default(),
             preferred: AtomicUsize::default(),
             latest: PollCache::default(),
         }
@@ -86,7 +84,7 @@ impl OverviewRelay {
     async fn collect(&self) -> Response {
         match self.of_controller().await {
             Some(json) => relayed_overview_data(json),
-            None => overview_data(&self.of_this_node().await.judge()),
+            None => overview_data(&self.of_this_node().await),
         }
     }
 
@@ -112,7 +110,7 @@ impl OverviewRelay {
     }
 
     async fn of_this_node(&self) -> ClusterInfo {
-        let polls = self.nameservices.iter().map(|one| one.poll(async { None }, &self.sources));
+        let polls = self.nameservices.iter().map(|one| one.poll(async { None }));
         let mut nameservices = join_all(polls).await;
         if nameservices.is_empty() {
             // Its configuration names none, and need not.
@@ -123,13 +121,7 @@ impl OverviewRelay {
             nameservice.election = Err(PollError::new(PollErrorKind::Unavailable, why));
         }
         let by = rustix::system::uname().nodename().to_string_lossy().into_owned();
-        ClusterInfo {
-            at_ms: now_ms(),
-            by: by.into(),
-            silent: self.sources.silent(),
-            nameservices,
-            ..ClusterInfo::default()
-        }
+        judge_cluster(by.into(), nameservices, EnsembleInfo::default(), self.nameservices.iter())
     }
 }
 

@@ -14,7 +14,8 @@ pub use crate::file_system::{
 };
 pub use crate::poll::{
     ClusterAccess, ControllerPoller, DenialCache, HA_PROTOCOL, HadoopDaemonCache, JournalPoller,
-    NameNodeAddresses, NameservicePoller, PolledJournal, Reader, ServiceProbe, needs_another_poll,
+    NameNodeAddresses, NameservicePoller, PolledJournal, Reader, ServiceProbe, judge_cluster,
+    needs_another_poll,
 };
 pub use crate::poll_error::is_access_denied;
 

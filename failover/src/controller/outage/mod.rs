@@ -230,7 +230,7 @@ impl OutageTracker {
         }
         record.extend_to(outage_ms);
         record.add_delays(&delays);
-        if !last.is_some_and(|last| start.duration_since(last.seen_at) <= MAX_POLL_GAP) {
+        if last.is_none_or(|last| start.duration_since(last.seen_at) > MAX_POLL_GAP) {
             record.limit(outage_ms);
             record.mark_as_lower_bound();
         }

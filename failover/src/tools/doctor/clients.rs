@@ -45,33 +45,32 @@ const VERSION_TIMEOUT: Duration = Duration::from_secs(3);
 enum ClientGeneration {
     /// The HDFS client ignores the RPC timeout. A call times out only if pings are disabled.
     #[display("Hadoop 2.7")]
-    IgnoresRpcTimeout,
+    PingOnly,
     /// The RPC timeout works, but is disabled by default.
     #[display("Hadoop 2.8 to 3.3")]
-    OptionalRpcTimeout,
+    OptionalTimeout,
     /// The RPC timeout is two minutes by default.
     #[display("Hadoop 3.4 and later")]
-    DefaultRpcTimeout,
+    TimeoutByDefault,
 }
 
 impl ClientGeneration {
-    const ALL: [Self; 3] =
-        [Self::IgnoresRpcTimeout, Self::OptionalRpcTimeout, Self::DefaultRpcTimeout];
+    const ALL: [Self; 3] = [Self::PingOnly, Self::OptionalTimeout, Self::TimeoutByDefault];
 
     /// Parses a version such as `3.4.3` or `2.6.0-cdh5.16.2`.
     fn of_version(version: &str) -> Option<Self> {
         let mut numbers = version.split('.').map(|number| number.parse::<u32>().ok());
         Some(match (numbers.next()??, numbers.next()??) {
-            release if release < (2, 8) => Self::IgnoresRpcTimeout,
-            release if release < (3, 4) => Self::OptionalRpcTimeout,
-            _ => Self::DefaultRpcTimeout,
+            release if release < (2, 8) => Self::PingOnly,
+            release if release < (3, 4) => Self::OptionalTimeout,
+            _ => Self::TimeoutByDefault,
         })
     }
 
     fn recommended_settings(self) -> Vec<(&'static str, String)> {
         let call_timeout = RECOMMENDED_CALL_TIMEOUT_MS.to_string();
         let mut settings = match self {
-            Self::IgnoresRpcTimeout => {
+            Self::PingOnly => {
                 vec![(PING_KEY, "false".to_owned()), (PING_INTERVAL_KEY, call_timeout)]
             }
             _ => vec![(RPC_TIMEOUT_KEY, call_timeout)],
@@ -121,9 +120,9 @@ impl ClientTimeouts {
     /// Returns the time after which a call without a response fails, or `None` if only TCP ends it.
     fn call_timeout_ms(&self, generation: ClientGeneration) -> Option<u64> {
         let rpc_timeout_ms = match generation {
-            ClientGeneration::IgnoresRpcTimeout => 0,
-            ClientGeneration::OptionalRpcTimeout => self.rpc_timeout_ms.unwrap_or(0),
-            ClientGeneration::DefaultRpcTimeout => self.rpc_timeout_ms.unwrap_or(120_000),
+            ClientGeneration::PingOnly => 0,
+            ClientGeneration::OptionalTimeout => self.rpc_timeout_ms.unwrap_or(0),
+            ClientGeneration::TimeoutByDefault => self.rpc_timeout_ms.unwrap_or(120_000),
         };
         let interval_ms = self.ping_interval_ms;
         match (rpc_timeout_ms, self.sends_pings) {
@@ -159,7 +158,7 @@ impl ClientTimeouts {
             "with these site files, a connected client waits {call} for a lost host, and a new \
              client waits {connect}"
         );
-        if generation == ClientGeneration::IgnoresRpcTimeout && self.rpc_timeout_ms.is_some() {
+        if generation == ClientGeneration::PingOnly && self.rpc_timeout_ms.is_some() {
             text += &format!("; this version ignores {RPC_TIMEOUT_KEY} for HDFS");
         }
         if self.gives_up_early() {

@@ -34,6 +34,7 @@ pub struct ControllerPoller {
     hadoop: HadoopDaemonCache,
     denials: DenialCache,
     last_report: Mutex<Option<ControllerReport>>,
+    last_implementation: Mutex<Option<Implementation>>,
 }
 
 /// The result of one poll.
@@ -55,6 +56,7 @@ impl ControllerPoller {
             hadoop: HadoopDaemonCache::default(),
             denials: DenialCache::default(),
             last_report: Mutex::default(),
+            last_implementation: Mutex::default(),
         }
     }
 
@@ -84,9 +86,7 @@ impl ControllerPoller {
             Ok(Some(_)) => Ok(()),
         };
         record_poll(sources, format!("controller of {namenode}, {address}"), &listens);
-        let was_hadoop = matches!(result, Ok(None));
-        let implementation = if was_hadoop { Implementation::Hadoop } else { Implementation::Rust };
-        let implementation = result.as_ref().map(|_| implementation).map_err(Clone::clone);
+        let implementation = self.implementation(&result);
         let report = result.ok().flatten();
         let mut last_report = locked(&self.last_report);
         if let Some(FullControllerReport { report, .. }) = &report {
@@ -104,6 +104,19 @@ impl ControllerPoller {
             info: ControllerInfo { listens, implementation, self_fencing },
             report,
             outdated_report,
+        }
+    }
+
+    /// A controller that is down keeps the implementation that it had, for the advice on starting it.
+    fn implementation(
+        &self,
+        report: &Polled<Option<FullControllerReport>>,
+    ) -> Polled<Implementation> {
+        let mut last = locked(&self.last_implementation);
+        match report {
+            Ok(Some(_)) => Ok(*last.insert(Implementation::Rust)),
+            Ok(None) => Ok(*last.insert(Implementation::Hadoop)),
+            Err(error) => last.filter(|_| error.is_fault()).ok_or_else(|| error.clone()),
         }
     }
 

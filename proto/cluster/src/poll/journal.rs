@@ -81,7 +81,12 @@ impl JournalPoller {
     /// Polls all nodes. They respond at different times while a NameNode writes or rolls, so a node that
     /// seems to lag or has no segment open is polled again.
     pub async fn poll(&self, sources: &Sources) -> PolledJournal {
-        let (first, second) = match self.reader {
+        self.poll_for(self.reader, sources).await
+    }
+
+    /// Polls all nodes in as much detail as this kind of reader needs.
+    pub(super) async fn poll_for(&self, reader: Reader, sources: &Sources) -> PolledJournal {
+        let (first, second) = match reader {
             Reader::Page => (Detail::Summary, Detail::CurrentTxid),
             Reader::Tool => (Detail::Everything, Detail::Everything),
         };

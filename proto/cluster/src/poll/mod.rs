@@ -27,7 +27,7 @@ pub use denial::DenialCache;
 pub use hadoop_daemon::HadoopDaemonCache;
 pub use journal::{JournalPoller, PolledJournal};
 pub use namenode::NameNodeAddresses;
-pub use nameservice::{NameservicePoller, needs_another_poll};
+pub use nameservice::{NameservicePoller, judge_cluster, needs_another_poll};
 pub use service_probe::ServiceProbe;
 
 /// The protocol for the roles and the health of NameNodes.

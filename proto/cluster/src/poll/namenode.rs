@@ -152,7 +152,7 @@ impl NameNodePoller {
         let web = if is_up { web } else { Err(PollError::not_polled()) };
         record_poll(
             sources,
-            format!("web server of NameNode {}", self.id),
+            format!("web server of NameNode {}, {}", self.id, self.address.host),
             &if is_up { web.clone().map(drop) } else { Ok(()) },
         );
         info.service_check = self.check_service(&info, report).await;

@@ -6,8 +6,8 @@ use futures_util::future::join_all;
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::namenode_ids;
 use hadoop_common::internal::cluster::{
-    ClusterInfo, FencingTest, JournalInfo, NameNodeInfo, NameNodeState, NameserviceInfo,
-    ServiceCheck, Sources, Text,
+    ClusterInfo, EnsembleInfo, FencingTest, JournalInfo, NameNodeInfo, NameNodeState,
+    NameserviceInfo, ServiceCheck, Sources, Stall, Text,
 };
 use hadoop_common::internal::own_journal;
 use hadoop_common::journal_nodes::SharedJournal;
@@ -21,6 +21,9 @@ use crate::poll_error::of_call;
 /// A tool waits at most this long to confirm the sign of a stall.
 const MAX_CONFIRMATION_MS: u64 = 20_000;
 
+/// Two polls that are further apart than this do not show that HDFS was down in between.
+const MAX_POLL_GAP_MS: u64 = 90_000;
+
 /// The clients for the servers of one nameservice.
 pub struct NameservicePoller {
     name: Text,
@@ -30,6 +33,7 @@ pub struct NameservicePoller {
     journal: Result<JournalPoller, Text>,
     sync_policy: SyncPolicy,
     history: Mutex<EarlierPolls>,
+    sources: Sources,
 }
 
 #[derive(Default)]
@@ -37,6 +41,7 @@ struct EarlierPolls {
     unsynced_edits: UnsyncedEditsWatch,
     /// The first of the latest polls in a row that found no NameNode serving writes.
     down_since_ms: Option<u64>,
+    last_poll_ms: u64,
     had_unfinished_restore: bool,
 }
 
@@ -63,7 +68,13 @@ impl NameservicePoller {
             journal,
             sync_policy: SyncPolicy::from_conf(conf),
             history: Mutex::default(),
+            sources: Sources::default(),
         }
+    }
+
+    /// Returns the record of this nameservice's servers that do not respond.
+    pub fn sources(&self) -> &Sources {
+        &self.sources
     }
 
     /// Returns the clients of the controllers.
@@ -76,8 +87,8 @@ impl NameservicePoller {
     pub async fn poll(
         &self,
         lock_holder: impl Future<Output = Option<(String, u16)>>,
-        sources: &Sources,
     ) -> NameserviceInfo {
+        let sources = &self.sources;
         let journal = async {
             match &self.journal {
                 Ok(journal) => journal.poll(sources).await,
@@ -102,38 +113,54 @@ impl NameservicePoller {
             journal: JournalInfo { configuration_error, ..journal.compare(active.is_some()) },
             ..NameserviceInfo::new(self.name.clone())
         };
-        self.add_unsynced_edits(
-            &mut nameservice,
-            active.map(|index| (index, polled[index].major_version)),
-        );
-        self.add_down_since(&mut nameservice, &polled);
-        if let Some(index) = active {
-            nameservice.has_unfinished_restore =
-                self.has_hold_files(&self.namenodes[index], &polled[index].info).await;
+        match active {
+            Some(index) => {
+                self.check_active(&mut nameservice, index, polled[index].major_version).await;
+            }
+            None => locked(&self.history).unsynced_edits = UnsyncedEditsWatch::default(),
         }
+        self.add_down_since(&mut nameservice, &polled);
         nameservice
     }
 
-    fn add_unsynced_edits(
+    async fn check_active(
         &self,
         nameservice: &mut NameserviceInfo,
-        active: Option<(usize, Option<u32>)>,
+        index: usize,
+        major_version: Option<u32>,
     ) {
-        let journal_txid = nameservice.journal.majority_txid();
-        let threshold_ms = self.sync_policy.threshold_ms(active.and_then(|(_, version)| version));
-        let active = active.map(|(index, _)| &mut nameservice.namenodes[index]);
-        let txids =
-            active.as_ref().and_then(|active| active.known_progress().last_txid).zip(journal_txid);
-        let stall = locked(&self.history).unsynced_edits.observe(txids, now_ms(), threshold_ms);
-        if let Some(active) = active {
-            active.unsynced_edits = stall;
+        let active = &mut nameservice.namenodes[index];
+        let (own_txid, threshold_ms) =
+            (active.known_progress().last_txid, self.sync_policy.threshold_ms(major_version));
+        let earlier = locked(&self.history).unsynced_edits;
+        let observe = |journal: &JournalInfo| {
+            let mut watch = earlier;
+            let stall =
+                watch.observe(own_txid.zip(journal.majority_txid()), now_ms(), threshold_ms);
+            locked(&self.history).unsynced_edits = watch;
+            stall
+        };
+        active.unsynced_edits = observe(&nameservice.journal);
+        // A page reads cached metrics from Hadoop's JournalNodes, which are no ground for an alarm.
+        if let (Some(true), Reader::Page, Ok(journal)) =
+            (active.unsynced_edits.map(Stall::is_confirmed), self.reader, &self.journal)
+        {
+            active.unsynced_edits =
+                observe(&journal.poll_for(Reader::Tool, &self.sources).await.compare(true));
         }
+        nameservice.has_unfinished_restore =
+            self.has_hold_files(&self.namenodes[index], active).await;
     }
 
     /// Every candidate is a time at which nothing served writes. A later write shows that HDFS has been up
     /// since, so the result is a lower bound of the outage.
     fn add_down_since(&self, nameservice: &mut NameserviceInfo, polled: &[PolledNameNode]) {
         let (now_ms, mut history) = (now_ms(), locked(&self.history));
+        if now_ms.saturating_sub(std::mem::replace(&mut history.last_poll_ms, now_ms))
+            > MAX_POLL_GAP_MS
+        {
+            history.down_since_ms = None;
+        }
         if nameservice.active().is_some_and(|active| active.known_safe_mode().is_none()) {
             history.down_since_ms = None;
             return;
@@ -203,6 +230,27 @@ fn fencing_test(tester: &PolledNameNode, target: &Text) -> Option<FencingTest> {
     let tested_ms = tester.controller.outdated_report.as_ref()?.fencing.get(target)?.tested_ms;
     let found = Some("its controller does not respond".into());
     Some(FencingTest { by, tested_ms, found, ..FencingTest::default() })
+}
+
+/// Judges the nameservices, and adds the servers that do not respond, except those of other clusters.
+pub fn judge_cluster<'a>(
+    by: Text,
+    nameservices: Vec<NameserviceInfo>,
+    zookeeper: EnsembleInfo,
+    pollers: impl Iterator<Item = &'a NameservicePoller>,
+) -> ClusterInfo {
+    let mut cluster =
+        ClusterInfo { at_ms: now_ms(), by, zookeeper, nameservices, ..ClusterInfo::default() }
+            .judge();
+    for poller in pollers.filter(|poller| cluster.foreign.iter().all(|one| one.name != poller.name))
+    {
+        cluster.silent.extend(poller.sources.silent());
+        cluster.clocks_ahead_ms.extend(poller.sources.clocks_ahead_ms());
+    }
+    // Nameservices share JournalNodes.
+    cluster.silent.sort_by(|one, other| one.source.cmp(&other.source));
+    cluster.silent.dedup_by(|one, other| one.source == other.source);
+    cluster
 }
 
 /// Whether a tool should poll again, to confirm or dismiss the sign of a stall.

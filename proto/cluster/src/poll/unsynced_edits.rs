@@ -52,7 +52,7 @@ impl SyncPolicy {
 }
 
 /// The observations of one nameservice.
-#[derive(Debug, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct UnsyncedEditsWatch(Option<FirstSighting>);
 
 #[derive(Clone, Copy, Debug)]

@@ -80,7 +80,7 @@ fn health(active: &NameNodeInfo, findings: &mut Findings) {
         }
         Err(error) if error.is_restriction() => {}
         Err(error) if error.is_fault() => {
-            findings.warn(format!("Its health check fails: {error}."))
+            findings.warn(format!("Its health check fails: {error}."));
         }
         Err(_) => findings.missing.push("it does not report its health".to_owned()),
     }

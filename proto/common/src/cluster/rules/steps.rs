@@ -247,7 +247,11 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
         return Some(step(text, "df -h", at));
     }
     if node.controller.is_down() {
-        let command = match node.controller.is_hadoop() {
+        // If the controller has never responded, it is probably of the same kind as the others.
+        let others = situation.ns.namenodes.iter();
+        let mut controllers = [node].into_iter().chain(others).map(|node| &node.controller);
+        let known = controllers.find(|controller| controller.implementation.is_ok());
+        let command = match known.is_some_and(|controller| controller.is_hadoop()) {
             true => "hdfs --daemon start zkfc",
             false => "systemctl start zkfc-rs",
         };

@@ -161,7 +161,7 @@ fn routers_and_remote_clusters_are_set_aside() {
         cluster.foreign.first().map(ToString::to_string).unwrap_or_default()
     };
     let routers = foreign(|ns| {
-        (ns.namenodes[0].role, ns.namenodes[1].role) = (failed(UnknownProtocol), failed(Refused))
+        (ns.namenodes[0].role, ns.namenodes[1].role) = (failed(UnknownProtocol), failed(Refused));
     });
     assert!(routers.contains("are Routers") && routers.contains("dfs.internal.nameservices"));
     fn of_other_cluster(ns: &mut NameserviceInfo) {
