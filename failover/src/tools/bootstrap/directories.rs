@@ -12,15 +12,15 @@ use url::Url;
 
 pub(super) const DIRECTORY_KEYS: [&str; 2] = ["dfs.namenode.name.dir", "dfs.namenode.edits.dir"];
 
-/// The folders that an upgrade, a rollback or an import leaves. The NameNode handles them.
-const TRANSITIONS: [&str; 6] = [
-    "previous",
-    "previous.tmp",
-    "removed.tmp",
-    "finalized.tmp",
-    "lastcheckpoint.tmp",
-    "previous.checkpoint",
-];
+/// The folders that a rollback, a finalization or an import leaves. The NameNode handles them.
+const TRANSITIONS: [&str; 4] =
+    ["removed.tmp", "finalized.tmp", "lastcheckpoint.tmp", "previous.checkpoint"];
+
+/// The state before an upgrade. While an upgrade is not finalized, `-bootstrapStandby` creates
+/// `previous.tmp` without an fsimage, downloads the fsimage, writes VERSION, and then renames the folder to
+/// `previous`. So these two folders prove a namespace only if they contain data.
+const PREVIOUS: &str = "previous";
+const PREVIOUS_TMP: &str = "previous.tmp";
 
 /// The most that any of them has.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,6 +71,18 @@ impl Directories {
         self.0.iter().try_fold(Content::Nothing, |most, path| Ok(most.max(content(path)?)))
     }
 
+    /// Removes each `previous` folder that contains no data. `-bootstrapStandby` refuses to run during an
+    /// upgrade if an earlier attempt has left that folder.
+    pub(super) fn remove_empty_previous(&self) -> Result<()> {
+        for previous in self.0.iter().map(|path| path.join(PREVIOUS)) {
+            if previous.exists() && names(&previous)?.iter().all(|name| holds_no_data(name)) {
+                fs::remove_dir_all(&previous)
+                    .with_context(|| format!("cannot remove {}", previous.display()))?;
+            }
+        }
+        Ok(())
+    }
+
     /// Compares the images that were just written with their digests. A bad one is given the name of an
     /// unfinished one, so that the next run replaces it.
     pub(super) fn check_new_images(&self) -> Result<()> {
@@ -101,15 +113,23 @@ fn content(directory: &Path) -> Result<Content> {
     if is_whole || names(directory)?.iter().any(|name| TRANSITIONS.contains(&name.as_str())) {
         return Ok(Content::Namespace);
     }
-    let holds_no_data = |name: &str| {
-        ["VERSION", "seen_txid", "fsimage.ckpt_"].iter().any(|begin| name.starts_with(begin))
-            || name.contains(".md5")
-    };
-    Ok(match files.iter().find(|name| !holds_no_data(name)) {
+    let (previous, previous_tmp) =
+        (names(&directory.join(PREVIOUS))?, names(&directory.join(PREVIOUS_TMP))?);
+    if !previous.iter().chain(&previous_tmp).all(|name| holds_no_data(name)) {
+        return Ok(Content::Namespace);
+    }
+    // Hadoop discards a downloaded fsimage if it finds `previous.tmp` and no VERSION.
+    let is_download = |name: &str| !previous_tmp.is_empty() && is_image(name);
+    Ok(match files.iter().find(|name| !holds_no_data(name) && !is_download(name)) {
         Some(name) => Content::Remains(current.join(name)),
-        None if files.is_empty() => Content::Nothing,
+        None if files.is_empty() && previous_tmp.is_empty() => Content::Nothing,
         None => Content::Beginning,
     })
+}
+
+fn holds_no_data(name: &str) -> bool {
+    ["VERSION", "seen_txid", "fsimage.ckpt_"].iter().any(|begin| name.starts_with(begin))
+        || name.contains(".md5")
 }
 
 fn is_image(name: &str) -> bool {
@@ -134,7 +154,9 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         fs::create_dir(root.path().join("current")).unwrap();
         for name in files.split_whitespace() {
-            fs::write(root.path().join("current").join(name), "").unwrap();
+            let file = root.path().join("current").join(name);
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::write(file, "").unwrap();
         }
         let directories = Directories(vec![root.path().join("new disk"), root.path().to_owned()]);
         (root, directories)
@@ -149,13 +171,35 @@ mod tests {
             ("VERSION fsimage_rollback_7", "Remains"),
             ("fsimage_7", "Remains"),
             ("VERSION fsimage_7", "Namespace"),
-            ("../previous.tmp", "Namespace"),
+            ("../removed.tmp/VERSION", "Namespace"),
+            // An upgrade of this NameNode was interrupted.
+            ("../previous.tmp/VERSION ../previous.tmp/fsimage_7", "Namespace"),
+            ("../previous.tmp/VERSION ../previous.tmp/edits_1-2", "Namespace"),
+            ("VERSION ../previous/VERSION ../previous/fsimage_7", "Namespace"),
+            // The states of `-bootstrapStandby` while an upgrade is not finalized.
+            ("../previous.tmp/VERSION ../previous.tmp/seen_txid", "Beginning"),
+            ("../previous.tmp/VERSION fsimage.ckpt_7", "Beginning"),
+            ("../previous.tmp/VERSION fsimage_7 fsimage_7.md5 seen_txid", "Beginning"),
+            ("../previous.tmp/VERSION fsimage_7 VERSION", "Namespace"),
+            ("../previous/VERSION fsimage_7 VERSION", "Namespace"),
+            ("../previous/VERSION fsimage.ckpt_7 VERSION", "Beginning"),
+            ("../previous.tmp/VERSION edits_1-2", "Remains"),
+            ("../previous/VERSION fsimage_7", "Remains"),
         ] {
             let (_root, directories) = with(files);
             assert!(
                 format!("{:?}", directories.content().unwrap()).starts_with(expected),
                 "{files}"
             );
+        }
+    }
+
+    #[test]
+    fn a_previous_folder_is_removed_only_if_it_contains_no_data() {
+        for (file, is_kept) in [("seen_txid", false), ("fsimage_7", true), ("edits_1-2", true)] {
+            let (root, directories) = with(&format!("../previous/VERSION ../previous/{file}"));
+            directories.remove_empty_previous().unwrap();
+            assert_eq!(root.path().join(PREVIOUS).exists(), is_kept, "{file}");
         }
     }
 

@@ -112,6 +112,7 @@ async fn obtain_namespace(
             }
             Step::CopyFrom(peer) => {
                 log(format_args!("copying the image of {peer}"));
+                directories.remove_empty_previous()?;
                 hadoop.run("-bootstrapStandby").and_then(|()| directories.check_new_images())
             }
             Step::Wait(what) => {
