@@ -182,7 +182,8 @@ impl Tools {
 
     /// Runs the requested tool. `arguments` do not include the program's name.
     pub fn run(arguments: Vec<String>) -> ToolExit {
-        let (generic, own) = GenericOptions::split(arguments);
+        let (generic, mut own) = GenericOptions::split(arguments);
+        bootstrap::normalize_arguments(&mut own);
         let arguments = std::iter::once("zkfc-rs".to_owned()).chain(own);
         let matches = definition().try_get_matches_from(arguments);
         match matches.and_then(|matches| CommandLine::from_arg_matches(&matches)) {

@@ -4,6 +4,7 @@
 //! last, under another name at first, so a directory with one is complete, and so are the journals.
 
 mod directories;
+mod federation;
 mod plan;
 mod survey;
 
@@ -14,10 +15,12 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use clap::Args;
 use directories::{Content, DIRECTORY_KEYS, Directories};
+use federation::Federation;
+use hadoop_common::conf::ConfError;
 use hadoop_common::conf::nameservices::{shared_journal, suffixed_key};
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::{ToolExit, report};
-use plan::{Facts, Step, next_step};
+use plan::{ClusterIdStep, Facts, Step, choose_cluster_id, next_step};
 use survey::{LockChange, Survey};
 use tokio::time::sleep;
 
@@ -39,6 +42,9 @@ const ATTEMPTS: u32 = 3;
 /// NameNode formats, and the others copy its image; it waits for the servers that this needs. A
 /// NameNode that has a namespace is left alone, and nothing with data is ever formatted. If it is
 /// killed, the next run finishes the job.
+///
+/// In a federation, a new nameservice takes the cluster ID of the other nameservices. If all
+/// nameservices are new, they agree on one cluster ID through ZooKeeper.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Exit status:
@@ -47,11 +53,38 @@ Exit status:
 
 Examples:
   zkfc-rs bootstrap && hdfs namenode
+  zkfc-rs bootstrap -clusterId CID-production
   zkfc-rs bootstrap --hdfs /opt/hadoop/bin/hdfs -D dfs.ha.namenode.id=nn1")]
 pub(super) struct Options {
     /// Hadoop's command
     #[arg(long, value_name = "PROGRAM", default_value = "hdfs")]
     hdfs: PathBuf,
+    /// The cluster ID to use if this run formats. Hadoop's spelling -clusterId works too
+    #[arg(long, value_name = "ID", value_parser = parse_cluster_id)]
+    cluster_id: Option<String>,
+}
+
+/// Rewrites Hadoop's `-clusterId`, in which Hadoop ignores case, to the form that clap can parse.
+pub(super) fn normalize_arguments(arguments: &mut [String]) {
+    if let [tool, options @ ..] = arguments
+        && tool == "bootstrap"
+    {
+        for option in options.iter_mut().filter(|word| word.eq_ignore_ascii_case("-clusterId")) {
+            "--cluster-id".clone_into(option);
+        }
+    }
+}
+
+/// Hadoop sends the cluster ID to JournalNodes in a colon-separated list, and would read a leading dash
+/// as an option.
+fn parse_cluster_id(text: &str) -> Result<String, &'static str> {
+    let has_separator = text.contains(|c: char| c == ':' || c.is_whitespace());
+    if text.is_empty() || text.starts_with('-') || has_separator {
+        return Err(
+            "a cluster ID must not be empty, begin with a dash, or contain a colon or a space",
+        );
+    }
+    Ok(text.to_owned())
 }
 
 /// `generic` are Hadoop's options on the command line.
@@ -77,7 +110,8 @@ pub(super) async fn run(
         lock.lock().context("cannot lock the NameNode's directory; list a local one first")?;
     }
     let hadoop = Hadoop { program: &options.hdfs, settings: &settings, generic };
-    obtain_namespace(&survey, &directories, &hadoop).await?;
+    let federation = Federation { context, survey: &survey, requested: options.cluster_id.clone() };
+    obtain_namespace(&survey, &federation, &directories, &hadoop).await?;
     // An outage of ZooKeeper must not keep a NameNode from starting.
     if let Err(error) = survey.lock(LockChange::Spend).await {
         log(format_args!("the znodes were not checked: {error:#}"));
@@ -88,6 +122,7 @@ pub(super) async fn run(
 
 async fn obtain_namespace(
     survey: &Survey<'_>,
+    federation: &Federation<'_>,
     directories: &Directories,
     hadoop: &Hadoop<'_>,
 ) -> Result<()> {
@@ -106,23 +141,20 @@ async fn obtain_namespace(
         };
         let done = match step {
             Step::Lock => survey.lock(LockChange::Take).await.map(drop),
-            Step::Format => {
-                log("formatting a new namespace");
-                hadoop.run("-format").and_then(|()| directories.check_new_images())
-            }
+            Step::Format => match cluster_id_step(federation).await {
+                ClusterIdStep::Format(id) => {
+                    hadoop.format(id.as_deref()).and_then(|()| directories.check_new_images())
+                }
+                ClusterIdStep::Propose(id) => federation.propose(id).await,
+                ClusterIdStep::Wait(what) => wait_for(what, &mut awaited).await,
+                ClusterIdStep::Refuse(why) => bail!(why),
+            },
             Step::CopyFrom(peer) => {
                 log(format_args!("copying the image of {peer}"));
                 directories.remove_empty_previous()?;
-                hadoop.run("-bootstrapStandby").and_then(|()| directories.check_new_images())
+                hadoop.run(&["-bootstrapStandby"]).and_then(|()| directories.check_new_images())
             }
-            Step::Wait(what) => {
-                if what != awaited {
-                    log(format_args!("waiting for {what}"));
-                    awaited = what;
-                }
-                sleep(POLL_INTERVAL).await;
-                Ok(())
-            }
+            Step::Wait(what) => wait_for(what, &mut awaited).await,
         };
         if let Err(error) = done {
             failures += 1;
@@ -131,6 +163,24 @@ async fn obtain_namespace(
             sleep(POLL_INTERVAL).await;
         }
     }
+}
+
+async fn cluster_id_step(federation: &Federation<'_>) -> ClusterIdStep {
+    match federation.facts().await {
+        Ok(facts) => choose_cluster_id(&facts),
+        Err(error) if error.is::<ConfError>() => ClusterIdStep::Refuse(error.to_string()),
+        Err(error) => ClusterIdStep::Wait(format!("{error:#}")),
+    }
+}
+
+/// Sleeps until the next poll. Logs the reason unless it equals `awaited`, the previous reason.
+async fn wait_for(what: String, awaited: &mut String) -> Result<()> {
+    if what != *awaited {
+        log(format_args!("waiting for {what}"));
+        *awaited = what;
+    }
+    sleep(POLL_INTERVAL).await;
+    Ok(())
 }
 
 /// Returns whether an earlier attempt has left something; `None` if there is a namespace.
@@ -154,7 +204,16 @@ struct Hadoop<'a> {
 }
 
 impl Hadoop<'_> {
-    fn run(&self, action: &str) -> Result<()> {
+    fn format(&self, cluster_id: Option<&str>) -> Result<()> {
+        let Some(id) = cluster_id else {
+            log("formatting a new namespace");
+            return self.run(&["-format"]);
+        };
+        log(format_args!("formatting a new namespace with the cluster ID {id}"));
+        self.run(&["-format", "-clusterId", id])
+    }
+
+    fn run(&self, action: &[&str]) -> Result<()> {
         let (conf, NameNodeId { nameservice, namenode }) =
             (&self.settings.conf, &self.settings.local.id);
         let mut command = Command::new(self.program);
@@ -177,8 +236,8 @@ impl Hadoop<'_> {
             command.args(["-D", &format!("{own}={}", conf.required(key)?)]);
         }
         let status =
-            command.args([action, "-force", "-nonInteractive"]).stdin(Stdio::null()).status();
-        let program = self.program.display();
+            command.args(action).args(["-force", "-nonInteractive"]).stdin(Stdio::null()).status();
+        let (program, action) = (self.program.display(), action.join(" "));
         let status = status
             .with_context(|| format!("cannot run {program}; --hdfs names Hadoop's command"))?;
         ensure!(
@@ -191,4 +250,26 @@ impl Hadoop<'_> {
 
 fn log(text: impl std::fmt::Display) {
     report("zkfc-rs", text);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn cluster_id_in(line: &str) -> Option<String> {
+        let mut words: Vec<_> = line.split(' ').map(str::to_owned).collect();
+        normalize_arguments(&mut words);
+        let matches = Options::augment_args(clap::Command::new("")).try_get_matches_from(words);
+        matches.ok()?.remove_one("cluster_id")
+    }
+
+    #[test]
+    fn the_cluster_id_is_accepted_in_hadoops_spellings() {
+        for option in ["-clusterId", "-clusterid", "-clusterID", "--cluster-id"] {
+            assert_eq!(cluster_id_in(&format!("bootstrap {option} a-1")).as_deref(), Some("a-1"));
+        }
+        for invalid in ["-clusterId", "-clusterId ", "-clusterId a:b", "--cluster-id=-force"] {
+            assert_eq!(cluster_id_in(&format!("bootstrap {invalid}")), None, "{invalid}");
+        }
+    }
 }

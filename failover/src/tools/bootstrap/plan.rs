@@ -1,5 +1,7 @@
 //! Decides the next step for a NameNode without a namespace. It does no I/O.
 
+use std::collections::BTreeMap;
+
 /// The lock on formatting. It outlives sessions: a holder that stands still, or is killed just after its
 /// format, must not find that another NameNode has formatted too.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,9 +65,312 @@ pub(super) fn next_step(facts: Facts) -> Step {
     }
 }
 
+/// The response of the servers at the RPC addresses of another nameservice.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Servers {
+    Unreachable,
+    /// A NameNode runs, and has this cluster ID.
+    NameNode(String),
+    /// A Router forwards requests to NameNodes that may belong to any cluster.
+    Routers,
+}
+
+/// The state of the journal that the site files give to another nameservice.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum OtherJournal {
+    /// The site files name no journal for that nameservice, or only the local NameNode's journal.
+    NotConfigured,
+    Unformatted,
+    /// With the reason.
+    Unknown(String),
+    /// With the cluster ID.
+    Formatted(String),
+}
+
+/// The state of the znodes of another nameservice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OtherZnodes {
+    /// The znodes are in another ensemble, or their ACL denies access.
+    Inaccessible,
+    Missing,
+    /// The znodes exist, and do not show that the nameservice was formatted.
+    New,
+    Formatted,
+}
+
+/// Another nameservice that may belong to this cluster.
+#[derive(Clone, Debug)]
+pub(super) struct OtherNameservice {
+    pub(super) name: String,
+    /// Whether `dfs.internal.nameservices` is set. Nameservices that the key omits are never queried.
+    pub(super) is_declared_internal: bool,
+    pub(super) is_ha: bool,
+    pub(super) shares_journalnodes: bool,
+    pub(super) servers: Servers,
+    pub(super) journal: OtherJournal,
+    pub(super) znodes: OtherZnodes,
+}
+
+impl OtherNameservice {
+    /// `dfs.nameservices` alone is no evidence, because it also lists remote clusters for clients.
+    fn is_in_cluster(&self) -> bool {
+        self.is_declared_internal
+            || matches!(self.znodes, OtherZnodes::New | OtherZnodes::Formatted)
+    }
+
+    /// Shared JournalNodes are evidence for the journal only, and not for the NameNodes: a remote
+    /// cluster without a key of its own inherits the plain `dfs.namenode.shared.edits.dir`.
+    fn is_journal_in_cluster(&self) -> bool {
+        self.is_in_cluster() || self.shares_journalnodes
+    }
+
+    /// Returns each cluster ID that was found, and whether its source belongs to this cluster.
+    fn cluster_ids(&self) -> impl Iterator<Item = (&str, bool)> {
+        let of_namenode = match &self.servers {
+            Servers::NameNode(id) => Some((id.as_str(), self.is_in_cluster())),
+            _ => None,
+        };
+        let of_journal = match &self.journal {
+            OtherJournal::Formatted(id) => Some((id.as_str(), self.is_journal_in_cluster())),
+            _ => None,
+        };
+        of_namenode.into_iter().chain(of_journal)
+    }
+
+    /// Returns why this nameservice may have, or may choose, a cluster ID that is not visible yet.
+    fn reason_to_wait(&self, local_nameservice: &str) -> Option<String> {
+        if !self.is_journal_in_cluster() {
+            return None;
+        }
+        match (&self.journal, self.znodes) {
+            (OtherJournal::Unknown(why), _) => Some(format!("its journal cannot be read: {why}")),
+            (_, OtherZnodes::Formatted) => {
+                Some("it was formatted, but none of its NameNodes responds".to_owned())
+            }
+            _ if !self.is_ha && self.is_in_cluster() => {
+                Some("its NameNode does not respond".to_owned())
+            }
+            // Without common znodes, the nameservice whose name sorts first chooses the cluster ID.
+            (_, OtherZnodes::Inaccessible) if self.name.as_str() < local_nameservice => {
+                Some("its znodes are not accessible, so it must be formatted first".to_owned())
+            }
+            _ => None,
+        }
+    }
+}
+
+/// A cluster ID that a nameservice has stored in ZooKeeper before its format.
+///
+/// Each nameservice creates its own proposal and then reads the others. It therefore sees every older
+/// proposal, and all nameservices find the same oldest proposal.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Proposal {
+    /// The ZooKeeper transaction that created the proposal.
+    pub(super) czxid: i64,
+    pub(super) nameservice: String,
+    pub(super) cluster_id: String,
+}
+
+/// The facts that decide the cluster ID of a new namespace.
+#[derive(Clone, Debug)]
+pub(super) struct FederationFacts {
+    pub(super) local_nameservice: String,
+    /// The value of `-clusterId`.
+    pub(super) requested: Option<String>,
+    pub(super) others: Vec<OtherNameservice>,
+    pub(super) proposals: Vec<Proposal>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum ClusterIdStep {
+    /// Format with this cluster ID. `None` lets Hadoop generate the ID.
+    Format(Option<String>),
+    /// Store this cluster ID in ZooKeeper, and decide again. `None` stands for a random ID.
+    Propose(Option<String>),
+    /// With what it waits for.
+    Wait(String),
+    /// With the error message.
+    Refuse(String),
+}
+
+/// Chooses the cluster ID for a format. A DataNode serves only nameservices that have the same ID.
+pub(super) fn choose_cluster_id(facts: &FederationFacts) -> ClusterIdStep {
+    if facts.others.is_empty() {
+        return ClusterIdStep::Format(facts.requested.clone());
+    }
+    let others = || facts.others.iter().filter(|other| other.servers != Servers::Routers);
+    let (mut existing, mut doubtful) = (BTreeMap::new(), None);
+    for other in others() {
+        for (id, is_in_cluster) in other.cluster_ids() {
+            if is_in_cluster {
+                existing.entry(id).or_insert(other.name.as_str());
+            } else {
+                doubtful.get_or_insert((id, &other.name));
+            }
+        }
+    }
+    if !existing.is_empty() {
+        return adopt(&existing, facts.requested.as_deref());
+    }
+    if facts.requested.is_some() {
+        return agree(facts);
+    }
+    if let Some((id, name)) = doubtful {
+        return ClusterIdStep::Refuse(format!(
+            "cannot choose a cluster ID: {name} has the ID {id}, but may be a remote cluster. List \
+             the nameservices of this cluster in dfs.internal.nameservices, or pass -clusterId"
+        ));
+    }
+    let awaited = others().find_map(|other| {
+        let why = other.reason_to_wait(&facts.local_nameservice)?;
+        Some(format!(
+            "the cluster ID of {}: {why}. If you know the ID, pass -clusterId",
+            other.name
+        ))
+    });
+    awaited.map_or_else(|| agree(facts), ClusterIdStep::Wait)
+}
+
+/// `existing` maps each cluster ID in this cluster to a nameservice that has the ID.
+fn adopt(existing: &BTreeMap<&str, &str>, requested: Option<&str>) -> ClusterIdStep {
+    let found: Vec<_> = existing.iter().map(|(id, name)| format!("{name} has {id}")).collect();
+    let found = found.join(", ");
+    match (requested, Vec::from_iter(existing.keys().copied()).as_slice()) {
+        (None, &[id]) => ClusterIdStep::Format(Some(id.to_owned())),
+        (Some(id), ids) if ids.contains(&id) => ClusterIdStep::Format(Some(id.to_owned())),
+        (Some(id), _) => ClusterIdStep::Refuse(format!(
+            "cannot format with -clusterId {id}: {found}, and a DataNode serves only one cluster ID. \
+             Omit -clusterId, or list only the nameservices of this cluster in \
+             dfs.internal.nameservices"
+        )),
+        (None, _) => ClusterIdStep::Refuse(format!(
+            "cannot choose a cluster ID, because the other nameservices differ: {found}. Pass the ID \
+             of your DataNodes with -clusterId"
+        )),
+    }
+}
+
+/// Decides between nameservices that are all new: the oldest proposal wins.
+fn agree(facts: &FederationFacts) -> ClusterIdStep {
+    let has_proposed = facts.proposals.iter().any(|one| one.nameservice == facts.local_nameservice);
+    match (facts.proposals.iter().min(), &facts.requested) {
+        (None, requested) => ClusterIdStep::Propose(requested.clone()),
+        (Some(Proposal { nameservice, cluster_id, .. }), Some(id)) if cluster_id != id => {
+            ClusterIdStep::Refuse(format!(
+                "cannot format with -clusterId {id}: {nameservice} has already chosen {cluster_id} in \
+                 ZooKeeper. Omit -clusterId. If no nameservice was formatted yet, you can instead run \
+                 `zkfc-rs -formatZK` for each nameservice and start again"
+            ))
+        }
+        (Some(oldest), _) if has_proposed => ClusterIdStep::Format(Some(oldest.cluster_id.clone())),
+        (Some(oldest), _) => ClusterIdStep::Propose(Some(oldest.cluster_id.clone())),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Builds a nameservice from its name and the words that distinguish it from a new HA nameservice.
+    fn other(text: &str) -> OtherNameservice {
+        let words: Vec<_> = text.split_whitespace().collect();
+        let has = |word| words.contains(&word);
+        let value = |key| words.iter().find_map(|word| word.strip_prefix(key));
+        OtherNameservice {
+            name: words[0].to_owned(),
+            is_declared_internal: has("internal"),
+            is_ha: !has("no-ha"),
+            shares_journalnodes: has("shared"),
+            servers: match value("namenode=") {
+                Some(id) => Servers::NameNode(id.to_owned()),
+                None if has("routers") => Servers::Routers,
+                None => Servers::Unreachable,
+            },
+            journal: match value("journal=") {
+                Some("empty") => OtherJournal::Unformatted,
+                Some("down") => OtherJournal::Unknown("down".to_owned()),
+                Some(id) => OtherJournal::Formatted(id.to_owned()),
+                None => OtherJournal::NotConfigured,
+            },
+            znodes: match value("znodes=") {
+                Some("new") => OtherZnodes::New,
+                Some("formatted") => OtherZnodes::Formatted,
+                Some(_) => OtherZnodes::Inaccessible,
+                None => OtherZnodes::Missing,
+            },
+        }
+    }
+
+    /// Returns the step of ns2. `proposals` are `NAMESERVICE=ID`, from the oldest to the newest.
+    fn step(others: &str, proposals: &str, requested: Option<&str>) -> String {
+        let proposals = proposals.split_whitespace().zip(0..).map(|(text, czxid)| {
+            let (nameservice, id) = text.split_once('=').unwrap();
+            Proposal { czxid, nameservice: nameservice.to_owned(), cluster_id: id.to_owned() }
+        });
+        let mut facts = FederationFacts {
+            local_nameservice: "ns2".to_owned(),
+            requested: requested.map(str::to_owned),
+            others: others.split_terminator(',').map(other).collect(),
+            proposals: proposals.collect(),
+        };
+        facts.proposals.reverse();
+        match choose_cluster_id(&facts) {
+            ClusterIdStep::Format(id) => format!("format {}", id.as_deref().unwrap_or("any")),
+            ClusterIdStep::Propose(id) => format!("propose {}", id.as_deref().unwrap_or("any")),
+            ClusterIdStep::Wait(_) => "wait".to_owned(),
+            ClusterIdStep::Refuse(_) => "refuse".to_owned(),
+        }
+    }
+
+    #[test]
+    fn a_cluster_id_is_adopted_only_from_this_cluster() {
+        // The other nameservices, the step without -clusterId, and the step with `-clusterId B`.
+        for (others, by_default, with_option) in [
+            ("", "format any", "format B"),
+            ("ns1 internal namenode=A", "format A", "refuse"),
+            ("ns1 internal no-ha namenode=B", "format B", "format B"),
+            ("ns1 internal journal=A", "format A", "refuse"),
+            ("ns1 znodes=formatted namenode=A journal=down", "format A", "refuse"),
+            ("ns1 shared journal=A", "format A", "refuse"),
+            ("ns1 shared journal=A, ns3 internal journal=down", "format A", "refuse"),
+            ("ns1 internal namenode=A, ns3 internal journal=B", "refuse", "format B"),
+            // Routers and remote clusters.
+            ("fed internal routers journal=A", "propose any", "propose B"),
+            ("fed internal no-ha routers", "propose any", "propose B"),
+            ("far namenode=X", "refuse", "propose B"),
+            ("far journal=X", "refuse", "propose B"),
+            ("far namenode=X shared journal=empty", "refuse", "propose B"),
+            ("far namenode=X shared journal=A, ns1 shared journal=A", "format A", "refuse"),
+            ("far journal=down", "propose any", "propose B"),
+            ("far no-ha", "propose any", "propose B"),
+            // Nameservices of this cluster whose ID is not visible.
+            ("ns1 shared journal=down", "wait", "propose B"),
+            ("ns1 znodes=formatted", "wait", "propose B"),
+            ("ns1 internal no-ha", "wait", "propose B"),
+            ("ns1 internal journal=empty znodes=elsewhere", "wait", "propose B"),
+            ("ns3 internal journal=empty znodes=elsewhere", "propose any", "propose B"),
+            ("ns1 shared journal=empty znodes=new", "propose any", "propose B"),
+        ] {
+            assert_eq!(step(others, "", None), by_default, "{others}");
+            assert_eq!(step(others, "", Some("B")), with_option, "{others}");
+        }
+    }
+
+    #[test]
+    fn new_nameservices_use_the_oldest_proposal() {
+        for (proposals, by_default, with_option) in [
+            ("", "propose any", "propose B"),
+            ("ns1=A", "propose A", "refuse"),
+            ("ns1=B", "propose B", "propose B"),
+            ("ns2=B", "format B", "format B"),
+            ("ns1=A ns2=B", "format A", "refuse"),
+            ("ns2=B ns1=A", "format B", "format B"),
+        ] {
+            assert_eq!(step("ns1 znodes=new", proposals, None), by_default, "{proposals}");
+            assert_eq!(step("ns1 znodes=new", proposals, Some("B")), with_option, "{proposals}");
+        }
+        assert_eq!(step("ns1 shared journal=C", "ns1=A ns2=B", None), "format C");
+    }
 
     #[test]
     fn only_the_holder_formats_and_only_what_is_known_to_be_empty() {

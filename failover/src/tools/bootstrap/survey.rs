@@ -9,7 +9,9 @@ use hadoop_ipc::client::ClientError;
 
 use super::plan::{FormatLock, Journals};
 use crate::cluster::PATIENCE;
-use crate::coordination::zookeeper::{AncestorAcls, ZooKeeperLock, ZooKeeperSession};
+use crate::coordination::zookeeper::{
+    AncestorAcls, ElectionPaths, Znodes, ZooKeeperLock, ZooKeeperSession,
+};
 use crate::coordination::{LockError, LockSession};
 use crate::namenode::{CallOptions, NameNode, rpc_target};
 use crate::settings::ControllerSettings;
@@ -56,14 +58,10 @@ impl Survey<'_> {
             created?;
         }
         let (znodes, own) = (session.znodes(), &self.settings.local.id.namenode);
-        let path = format!("{}/zkfc-rs-format", znodes.paths().parent);
-        let was_active = znodes.read(&znodes.paths().breadcrumb).await?.is_some();
-        let lock = match znodes.read(&path).await?.map(|znode| znode.data) {
-            _ if was_active => FormatLock::Spent,
-            None => FormatLock::Free,
-            Some(holder) if holder == SPENT => FormatLock::Spent,
-            Some(holder) if holder == own.as_bytes() => FormatLock::Ours,
-            Some(holder) => FormatLock::Held(String::from_utf8_lossy(&holder).into_owned()),
+        let path = lock_path(znodes.paths());
+        let lock = match read_lock(&znodes, znodes.paths()).await? {
+            FormatLock::Held(holder) if holder == *own => FormatLock::Ours,
+            lock => lock,
         };
         let changed = match (change, &lock) {
             (LockChange::Take, FormatLock::Free) => znodes.create(&path, own.clone().into()).await,
@@ -111,6 +109,24 @@ impl Survey<'_> {
         });
         join_all(each).await.into_iter().flatten().next()
     }
+}
+
+fn lock_path(paths: &ElectionPaths) -> String {
+    format!("{}/zkfc-rs-format", paths.parent)
+}
+
+/// Reads the lock of any nameservice. The result is never [`FormatLock::Ours`].
+pub(super) async fn read_lock(
+    znodes: &Znodes,
+    paths: &ElectionPaths,
+) -> Result<FormatLock, LockError> {
+    let was_active = znodes.read(&paths.breadcrumb).await?.is_some();
+    Ok(match znodes.read(&lock_path(paths)).await?.map(|znode| znode.data) {
+        _ if was_active => FormatLock::Spent,
+        None => FormatLock::Free,
+        Some(holder) if holder == SPENT => FormatLock::Spent,
+        Some(holder) => FormatLock::Held(String::from_utf8_lossy(&holder).into_owned()),
+    })
 }
 
 async fn journal(client: &JournalNodeClient) -> Result<Journals, ClientError> {
