@@ -10,11 +10,15 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use rustix::process::{Signal, kill_process_group};
+use system_tests::ha::HaCluster;
 use system_tests::hadoop::{
-    HdfsClient, NameNode, Release, http_body, java_words, write_log4j, zookeeper,
+    FailoverControllerKind, HdfsClient, NameNode, Release, http_body, java_words, write_log4j,
+    zookeeper,
 };
 use system_tests::lab::Lab;
-use system_tests::process::{Daemon, WorkDir, built_binary, wait_until};
+use system_tests::process::{Daemon, Launcher, PortLease, WorkDir, built_binary, wait_until};
+
+use crate::kinds::rust;
 
 const LIMIT: Duration = Duration::from_secs(120);
 const NAMENODES: [&str; 2] = ["namenode-0", "namenode-1"];
@@ -72,6 +76,40 @@ fn every_order_leads_to_one_namespace() {
     }
 }
 
+#[test]
+#[ignore = "starts seven JVMs in turn: scripts/scenario failover failed_download -- --ignored"]
+fn a_failed_download_during_an_upgrade_is_an_error_and_can_be_repeated() {
+    WorkDir::run("failover.first_start.upgrade", |root| {
+        let mut cluster = HaCluster::builder(root, &rust()).build()?;
+        cluster.start_namenodes()?;
+        cluster.namenodes.iter_mut().try_for_each(NameNode::kill)?;
+        cluster.namenodes[0].start(&["-upgrade"])?;
+        let (standby, closed_port) = (&cluster.namenodes[1], PortLease::take()?);
+        fs::remove_dir_all(standby.name_dir())?;
+        let hdfs = write_hdfs_command(root, &standby.conf_dir())?;
+        let bootstrap = |options: &[&str]| {
+            let mut command =
+                FailoverControllerKind::Rust.command(&Launcher::here(), &standby.conf_dir())?;
+            command.args(["bootstrap", "--hdfs"]).arg(&hdfs).args(options);
+            Daemon::spawn("bootstrap", command, &root.join("bootstrap.log"))?.await_exit(LIMIT)
+        };
+        let no_download = format!("dfs.namenode.http-address.ns1.nn1={}", closed_port.address());
+        let status = bootstrap(&["-D", &no_download])?;
+        ensure!(standby.name_dir().join("previous.tmp").exists(), "the download did not begin");
+        ensure!(status.code() == Some(2), "after a failed download: {status}");
+        ensure!(bootstrap(&[])?.success(), "the second run failed");
+        cluster.namenodes[1].start(&[])
+    });
+}
+
+/// Writes a script into `folder` that stands in for `hdfs namenode`, and returns its path.
+pub(crate) fn write_hdfs_command(folder: &Path, conf: &Path) -> Result<PathBuf> {
+    let (hdfs, java) = (folder.join("hdfs"), java_words(conf)?.join("' '"));
+    fs::write(&hdfs, format!("#!/bin/sh\nshift\nexec '{java}' {} \"$@\"\n", NameNode::CLASS))?;
+    fs::set_permissions(&hdfs, fs::Permissions::from_mode(0o755))?;
+    Ok(hdfs)
+}
+
 struct Containers {
     root: PathBuf,
     running: BTreeMap<String, Daemon>,
@@ -96,12 +134,7 @@ impl Containers {
         }
         Release::of_this_run()?.write(&conf)?;
         write_log4j(&conf)?;
-        let java = java_words(&conf)?.join("' '");
-        fs::write(
-            bin.join("hdfs"),
-            format!("#!/bin/sh\nshift\nexec '{java}' {} \"$@\"\n", NameNode::CLASS),
-        )?;
-        fs::set_permissions(bin.join("hdfs"), fs::Permissions::from_mode(0o755))?;
+        write_hdfs_command(&bin, &conf)?;
         for name in ["zkfc-rs", "journalnode"] {
             symlink(built_binary(name)?, bin.join(name))?;
         }

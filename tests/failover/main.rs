@@ -54,6 +54,7 @@ mod restore {
     mod rolling_upgrade;
 }
 
+mod federation;
 mod first_start;
 mod haadmin;
 mod ladder;

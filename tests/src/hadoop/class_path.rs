@@ -34,6 +34,7 @@ pub struct ClassPath {
 enum Purpose {
     Hadoop(Version),
     ZooKeeper(Version),
+    Router,
     Suites,
 }
 
@@ -51,6 +52,13 @@ impl ClassPath {
             true => Self::of_hadoop(under_test.hadoop),
             false => Self::made_for(Purpose::ZooKeeper(version)),
         }
+    }
+
+    /// Returns the jars of the Hadoop under test, followed by the jar of the Router.
+    pub(super) fn of_router() -> Result<Self> {
+        let hadoop = Self::of_hadoop(Release::UNDER_TEST.hadoop)?;
+        let entries = format!("{}:{}", hadoop.entries, Self::made_for(Purpose::Router)?.entries);
+        Ok(Self { java: hadoop.java.clone(), entries, archive: hadoop.archive.clone() })
     }
 
     /// Returns the test suites of the Hadoop under test, preceded by a stand-in for the class
@@ -119,6 +127,7 @@ impl ClassPath {
                 }
             }
             Purpose::ZooKeeper(version) => names_in(&Jars::of_zookeeper(version)?.main())?,
+            Purpose::Router => names_in(&Jars::of_router()?.main())?,
             Purpose::Suites => {
                 let jars = Jars::of_hadoop(Release::UNDER_TEST.hadoop)?;
                 let suites = jars.suites();

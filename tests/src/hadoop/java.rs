@@ -88,6 +88,12 @@ pub fn zookeeper(launcher: &Launcher, conf_dir: &Path) -> Result<Command> {
     java_with(classes, Jvm::Quick, launcher, conf_dir, server)
 }
 
+/// Returns the command that runs Hadoop's Router with the site files of `conf_dir`.
+pub fn router(launcher: &Launcher, conf_dir: &Path) -> Result<Command> {
+    let main_class = "org.apache.hadoop.hdfs.server.federation.router.DFSRouter";
+    java_with(&ClassPath::of_router()?, Jvm::Quick, launcher, conf_dir, main_class)
+}
+
 fn java_with(
     classes: &ClassPath,
     jvm: Jvm,

@@ -15,6 +15,9 @@ pub(super) const COMPLETE: &str = "complete";
 /// The first release whose client is an artifact of its own.
 const WITH_CLIENT_ARTIFACT: Version = Version(2, 8, 0);
 
+/// Maven Central has no `hadoop-hdfs-rbf` 3.4.3. This release runs on the jars of 3.4.3.
+const ROUTER: Version = Version(3, 4, 2);
+
 /// The jars of one release in the cache.
 #[derive(Debug)]
 pub(super) struct Jars {
@@ -36,6 +39,11 @@ impl Jars {
     /// Fetches a ZooKeeper server's.
     pub(super) fn of_zookeeper(version: Version) -> Result<Self> {
         Self::fetch("zookeeper", version, "zookeeper.xml", &[("runtime", "main")])
+    }
+
+    /// Fetches the jar of Hadoop's Router, without its dependencies.
+    pub(super) fn of_router() -> Result<Self> {
+        Self::fetch("router", ROUTER, "router.xml", &[("runtime", "main")])
     }
 
     /// Returns the folder of the jars for daemons and tools.

@@ -1,0 +1,276 @@
+//! A federation on loopback, with Hadoop's default timeouts.
+
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+use system_tests::hadoop::{
+    FailoverController, FailoverControllerKind, HdfsClient, JournalNode, JournalNodeKind, NameNode,
+    Site, java, jmx_bean, router,
+};
+use system_tests::process::{Daemon, Launcher, PortLease, built_binary, wait_until};
+use system_tests::ssh::{KeyKind, KeyPair, Sshd};
+use system_tests::zookeeper::ZooKeeperEnsemble;
+
+use crate::first_start::write_hdfs_command;
+
+pub(super) const LIMIT: Duration = Duration::from_secs(120);
+pub(super) const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
+
+const DATANODE: &str = "org.apache.hadoop.hdfs.server.datanode.DataNode";
+
+/// A NameNode and its controller.
+pub(super) struct Host {
+    pub(super) nameservice: &'static str,
+    pub(super) namenode: NameNode,
+    pub(super) controller: FailoverController,
+}
+
+impl Host {
+    fn new(nameservice: &'static str, id: &str, root: &Path) -> Result<Self> {
+        let root = root.join(nameservice);
+        let controller = FailoverController::new(id, FailoverControllerKind::Rust, &root)?;
+        Ok(Self { nameservice, namenode: NameNode::new(id, &root)?, controller })
+    }
+
+    fn spawn_bootstrap(&self) -> Result<Daemon> {
+        let conf = self.namenode.conf_dir();
+        let hdfs = write_hdfs_command(&conf, &conf)?;
+        let mut command = FailoverControllerKind::Rust.command(&Launcher::here(), &conf)?;
+        command.args(["bootstrap", "--hdfs"]).arg(hdfs);
+        Daemon::spawn("bootstrap", command, &conf.with_file_name("bootstrap.log"))
+    }
+
+    pub(super) fn await_state(&self, state: &str) -> Result<()> {
+        let what = format!("{}/{} to be {state}", self.nameservice, self.namenode.id());
+        wait_until(&what, LIMIT, || Ok((self.namenode.state()? == state).then_some(())))
+    }
+
+    /// Returns an attribute of the bean `NameNodeInfo`.
+    pub(super) fn info(&self, attribute: &str) -> Result<String> {
+        let name = "Hadoop:service=NameNode,name=NameNodeInfo";
+        let bean = jmx_bean(self.namenode.http_address(), name)?;
+        Ok(bean[attribute].as_str().with_context(|| format!("no {attribute}"))?.to_owned())
+    }
+}
+
+/// The nameservices ns1 and ns2 on the same three JournalNodes, a DataNode, and a Router that the site
+/// files list as the nameservice `routers`.
+pub(super) struct Federation {
+    pub(super) root: PathBuf,
+    pub(super) site: Site,
+    /// ns1/nn1, ns1/nn2, ns2/nn1 and ns2/nn2.
+    pub(super) hosts: Vec<Host>,
+    pub(super) journalnodes: Vec<JournalNode>,
+    /// A port at which nothing listens.
+    pub(super) closed_port: PortLease,
+    router_port: PortLease,
+    daemons: Vec<Daemon>,
+    /// A single server would make every verdict a warning.
+    zookeeper: ZooKeeperEnsemble,
+    sshd: Sshd,
+}
+
+impl Federation {
+    pub(super) fn configure(root: &Path) -> Result<Self> {
+        let key = KeyPair::generate(&root.join("ssh"), "id", KeyKind::EcdsaPem)?;
+        let hosts = [("ns1", "nn1"), ("ns1", "nn2"), ("ns2", "nn1"), ("ns2", "nn2")];
+        let hosts = hosts.map(|(nameservice, id)| Host::new(nameservice, id, root));
+        let journalnodes =
+            ["jn1", "jn2", "jn3"].map(|name| JournalNode::new(name, JournalNodeKind::Rust, root));
+        let mut this = Self {
+            root: root.to_owned(),
+            site: Site::new(),
+            hosts: hosts.into_iter().collect::<Result<_>>()?,
+            journalnodes: journalnodes.into_iter().collect::<Result<_>>()?,
+            closed_port: PortLease::take()?,
+            router_port: PortLease::take()?,
+            daemons: Vec::new(),
+            zookeeper: ZooKeeperEnsemble::start(root)?,
+            sshd: Sshd::start(&root.join("sshd"), &[&key])?,
+        };
+        this.site = this.shared_site(&key);
+        this.site.write(&root.join("conf"))?;
+        this.journalnodes.iter().try_for_each(|node| node.configure(&this.site))?;
+        for host in &this.hosts {
+            let mut site = this.site.clone();
+            site.set("dfs.nameservice.id", host.nameservice);
+            host.namenode.configure(&site)?;
+            host.controller.configure(&site)?;
+        }
+        Ok(this)
+    }
+
+    fn shared_site(&self, key: &KeyPair) -> Site {
+        let user = std::env::var("USER").unwrap_or_else(|_| "root".to_owned());
+        let mut site = Site::new();
+        site.set("fs.defaultFS", "hdfs://ns1")
+            .set("dfs.nameservices", "ns1,ns2,routers")
+            .set(SHARED_EDITS, self.journal_uri("ns1"))
+            .set(format!("{SHARED_EDITS}.ns2"), self.journal_uri("ns2"))
+            .set("dfs.replication", 1)
+            .set("dfs.ha.automatic-failover.enabled", true)
+            .set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0")
+            .set("ha.zookeeper.quorum", self.zookeeper.quorum())
+            .set("dfs.ha.fencing.methods", format!("sshfence({user}:{})", self.sshd.port()))
+            .set("dfs.ha.fencing.ssh.private-key-files", key.private().display());
+        for (name, ids) in [("ns1", "nn1,nn2"), ("ns2", "nn1,nn2"), ("routers", "r1,r2")] {
+            site.set(format!("dfs.ha.namenodes.{name}"), ids).set(
+                format!("dfs.client.failover.proxy.provider.{name}"),
+                "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider",
+            );
+        }
+        for Host { nameservice, namenode, controller } in &self.hosts {
+            let own = |key: &str| format!("dfs.{key}.{nameservice}.{}", namenode.id());
+            site.set(own("namenode.rpc-address"), namenode.rpc_address())
+                .set(own("namenode.http-address"), namenode.http_address())
+                .set(own("ha.zkfc.port"), controller.rpc_address().port());
+        }
+        // One process serves as both Routers. The other two keys keep the tools off the default ports.
+        for id in ["r1", "r2"] {
+            site.set(format!("dfs.namenode.rpc-address.routers.{id}"), self.router_port.address())
+                .set(format!("dfs.namenode.http-address.routers.{id}"), self.closed_port.address())
+                .set(format!("dfs.ha.zkfc.port.routers.{id}"), self.closed_port.port());
+        }
+        site
+    }
+
+    pub(super) fn journal_uri(&self, journal: &str) -> String {
+        let nodes: Vec<_> =
+            self.journalnodes.iter().map(|node| node.rpc_address().to_string()).collect();
+        format!("qjournal://{}/{journal}", nodes.join(";"))
+    }
+
+    /// Bootstraps both nameservices at the same time, and starts all daemons. Each nn1 is active.
+    pub(super) fn start(&mut self) -> Result<()> {
+        self.journalnodes.iter_mut().try_for_each(JournalNode::start)?;
+        self.bootstrap_and_start([0, 2])?;
+        [0, 2].into_iter().try_for_each(|index| self.hosts[index].controller.spawn())?;
+        self.spawn_datanode()?;
+        self.spawn_router()?;
+        self.bootstrap_and_start([1, 3])?;
+        // Each nn1 wins its election, because the controller of nn2 starts later.
+        for (index, state) in [(0, "active"), (2, "active"), (1, "standby"), (3, "standby")] {
+            self.hosts[index].await_state(state)?;
+            if state == "standby" {
+                self.hosts[index].controller.start()?;
+            }
+        }
+        let address = self.router_port.address();
+        let router = self.daemons.last_mut().context("no Router")?;
+        router.await_ready("serving", LIMIT, || Ok(Some(TcpStream::connect(address).map(drop)?)))
+    }
+
+    fn bootstrap_and_start(&mut self, hosts: [usize; 2]) -> Result<()> {
+        let runs = hosts.map(|index| self.hosts[index].spawn_bootstrap());
+        for (index, run) in hosts.into_iter().zip(runs) {
+            let mut run = run?;
+            let status = run.await_exit(LIMIT)?;
+            ensure!(status.success(), run.explain(anyhow::anyhow!("bootstrap: {status}")));
+            self.hosts[index].namenode.spawn(&[])?;
+        }
+        Ok(())
+    }
+
+    fn spawn_datanode(&mut self) -> Result<()> {
+        let mut site = Site::new();
+        for key in ["address", "ipc.address", "http.address"] {
+            site.set(format!("dfs.datanode.{key}"), "127.0.0.1:0");
+        }
+        // Only the DataNode has this key, so the tools must recognize the Router by its response.
+        site.set("dfs.internal.nameservices", "ns1,ns2");
+        self.spawn("datanode", &site, |conf| java(&Launcher::here(), conf, DATANODE))
+    }
+
+    fn spawn_router(&mut self) -> Result<()> {
+        let key = |name: &str| format!("dfs.federation.router.{name}");
+        let store = "org.apache.hadoop.hdfs.server.federation.store.driver.impl.StateStoreFileImpl";
+        let mut site = Site::new();
+        site.set(key("rpc-address"), self.router_port.address())
+            .set(key("rpc-bind-host"), "127.0.0.1")
+            .set(key("default.nameserviceId"), "ns1")
+            .set(key("monitor.namenode"), "ns1.nn1,ns1.nn2")
+            .set(key("store.driver.class"), store)
+            .set(key("store.driver.file.directory"), self.root.join("router/store").display());
+        for part in ["admin", "http", "safemode", "monitor.localnamenode"] {
+            site.set(key(&format!("{part}.enable")), false);
+        }
+        self.spawn("router", &site, |conf| router(&Launcher::here(), conf))
+    }
+
+    fn spawn(
+        &mut self,
+        name: &str,
+        own: &Site,
+        command: impl FnOnce(&Path) -> Result<Command>,
+    ) -> Result<()> {
+        let folder = self.root.join(name);
+        let mut site = self.site.clone();
+        site.extend(own).set("hadoop.tmp.dir", folder.join("tmp").display());
+        site.write(&folder.join("conf"))?;
+        let log = folder.join(format!("{name}.log"));
+        self.daemons.push(Daemon::spawn(name, command(&folder.join("conf"))?, &log)?);
+        Ok(())
+    }
+
+    /// Returns Hadoop's client, which is the superuser.
+    pub(super) fn open_client(&self) -> Result<HdfsClient> {
+        HdfsClient::open(&self.root.join("client"), &self.site)
+    }
+
+    /// Returns an ordinary user on a host that runs no daemon.
+    pub(super) fn alice(&self) -> User {
+        User { name: Some("alice"), conf: self.root.join("conf") }
+    }
+
+    pub(super) fn superuser(&self) -> User {
+        User { name: None, ..self.alice() }
+    }
+}
+
+/// A user who runs the tools.
+pub(super) struct User {
+    name: Option<&'static str>,
+    conf: PathBuf,
+}
+
+impl User {
+    /// Returns the same user on the host that has these site files.
+    pub(super) fn on_host(&self, conf: PathBuf) -> Self {
+        Self { name: self.name, conf }
+    }
+
+    /// `line` is a command line whose words contain no spaces.
+    pub(super) fn command(&self, line: &str) -> Result<Command> {
+        let mut words = line.split_whitespace();
+        let binary = built_binary(words.next().context("empty command line")?)?;
+        let mut command = Launcher::here().command(binary);
+        command.args(words).env("HADOOP_CONF_DIR", &self.conf).env_remove("HADOOP_USER_NAME");
+        command.envs(self.name.map(|name| ("HADOOP_USER_NAME", name)));
+        Ok(command)
+    }
+
+    /// Runs a tool that must exit with this status, and returns its standard output and error with
+    /// single spaces between the words, because the tools wrap their lines.
+    pub(super) fn run(&self, status: i32, line: &str) -> Result<String> {
+        let (stdout, stderr) = self.output(status, line)?;
+        let words: Vec<_> = stdout.split_whitespace().chain(stderr.split_whitespace()).collect();
+        Ok(words.join(" "))
+    }
+
+    pub(super) fn json(&self, status: i32, line: &str) -> Result<Value> {
+        Ok(serde_json::from_str(&self.output(status, line)?.0)?)
+    }
+
+    fn output(&self, status: i32, line: &str) -> Result<(String, String)> {
+        let output = self.command(line)?.output()?;
+        let (stdout, stderr) =
+            (String::from_utf8(output.stdout)?, String::from_utf8(output.stderr)?);
+        let code = output.status.code();
+        ensure!(code == Some(status), "{line}: {code:?} and not {status}\n{stdout}\n{stderr}");
+        Ok((stdout, stderr))
+    }
+}
