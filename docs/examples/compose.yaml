@@ -1,5 +1,5 @@
-# A whole HA cluster on one machine, to try it: three JournalNodes, two NameNodes with a controller each, a
-# DataNode and one ZooKeeper server. docs/containers.md says what to try.
+# A complete HA cluster for experiments on one machine: three JournalNodes, two NameNodes with a controller each,
+# one DataNode and one ZooKeeper server. See docs/containers.md for commands to try.
 name: hdfs-ha
 
 x-conf: &conf "./conf:/etc/hadoop/conf:ro"
@@ -17,20 +17,20 @@ x-hadoop: &hadoop
 
 x-controller: &controller
   image: zkfc-rs:0.1.1
-  # It ends as long as no NameNode has created the znodes.
+  # The controller exits if the znodes do not exist yet, so restart it until a NameNode has created them.
   restart: unless-stopped
 
 services:
   zookeeper:
     image: zookeeper:3.8
     restart: unless-stopped
-  # For `zkfc-rs bootstrap` in the NameNodes' containers.
+  # Copies zkfc-rs to a shared volume, so that the NameNode containers can run `zkfc-rs bootstrap`.
   copy-tools:
     image: zkfc-rs:0.1.1
     user: root
     entrypoint: [cp, --remove-destination, /usr/bin/zkfc-rs, /mnt/tools/]
     volumes: ["tools:/mnt/tools"]
-  # Docker's volumes are root's, where an image has nothing at that place.
+  # A new Docker volume belongs to root if its mount point does not exist in the image, so change the owner.
   own-volumes:
     image: apache/hadoop:3.4.1
     user: root
@@ -50,7 +50,7 @@ services:
     volumes: [*conf, "journalnode-2:/var/hadoop"]
     networks: {default: {aliases: [journalnode-2.journalnode]}}
 
-  # The hosts of the NameNodes: they have the addresses, which outlive a NameNode that was killed.
+  # host-0 and host-1 own the NameNodes' network addresses, so an address stays reachable when its NameNode is killed.
   host-0:
     <<: *hadoop
     entrypoint: [sleep, infinity]

@@ -1,12 +1,12 @@
-# JournalNodes, and NameNodes with a controller in the same pod. Beside them it takes a ZooKeeper ensemble,
-# found as `zookeeper`, and DataNodes. docs/containers.md says how to apply it.
+# JournalNodes, and NameNode pods that each include a controller. You also need DataNodes, and a ZooKeeper ensemble
+# under the name `zookeeper`. See docs/containers.md for how to apply this file.
 apiVersion: v1
 kind: Service
 metadata:
   name: journalnode
 spec:
   clusterIP: None
-  # A JournalNode that waits for the writer is not ready, and the writer has to find it.
+  # A JournalNode is not ready until the NameNode writes to it, so DNS must also list pods that are not ready.
   publishNotReadyAddresses: true
   selector: {app: journalnode}
   ports:
@@ -29,8 +29,8 @@ metadata:
 spec:
   serviceName: journalnode
   replicas: 3
-  # All at once for the first start. An upgrade takes one after the other: the next once this one is ready,
-  # which is when the NameNode writes to it again.
+  # Start all pods at once. A rolling upgrade still replaces one pod at a time, and waits until that pod is ready,
+  # which means that the NameNode writes to it again.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: journalnode}
@@ -120,10 +120,10 @@ spec:
               labelSelector:
                 matchLabels: {app: namenode}
       securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch}
-      # So the controller can stop a NameNode that hangs or is cut off.
+      # Self-fencing needs this to suspend a hung or partitioned NameNode.
       shareProcessNamespace: true
       initContainers:
-        # For `zkfc-rs bootstrap` in the NameNode's container.
+        # Copies zkfc-rs to a shared volume, so that the NameNode container can run `zkfc-rs bootstrap`.
         - name: copy-tools
           image: zkfc-rs:0.1.1
           command: [cp, --remove-destination, /usr/bin/zkfc-rs, /mnt/tools/]
@@ -141,7 +141,7 @@ spec:
           ports:
             - {name: rpc, containerPort: 8020}
             - {name: http, containerPort: 9870}
-          # No liveness probe: it would end a first start that waits for the other pods.
+          # A liveness probe would kill the container while its first start waits for the other pods.
           readinessProbe:
             tcpSocket: {port: rpc}
           resources:

@@ -43,7 +43,7 @@
     <name>dfs.datanode.data.dir</name>
     <value>/var/hadoop/data</value>
   </property>
-  <!-- A container may not know its own name yet, and that of a DataNode is in no DNS. -->
+  <!-- A starting container may be unable to resolve its own name, and DataNodes have no DNS names. -->
   <property>
     <name>dfs.namenode.rpc-bind-host</name>
     <value>0.0.0.0</value>
@@ -60,7 +60,8 @@
     <name>dfs.ha.automatic-failover.enabled</name>
     <value>true</value>
   </property>
-  <!-- No container has an sshd. A NameNode whose process is gone is fenced by the script, one whose whole host is lost by evidence: docs/failover.md. -->
+  <!-- No container runs sshd. The script confirms that a NameNode process has exited. If the whole host is lost,
+       self-fencing or fencing by evidence applies. See docs/failover.md. -->
   <property>
     <name>dfs.ha.fencing.methods</name>
     <value>shell(bash /etc/hadoop/conf/fence.sh)</value>
@@ -73,7 +74,7 @@
     <name>dfs.ha.zkfc.rs.fencing.evidence.silence</name>
     <value>60s</value>
   </property>
-  <!-- For probes. -->
+  <!-- Listen on all addresses, so that liveness and readiness probes can reach the controller. -->
   <property>
     <name>dfs.ha.zkfc.rs.http-address</name>
     <value>0.0.0.0:8029</value>

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the NameNode that $NAMENODE names. zkfc-rs was copied from its image to the volume /mnt/tools.
+# Bootstraps and starts the NameNode with the ID $NAMENODE. Expects a copy of zkfc-rs in the volume /mnt/tools.
 set -e
 PATH="$PATH:/mnt/tools"
 zkfc-rs bootstrap -D "dfs.ha.namenode.id=$NAMENODE"
