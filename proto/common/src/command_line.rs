@@ -26,14 +26,14 @@ pub fn generic_options() -> [Arg; 3] {
         Arg::new(name).value_name(value).help(help).help_heading("Hadoop's generic options")
     };
     [
-        option("config", "DIR", "Read the site files in DIR, not in $HADOOP_CONF_DIR")
+        option("config", "DIR", "Read the site files from DIR instead of $HADOOP_CONF_DIR")
             .long("config")
             .value_hint(ValueHint::DirPath),
-        option("conf", "FILE", "Read this site file too; also written -conf FILE")
+        option("conf", "FILE", "Read an additional site file (also accepted as -conf FILE)")
             .long("conf")
             .value_hint(ValueHint::FilePath)
             .action(ArgAction::Append),
-        option("D", "KEY=VALUE", "Set a key of the configuration")
+        option("D", "KEY=VALUE", "Set a configuration key")
             .short('D')
             .value_hint(ValueHint::Other)
             .action(ArgAction::Append),
@@ -158,7 +158,10 @@ pub fn manual_pages(command: Command) -> io::Result<Vec<(String, Vec<u8>)>> {
     pages.map(|command| manual_page(command.clone(), source.trim_end())).collect()
 }
 
-fn manual_page(command: Command, source: &str) -> io::Result<(String, Vec<u8>)> {
+fn manual_page(mut command: Command, source: &str) -> io::Result<(String, Vec<u8>)> {
+    // `clap_mangen` omits the values of options from its synopsis, so use the usage line of `--help`.
+    let usage = command.render_usage().to_string();
+    let command = command.override_usage(usage.trim_start_matches("Usage:").trim().to_owned());
     let last = command.get_after_long_help().or_else(|| command.get_after_help());
     let last = last.map(|text| sections(&text.to_string())).unwrap_or_default();
     let page = Man::new(command.after_help(Resettable::Reset).after_long_help(Resettable::Reset))
@@ -239,5 +242,12 @@ mod tests {
         assert!(page.contains(".SH \"EXIT STATUS\"\n.nf\n0  well\n1  not\n.fi\n"), "{page}");
         assert!(page.contains(".SH EXAMPLES\n.nf\n\\&.x "), "{page}");
         assert!(!page.contains("EXTRA"), "{page}");
+    }
+
+    #[test]
+    fn the_synopsis_is_the_usage_line() {
+        let (_, page) = manual_pages(Command::new("x").args(generic_options())).unwrap().remove(0);
+        let page = String::from_utf8(page).unwrap();
+        assert!(page.contains(".SH SYNOPSIS\n\\fBx\\fR [OPTIONS]\n"), "{page}");
     }
 }

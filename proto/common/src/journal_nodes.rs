@@ -29,7 +29,7 @@ pub struct SharedJournal {
 /// A name that stands for all JournalNodes and cannot be resolved.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{0} has no address, and stands for all JournalNodes ({GROUP_NAMES}): check the name server, and \
+    "{0} has no address, but it must resolve to all JournalNodes ({GROUP_NAMES}); check DNS and \
      {SHARED_EDITS_DIR}"
 )]
 pub struct NoAddress(String);
@@ -128,9 +128,9 @@ impl Known {
             group.nodes = found;
         } else if now != group.found {
             warn!(
-                "{name} stands for {now} JournalNodes now, and for {before} before: still counting \
-                 {before}. Have the name server list all of them, also those that are down. If you \
-                 removed some, restart this process"
+                "the number of JournalNodes in DNS for {name} changed from {before} to {now}; \
+                 still counting {before}. DNS must list all JournalNodes, including those that \
+                 are down. If you removed JournalNodes, restart this process"
             );
         }
         group.found = now;

@@ -101,7 +101,7 @@ impl fmt::Display for Verdict {
         match self.level {
             Some(Level::Ok) => {}
             Some(level) => write!(f, "{}: ", level.to_string().to_uppercase())?,
-            None => write!(f, "NOT KNOWN: ")?,
+            None => write!(f, "UNKNOWN: ")?,
         }
         writeln!(f, "{} {}", self.headline, self.sentence)?;
         if let Some(since_ms) = self.since_ms {

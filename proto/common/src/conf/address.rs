@@ -88,14 +88,17 @@ fn authority_of(text: &str) -> Option<&str> {
 fn split_port(address: &str) -> Result<(&str, &str), &'static str> {
     if let Some(rest) = address.strip_prefix('[') {
         let (host, after) = rest.split_once(']').ok_or("a '[' has no ']'")?;
-        Ipv6Addr::from_str(host).map_err(|_| "what is in brackets is not an IPv6 address")?;
+        Ipv6Addr::from_str(host).map_err(|_| "the text in brackets is not an IPv6 address")?;
         let port = if after.is_empty() { Some("") } else { after.strip_prefix(':') };
-        return Ok((host, port.ok_or("after ']' only :port may follow")?));
+        return Ok((host, port.ok_or("only :port may follow ']'")?));
     }
     let (host, port) = address.split_once(':').unwrap_or((address, ""));
     match is_host(host) {
         true => Ok((host, port)),
-        false => Err("the host may hold letters, digits, '-' and '.' (no '_'), IPv6 in brackets"),
+        false => {
+            Err("the host may contain only letters, digits, '-' and '.' (no '_'), or be an IPv6 \
+             address in brackets")
+        }
     }
 }
 
@@ -169,7 +172,8 @@ pub enum QuorumJournalUriError {
     },
     /// A journal id no JournalNode accepts.
     #[error(
-        "bad journal id {journal_id:?} in {text:?}: it may not hold '/' or '%' or begin with '.'"
+        "bad journal id {journal_id:?} in {text:?}: it must not contain '/' or '%' or begin with \
+         '.'"
     )]
     BadJournalId {
         /// The text that was read.

@@ -161,9 +161,9 @@ impl Configuration {
             return misspelling.to_string();
         }
         match self.shown_conf_dir() {
-            Some(directory) => format!("{key} belongs into {} of {directory}", file_of(key)),
+            Some(directory) => format!("{key} belongs in {} of {directory}", file_of(key)),
             None => format!(
-                "{key} belongs into {}, and there is no configuration directory: name it with \
+                "{key} belongs in {}, and there is no configuration directory: specify one with \
                  --config or HADOOP_CONF_DIR",
                 file_of(key)
             ),
@@ -297,8 +297,8 @@ mod tests {
             ("dfs.a", format!("dfs.a is set by {folder}/hdfs-site.xml")),
             ("dfs.b", format!("dfs.b is set by {folder}/more.xml")),
             ("dfs.c", "dfs.c is set by -D".to_owned()),
-            ("dfs.key", format!("dfs.key belongs into hdfs-site.xml of {folder} (from --config)")),
-            ("ha.key", format!("ha.key belongs into core-site.xml of {folder} (from --config)")),
+            ("dfs.key", format!("dfs.key belongs in hdfs-site.xml of {folder} (from --config)")),
+            ("ha.key", format!("ha.key belongs in core-site.xml of {folder} (from --config)")),
         ] {
             assert_eq!(conf.advice_on(key), advice);
         }

@@ -26,7 +26,7 @@ pub(super) const STORE_PASSWORD: &str = "none";
 pub enum ProviderProblem {
     /// In HDFS, which may need this daemon first, or of a kind that is not known.
     #[error(
-        "only jceks://file/… and localjceks://file/… are read, files of this host; copy the \
+        "only local providers (jceks://file/… and localjceks://file/…) are supported; copy the \
          provider to this host, and add the copy to hadoop.security.credential.provider.path"
     )]
     Elsewhere,
@@ -40,8 +40,8 @@ pub enum ProviderProblem {
     },
     /// The keystore itself.
     #[error(
-        "{0} (its password comes from the variable {STORE_PASSWORD_VARIABLE}, or from the file that \
-         {STORE_PASSWORD_FILE} names, and is {STORE_PASSWORD:?} without both)"
+        "{0} (the keystore password is read from the variable {STORE_PASSWORD_VARIABLE} or from \
+         the file named by {STORE_PASSWORD_FILE}, and defaults to {STORE_PASSWORD:?})"
     )]
     KeyStore(#[from] KeyStoreError),
 }
@@ -81,7 +81,8 @@ pub enum ConfError {
     },
     /// `${a}` leads to `${b}` leads to … without end.
     #[error(
-        "{key} = {value:?}, set by {origin}: still holds variables after {MAX_SUBSTITUTIONS} substitutions; look for variables that name each other"
+        "{key} = {value:?}, set by {origin}: still contains variables after {MAX_SUBSTITUTIONS} \
+         substitutions; check for variables that refer to each other"
     )]
     SubstitutionTooDeep {
         /// The key asked for.
@@ -92,7 +93,8 @@ pub enum ConfError {
         origin: String,
     },
     /// The file is not well-formed XML.
-    #[error("{}:{line}:{column}: not well-formed XML: {problem}; correct that place (`xmllint --noout {}` shows it in context)", path.display(), path.display())]
+    #[error("{}:{line}:{column}: not well-formed XML: {problem}; correct the file (`xmllint --noout \
+         {}` shows the error in context)", path.display(), path.display())]
     Malformed {
         /// The file.
         path: PathBuf,
@@ -112,7 +114,8 @@ pub enum ConfError {
         source: io::Error,
     },
     /// Larger than [`MAX_FILE_BYTES`].
-    #[error("configuration file {} is larger than {MAX_FILE_BYTES} bytes: is it the right file?", path.display())]
+    #[error("configuration file {} is larger than {MAX_FILE_BYTES} bytes; check that it is the right \
+         file", path.display())]
     TooLarge {
         /// The file.
         path: PathBuf,
@@ -126,7 +129,8 @@ pub enum ConfError {
         offset: usize,
     },
     /// Declared in an encoding that is not known.
-    #[error("configuration file {} declares the encoding {name:?}, which is not known: save it as UTF-8 and declare that in its first line", path.display())]
+    #[error("configuration file {} declares the encoding {name:?}, which is not supported: save it as \
+         UTF-8 and declare that in its first line", path.display())]
     UnknownEncoding {
         /// The file.
         path: PathBuf,
@@ -134,7 +138,8 @@ pub enum ConfError {
         name: String,
     },
     /// Entities that expand to more than [`MAX_FILE_BYTES`].
-    #[error("the entities (<!ENTITY>) of configuration file {} expand to more than {MAX_FILE_BYTES} bytes: is it the right file?", path.display())]
+    #[error("the entities (<!ENTITY>) of configuration file {} expand to more than {MAX_FILE_BYTES} \
+         bytes; check that it is the right file", path.display())]
     EntitiesRefused {
         /// The file.
         path: PathBuf,
@@ -148,7 +153,7 @@ pub enum ConfError {
         href: String,
     },
     /// A file that includes itself, directly or through others.
-    #[error("{}: xi:include of {href:?} leads back to a file that is being read", path.display())]
+    #[error("{}: xi:include of {href:?} forms an include cycle", path.display())]
     IncludeLoop {
         /// The including file.
         path: PathBuf,
@@ -219,8 +224,8 @@ pub enum Warning {
     },
     /// A name with space around it, which no reader asks for. Only as an attribute is it kept.
     #[display(
-        "{key:?} in {origin} has space around its name, so that nothing finds it, in Java's daemons \
-         either: remove the space"
+        "{key:?} in {origin} has no effect, here or in Hadoop's daemons, because its name has \
+         leading or trailing whitespace; remove the whitespace"
     )]
     Unreachable {
         /// The key.
@@ -235,7 +240,7 @@ pub enum Warning {
     )]
     NoDirectory,
     /// The configuration directory holds neither core-site.xml nor hdfs-site.xml.
-    #[display("{} holds neither core-site.xml nor hdfs-site.xml: running on built-in defaults", directory.display())]
+    #[display("{} contains neither core-site.xml nor hdfs-site.xml: running on built-in defaults", directory.display())]
     NoSiteFile {
         /// The directory.
         directory: PathBuf,

@@ -162,9 +162,9 @@ mod tests {
     #[test]
     fn a_provider_that_cannot_be_asked_matters_only_without_a_value() {
         for (address, words) in [
-            ("jceks://hdfs@nn1:8020/x.jceks", "files of this host"),
-            ("bcfks://file/x.bcfks", "files of this host"),
-            ("nonsense", "files of this host"),
+            ("jceks://hdfs@nn1:8020/x.jceks", "only local providers"),
+            ("bcfks://file/x.bcfks", "only local providers"),
+            ("nonsense", "only local providers"),
             ("jceks://file/no/such.jceks", "/no/such.jceks: No such file"),
         ] {
             let message = failure(&[(PROVIDERS, address)]);
@@ -189,7 +189,7 @@ mod tests {
         assert!(failure(&in_file).contains("store.password: No such file"));
         let wrong = Environment::empty().with_variable("HADOOP_CREDSTORE_PASSWORD", "wrong");
         let message = conf_with(wrong, &in_file).password(AUTH).unwrap_err().to_string();
-        assert!(message.contains("does not open") && message.contains("HADOOP_CREDSTORE_PASSWORD"));
+        assert!(message.contains("keystore password is wrong") && message.contains("HADOOP_CREDSTORE_PASSWORD"));
         let escaped = PathBuf::from("/a b/c.jceks");
         assert_eq!(file_of("jceks://file/a%20b/c.jceks").unwrap(), Some(escaped));
     }

@@ -63,9 +63,9 @@ impl AcceptFailures {
             let server = self.server;
             let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
             warn!(
-                "{server}: cannot accept a connection: {error}. This process may have {limit} files \
-                 and connections open; if it has, find the clients that leave theirs open (ss -tnp), \
-                 or raise LimitNOFILE"
+                "{server}: cannot accept a connection: {error}. This process is limited to \
+                 {limit} open files and connections. If it has reached the limit, find the \
+                 clients that leave connections open (ss -tnp), or raise LimitNOFILE"
             );
         }
         sleep(PAUSE).await;

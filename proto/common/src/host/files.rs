@@ -20,8 +20,8 @@ pub fn explain(path: &Path, error: io::Error) -> io::Error {
     let reason = match error.kind() {
         io::ErrorKind::PermissionDenied => Obstacle::before(path).map(|found| found.reason(path)),
         io::ErrorKind::ReadOnlyFilesystem => Some(
-            "this process may only read there; under systemd, name the directory in \
-             `ReadWritePaths=` of the unit"
+            "the path is read-only for this process; under systemd, add the directory to \
+             `ReadWritePaths=` in the unit"
                 .to_owned(),
         ),
         _ => None,

@@ -93,7 +93,7 @@ impl Process {
     /// Its name and number. Arguments may be secrets.
     pub fn describe(&self, daemon: Daemon) -> String {
         match self.kind(daemon) {
-            Kind::Javas => format!("Java's {} (process {})", daemon.title, self.pid),
+            Kind::Javas => format!("Hadoop's {} (process {})", daemon.title, self.pid),
             _ => format!("{} (process {})", self.program(), self.pid),
         }
     }
@@ -184,25 +184,26 @@ impl Obstacle {
             io::ErrorKind::AddrInUse => Self::taken(daemon, PortOwner::of(address)),
             io::ErrorKind::AddrNotAvailable => plain(
                 format!("this host has no address {}", address.ip()),
-                "give it that address (`ip address` shows those it has)",
+                "assign the address to this host (`ip address` lists the current addresses)",
             ),
-            io::ErrorKind::PermissionDenied => {
-                plain(format!("port {} is for root alone", address.port()), "start it as root")
-            }
-            _ => plain("the system refuses".to_owned(), "mend that"),
+            io::ErrorKind::PermissionDenied => plain(
+                format!("port {} is a privileged port", address.port()),
+                "start the daemon as root",
+            ),
+            _ => plain("the operating system refused the bind".to_owned(), "correct the cause"),
         }
     }
 
     fn taken(daemon: Daemon, owner: Option<PortOwner>) -> Self {
         let holder = match &owner {
             Some(owner) => owner.describe(daemon),
-            None => "a process that cannot be seen from here".to_owned(),
+            None => "an unidentified process".to_owned(),
         };
         let kind = owner.as_ref().and_then(|owner| owner.kind(daemon));
         let remedy = match kind {
             Some(Kind::Javas) => daemon.swap_advice(),
-            Some(Kind::Ours) => "stop that first".to_owned(),
-            _ => "stop that (`ss -ltnp` as root shows it)".to_owned(),
+            Some(Kind::Ours) => "stop that process first".to_owned(),
+            _ => "stop that process (run `ss -ltnp` as root to identify it)".to_owned(),
         };
         Self { owner, reason: format!("{holder} listens there"), remedy }
     }
@@ -255,20 +256,20 @@ mod tests {
         let java = process(&["/usr/bin/java", "-Xmx1g", JOURNALNODE.java_class]);
         assert_eq!(
             message(JOURNALNODE, &java),
-            "Java's JournalNode (process 7) listens there; replace Hadoop's JournalNode as described \
-             in docs/swap.md (run `journalnode ok-to-stop --wait` first, because the active NameNode \
-             aborts without a quorum)"
+            "Hadoop's JournalNode (process 7) listens there; replace Hadoop's JournalNode as \
+             described in docs/swap.md (run `journalnode ok-to-stop --wait` first, because the \
+             active NameNode aborts without a quorum)"
         );
         assert_eq!(
             message(ZKFC, &process(&["/usr/bin/java", ZKFC.java_class])),
-            "Java's failover controller (process 7) listens there; replace Hadoop's failover \
-             controller as described in docs/swap.md (begin on the standby's host, because stopping \
-             the active NameNode's ZKFC causes a failover)"
+            "Hadoop's failover controller (process 7) listens there; replace Hadoop's failover \
+             controller as described in docs/swap.md (begin on the standby's host, because \
+             stopping the active NameNode's ZKFC causes a failover)"
         );
         let ours = process(&["/usr/bin/journalnode", "--config", "/c"]);
         assert_eq!(
             message(JOURNALNODE, &ours),
-            "journalnode (process 7) listens there; stop that first"
+            "journalnode (process 7) listens there; stop that process first"
         );
         assert!(message(ZKFC, &java).starts_with("java (process 7) listens there"));
         let hidden = PortOwner::User("hdfs".to_owned());

@@ -67,7 +67,9 @@ pub(super) fn parse(content: &[u8], passwords: &Passwords) -> Result<KeyStore, P
                 let alias = String::from_utf8_lossy(alias).into_owned();
                 store.secrets.push(Secret::read(alias, &mut rest)?);
             }
-            other => return Err(Problem::Damaged(format!("an entry of the unknown kind {other}"))),
+            other => {
+                return Err(Problem::Damaged(format!("an entry has the unknown type {other}")));
+            }
         }
     }
     Ok(store)
@@ -131,7 +133,7 @@ fn number(rest: &mut &[u8]) -> Result<u32, Problem> {
 }
 
 fn cut_short() -> Problem {
-    Problem::Damaged("it ends too early".to_owned())
+    Problem::Damaged("the data is truncated".to_owned())
 }
 
 fn utf16(password: &str) -> Vec<u8> {
@@ -189,7 +191,10 @@ impl Protection {
     /// Decrypts what is under the password.
     pub(super) fn open(&self, sealed: &[u8], password: &str) -> Result<Vec<u8>, Problem> {
         if self.rounds > MAX_ROUNDS {
-            return Err(Problem::Damaged(format!("{} rounds for one key", self.rounds)));
+            return Err(Problem::Damaged(format!(
+                "the iteration count of a key is too high: {}",
+                self.rounds
+            )));
         }
         let (first, second) = self.salt.as_bytes().split_at(self.salt.as_bytes().len() / 2);
         let derived = [self.digest(first, password), self.digest(second, password)].concat();
@@ -208,7 +213,7 @@ impl Protection {
 
 /// The serialized Java object that comes next.
 fn object<'a>(source: &mut &'a [u8]) -> Result<ByteFields<'a>, Problem> {
-    ByteFields::read(source).ok_or_else(|| damaged("not a serialized key of Java"))
+    ByteFields::read(source).ok_or_else(|| damaged("not a Java-serialized key"))
 }
 
 fn bytes<'a>(object: &ByteFields<'a>, field: &str) -> Result<&'a [u8], Problem> {

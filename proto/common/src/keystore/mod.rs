@@ -135,24 +135,24 @@ pub enum Problem {
     #[error("{0}")]
     Read(#[from] io::Error),
     /// Something else altogether.
-    #[error("neither a JKS, a JCEKS nor a PKCS12 keystore nor a PEM file")]
+    #[error("unknown format: expected a JKS, JCEKS or PKCS12 keystore, or a PEM file")]
     Unknown,
     /// The format is known, but the content is invalid.
     #[error("damaged: {0}")]
     Damaged(String),
     /// Its password is not known.
-    #[error("it needs a password, and none is configured")]
+    #[error("the keystore needs a password, but none is configured")]
     NoPassword,
     /// The password opens nothing.
-    #[error("the password does not open it, or it is damaged")]
+    #[error("the keystore password is wrong, or the file is damaged")]
     WrongPassword,
     /// The keystore opens, the key in it does not.
-    #[error("the password of the private key does not open it")]
+    #[error("the password of the private key is wrong")]
     WrongKeyPassword,
     /// A PEM file with a key that has a password.
     #[error(
-        "its private key is encrypted; decrypt it with `openssl pkey -in FILE`, and let only the \
-         user of the daemon read the result"
+        "its private key is encrypted; decrypt it with `openssl pkey -in FILE`, and make the \
+         result readable only by the daemon's user"
     )]
     EncryptedPem,
 }

@@ -177,7 +177,7 @@ pub enum KerberosError {
         source: Arc<io::Error>,
     },
     /// The keytab has no key of the principal.
-    #[error("{}: {reason}. `klist -k` on the file shows whose keys it has", path.display())]
+    #[error("{}: {reason}. `klist -k` on the file lists the principals in the keytab", path.display())]
     NoKey {
         /// The file.
         path: PathBuf,
@@ -247,9 +247,12 @@ impl KerberosCause {
             Self::KdcUnreachable => {
                 ". Check that the KDCs in krb5.conf are running and reachable from this host"
             }
-            Self::UnknownClient => ". Does the principal exist, and is the realm right?",
+            Self::UnknownClient => {
+                ". Check that the principal exists and that the realm is correct"
+            }
             Self::UnknownServer => {
-                ". Does the server run as this principal? Names of hosts must be the same everywhere"
+                ". Check that the server runs as this principal, and that host names are the same \
+                 everywhere"
             }
             Self::WrongKey => ". The key was changed in the KDC. Export the keytab again",
             Self::ClockSkew => ". Synchronize the clocks of this host and the KDC",

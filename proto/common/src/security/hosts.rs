@@ -135,7 +135,7 @@ impl MachineList {
             // Java takes the first address of a name and no other.
             match entry.parse().ok().or_else(|| names.addresses_of(&entry).first().copied()) {
                 Some(address) => list.ranges.push(IpAddr::to_canonical(&address).into()),
-                None => tracing::warn!("{key}: host {entry:?} is unknown and left out"),
+                None => tracing::warn!("{key}: host {entry:?} cannot be resolved and is ignored"),
             }
         }
         Ok(list)

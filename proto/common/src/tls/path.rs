@@ -123,7 +123,7 @@ impl<'a> Search<'a> {
     fn check_one(&self, one: &X509Certificate<'_>) -> Result<(), CertificateError> {
         self.examined.set(self.examined.get() + 1);
         if self.examined.get() > MAX_EXAMINED {
-            return Err(refused("it comes with too many certificates"));
+            return Err(refused("its chain has too many certificates"));
         }
         let time =
             |at: i64| UnixTime::since_unix_epoch(std::time::Duration::from_secs(at.max(0) as u64));
@@ -146,7 +146,7 @@ impl<'a> Search<'a> {
         let unknown = one.extensions().iter().find(|one| one.critical && !known(&one.oid));
         match unknown {
             Some(extension) => Err(refused(format!(
-                "its chain has a critical extension that is not known here: {}",
+                "its chain has an unsupported critical extension: {}",
                 extension.oid.to_id_string()
             ))),
             None => PublicKey::decode(one.public_key()).map(drop),
@@ -175,7 +175,7 @@ fn check_authority(
     let max_between = check_right_to_sign(authority)?.unwrap_or(MAX_BETWEEN);
     if below.len() > MAX_BETWEEN || between.clone().count() > max_between {
         return Err(refused(format!(
-            "the authority {} may not sign for authorities below it",
+            "the chain exceeds the path length that the CA {} allows",
             named(authority.subject())
         )));
     }
@@ -190,8 +190,8 @@ fn check_authority(
     }
     if !below.first().into_iter().chain(between).all(|one| allow(constraints.value, one)) {
         return Err(refused(format!(
-            "the authority {} may not sign for names like these; issue the certificate again with \
-             names within the nameConstraints of that CA",
+            "the CA {} may not sign for names like these; issue the certificate again with names \
+             within the nameConstraints of that CA",
             named(authority.subject())
         )));
     }
@@ -207,7 +207,7 @@ fn check_right_to_sign(authority: &X509Certificate<'_>) -> Result<Option<usize>,
             Ok(found.value.path_len_constraint.map(|length| length as usize))
         }
         _ => Err(refused(format!(
-            "it is signed by {}, which is not an authority; make the certificate of that one again with \
+            "it is signed by {}, which is not a CA; reissue the signer's certificate with \
              `basicConstraints=CA:TRUE`",
             named(authority.subject())
         ))),
@@ -237,8 +237,8 @@ fn check_purpose(owner: &X509Certificate<'_>, side: Side) -> Result<(), Certific
         return Ok(());
     }
     Err(refused(format!(
-        "it may not be used by a {} of TLS; make it again with `keyUsage=digitalSignature` and \
-         `extendedKeyUsage=serverAuth,clientAuth`, or without both",
+        "it is not valid for a TLS {}; reissue it with `keyUsage=digitalSignature` and \
+         `extendedKeyUsage=serverAuth,clientAuth`, or with neither extension",
         if side == Side::Server { "server" } else { "client" }
     )))
 }

@@ -25,24 +25,25 @@ pub fn explain(error: &Error, truststore: &str) -> Option<String> {
             return Some(format!("invalid peer certificate: {reason}"));
         }
         CertificateError::UnknownIssuer => {
-            format!("add the authority that signed it, or itself, to {truststore}")
+            format!("add the certificate, or the CA that signed it, to {truststore}")
         }
         CertificateError::BadSignature => {
-            format!("its authority may have a new key: add its new certificate to {truststore}")
+            format!("its CA may have a new key: add the CA's new certificate to {truststore}")
         }
         CertificateError::ExpiredContext { not_after, .. } => {
             let end = i64::try_from(not_after.as_secs()).map(ASN1Time::from_timestamp);
             let end = end.ok().and_then(Result::ok).map(|end| end.to_string()).unwrap_or_default();
             return Some(format!(
-                "invalid peer certificate: it, or that of its authority, expired on {end}; renew it on \
-                 the peer"
+                "invalid peer certificate: the certificate or its CA certificate expired on \
+                 {end}; renew it on the peer"
             ));
         }
         CertificateError::NotValidYetContext { .. } => {
             "compare the clocks of both hosts".to_owned()
         }
         CertificateError::NotValidForNameContext { .. } => {
-            "make it again with the host in its subjectAltName, or use a name that it has"
+            "reissue the certificate with the host in its subjectAltName, or connect with a name \
+             that it lists"
                 .to_owned()
         }
         _ => return Some(error.to_string()),

@@ -77,7 +77,7 @@ impl<T: Send + Sync + 'static> Renewed<T> {
                 Arc::new(value)
             }
             (Err(failure), Some(previous)) => {
-                error!("the new certificates are not used, the ones before stay: {failure}");
+                error!("cannot reload certificates; keeping the old ones: {failure}");
                 Arc::clone(&previous.value)
             }
             (Err(failure), None) => return Err(failure),

@@ -49,12 +49,12 @@ impl IdentitySource {
         let key = signing_key(&key, for_pss).filter(|_| PublicKey::decode(public).is_ok());
         let key = key.ok_or_else(|| {
             unusable(
-                "its private key is of a kind that cannot be used; make one with RSA (2048 bits or \
-                 more) or on the curve P-256",
+                "its private key has an unsupported type; generate an RSA key (2048 bits or more) \
+                 or a P-256 key",
             )
         })?;
         if !is_half_of(&*key, &public.subject_public_key.data) {
-            return Err(unusable("its private key is not the one of its certificate"));
+            return Err(unusable("its private key does not match its certificate"));
         }
         Ok(CertifiedKey::new(chain, key))
     }
@@ -136,8 +136,8 @@ impl Trust {
         let found = rustls_native_certs::load_native_certs();
         let reasons: Vec<String> = found.errors.iter().map(ToString::to_string).collect();
         Self::from_certificates(found.certs.into_iter()).ok_or_else(|| {
-            let problem = "no truststore is configured (ssl.client.truststore.location in \
-                          ssl-client.xml), and this machine has no authorities of its own";
+            let problem = "no truststore is configured (ssl.client.truststore.location in ssl-client.xml), \
+                 and this host has no system CA certificates";
             TlsError::Unusable(format!("{problem} {}", reasons.join("; ")))
         })
     }
@@ -173,8 +173,8 @@ pub enum TlsError {
     KeyStore(#[from] KeyStoreError),
     /// A keystore that holds trusted certificates only.
     #[error(
-        "{0}: there is no private key in it that has a certificate; a server needs both (`keytool \
-         -list` shows a PrivateKeyEntry then)"
+        "{0}: it contains no private key with a certificate; a server needs both (`keytool -list` \
+         must show a PrivateKeyEntry)"
     )]
     NoIdentity(String),
     /// A truststore without a trusted certificate.

@@ -10,7 +10,12 @@ pub const AREA: &str = "configuration";
 /// read count, so ask when all settings are read.
 pub fn check(conf: &Configuration) -> Vec<Finding> {
     let warnings = conf.warnings().iter().map(|warning| {
-        Finding::doubtful(AREA, "site files", warning, "correct the files, or the options")
+        Finding::doubtful(
+            AREA,
+            "site files",
+            warning,
+            "correct the site files or the command-line options",
+        )
     });
     let misspellings = conf.misspellings().into_iter().map(|misspelling| {
         let remedy = format!("rename it to {}, or remove it", misspelling.meant);
@@ -30,8 +35,8 @@ fn directory(conf: &Configuration) -> Finding {
     match conf.shown_conf_dir() {
         Some(directory) => Finding::good(AREA, SUBJECT, directory),
         None => {
-            let remedy = "name it with --config or HADOOP_CONF_DIR";
-            Finding::doubtful(AREA, SUBJECT, "none: built-in defaults count", remedy)
+            let remedy = "specify the directory with --config or HADOOP_CONF_DIR";
+            Finding::doubtful(AREA, SUBJECT, "none: the built-in defaults apply", remedy)
         }
     }
 }

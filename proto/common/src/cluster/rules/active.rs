@@ -16,7 +16,10 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
     journal(situation, &mut findings);
     let why: Vec<_> = obstacles.into_iter().map(|obstacle| obstacle.why).collect();
     match namenodes.spare {
-        Some(0) => findings.warn(format!("If it fails, no other takes over: {}.", why.join("; "))),
+        Some(0) => findings.warn(format!(
+            "If the active NameNode fails, no standby will take over: {}.",
+            why.join("; ")
+        )),
         Some(_) => {}
         None => findings.missing.extend(why),
     }
@@ -64,7 +67,7 @@ impl Findings {
         match worst.as_slice() {
             [] if self.missing.is_empty() => None,
             [] => Some(format!(
-                "How many more failures the service survives is not known: {}.",
+                "It is unknown whether the service can survive another failure: {}.",
                 self.missing.join("; ")
             )),
             worst => Some(worst.join(" ")),
@@ -82,7 +85,9 @@ fn health(active: &NameNodeInfo, findings: &mut Findings) {
         Err(error) if error.is_fault() => {
             findings.warn(format!("Its health check fails: {error}."));
         }
-        Err(_) => findings.missing.push("it does not report its health".to_owned()),
+        Err(_) => {
+            findings.missing.push("the active NameNode does not report its health".to_owned())
+        }
     }
 }
 
@@ -92,14 +97,15 @@ fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Finding
     match situation.holder() {
         Some(holder) if *holder == *active.id => {}
         Some(holder) => {
-            findings.warn(format!("But {} holds the lock: a failover is due.", brief(holder)));
+            findings
+                .warn(format!("However, {} holds the lock, so expect a failover.", brief(holder)));
         }
         // No controller takes it during a pause.
         None if election.lock.is_none() && election.paused.is_some() => {}
         None if election.lock.is_none() => {
-            findings.warn("But the lock is free: another may take over at any moment.");
+            findings.warn("However, the lock is free, so a standby may take over at any moment.");
         }
-        None => findings.missing.push("the lock names no NameNode".to_owned()),
+        None => findings.missing.push("the holder of the lock is unknown".to_owned()),
     }
 }
 
@@ -110,7 +116,7 @@ fn slow_fencing(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut
     });
     let obstacles = waiting.filter_map(|other| takeover::fencing(situation, active, other));
     for obstacle in obstacles.filter(|obstacle| obstacle.is_known) {
-        findings.warn(format!("{}, so a failover takes seconds longer.", obstacle.why));
+        findings.warn(format!("{}, so a failover will take several seconds longer.", obstacle.why));
     }
 }
 
@@ -124,7 +130,7 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
     match spare {
         Some(spare) if spare < 0 => {
             let is = if is_certain { "It is" } else { "It may be" };
-            findings.faults.push(format!("{is} about to end itself: {}.", situation.quorum()));
+            findings.faults.push(format!("{is} about to abort: {}.", situation.quorum()));
         }
         Some(0) => {
             let stops = if is_certain { "stops" } else { "may stop" };
@@ -133,9 +139,9 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
         Some(_) => {}
         None if is_unchecked => {}
         None if total > 0 && silent == total => {
-            findings.missing.push("no JournalNode answers".to_owned());
+            findings.missing.push("no JournalNode responds".to_owned());
         }
-        None => findings.missing.push("the JournalNodes are not known".to_owned()),
+        None => findings.missing.push("the JournalNodes are unknown".to_owned()),
     }
 }
 
@@ -154,9 +160,11 @@ fn zookeeper(situation: &Situation<'_>, findings: &mut Findings) {
         Some(_) => {}
         None if is_unchecked => {}
         None if total > 0 && silent == total => {
-            findings.missing.push("no server of ZooKeeper reports its role".to_owned());
+            findings.missing.push("no ZooKeeper server reports its role".to_owned());
         }
-        None => findings.missing.push("the voters of ZooKeeper are not known".to_owned()),
+        None => findings
+            .missing
+            .push("the voting members of the ZooKeeper ensemble are unknown".to_owned()),
     }
 }
 

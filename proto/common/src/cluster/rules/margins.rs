@@ -16,7 +16,7 @@ fn may_have_writer(ns: &NameserviceInfo) -> bool {
 
 /// Returns the word for the JournalNodes that count as working.
 pub(super) fn working_state(ns: &NameserviceInfo) -> &'static str {
-    if may_have_writer(ns) { "in step" } else { "available" }
+    if may_have_writer(ns) { "in sync" } else { "available" }
 }
 
 /// A writer needs nodes that are in sync. A NameNode that becomes active only needs available nodes,
@@ -46,14 +46,15 @@ pub(super) fn of_journalnodes(ns: &NameserviceInfo) -> Margin {
 
 /// Describes servers whose state this user may not read.
 fn unchecked(margin: Margin) -> Margin {
-    let (summary, detail) = (summary(None).into(), "this user cannot check all of them".into());
+    let (summary, detail) =
+        (summary(None).into(), "this user is not allowed to check all servers".into());
     Margin { spare: None, summary, detail, ..margin }
 }
 
 /// An election that could be read proves a majority, whatever the servers say of themselves.
 pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
     let (Some(total), Some(working)) = (zookeeper.voters, zookeeper.voters_up) else {
-        return complete(Margin::default(), "the voters are not known".to_owned());
+        return complete(Margin::default(), "the voting members are unknown".to_owned());
     };
     let servers = zookeeper.servers.iter();
     let silent = servers.filter(|one| one.error.is_some() && one.role != ZooKeeperRole::NotServing);
@@ -67,7 +68,7 @@ pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
     if zookeeper.servers.iter().any(|server| server.role == ZooKeeperRole::Restricted) {
         return unchecked(margin);
     }
-    let detail = format!("{working} of {total} vote{}", needed(&margin));
+    let detail = format!("{working} of {total} voting{}", needed(&margin));
     let margin = complete(margin, detail);
     if was_read && margin.spare.is_some_and(|spare| spare < 0) {
         return Margin { spare: None, summary: summary(None).into(), ..margin };
@@ -87,7 +88,7 @@ fn complete(margin: Margin, detail: String) -> Margin {
 /// `spare` in words.
 pub(super) fn summary(spare: Option<i64>) -> String {
     match spare {
-        None => "Not known".to_owned(),
+        None => "Unknown".to_owned(),
         Some(0) => "None can fail".to_owned(),
         Some(spare) if spare < 0 => format!("{} too few", spare.unsigned_abs()),
         Some(spare) => format!("{spare} more can fail"),

@@ -114,7 +114,7 @@ impl<'a> Situation<'a> {
         let Margin { working, total, needed, .. } = &self.journal;
         let are = if *working == 1 { "is" } else { "are" };
         let state = margins::working_state(self.ns);
-        format!("{working} of {total} JournalNodes {are} {state}, {needed} are needed")
+        format!("{working} of {total} JournalNodes {are} {state}, but a quorum needs {needed}")
     }
 }
 
@@ -132,7 +132,7 @@ struct Opinion {
 impl Opinion {
     fn verdict(mut self, situation: Situation<'_>) -> Verdict {
         if self.level != Some(Level::Ok) && self.steps.is_empty() {
-            self.steps.push(step("Find out more:", "zkfc-rs doctor", None));
+            self.steps.push(step("Run the diagnostics for details:", "zkfc-rs doctor", None));
         }
         Verdict {
             level: self.level,
@@ -155,12 +155,14 @@ fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinio
     let holder = situation.holder().filter(|holder| active.iter().any(|node| *node.id == **holder));
     let sentence = match holder {
         Some(holder) => format!(
-            "{} holds the lock. Clients that read from another may get old data.",
+            "{} holds the lock. Clients of the other NameNodes may get stale reads.",
             brief(holder)
         ),
-        None => "None of them holds the lock. Only one can write; clients that read from \
-                 another may get old data."
-            .to_owned(),
+        None => {
+            "None of them holds the lock. Only one NameNode can write, and clients of the others \
+             may get stale reads."
+                .to_owned()
+        }
     };
     let stop = |node: &&NameNodeInfo| {
         let text = format!("Stop {}:", brief(&node.id));
@@ -169,13 +171,16 @@ fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinio
     let steps = match holder {
         Some(holder) => active.iter().filter(|node| *node.id != *holder).map(stop).collect(),
         None => {
-            let text = "Find out which one writes, and stop the others:";
+            let text = "Find out which NameNode is writing to the journal, then stop the others:";
             vec![step(text, "journalnode status", None)]
         }
     };
     Opinion {
         level: Some(Level::Trouble),
-        headline: format!("{} say that they are active.", list(&names, "and")),
+        headline: format!(
+            "{} report that they are active (split-brain).",
+            list(&names, "and")
+        ),
         sentence,
         namenodes: Margin {
             spare: Some(0),
@@ -183,7 +188,7 @@ fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinio
             working: names.len() as u64,
             needed: 1,
             summary: format!("{} are active", names.len()).into(),
-            detail: "only one may be".into(),
+            detail: "only one NameNode may be active".into(),
             ..Margin::default()
         },
         steps,

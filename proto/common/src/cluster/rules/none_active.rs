@@ -34,23 +34,27 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     }
     let has_failed = |node: &NameNodeInfo| node.role.as_ref().is_err_and(PollError::is_fault);
     if silent.len() == nodes.len() && !nodes.iter().any(has_failed) {
-        return unknown(situation, "Nothing is known yet.", "No NameNode was asked.".to_owned());
+        return unknown(
+            situation,
+            "Nothing is known yet.",
+            "No NameNode has been polled.".to_owned(),
+        );
     }
     let by = brief(&situation.cluster.by);
     if let Some(holder) = situation.holder().filter(|id| silent.iter().any(|node| *node.id == **id))
     {
-        let why = format!("It holds the lock, and does not answer {by}.");
+        let why = format!("It holds the lock, but does not respond to {by}.");
         return maybe(situation, brief(holder), why + &outlook(situation, holder));
     }
     if situation.election().is_none() && !silent.is_empty() {
         if silent.len() == nodes.len() {
             let other =
                 if situation.has_asked_zookeeper() { "ZooKeeper" } else { "any controller" };
-            let why = format!("Neither does {other}: {by} may be cut off from all of them.");
-            return unknown(situation, "No NameNode answers.", why);
+            let why = format!("Neither does {other}: {by} may be isolated by a network partition.");
+            return unknown(situation, "No NameNode responds.", why);
         }
         let names: Vec<_> = silent.iter().map(|node| brief(&node.id)).collect();
-        let why = format!("No answer reaches {by}, and who holds the lock is not known.");
+        let why = format!("{by} gets no response, and the holder of the lock is unknown.");
         return maybe(situation, list(&names, "or"), why);
     }
     down(situation, &silent, None)
@@ -63,7 +67,7 @@ fn roles_unchecked(situation: &Situation<'_>) -> Opinion {
     steps.extend(steps::repairs_without_active(situation, false));
     Opinion {
         level: (steps.len() > 1).then_some(Level::Warning),
-        headline: "The active NameNode is not known.".to_owned(),
+        headline: "The active NameNode is unknown.".to_owned(),
         sentence: format!(
             "This user may not read the NameNodes' roles.{}",
             holder.unwrap_or_default()
@@ -91,7 +95,8 @@ fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
         ),
         None => (sentence, usual(&situation.ns.failovers)),
     };
-    let late = step("If it takes longer than a minute:", "zkfc-rs status", None);
+    let late =
+        step("If the failover takes longer than a minute, check again:", "zkfc-rs status", None);
     Opinion {
         level: Some(Level::Warning),
         headline: "No NameNode is active yet.".to_owned(),
@@ -116,7 +121,7 @@ fn usual(failovers: &[Failover]) -> String {
             let (least, most) = (seconds(*least), seconds(*most));
             format!("Wait. The last {} failovers took {least} to {most}.", took.len())
         }
-        _ => "Wait. It mostly takes a few seconds.".to_owned(),
+        _ => "Wait. A failover usually takes a few seconds.".to_owned(),
     }
 }
 
@@ -129,16 +134,18 @@ fn seconds(ms: u64) -> String {
 fn outlook(situation: &Situation<'_>, holder: &str) -> String {
     let Some(holder) = situation.ns.namenode(holder) else { return String::new() };
     if holder.health == Ok(Health::Healthy) {
-        return " It still passes health checks, so no failover follows.".to_owned();
+        return " It still passes health checks, so no failover will happen.".to_owned();
     }
     let has_controller = holder.controller.listens.is_ok();
     let is_paused = situation.election().is_some_and(|election| election.paused.is_some());
     match situation.ns.health_timeout_ms.filter(|_| has_controller) {
         Some(_) if is_paused => {
-            " Automatic failover is paused, so none takes over if it has failed.".to_owned()
+            " If it has failed, no standby will take over, because automatic failover is paused."
+                .to_owned()
         }
         Some(limit_ms) => format!(
-            " If that lasts {} s, its controller gives up the lock, and another takes over.",
+            " If it stays unresponsive for {} s, its controller releases the lock and a standby \
+             takes over.",
             limit_ms.div_ceil(1000)
         ),
         None => String::new(),
@@ -171,7 +178,7 @@ fn unknown(situation: &Situation<'_>, headline: &str, sentence: String) -> Opini
 }
 
 fn elsewhere(situation: &Situation<'_>) -> Step {
-    let text = format!("Look from another host than {}:", brief(&situation.cluster.by));
+    let text = format!("Check from a host other than {}:", brief(&situation.cluster.by));
     step(text, "zkfc-rs status", None)
 }
 
@@ -183,7 +190,7 @@ fn down(
     let headline = match silent {
         [] => "No NameNode is active.",
         _ if run.is_some() => "No NameNode is active.",
-        _ if silent.len() == situation.ns.namenodes.len() => "No NameNode answers.",
+        _ if silent.len() == situation.ns.namenodes.len() => "No NameNode responds.",
         _ => "No NameNode is known to be active.",
     };
     let old = situation.ns.to_be_fenced.as_deref().map(namenode);
@@ -209,7 +216,10 @@ fn down(
 /// not answer, and only after a look at its host.
 fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String, Vec<Step>) {
     let (name, next) = (brief(old), namenode(&run.to));
-    let sentence = format!("{} waits: {name} may still run, and cannot be fenced.", brief(next));
+    let sentence = format!(
+        "{} is waiting, because {name} may still be running and cannot be fenced.",
+        brief(next)
+    );
     let target = situation.ns.namenode(old);
     let mut steps: Vec<_> = target
         .iter()
@@ -222,13 +232,14 @@ fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String
         if run.reason.as_deref().is_some_and(is_login_refused) {
             // A host that refuses a login is on.
             if steps.is_empty() {
-                let text = format!("{host} refuses the login of {}. See why:", brief(next));
+                let text =
+                    format!("{host} refuses the SSH login from {}. Find the cause:", brief(next));
                 steps.push(step(text, "zkfc-rs check-fence", situation.host_of(next)));
             }
-            let text = format!("Or make sure that {name} does not run:");
+            let text = format!("Alternatively, make sure that {name} is not running:");
             steps.push(step(text, "hdfs --daemon stop namenode", situation.host_of(old)));
         } else {
-            let off = format!("Make sure that {host} is off: cut its power.");
+            let off = format!("To make sure that {host} is down, power it off.");
             steps.push(Step { text: off.into(), ..Step::default() });
         }
         let nameservice = match situation.has_several_nameservices() {
@@ -236,7 +247,7 @@ fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String
             false => String::new(),
         };
         let command = format!("zkfc-rs confirm-fenced {nameservice}{}", argument(old, "NAMENODE"));
-        steps.push(step("Only when that is certain, say so:", command, None));
+        steps.push(step("Only when you are certain of that, confirm the fencing:", command, None));
     }
     (sentence, steps)
 }
@@ -264,13 +275,13 @@ fn cause(
     let election = situation.election();
     let is_none_running = situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped);
     if is_none_running && election.is_none_or(|election| election.formatted != Some(false)) {
-        return "None of them runs.".to_owned();
+        return "None of the NameNodes is running.".to_owned();
     }
     if situation.journal.spare.is_some_and(|spare| spare < 0) {
-        return format!("None can be: {}.", situation.quorum());
+        return format!("No NameNode can become active: {}.", situation.quorum());
     }
     if election.is_some_and(|election| election.paused.is_some()) {
-        return "Automatic failover is paused, so none takes over.".to_owned();
+        return "Automatic failover is paused, so no standby will take over.".to_owned();
     }
     if is_none_healthy(situation) {
         return not_serving::why_none_is_healthy(situation);
@@ -285,26 +296,30 @@ fn cause(
         };
     }
     if election.is_none() && !situation.has_asked_zookeeper() {
-        return "Why is not known: no controller reports what is in ZooKeeper.".to_owned();
+        return "The cause is unknown, because no controller reports the election state."
+            .to_owned();
     }
     if is_restricted(&situation.ns.election) {
-        return "The cause is not known, because this user may not read the election.".to_owned();
+        return "The cause is unknown, because this user may not read the election state."
+            .to_owned();
     }
     if election.is_none() {
-        return "ZooKeeper does not answer, so none can take over.".to_owned();
+        return "ZooKeeper does not respond, so no standby can take over.".to_owned();
     }
     if election.is_some_and(|election| election.formatted == Some(false)) {
-        return "ZooKeeper is not prepared for automatic failover.".to_owned();
+        return "ZooKeeper is not formatted for automatic failover.".to_owned();
     }
     if let Some(old) = old {
         let old = brief(old);
-        return format!("{old} was active last, and must be fenced before another takes over.");
+        return format!(
+            "{old} was last active and must be fenced before another NameNode takes over."
+        );
     }
     if silent.len() == situation.ns.namenodes.len() {
-        return format!("They are down, or cut off from {}.", brief(&situation.cluster.by));
+        return format!("They are down or unreachable from {}.", brief(&situation.cluster.by));
     }
     match situation.holder() {
-        Some(holder) => format!("{} holds the lock, and does not become active.", brief(holder)),
+        Some(holder) => format!("{} holds the lock, but has not become active.", brief(holder)),
         None => "The lock is free.".to_owned(),
     }
 }
@@ -323,7 +338,7 @@ fn margin(situation: &Situation<'_>, spare: Option<i64>) -> Margin {
         working: ready.len() as u64,
         silent: nodes.filter(|node| node.role.is_err()).count() as u64,
         needed: 1,
-        summary: if spare.is_some() { "None is active" } else { "Not known" }.into(),
+        summary: if spare.is_some() { "None is active" } else { "Unknown" }.into(),
         detail: match ready.as_slice() {
             [] => "no standby is ready".into(),
             ready => format!("{} {are} ready", list(ready, "and")).into(),

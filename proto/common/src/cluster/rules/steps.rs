@@ -33,7 +33,7 @@ pub(super) fn step(
 
 /// Returns a server's reason without its final period, for use inside a sentence.
 pub(super) fn stated_reason(reason: &str) -> &str {
-    if reason.is_empty() { "it does not say why" } else { reason.trim_end_matches('.') }
+    if reason.is_empty() { "no reason was given" } else { reason.trim_end_matches('.') }
 }
 
 /// Returns the steps that repair a nameservice with an active NameNode.
@@ -76,13 +76,18 @@ fn backup(situation: &Situation<'_>) -> Option<Step> {
     if old_ms <= OLD_BACKUP_MS {
         // The only error that does not stop the copy of the edits is that of a snapshot.
         let why = archive.error.as_deref()?.strip_prefix("cannot keep snapshots")?;
-        let text =
-            format!("The archiver cannot keep snapshots{}. Check:", why.trim_end_matches('.'));
+        let text = format!(
+            "The archiver cannot keep snapshots{}. List the snapshottable directories:",
+            why.trim_end_matches('.')
+        );
         return Some(step(text, "hdfs lsSnapshottableDir", None));
     }
     let old = span(Duration::from_millis(old_ms));
-    let why = archive.error.as_deref().unwrap_or("its archiver does not run");
-    let text = format!("The backup is {old} old: {}. Try it:", why.trim_end_matches('.'));
+    let why = archive.error.as_deref().unwrap_or("the archiver is not running");
+    let text = format!(
+        "The backup is {old} old: {}. Run the archiver once to test it:",
+        why.trim_end_matches('.')
+    );
     Some(step(text, format!("journalnode archive --to {} --once", archive.place), None))
 }
 
@@ -109,16 +114,16 @@ fn excluded(situation: &Situation<'_>, names: &[String]) -> Vec<Step> {
         });
     let logs = self_healing.into_iter().map(|(node, name)| {
         let text = format!(
-            "The writer has excluded {name}, which normally rejoins within seconds. If it does not, its \
-             log says why:"
+            "The writer has excluded {name}, which normally rejoins within seconds. If it does \
+             not, its log gives the reason:"
         );
         step(text, "journalctl -u journalnode", Some(host(&node.address)))
     });
     let others: Vec<_> = others.into_iter().map(|(_, name)| name.clone()).collect();
     let roll = (!others.is_empty()).then(|| {
         let text = format!(
-            "The writer continues without {} until it begins a new segment. Have it do so now, \
-             as HDFS's superuser:",
+            "The writer has excluded {} until the next segment. Roll the edit log now, as the \
+             HDFS superuser:",
             list(&others, "and")
         );
         step(text, situation.dfsadmin("-rollEdits"), None)
@@ -144,7 +149,7 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
                 false => "systemctl status journalnode",
             };
             Some(step(
-                format!("{name} does not answer. See whether its JournalNode runs:"),
+                format!("{name} does not respond. Check whether the JournalNode is running:"),
                 command,
                 at,
             ))
@@ -152,15 +157,15 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
         Ok(SyncState::OutOfService) if node.full_disk().is_some() => {
             let why = node.full_disk().unwrap_or_default();
             let why = why.trim_start_matches("its disk is ");
-            Some(step(format!("The disk of {name} is {why}. Make room:"), "df -h", at))
+            Some(step(format!("The disk of {name} is {why}. Free some disk space:"), "df -h", at))
         }
         Ok(SyncState::OutOfService) => {
-            Some(step(format!("The disk of {name} failed. See what the kernel says:"), "dmesg", at))
+            Some(step(format!("The disk of {name} has failed. Check the kernel log:"), "dmesg", at))
         }
         Ok(SyncState::NotFormatted) if is_java => Some(step(
             format!(
                 "{name} has no journal. If its disk is mounted, copy the directory of another \
-                 JournalNode. Look first:"
+                 JournalNode. Check the mounts first:"
             ),
             "df -h",
             at,
@@ -168,7 +173,8 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
         Ok(SyncState::NotFormatted) => {
             let how = node.reason.as_deref().map(|how| format!(" ({how})")).unwrap_or_default();
             let text = format!(
-                "{name} has no journal{how}. It comes back by itself, unless its disk is not mounted:"
+                "{name} has no journal{how}. It recovers automatically if its disk is mounted. \
+                 Check the mounts:"
             );
             Some(step(text, "df -h", at))
         }
@@ -180,13 +186,17 @@ fn disk(node: &JournalNodeInfo, name: &str) -> Vec<Step> {
     let at = Some(host(&node.address));
     let is_low = |bytes: &u64| *bytes < LOW_BYTES && node.full_disk().is_none();
     let low = node.free_bytes.filter(is_low).map(|bytes| {
-        let text =
-            format!("The disk of {name} is almost full: {} MiB are free. Make room:", bytes >> 20);
+        let text = format!(
+            "The disk of {name} is almost full: {} MiB are free. Free some disk space:",
+            bytes >> 20
+        );
         step(text, "df -h", at)
     });
     let slow = node.sync_p99_micros.filter(|micros| *micros >= SLOW_MICROS).map(|micros| {
-        let text =
-            format!("The disk of {name} is slow: a sync takes {} ms. See why:", micros / 1000);
+        let text = format!(
+            "The disk of {name} is slow: a sync takes {} ms. Check the load on the disk:",
+            micros / 1000
+        );
         step(text, "iostat -x 1", at)
     });
     low.into_iter().chain(slow).collect()
@@ -195,13 +205,15 @@ fn disk(node: &JournalNodeInfo, name: &str) -> Vec<Step> {
 fn election(situation: &Situation<'_>) -> Vec<Step> {
     let Some(election) = situation.election() else { return Vec::new() };
     let format = (election.formatted == Some(false)).then(|| {
-        let foreign = match situation.has_several_nameservices() && !situation.ns.is_declared_internal {
+        let foreign = match situation.has_several_nameservices()
+            && !situation.ns.is_declared_internal
+        {
             true => " If it belongs to another cluster, leave it out of dfs.internal.nameservices.",
             false => "",
         };
         let text = format!(
-            "ZooKeeper has nothing about this nameservice.{foreign} If every NameNode that does not \
-             answer is certainly off, prepare it:"
+            "ZooKeeper has no znode for this nameservice.{foreign} If you are certain that every \
+             unresponsive NameNode is down, format ZooKeeper:"
         );
         step(
             text,
@@ -212,7 +224,8 @@ fn election(situation: &Situation<'_>) -> Vec<Step> {
     let pause = election.paused.as_ref().map(|pause| {
         let why = if pause.why.is_empty() { String::new() } else { format!(" ({})", pause.why) };
         let (by, at) = (brief(&pause.by), utc(pause.at_ms));
-        let text = format!("{by} paused automatic failover at {at}{why}. To end that:");
+        let text =
+            format!("{by} paused automatic failover at {at}{why}. To resume automatic failover:");
         step(text, format!("zkfc-rs resume{}", situation.option("--nameservice ")), None)
     });
     format.into_iter().chain(pause).collect()
@@ -223,7 +236,8 @@ fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
     let names = distinct(servers.iter().map(|server| &server.address));
     let broken = servers.iter().zip(&names).filter_map(|(server, name)| {
         let error = server.error.as_ref().filter(|_| server.role != ZooKeeperRole::Restricted)?;
-        let text = format!("ZooKeeper on {name}: {}. Ask it:", error.trim_end_matches('.'));
+        let text =
+            format!("ZooKeeper on {name}: {}. Check the server:", error.trim_end_matches('.'));
         Some(step(text, "zkServer.sh status", Some(host(&server.address))))
     });
     broken.collect()
@@ -234,8 +248,8 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     let (id, at) = (brief(&node.id), Some(host(&node.address)));
     if node.role.as_ref().is_err_and(|error| error.is_fault()) {
         let text = match node.is_stopped() {
-            true => format!("{id} does not run. Start it:"),
-            false => format!("{id} does not answer. If it does not run, start it:"),
+            true => format!("{id} is not running. Start it:"),
+            false => format!("{id} does not respond. If it is not running, start it:"),
         };
         return Some(step(text, "hdfs --daemon start namenode", at));
     }
@@ -243,7 +257,7 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
         if let Some(safe_mode) = node.known_safe_mode() {
             return Some(leave_safe_mode(situation, node, safe_mode));
         }
-        let text = format!("{id} is not healthy: {}. Look at its disks:", stated_reason(why));
+        let text = format!("{id} is not healthy: {}. Check its disks:", stated_reason(why));
         return Some(step(text, "df -h", at));
     }
     if node.controller.is_down() {
@@ -255,7 +269,7 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
             true => "hdfs --daemon start zkfc",
             false => "systemctl start zkfc-rs",
         };
-        let text = format!("The controller of {id} does not answer. Start it:");
+        let text = format!("The controller of {id} does not respond. Start it:");
         return Some(step(text, command, at));
     }
     match &node.readiness {
@@ -263,7 +277,7 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
             Some(match node.known_safe_mode() {
                 Some(safe_mode) => leave_safe_mode(situation, node, safe_mode),
                 None => {
-                    let text = format!("{id} is not ready: {}. Look again:", stated_reason(why));
+                    let text = format!("{id} is not ready: {}. Check again:", stated_reason(why));
                     step(text, "zkfc-rs status", None)
                 }
             })
@@ -297,8 +311,8 @@ pub(super) fn leave_safe_mode(
         }
         SafeModeCause::MissingBlocks => {
             let text = format!(
-                "{id} leaves safe mode when the DataNodes have reported its blocks. If that takes too \
-                 long, check that they run:"
+                "{id} leaves safe mode when the DataNodes have reported its blocks. If that takes \
+                 too long, check that they are running:"
             );
             step(text, "hdfs --daemon status datanode", Some("each DataNode host"))
         }
@@ -324,7 +338,7 @@ pub(super) fn fencing_tests(situation: &Situation<'_>, active: &NameNodeInfo) ->
         tests.find_map(|test| remedy(situation, test)).or_else(|| {
             let (id, active_id) = (brief(&standby.id), brief(&active.id));
             let text = match obstacle.is_known {
-                true => format!("{}. See why:", obstacle.why),
+                true => format!("{}. Find the cause:", obstacle.why),
                 false => format!("Test that {id} can fence {active_id}:"),
             };
             Some(step(text, "zkfc-rs check-fence", Some(host(&standby.address))))
@@ -338,6 +352,6 @@ pub(super) fn remedy(situation: &Situation<'_>, test: &FencingTest) -> Option<St
     let remedy = test.remedy.as_deref().filter(|_| test.ok == Some(false))?;
     let mut letters = remedy.trim_end_matches('.').chars();
     let first = letters.next()?.to_uppercase();
-    let text = format!("{}{}. Then test it again:", first, letters.as_str());
+    let text = format!("{}{}. Then test fencing again:", first, letters.as_str());
     Some(step(text, "zkfc-rs check-fence", situation.host_of(&test.by)))
 }

@@ -48,8 +48,8 @@ pub(super) fn of_namenodes(
     let missing = margins::count(missing);
     let spare = (missing == 0 || !ready.is_empty()).then_some(ready.len() as i64);
     let about = match ready.as_slice() {
-        [] if missing > 0 => "; whether another could take over is not known".to_owned(),
-        [] => ", no other could take over".to_owned(),
+        [] if missing > 0 => "; it is unknown whether a standby could take over".to_owned(),
+        [] => ", no standby could take over".to_owned(),
         ready => format!(", {} could take over", list(ready, "and")),
     };
     let margin = Margin {
@@ -71,14 +71,14 @@ fn may_stand_by(other: &NameNodeInfo, active: &NameNodeInfo) -> bool {
 /// The obstacle that keeps every NameNode from taking over.
 fn whole_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
     if situation.zookeeper.spare.is_some_and(|spare| spare < 0) {
-        return Some(Obstacle::known("too few servers of ZooKeeper answer"));
+        return Some(Obstacle::known("too few ZooKeeper servers respond"));
     }
     let Some(election) = situation.election() else {
         let is_fault = !is_restricted(&situation.ns.election);
         return is_fault.then(|| Obstacle::missing("the election in ZooKeeper could not be read"));
     };
     if election.formatted == Some(false) {
-        return Some(Obstacle::known("ZooKeeper is not prepared for it"));
+        return Some(Obstacle::known("ZooKeeper is not formatted for automatic failover"));
     }
     election.paused.is_some().then(|| Obstacle::known("automatic failover is paused"))
 }
@@ -103,10 +103,10 @@ pub(super) fn readiness(node: &NameNodeInfo) -> Option<Obstacle> {
     let id = brief(&node.id);
     match &node.role {
         Err(error) if error.is_fault() => {
-            return Some(Obstacle::known(format!("{id} does not answer")));
+            return Some(Obstacle::known(format!("{id} does not respond")));
         }
         Err(error) if !error.is_restriction() => {
-            return Some(Obstacle::missing(format!("{id} was not asked")));
+            return Some(Obstacle::missing(format!("{id} was not polled")));
         }
         Ok(NameNodeState::Initializing) => {
             return Some(Obstacle::known(format!("{id} is starting")));
@@ -127,8 +127,8 @@ pub(super) fn readiness(node: &NameNodeInfo) -> Option<Obstacle> {
         &node.controller.listens,
         &(),
         [
-            format!("the controller of {id} does not answer"),
-            format!("the controller of {id} was not asked"),
+            format!("the controller of {id} does not respond"),
+            format!("the controller of {id} was not polled"),
         ],
     );
     health.or(readiness).or(controller)
@@ -173,7 +173,7 @@ pub(super) fn fencing(
         Some(false) => Some(Obstacle::known(format!("{id} cannot fence {active_id}"))),
         Some(true) if is_recent => None,
         Some(true) => Some(Obstacle::missing(format!(
-            "{id} has not tested lately that it can fence {active_id}"
+            "{id} has not recently tested that it can fence {active_id}"
         ))),
         None => {
             Some(Obstacle::missing(format!("{id} could not test that it can fence {active_id}")))

@@ -129,7 +129,7 @@ fn roles_that_are_denied_are_not_an_outage() {
     let ns = judged(|ns| ns.namenodes.iter_mut().for_each(|node| node.role = failed(NotLoggedIn)));
     assert_eq!(
         (ns.verdict.level, &*ns.verdict.headline),
-        (None, "The active NameNode is not known.")
+        (None, "The active NameNode is unknown.")
     );
 }
 
@@ -187,7 +187,10 @@ fn namenodes_that_are_not_started_are_not_blamed_on_the_journalnodes() {
         ns.journal.nodes[1..].iter_mut().for_each(|node| node.state = Ok(SyncState::Excluded));
         ns.down_since_ms = Some(7);
     });
-    assert_eq!((&*verdict.sentence, verdict.since_ms), ("None of them runs.", Some(7)));
+    assert_eq!(
+        (&*verdict.sentence, verdict.since_ms),
+        ("None of the NameNodes is running.", Some(7))
+    );
     assert_eq!(verdict.margins.journalnodes.spare, Some(1));
     assert_eq!(commands(&verdict), ["hdfs --daemon start namenode"; 2]);
 }
@@ -196,7 +199,7 @@ fn namenodes_that_are_not_started_are_not_blamed_on_the_journalnodes() {
 fn no_takeover_is_promised_while_health_checks_pass() {
     let ns =
         judged(|ns| (ns.namenodes[0].role, ns.health_timeout_ms) = (failed(Silent), Some(45_000)));
-    assert!(ns.verdict.sentence.ends_with("so no failover follows."), "{}", ns.verdict);
+    assert!(ns.verdict.sentence.ends_with("so no failover will happen."), "{}", ns.verdict);
 }
 
 #[test]

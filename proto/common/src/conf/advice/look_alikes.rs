@@ -8,7 +8,7 @@ pub(in crate::conf) fn look_alike(value: &str) -> Option<String> {
     Some(match meant {
         Meant::Nothing => format!("an invisible character ({code})"),
         Meant::Letter => format!("{found:?} ({code}), which is not a Latin letter"),
-        Meant::Plain(' ') => format!("a character like a space ({code})"),
+        Meant::Plain(' ') => format!("a character that looks like a space ({code})"),
         Meant::Plain(plain) => format!("'{found}' ({code}) where '{plain}' belongs"),
     })
 }
@@ -52,7 +52,7 @@ mod tests {
             ("node1：8485", "'：' (U+FF1A) where ':' belongs"),
             ("node1:８485", "'８' (U+FF18) where '8' belongs"),
             ("“node1:8485”", "'“' (U+201C) where '\"' belongs"),
-            ("node1\u{a0}", "a character like a space (U+00A0)"),
+            ("node1\u{a0}", "a character that looks like a space (U+00A0)"),
             ("node1\u{200b}:8485", "an invisible character (U+200B)"),
             ("nоde1:8485", "'о' (U+043E), which is not a Latin letter"),
         ] {

@@ -56,10 +56,12 @@ const TROUBLE: Option<Level> = Some(Level::Trouble);
 
 #[test]
 fn a_standby_that_cannot_take_over_is_no_margin() {
-    let no_other = |why: &str| format!("nn1 is active. If it fails, no other takes over: {why}.");
+    let no_other = |why: &str| {
+        format!("nn1 is active. If the active NameNode fails, no standby will take over: {why}.")
+    };
     let dead = changed(ALL_WELL, |state| silence(namenode(state, 1)));
     let start = "nn02: hdfs --daemon start namenode";
-    expect(&dead, WARNING, &no_other("nn2 does not answer"), &[start]);
+    expect(&dead, WARNING, &no_other("nn2 does not respond"), &[start]);
     let unwell = changed(ALL_WELL, |state| {
         namenode(state, 1).healthy = Some(false);
         namenode(state, 1).health_error = Some("no disk is left.".into());
@@ -68,7 +70,7 @@ fn a_standby_that_cannot_take_over_is_no_margin() {
     let safe_mode = changed(ALL_WELL, |state| namenode(state, 1).ready = Some(false));
     expect(&safe_mode, WARNING, &no_other("nn2 is not ready"), &["any: zkfc-rs status"]);
     let alone = changed(ALL_WELL, |state| namenode(state, 1).controller_listens = Some(false));
-    let why = "the controller of nn2 does not answer";
+    let why = "the controller of nn2 does not respond";
     expect(&alone, WARNING, &no_other(why), &["nn02: systemctl start zkfc-rs"]);
     let java = changed(ALL_WELL, |state| {
         namenode(state, 1).controller_listens = Some(false);
@@ -91,7 +93,7 @@ fn what_a_standby_does_not_report_is_not_taken_for_good() {
     for change in changes {
         let verdict = changed(ALL_WELL, |state| change(namenode(state, 1)));
         assert_eq!((verdict.level, verdict.margins.namenodes.spare), (None, None), "{verdict}");
-        assert!(verdict.sentence.contains("survives is not known: "), "{verdict}");
+        assert!(verdict.sentence.contains("survive another failure: "), "{verdict}");
     }
 }
 
@@ -102,16 +104,16 @@ fn a_fencing_test_counts_for_an_hour_and_for_who_made_it() {
         ("nn2 has not tested that it can fence nn1", |active| active.fencing.clear()),
         ("nn2 has not tested that it can fence nn1", |active| active.fencing[0].by = "nn3".into()),
         ("nn2 could not test that it can fence nn1", |active| active.fencing[0].ok = None),
-        ("nn2 has not tested lately that it can fence nn1", |active| {
+        ("nn2 has not recently tested that it can fence nn1", |active| {
             active.fencing[0].tested_ms = None;
         }),
-        ("nn2 has not tested lately that it can fence nn1", |active| {
+        ("nn2 has not recently tested that it can fence nn1", |active| {
             active.fencing[0].tested_ms = active.fencing[0].tested_ms.map(|ms| ms - 3_600_000);
         }),
     ];
     for (why, change) in changes {
         let verdict = changed(ALL_WELL, |state| change(namenode(state, 0)));
-        let text = "nn1 is active. How many more failures the service survives is not known: ";
+        let text = "nn1 is active. It is unknown whether the service can survive another failure: ";
         expect(&verdict, None, &format!("{text}{why}."), &["nn02: zkfc-rs check-fence"]);
     }
 }
@@ -149,10 +151,11 @@ fn the_active_one_may_have_troubles_of_its_own() {
     let other = changed(ALL_WELL, |state| {
         election(state).lock.as_mut().unwrap().namenode = Some("nsd1907/nn2".into());
     });
-    let text = "nn1 is active. But nn2 holds the lock: a failover is due.";
+    let text = "nn1 is active. However, nn2 holds the lock, so expect a failover.";
     expect(&other, WARNING, text, &["any: zkfc-rs doctor"]);
     let free = changed(ALL_WELL, |state| election(state).lock = None);
-    let text = "nn1 is active. But the lock is free: another may take over at any moment.";
+    let text =
+        "nn1 is active. However, the lock is free, so a standby may take over at any moment.";
     expect(&free, WARNING, text, &["any: zkfc-rs doctor"]);
 }
 
@@ -174,9 +177,11 @@ fn self_fencing_stands_in_for_methods_that_fail_but_does_not_hide_them() {
     };
     assert_eq!(guarded(None, false).level, Some(Level::Ok));
     let check = ["nn02: zkfc-rs check-fence"];
-    let text = "nn1 is active. nn2 cannot fence nn1, so a failover takes seconds longer.";
+    let text =
+        "nn1 is active. nn2 cannot fence nn1, so a failover will take several seconds longer.";
     expect(&guarded(Some(false), false), WARNING, text, &check);
-    let text = "nn1 is active. If it fails, no other takes over: nn2 cannot fence nn1.";
+    let text = "nn1 is active. If the active NameNode fails, no standby will take over: nn2 cannot fence \
+         nn1.";
     expect(&guarded(Some(false), true), WARNING, text, &check);
 }
 
@@ -191,15 +196,16 @@ fn too_few_journalnodes_end_the_service() {
     let text = "nn1 is active. The loss of one more JournalNode stops the service.";
     expect(&one, WARNING, text, &["jn3: dmesg"]);
     let two = changed(ALL_WELL, |state| out_of_service(state, &[1, 2]));
-    let text =
-        "nn1 is active. It is about to end itself: 1 of 3 JournalNodes is in step, 2 are needed.";
+    let text = "nn1 is active. It is about to abort: 1 of 3 JournalNodes is in sync, but a quorum needs \
+         2.";
     expect(&two, TROUBLE, text, &["jn2: dmesg", "jn3: dmesg"]);
     let silent = changed(ALL_WELL, |state| {
         journalnode(state, 1).state = Some(JournalNodeState::Unreachable);
         journalnode(state, 2).state = Some(JournalNodeState::Unreachable);
         journalnode(state, 2).java = Some(true);
     });
-    let text = "nn1 is active. It may be about to end itself: 1 of 3 JournalNodes is in step, 2 are needed.";
+    let text = "nn1 is active. It may be about to abort: 1 of 3 JournalNodes is in sync, but a quorum \
+         needs 2.";
     let commands = ["jn2: systemctl status journalnode", "jn3: hdfs --daemon status journalnode"];
     expect(&silent, TROUBLE, text, &commands);
 }
@@ -209,7 +215,8 @@ fn nothing_is_known_where_no_journalnode_answers() {
     let verdict = changed(ALL_WELL, |state| {
         (0..3).for_each(|at| journalnode(state, at).state = Some(JournalNodeState::Unreachable));
     });
-    let text = "nn1 is active. How many more failures the service survives is not known: no JournalNode answers.";
+    let text = "nn1 is active. It is unknown whether the service can survive another failure: no \
+         JournalNode responds.";
     assert_eq!(outline(&verdict).1, text);
     assert_eq!((verdict.level, verdict.margins.journalnodes.spare), (WARNING, None));
     let missing = changed(ALL_WELL, |state| state.nameservices[0].journal = Default::default());
@@ -221,7 +228,7 @@ fn a_journalnode_is_in_step_only_if_it_says_nothing_else() {
     let verdict = changed(ALL_WELL, |state| {
         journalnode(state, 0).standing = Some("out-of-step".into());
     });
-    assert_eq!(verdict.margins.journalnodes.detail.to_string(), "2 of 3 in step, 2 needed");
+    assert_eq!(verdict.margins.journalnodes.detail.to_string(), "2 of 3 in sync, 2 needed");
     assert_eq!(outline(&verdict).2, ["any: hdfs dfsadmin -rollEdits"]);
 }
 
@@ -254,14 +261,14 @@ fn zookeeper_needs_a_majority_for_a_failover() {
         lose(state, &[1, 2], "unreachable");
         state.nameservices[0].election = None;
     });
-    let text =
-        "nn1 is active. If it fails, no other takes over: too few servers of ZooKeeper answer.";
+    let text = "nn1 is active. If the active NameNode fails, no standby will take over: too few \
+         ZooKeeper servers respond.";
     assert_eq!((two.level, outline(&two).1.as_str()), (WARNING, text));
     // They may not be allowed to tell their roles; the election was read all the same.
     let mute = changed(ALL_WELL, |state| lose(state, &[0, 1, 2], "unknown"));
     assert_eq!((mute.margins.zookeeper.spare, mute.margins.namenodes.spare), (None, Some(1)));
     assert!(
-        mute.sentence.ends_with("not known: no server of ZooKeeper reports its role."),
+        mute.sentence.ends_with("another failure: no ZooKeeper server reports its role."),
         "{mute}"
     );
     let missing = changed(ALL_WELL, |state| state.zookeeper.voters = None);
@@ -275,16 +282,16 @@ fn the_worst_is_said_first_and_all_of_a_kind_together() {
         silence(namenode(state, 1));
         state.zookeeper.voters = None;
     });
-    let text = "The loss of one more JournalNode may stop the service. If it fails, no other takes \
-                over: nn2 does not answer.";
+    let text = "The loss of one more JournalNode may stop the service. If the active NameNode fails, no \
+         standby will take over: nn2 does not respond.";
     assert_eq!((verdict.level, &*verdict.sentence), (WARNING, text));
 }
 
 #[test]
 fn of_two_actives_the_one_without_the_lock_is_stopped() {
     let both = changed(ALL_WELL, |state| namenode(state, 1).state = Some(NameNodeState::Active));
-    let text = "nn1 and nn2 say that they are active. nn1 holds the lock. Clients that read from \
-                another may get old data.";
+    let text = "nn1 and nn2 report that they are active (split-brain). nn1 holds the lock. Clients \
+         of the other NameNodes may get stale reads.";
     expect(&both, TROUBLE, text, &["nn02: hdfs --daemon stop namenode"]);
     let neither = changed(ALL_WELL, |state| {
         namenode(state, 1).state = Some(NameNodeState::Active);
@@ -302,7 +309,7 @@ fn without_an_active_the_cause_is_named() {
             change(state);
         })
     };
-    let text = "No NameNode is active. nn1 holds the lock, and does not become active.";
+    let text = "No NameNode is active. nn1 holds the lock, but has not become active.";
     expect(&none(|_| {}), TROUBLE, text, &["any: zkfc-rs doctor"]);
     let free = none(|state| {
         election(state).lock = None;
@@ -311,20 +318,20 @@ fn without_an_active_the_cause_is_named() {
     let text = "No NameNode is active. The lock is free.";
     expect(&free, TROUBLE, text, &["nn01: systemctl start zkfc-rs"]);
     let unprepared = none(|state| election(state).formatted = Some(false));
-    let text = "No NameNode is active. ZooKeeper is not prepared for automatic failover.";
+    let text = "No NameNode is active. ZooKeeper is not formatted for automatic failover.";
     expect(&unprepared, TROUBLE, text, &["nn01: zkfc-rs -formatZK"]);
     let quorum = none(|state| {
         (0..2).for_each(|at| journalnode(state, at).state = Some(JournalNodeState::NotFormatted));
     });
-    let text =
-        "No NameNode is active. None can be: 1 of 3 JournalNodes is available, 2 are needed.";
+    let text = "No NameNode is active. No NameNode can become active: 1 of 3 JournalNodes is available, \
+         but a quorum needs 2.";
     expect(&quorum, TROUBLE, text, &["jn1: df -h", "jn2: df -h"]);
     let zookeeper = none(|state| state.nameservices[0].election = None);
-    let text = "No NameNode is active. ZooKeeper does not answer, so none can take over.";
+    let text = "No NameNode is active. ZooKeeper does not respond, so no standby can take over.";
     expect(&zookeeper, TROUBLE, text, &["any: zkfc-rs doctor"]);
     let old = none(|state| state.nameservices[0].to_be_fenced = Some("nsd1907/nn9".into()));
-    let text =
-        "No NameNode is active. nn9 was active last, and must be fenced before another takes over.";
+    let text = "No NameNode is active. nn9 was last active and must be fenced before another NameNode \
+         takes over.";
     expect(&old, TROUBLE, text, &["any: zkfc-rs doctor"]);
 }
 
@@ -334,14 +341,15 @@ fn where_no_server_answers_it_may_be_the_side_that_asks() {
         (0..2).for_each(|at| silence(namenode(state, at)));
         election(state).lock = None;
     });
-    let text = "No NameNode answers. They are down, or cut off from nn01.";
+    let text = "No NameNode responds. They are down or unreachable from nn01.";
     let start = ["nn01: hdfs --daemon start namenode", "nn02: hdfs --daemon start namenode"];
     expect(&down, TROUBLE, text, &start);
     let cut_off = changed(ALL_WELL, |state| {
         (0..2).for_each(|at| silence(namenode(state, at)));
         state.nameservices[0].election = None;
     });
-    let text = "No NameNode answers. Neither does ZooKeeper: nn01 may be cut off from all of them.";
+    let text = "No NameNode responds. Neither does ZooKeeper: nn01 may be isolated by a network \
+         partition.";
     expect(&cut_off, None, text, &["any: zkfc-rs status"]);
     let half = changed(ALL_WELL, |state| {
         silence(namenode(state, 0));
@@ -362,12 +370,12 @@ fn a_journalnode_without_a_controller_does_not_blame_zookeeper() {
         })
     };
     let standby = without(|node| node.state = Some(NameNodeState::Standby));
-    let text =
-        "No NameNode is active. Why is not known: no controller reports what is in ZooKeeper.";
+    let text = "No NameNode is active. The cause is unknown, because no controller reports the election \
+         state.";
     expect(&standby, TROUBLE, text, &["any: zkfc-rs doctor"]);
     let silent = without(silence);
-    let text =
-        "No NameNode answers. Neither does any controller: nn01 may be cut off from all of them.";
+    let text = "No NameNode responds. Neither does any controller: nn01 may be isolated by a network \
+         partition.";
     expect(&silent, None, text, &["any: zkfc-rs status"]);
 }
 
@@ -379,7 +387,7 @@ fn an_active_that_was_killed_under_a_pause_is_not_said_to_be_active_perhaps() {
         let pause = Pause { by: "ann@nn01".into(), at_ms: 0, why: "".into() };
         election(state).paused = Some(pause);
     };
-    let text = "No NameNode is active. Automatic failover is paused, so none takes over.";
+    let text = "No NameNode is active. Automatic failover is paused, so no standby will take over.";
     let verdict = changed(ALL_WELL, kill);
     expect(&verdict, TROUBLE, text, &["any: zkfc-rs resume", "nn01: hdfs --daemon start namenode"]);
     assert_eq!(verdict.margins.namenodes.spare, Some(-1));
@@ -389,7 +397,7 @@ fn an_active_that_was_killed_under_a_pause_is_not_said_to_be_active_perhaps() {
         silence(namenode(state, 1));
         namenode(state, 1).is_stopped = Some(true);
     });
-    assert_eq!(outline(&all).1, "No NameNode is active. None of them runs.");
+    assert_eq!(outline(&all).1, "No NameNode is active. None of the NameNodes is running.");
 }
 
 #[test]
@@ -399,8 +407,8 @@ fn a_frozen_active_comes_with_what_will_follow() {
         state.nameservices[0].silence_limit_ms = Some(45_000);
     };
     let verdict = changed(ALL_WELL, freeze);
-    let text = "nn1 may be active. It holds the lock, and does not answer nn01. If that lasts 45 s, its \
-                controller gives up the lock, and another takes over.";
+    let text = "nn1 may be active. It holds the lock, but does not respond to nn01. If it stays \
+         unresponsive for 45 s, its controller releases the lock and a standby takes over.";
     assert_eq!(outline(&verdict).1, text);
     let alone = changed(ALL_WELL, |state| {
         freeze(state);
@@ -433,7 +441,7 @@ fn a_full_disk_asks_for_room_and_not_for_a_roll() {
         (node.free_bytes, node.reserve_bytes) = (Some(0), Some(100 << 20));
     });
     assert_eq!(outline(&verdict).2, ["jn2: df -h"]);
-    let text = "The disk of jn2 is full: 0 MiB are free, 100 are needed. Make room:";
+    let text = "The disk of jn2 is full: 0 MiB are free, 100 are needed. Free some disk space:";
     assert_eq!(&*verdict.steps[0].text, text);
 }
 
@@ -451,7 +459,7 @@ fn an_operator_is_not_asked_to_cut_the_power_of_a_namenode_that_answers() {
         old.fencing[0].remedy = Some("put the key there.".into());
     });
     assert_eq!(outline(&verdict).2, ["nn02: zkfc-rs check-fence"]);
-    assert_eq!(&*verdict.steps[0].text, "Put the key there. Then test it again:");
+    assert_eq!(&*verdict.steps[0].text, "Put the key there. Then test fencing again:");
 }
 
 #[test]
