@@ -1,11 +1,11 @@
-//! Notes the commit that a release build comes from. Other builds have none, or each commit would
-//! compile everything again.
+//! Records the commit of a release build. Other builds omit it, because otherwise every commit
+//! would recompile everything.
 
 use std::env;
 use std::path::Path;
 use std::process::Command;
 
-/// For builds outside a clone.
+/// The environment variable that gives the commit for builds outside a Git clone.
 const GIVEN: &str = "HDFS_HA_QUORUM_COMMIT";
 
 fn main() {

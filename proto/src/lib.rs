@@ -1,8 +1,8 @@
 //! Hadoop's wire messages.
 //!
-//! The `.proto` files under `hadoop/` are written from Hadoop's field tables, one file per
-//! Hadoop protocol. They keep Hadoop's `required` labels; prost does not enforce those, so
-//! [`decode`] checks them first, as Java does. [`inspect`] is our own, and no other's.
+//! The `.proto` files under `hadoop/` are written from Hadoop's field tables, one file per Hadoop
+//! protocol. They keep Hadoop's `required` labels. prost does not enforce those, so [`decode`]
+//! checks them first, as Java does. [`inspect`] is specific to this project.
 
 mod client_protocol;
 mod required;
@@ -56,8 +56,8 @@ pub mod internal {
     }
 }
 
-/// The answer of a method that only our daemons have: one JSON object. Programs that know fewer
-/// fields read the rest of it.
+/// The response of a method that only our daemons have: one JSON object. Readers ignore fields that
+/// they do not know.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct JsonProto {
     /// The object.

@@ -84,7 +84,8 @@ fn check(schema: &Schema, mut packet: Bytes, depth: usize) -> Result<(), DecodeE
     }
 }
 
-/// prost offers no public constructor for its error; a length past the end makes one.
+/// Returns a decode error. prost has no public constructor for it, so this provokes one with a
+/// truncated length.
 fn truncated() -> prost::DecodeError {
     match prost::decode_length_delimiter(&[][..]) {
         Err(error) => error,

@@ -1,7 +1,8 @@
-//! The parts of a command line that both binaries share: Hadoop's generic options as help shows
-//! them, misspelled names, and the tools that write completions and manual pages.
+//! The command-line handling that both binaries share: the help for Hadoop's generic options,
+//! suggestions for misspelled names, and the tools that generate shell completions and manual
+//! pages.
 //!
-//! Each binary describes its command line in one [`Command`], from which all of that comes.
+//! Each binary describes its command line in one [`Command`], from which all of these are derived.
 
 use std::fmt::Write as _;
 use std::io::{self, Write};
@@ -16,11 +17,11 @@ use crate::tools::ToolExit;
 
 pub use clap_complete::Shell;
 
-/// The version of both daemons, in a release build with its commit.
+/// The version of both daemons. In a release build it includes the commit.
 pub const BUILD: &str = concat!(env!("CARGO_PKG_VERSION"), env!("VERSION_SUFFIX"));
 
-/// Hadoop's generic options, for help, completions and manual pages. Clap never parses them:
-/// [`GenericOptions::split`](crate::conf::GenericOptions::split) takes them out before.
+/// Returns Hadoop's generic options, for help, completions and manual pages. Clap never parses
+/// them, because [`GenericOptions::split`](crate::conf::GenericOptions::split) removes them first.
 pub fn generic_options() -> [Arg; 3] {
     let option = |name: &'static str, value: &'static str, help: &'static str| {
         Arg::new(name).value_name(value).help(help).help_heading("Hadoop's generic options")
@@ -40,15 +41,15 @@ pub fn generic_options() -> [Arg; 3] {
     ]
 }
 
-/// The name that a word probably misspells: the closest one, if at most a third of it differs.
+/// Returns the name that is closest to a misspelled word, if at most a third of the name differs.
 pub fn similar_name<'a>(word: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let distances = names.into_iter().map(|name| (strsim::osa_distance(word, name), name));
     let similar = distances.filter(|(distance, name)| *distance <= name.len() / 3);
     similar.min_by_key(|(distance, _)| *distance).map(|(_, name)| name)
 }
 
-/// The command for a word that is not a tool of ours: one of a service manager, or of another
-/// program.
+/// Suggests a command for a word that is not one of the program's tools, such as `systemctl
+/// restart` for `restart`.
 pub fn other_command(word: &str, program: &str) -> Option<String> {
     Some(match word {
         "stop" | "restart" | "reload" | "enable" | "disable" => {
@@ -62,13 +63,13 @@ pub fn other_command(word: &str, program: &str) -> Option<String> {
     })
 }
 
-/// The tools that write what clap knows of the command line. Packages are built with them.
+/// The tools that generate documentation from the command-line definition. Package builds use them.
 #[derive(Clone, Debug, Subcommand)]
 pub enum Documents {
     /// Print the completions for a shell.
     #[command(hide = true)]
     Completions {
-        /// The shell that is to read them.
+        /// The shell to generate completions for.
         #[arg(value_parser = shells())]
         shell: Shell,
     },
@@ -82,7 +83,7 @@ pub enum Documents {
 }
 
 impl Documents {
-    /// Writes what was asked for. `command` describes the binary.
+    /// Writes the requested completions or manual pages. `command` describes the binary.
     pub fn write(&self, command: Command) -> ToolExit {
         let program = command.get_name().to_owned();
         let written = match self {
@@ -115,15 +116,15 @@ fn write_manual_pages(directory: &Path, command: Command) -> io::Result<()> {
     Ok(())
 }
 
-/// The script with which a shell completes this command line.
+/// Returns the completion script of `command` for a shell.
 pub fn completions(shell: Shell, mut command: Command) -> String {
     let program = command.get_name().to_owned();
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut command, program.as_str(), &mut script);
     let script = String::from_utf8_lossy(&script);
     match shell {
-        // Clap writes a hyphen of the program's name in two ways, and then finds no tool's options:
-        // https://github.com/clap-rs/clap/issues/6421
+        // Clap escapes a hyphen in the program's name inconsistently, so the script would not
+        // complete the options of any tool: https://github.com/clap-rs/clap/issues/6421
         Shell::Bash => {
             script.replace(&program.replace('-', "__subcmd__"), &program.replace('-', "__"))
         }
@@ -132,7 +133,7 @@ pub fn completions(shell: Shell, mut command: Command) -> String {
     }
 }
 
-/// The values of tools' positional arguments, which clap leaves out of its script for fish.
+/// Returns fish completions for the values of positional arguments, which clap omits.
 fn positional_values(command: &Command) -> String {
     let mut lines = String::new();
     for tool in command.get_subcommands() {
@@ -172,7 +173,7 @@ fn manual_page(mut command: Command, source: &str) -> io::Result<(String, Vec<u8
     Ok((page.get_filename(), text))
 }
 
-/// The text at the end of a help page as sections of a manual page. Clap would fill the lines of
+/// Converts the text at the end of a help page into sections of a manual page. Clap would reflow
 /// its tables and examples like prose.
 fn sections(text: &str) -> Roff {
     let mut roff = Roff::new();

@@ -1,10 +1,10 @@
-//! The JournalNodes of a journal whose address has one name for all of them
+//! Resolves the JournalNodes of a journal whose URI has one DNS name for all of them
 //! (`dfs.namenode.edits.qjournals.resolution-enabled`). Java: `Util.getAddressesList`,
 //! `DNSDomainNameResolver`.
 //!
-//! Their number decides what a majority is. So a lookup that fails, or finds fewer nodes than an
-//! earlier one of this process, changes nothing: a name server that leaves out nodes which are down
-//! would make a minority a majority.
+//! The number of JournalNodes determines the size of a quorum. A lookup is therefore ignored if it
+//! fails, or if it finds fewer nodes than an earlier lookup of this process. Otherwise a DNS server
+//! that omits nodes which are down could turn a minority into a quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -17,7 +17,7 @@ use crate::conf::nameservices::{GROUP_NAMES, SHARED_EDITS_DIR, SharedEditsError}
 use crate::conf::{ConfError, Configuration, HostPort, QuorumJournalUri};
 use crate::security::{HostNames, SystemHostNames};
 
-/// The address of a journal, with the meaning of its names.
+/// The URI of a journal, and whether its host names must be expanded through DNS.
 #[derive(Clone, Debug)]
 pub struct SharedJournal {
     /// The address in the configuration.
@@ -34,7 +34,7 @@ pub struct SharedJournal {
 )]
 pub struct NoAddress(String);
 
-/// For released functions, whose error has no variant for it.
+/// Converts the error for released functions, whose error type has no variant for it.
 impl From<NoAddress> for SharedEditsError {
     fn from(error: NoAddress) -> Self {
         let (key, origin) = (SHARED_EDITS_DIR.to_owned(), "the site files".to_owned());
@@ -49,15 +49,15 @@ impl SharedJournal {
         Self { written, has_group_names: conf.boolean(GROUP_NAMES).unwrap_or_default() }
     }
 
-    /// Returns the address with every JournalNode by its own name. Looks them up each time if one
-    /// name stands for all; fails if that name has no address and never had one. Blocks.
+    /// Returns the URI with every JournalNode listed by its own name. If one name stands for all
+    /// nodes, each call performs a blocking DNS lookup, and fails if the name has never resolved.
     pub fn resolve(&self) -> Result<QuorumJournalUri, NoAddress> {
         static NAMES: LazyLock<SystemHostNames> = LazyLock::new(SystemHostNames::new);
         static KNOWN: Mutex<Known> = Mutex::new(Known(BTreeMap::new()));
         resolve_with(self, &*NAMES, &KNOWN)
     }
 
-    /// The same for a caller that must not block.
+    /// Like [`Self::resolve`], for a caller that must not block.
     pub async fn resolve_apart(&self) -> Result<QuorumJournalUri, NoAddress> {
         if !self.has_group_names {
             return Ok(self.written.clone());
@@ -90,8 +90,9 @@ fn resolve_with(
     Ok(QuorumJournalUri { journal_nodes, ..journal.clone() })
 }
 
-/// Returns the nodes behind a name, each by the name of its address: tickets and certificates are
-/// for that. An address stands for itself if it has no name, or shares it with another node.
+/// Returns the nodes that a name resolves to. Each node is identified by its reverse DNS name,
+/// because Kerberos tickets and certificates are issued for that name. The IP address is used
+/// instead if it has no name, or shares its name with another node.
 fn members(group: &HostPort, names: &dyn HostNames) -> Vec<HostPort> {
     let addresses: BTreeSet<_> =
         names.addresses_of(&group.host).iter().map(IpAddr::to_canonical).collect();
@@ -101,14 +102,14 @@ fn members(group: &HostPort, names: &dyn HostNames) -> Vec<HostPort> {
     }
     let hosts = by_name.into_iter().flat_map(|(name, addresses)| {
         let of_kind = |is_v4| addresses.iter().filter(|one| one.is_ipv4() == is_v4).count();
-        // One node may have an address of each kind.
+        // A single node may have both an IPv4 and an IPv6 address.
         let is_one = of_kind(true) <= 1 && of_kind(false) <= 1;
         if is_one { vec![name] } else { addresses.iter().map(IpAddr::to_string).collect() }
     });
     hosts.map(|host| HostPort { host, port: group.port }).collect()
 }
 
-/// The nodes that were found behind each name.
+/// The nodes that each name has resolved to.
 #[derive(Debug, Default)]
 struct Known(BTreeMap<String, Group>);
 
@@ -120,7 +121,8 @@ struct Group {
 }
 
 impl Known {
-    /// Takes over what was found, unless it is less than what is known. Returns the nodes.
+    /// Stores the result of a lookup, unless it has fewer nodes than are known. Returns the known
+    /// nodes.
     fn update(&mut self, name: &HostPort, found: Vec<HostPort>) -> Vec<HostPort> {
         let group = self.0.entry(name.to_string()).or_default();
         let (now, before) = (found.len(), group.nodes.len());
@@ -144,7 +146,7 @@ mod tests {
     use crate::conf::nameservices::shared_journal;
     use crate::conf::{Configuration, Environment};
 
-    /// Addresses behind the name `all`, each with its own name.
+    /// The addresses that the name `all` resolves to, each with its reverse DNS name.
     #[derive(Debug)]
     struct Names(Vec<(&'static str, &'static str)>);
 

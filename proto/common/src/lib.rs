@@ -1,5 +1,5 @@
-//! The code besides RPC that both daemons share: Hadoop's configuration files, keystores and
-//! authorization, and the output for operators and scripts, a page among it.
+//! The code that both daemons share, apart from RPC: Hadoop's configuration files, keystores,
+//! authorization, and the output for operators and scripts, including the overview page.
 
 mod cluster;
 pub mod command_line;

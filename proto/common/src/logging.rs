@@ -17,7 +17,8 @@ pub enum LogFormat {
 }
 
 impl LogFormat {
-    /// The format that a variable of this process sets: `json`, or anything else for text.
+    /// Reads the format from an environment variable: `json` selects JSON, anything else selects
+    /// text.
     pub fn of_process(variable: &str) -> Self {
         Self::named(std::env::var(variable).ok().as_deref())
     }
@@ -30,17 +31,17 @@ impl LogFormat {
     }
 }
 
-/// One event, one line: names, addresses and URLs come from the network, and must not be able
-/// to forge lines of the log or to talk to a terminal.
+/// A writer that puts each event on one line. Names, addresses and URLs come from the network, and
+/// must not be able to forge log lines or send control sequences to a terminal.
 #[derive(Debug)]
 pub struct OneLine<W> {
     to: W,
-    /// Whether colours are wanted.
+    /// Whether escape sequences for colours are allowed through.
     escape_sequences: bool,
 }
 
 impl<W> OneLine<W> {
-    /// Writes to `to`, with the escape sequences of colours or without any.
+    /// Creates a writer to `to` that either keeps or escapes the escape sequences for colours.
     pub fn new(to: W, escape_sequences: bool) -> Self {
         Self { to, escape_sequences }
     }
@@ -50,7 +51,7 @@ impl<W> OneLine<W> {
     }
 }
 
-/// The text with every character spelled out that does not pass.
+/// Escapes the control characters in `text`, except those that `passes` accepts.
 pub(crate) fn escape_controls(text: &str, passes: impl Fn(char) -> bool) -> Cow<'_, str> {
     if text.chars().all(&passes) {
         return text.into();
@@ -67,7 +68,7 @@ pub(crate) fn escape_controls(text: &str, passes: impl Fn(char) -> bool) -> Cow<
 }
 
 impl<W: Write> Write for OneLine<W> {
-    /// Takes a whole event, which is what the formatter writes at a time.
+    /// Writes one whole event. The formatter calls this once per event.
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(event);
         let (body, end) = text.strip_suffix('\n').map_or((&*text, ""), |body| (body, "\n"));

@@ -1,8 +1,8 @@
-//! Known bugs that can be switched on, one at a time: `scripts/mutants` shows that a test fails
-//! for each. Compiled in with the feature `mutants` alone, which no binary that serves is built
-//! with; without it the answer is a constant.
+//! Known bugs that can be switched on one at a time, so that `scripts/mutants` can show that a test
+//! fails for each. They are compiled in only with the feature `mutants`, which production binaries
+//! never have. Without that feature, [`is`] is always false.
 
-/// Names the bug to switch on.
+/// The environment variable that names the bug to switch on.
 #[cfg(feature = "mutants")]
 const VARIABLE: &str = "HDFS_HA_QUORUM_MUTANT";
 
@@ -14,7 +14,7 @@ pub fn is(name: &str) -> bool {
     CHOSEN.as_deref() == Some(name)
 }
 
-/// No bug is.
+/// Returns `false`, because no bug can be switched on without the feature `mutants`.
 #[cfg(not(feature = "mutants"))]
 pub const fn is(_name: &str) -> bool {
     false

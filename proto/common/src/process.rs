@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Longest wait for a directory service or a name server that a command asks.
+/// The timeout of a command that queries a directory service or DNS.
 pub(crate) const LOOKUP_LIMIT: Duration = Duration::from_secs(10);
 
 /// The interval at which a running command is checked.
@@ -14,8 +14,8 @@ const POLL: Duration = Duration::from_millis(2);
 /// Most output read from a command, in bytes.
 const MAX_OUTPUT_BYTES: u64 = 64 << 10;
 
-/// Returns the output of a short command that succeeds within `limit`. Any other command is killed.
-/// The output must fit into a pipe (64 KiB), which that of these commands does by far.
+/// Returns the output of a short command if it succeeds within `limit`. A command that takes longer
+/// is killed. The output must fit into a pipe (64 KiB); the commands used here print far less.
 pub(crate) fn run_with_timeout(program: &str, args: &[&str], limit: Duration) -> Option<String> {
     let mut command = Command::new(program);
     command.args(args).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());

@@ -1,8 +1,8 @@
-//! Metrics as Prometheus reads them.
+//! The Prometheus text exposition format.
 
 use std::{collections::BTreeMap, fmt::Write};
 
-/// Metrics as text, grouped by name as the formats want them.
+/// Metric samples, grouped into families by name as the text formats require.
 #[derive(Debug, Default)]
 pub struct Exposition(BTreeMap<String, Family>);
 
@@ -17,8 +17,8 @@ struct Family {
 pub type Labels<'a> = &'a [(&'a str, &'a str)];
 
 impl Exposition {
-    /// Adds a value. `suffix` is what the sample's name has after the family's: OpenMetrics
-    /// wants `_total` on a counter.
+    /// Adds a sample. `suffix` is appended to the family's name to form the sample's name, because
+    /// OpenMetrics requires `_total` on a counter.
     pub fn add(
         &mut self,
         (name, suffix): (&str, &str),
@@ -34,7 +34,7 @@ impl Exposition {
         family.samples.push(format!("{name}{suffix}{} {value}\n", label_text(labels)));
     }
 
-    /// The text, without an end mark.
+    /// Returns the metrics as text, without the `# EOF` marker.
     pub fn text(&self) -> String {
         let mut out = String::new();
         for (name, Family { kind, help, samples }) in &self.0 {

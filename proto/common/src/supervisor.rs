@@ -1,5 +1,5 @@
-//! Notifications to systemd, if it started the daemon: that it is ready, that it stops, and that
-//! its main loop runs (`sd_notify(3)`).
+//! Notifications to systemd, if it started the daemon: readiness, shutdown and watchdog pings
+//! (`sd_notify(3)`).
 
 use std::{
     ffi::OsStr,
@@ -16,14 +16,14 @@ use std::{
 
 use tracing::debug;
 
-/// The supervisor of this process. Most processes have none that listens: then nothing is sent.
+/// The service manager of this process. If there is none, no notifications are sent.
 #[derive(Debug, Default)]
 pub struct Supervisor {
     listener: Option<SocketAddr>,
 }
 
 impl Supervisor {
-    /// As `NOTIFY_SOCKET` of this process names it.
+    /// Returns the supervisor that the environment variable `NOTIFY_SOCKET` names.
     pub fn of_process() -> Self {
         let name = std::env::var_os("NOTIFY_SOCKET");
         Self { listener: name.and_then(|name| address(&name)) }
@@ -45,13 +45,13 @@ impl Supervisor {
         self.notify("STOPPING=1");
     }
 
-    /// Reports that another process is the service from now on. This one may then end.
+    /// Reports that `pid` is now the main process of the service. This process may then exit.
     pub fn main_process(&self, pid: u32) {
         self.notify(&format!("MAINPID={pid}"));
     }
 
-    /// Reports that the main loop runs. Returns whether the socket had room: a supervisor that does
-    /// not read must not block the loop.
+    /// Sends a watchdog ping. Returns whether the socket had room for it: a supervisor that does
+    /// not read must not block the main loop.
     fn ping(&self) -> bool {
         let sent = self.send("WATCHDOG=1", true);
         !matches!(sent, Err(error) if error.kind() == io::ErrorKind::WouldBlock)
@@ -72,7 +72,7 @@ impl Supervisor {
     }
 }
 
-/// A path, or a name in the abstract namespace behind an `@`.
+/// Parses a socket path, or a name in the abstract namespace after an `@`.
 fn address(name: &OsStr) -> Option<SocketAddr> {
     let address = match name.as_bytes() {
         [b'@', name @ ..] => SocketAddr::from_abstract_name(name),
@@ -82,8 +82,8 @@ fn address(name: &OsStr) -> Option<SocketAddr> {
     address.ok()
 }
 
-/// Number of turns of a loop within the supervisor's limit. Two pings fall into that time, and each
-/// may be late by a turn.
+/// The number of loop iterations per watchdog timeout. Two pings are due within the timeout, and
+/// each may be late by one iteration.
 const TURNS_PER_LIMIT: u32 = 4;
 
 /// A watchdog that reports to the supervisor that the main loop runs, if `WatchdogSec` is set.
@@ -98,10 +98,10 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    /// As the environment of this process asks for it.
+    /// Creates the watchdog from the environment variables that systemd sets.
     pub fn of_process() -> Self {
         let variable = |name: &str| std::env::var(name).ok()?.parse::<u64>().ok();
-        // Else it is meant for the process that started this one.
+        // If `WATCHDOG_PID` is another PID, the watchdog is meant for the parent process.
         let other = variable("WATCHDOG_PID").filter(|pid| *pid != u64::from(std::process::id()));
         let limit = variable("WATCHDOG_USEC").map(Duration::from_micros);
         Self::new(Supervisor::of_process(), limit.filter(|_| other.is_none()))
@@ -112,12 +112,12 @@ impl Watchdog {
         Self { supervisor, longest_turn: longest_turn.filter(|turn| !turn.is_zero()), last: None }
     }
 
-    /// The longest time between two turns that keeps the supervisor content, if it cares.
+    /// Returns the longest allowed interval between two ticks, or `None` if the watchdog is off.
     pub fn longest_turn(&self) -> Option<Duration> {
         self.longest_turn
     }
 
-    /// The loop turns.
+    /// Reports one iteration of the main loop, and pings the supervisor if a ping is due.
     pub fn tick(&mut self) {
         let Some(turn) = self.longest_turn else { return };
         if self.last.is_some_and(|last| last.elapsed() < turn) {

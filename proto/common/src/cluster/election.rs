@@ -7,7 +7,7 @@ use super::text::Text;
 /// An election in ZooKeeper, as it was read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Election {
-    /// Whether `zkfc-rs -formatZK` has prepared it.
+    /// Whether `zkfc-rs -formatZK` has created the election's znode.
     pub formatted: Option<bool>,
     /// The lock; `None` if it is free.
     pub lock: Option<Lock>,
@@ -20,7 +20,7 @@ pub struct Election {
 pub struct Lock {
     /// `nameservice/namenode` of its holder.
     pub namenode: Option<Text>,
-    /// When it was taken.
+    /// The time at which the lock was acquired.
     pub written_ms: u64,
 }
 
@@ -29,26 +29,26 @@ pub struct Lock {
 pub struct Pause {
     /// The operator that paused it, as `user@host`.
     pub by: Text,
-    /// When.
+    /// The time at which the pause began.
     pub at_ms: u64,
-    /// The reason, or nothing.
+    /// The operator's reason, which may be empty.
     pub why: Text,
 }
 
-/// An attempt to fence a NameNode, short of killing it.
+/// A test of whether a NameNode could be fenced. The test does not kill the NameNode.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FencingTest {
-    /// The name of the NameNode whose controller tried.
+    /// The ID of the NameNode whose controller ran the test.
     pub by: Text,
-    /// Whether it would have worked; `None` if that could not be found out.
+    /// Whether fencing would have worked; `None` if the test was inconclusive.
     pub ok: Option<bool>,
     /// The method that would work.
     pub method: Option<Text>,
-    /// When it was tried.
+    /// The time of the test.
     pub tested_ms: Option<u64>,
     /// The obstacle that was found.
     pub found: Option<Text>,
-    /// The remedy for it.
+    /// The remedy for the obstacle.
     pub remedy: Option<Text>,
 }
 
@@ -57,7 +57,7 @@ pub struct FencingTest {
 pub struct OngoingFailover {
     /// `nameservice/namenode` of the old active.
     pub from: Option<Text>,
-    /// `nameservice/namenode` of the next.
+    /// `nameservice/namenode` of the NameNode that is taking over.
     pub to: Text,
     /// The reason why the controller took the lock.
     pub why: Text,
@@ -65,7 +65,7 @@ pub struct OngoingFailover {
     pub cause: Option<Text>,
     /// When the old active stopped serving, as far as is known.
     pub began_ms: u64,
-    /// The phases that ended.
+    /// The durations of the phases that have completed.
     pub phases: Phases,
     /// The number of attempts.
     pub attempts: Option<u64>,
@@ -85,14 +85,14 @@ impl OngoingFailover {
     }
 }
 
-/// A failover that ended.
+/// A past failover.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Failover {
-    /// When it ended.
+    /// The time at which the failover ended.
     pub at_ms: u64,
     /// `nameservice/namenode` of the old active; `None` if there was none.
     pub from: Option<Text>,
-    /// `nameservice/namenode` of the next.
+    /// `nameservice/namenode` of the NameNode that was to take over.
     pub to: Text,
     /// The reason why the controller took the lock.
     pub why: Text,
@@ -109,22 +109,22 @@ pub struct Failover {
     pub fencing: Option<Text>,
 }
 
-/// The end of a failover.
+/// The outcome of a failover.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
     /// The NameNode became active.
     Activated,
-    /// It did not, and why.
+    /// The NameNode did not become active, for this reason.
     Failed(Text),
 }
 
 /// The duration of each phase of a failover, in their order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Phases {
-    /// Until the old active's controller noticed.
+    /// The time until the controller of the old active NameNode detected the failure.
     pub noticed_ms: Option<u64>,
-    /// From then to the lock.
+    /// The time from that detection until the lock was acquired.
     pub lock_ms: Option<u64>,
     /// Fencing.
     pub fence_ms: Option<u64>,
@@ -132,6 +132,6 @@ pub struct Phases {
     pub breadcrumb_ms: Option<u64>,
     /// The NameNode's transition.
     pub transition_ms: Option<u64>,
-    /// All but the first together.
+    /// The total of all phases except `noticed_ms`.
     pub total_ms: Option<u64>,
 }

@@ -11,7 +11,7 @@ pub struct Hours {
     pub from_ms: u64,
     /// The time from one sample to the next.
     pub step_ms: u64,
-    /// Transactions per second, over all JournalNodes the highest.
+    /// Transactions per second, as the maximum over all JournalNodes.
     pub txns_per_second: Vec<Option<f64>>,
     /// The samples of each JournalNode.
     pub nodes: Vec<JournalNodeHours>,
@@ -32,8 +32,8 @@ impl Hours {
     /// Samples that are kept: three hours.
     pub const SAMPLES: usize = 90;
 
-    /// The time from one sample to the next. Samples are taken when the clock shows a multiple of
-    /// it, so that those of several hosts fit together.
+    /// The sampling interval. Samples are taken when the clock is at a multiple of the interval, so
+    /// that the samples of different hosts line up.
     pub const STEP_MS: u64 = 120_000;
 
     /// Merges the samples of several nodes, each given with its address, onto one time axis.

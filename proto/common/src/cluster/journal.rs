@@ -31,13 +31,13 @@ pub struct JournalInfo {
 /// The backup of a namespace, as `journalnode archive` reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Archive {
-    /// When it last had everything, by the clock of its host.
+    /// The last time at which the backup was up to date, by the clock of the archiver's host.
     pub at_ms: u64,
-    /// The last transaction in it.
+    /// The last transaction in the backup.
     pub last_txid: Option<u64>,
-    /// Its location.
+    /// The backup location.
     pub place: Text,
-    /// The reason why it has not got on since.
+    /// The archiver's last error.
     pub error: Option<Text>,
 }
 

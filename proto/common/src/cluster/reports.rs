@@ -13,22 +13,22 @@ use super::text::Text;
 /// The facts that only a controller has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ControllerReport {
-    /// Its time.
+    /// The time of the report.
     pub at_ms: u64,
     /// The failover to its NameNode that is under way.
     pub failover: Option<OngoingFailover>,
     /// Its last fencing test of each other NameNode, by the name of that NameNode.
     pub fencing: BTreeMap<Text, FencingTest>,
-    /// Whether it stops its active NameNode if both are cut off.
+    /// Whether the controller suspends its active NameNode in a network partition.
     #[serde(default)]
     pub self_fencing: Option<bool>,
-    /// The reason why it does not.
+    /// The reason why self-fencing is off.
     #[serde(default)]
     pub self_fencing_error: Option<Text>,
 }
 
 impl ControllerReport {
-    /// The method of `ZKFCProtocol` that returns it. Java's controllers do not have it.
+    /// The method of `ZKFCProtocol` that returns the report. Hadoop's ZKFC does not have it.
     pub const METHOD: &'static str = "getControllerReport";
 
     /// The request for a report after a new test of fencing. Earlier releases ignore it.
@@ -56,18 +56,19 @@ pub struct FullControllerReport {
     pub no_active_for_ms: Option<u64>,
 }
 
-/// The report of an archiver to every JournalNode of ours.
+/// The report that an archiver sends to every `journalnode`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ArchiveReport {
-    /// The journal that it copies.
+    /// The journal that the archiver copies.
     pub journal: String,
-    /// Its nameservice.
+    /// The journal's nameservice.
     pub nameservice: Option<String>,
-    /// Its progress.
+    /// The archiver's progress.
     pub archive: Archive,
 }
 
 impl ArchiveReport {
-    /// The method of `QJournalProtocol` that takes it. Java's JournalNodes do not have it.
+    /// The method of `QJournalProtocol` that receives the report. Hadoop's JournalNode does not
+    /// have it.
     pub const METHOD: &'static str = "reportArchive";
 }

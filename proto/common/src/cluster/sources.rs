@@ -8,19 +8,19 @@ use super::poll_error::Polled;
 use super::text::{Text, without_code};
 use crate::tools::time::now_ms;
 
-/// A source that was asked and did not answer. What is shown of it is the last that was known.
+/// A server that was polled and did not respond. The overview shows its last known values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SilentSource {
     /// Its kind, name and address, such as `JournalNode jn2:8485`.
     pub source: Text,
-    /// The first question without an answer.
+    /// The time of the first failed poll.
     pub since_ms: u64,
-    /// The error of the last question.
+    /// The error of the latest poll.
     pub error: Text,
 }
 
-/// The sources that do not answer, each with the time of its first failure; and the clocks of the
-/// others.
+/// Tracks the servers that do not respond, each with the time of its first failure, and the clock
+/// offsets of the others.
 #[derive(Debug, Default)]
 pub struct Sources {
     silent: Mutex<BTreeMap<String, SilentSource>>,
@@ -28,7 +28,7 @@ pub struct Sources {
 }
 
 impl Sources {
-    /// Notes what came of a question to a source.
+    /// Records the result of a request to a server.
     pub fn note<T, E: Display>(&self, source: String, answer: &Result<T, E>) {
         let mut silent = lock(&self.silent);
         match answer {
@@ -44,7 +44,7 @@ impl Sources {
         }
     }
 
-    /// Notes the time of a server that was asked at `asked_ms` and has just answered.
+    /// Records the clock of a server that was polled at `asked_ms` and has just responded.
     pub fn note_clock(&self, server: &str, its_ms: u64, asked_ms: u64) {
         let ahead_ms = ahead_ms(its_ms, asked_ms, now_ms());
         lock(&self.clocks_ahead_ms).insert(server.into(), ahead_ms);
@@ -55,7 +55,7 @@ impl Sources {
         lock(&self.clocks_ahead_ms).clone()
     }
 
-    /// Those that did not answer their last question.
+    /// Returns the servers whose latest poll failed.
     pub fn silent(&self) -> Vec<SilentSource> {
         lock(&self.silent).values().cloned().collect()
     }
@@ -67,7 +67,7 @@ pub fn record_poll<T>(sources: &Sources, source: String, result: &Polled<T>) {
     sources.note(source, &failure.map_or(Ok(()), Err));
 }
 
-/// Half of the time between question and answer counts as the way back.
+/// Estimates a clock offset, assuming that the response took half of the round-trip time.
 fn ahead_ms(its_ms: u64, asked_ms: u64, answered_ms: u64) -> i64 {
     let signed = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
     signed(its_ms) - signed(asked_ms + answered_ms.saturating_sub(asked_ms) / 2)

@@ -1,8 +1,8 @@
 use serde::{Deserialize, Serialize};
 
-/// Text from outside, fit for a page, a terminal and a log line: one line of at most
-/// [`Text::MAX_CHARS`] characters, none of which controls a terminal or the direction of reading.
-/// It may still hold markup and quotes.
+/// Untrusted text that has been sanitized for a page, a terminal or a log: one line of at most
+/// [`Text::MAX_CHARS`] characters, without control characters or bidirectional formatting
+/// characters. It may still contain markup and quotes.
 #[derive(
     Clone,
     Debug,
@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 pub struct Text(String);
 
 impl Text {
-    /// The length at which a text is cut; more than any name of a host has.
+    /// The length at which a text is truncated. It exceeds the length of any host name.
     pub const MAX_CHARS: usize = 500;
 }
 
@@ -49,12 +49,12 @@ pub fn without_code(error: &str) -> &str {
     error.split(" (os error ").next().unwrap_or(error)
 }
 
-/// The character, or what stands for one that is not shown as itself.
+/// Returns the character, or a replacement if it is whitespace, a control character or invisible.
 fn harmless(c: char) -> char {
     match c {
         _ if c.is_whitespace() => ' ',
         _ if c.is_control() => char::REPLACEMENT_CHARACTER,
-        // Marks of direction, of no width, and tags.
+        // Bidirectional marks, zero-width characters and tag characters.
         '\u{61c}'
         | '\u{200b}'..='\u{200f}'
         | '\u{202a}'..='\u{202e}'

@@ -5,16 +5,16 @@ use serde::{Deserialize, Serialize};
 use super::text::Text;
 use crate::tools::time::utc;
 
-/// The meaning of a nameservice's state, in the words that page, tools and alerts share.
+/// The assessment of a nameservice's state. The page, the tools and the alerts share its text.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
-    /// `None` if the figures are missing that it would stand on.
+    /// The urgency; `None` if too little is known to decide it.
     pub level: Option<Level>,
     /// The active NameNode, or its absence, in a sentence.
     pub headline: Text,
     /// The number of failures that the service survives, or the reason why it does not serve.
     pub sentence: Text,
-    /// Since when no NameNode is active.
+    /// The time since which no NameNode has been active.
     pub since_ms: Option<u64>,
     /// The number of servers of each kind that may still fail.
     pub margins: Margins,
@@ -41,9 +41,9 @@ pub struct Verdict {
 pub enum Level {
     /// The service survives one more failure of any kind, and there is nothing to do.
     Ok,
-    /// It serves, and needs attention.
+    /// The service is available, but needs attention.
     Warning,
-    /// It does not serve, or is about to stop.
+    /// The service is unavailable, or is about to be.
     Trouble,
 }
 
@@ -54,22 +54,23 @@ pub struct Margins {
     pub namenodes: Margin,
     /// JournalNodes.
     pub journalnodes: Margin,
-    /// Servers of ZooKeeper that vote.
+    /// Voting ZooKeeper servers.
     pub zookeeper: Margin,
 }
 
-/// The number of servers of one kind that may still fail. What is silent does not count as working.
+/// The number of servers of one kind that may still fail. An unresponsive server does not count as
+/// working.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Margin {
     /// The number that may still fail; if negative, the number that is missing. `None` if that is not known.
     pub spare: Option<i64>,
-    /// All that count.
+    /// The number of servers that count toward the margin.
     pub total: u64,
-    /// Those that work.
+    /// The number of working servers.
     pub working: u64,
-    /// Those of which nothing is known.
+    /// The number of servers whose state is unknown.
     pub silent: u64,
-    /// Those that must work.
+    /// The number of servers that must work.
     pub needed: u64,
     /// `spare` in words.
     pub summary: Text,
@@ -77,25 +78,25 @@ pub struct Margin {
     pub detail: Text,
 }
 
-/// Something to do.
+/// An action that the operator should take.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Step {
     /// The fault and its remedy.
     pub text: Text,
-    /// The command that does it.
+    /// The command to run.
     pub command: Option<Text>,
-    /// The host to run it on; `None` if any will do.
+    /// The host on which to run the command; `None` means any host.
     pub host: Option<Text>,
 }
 
 impl Verdict {
-    /// Whether something is to be done. What is only not known does not count.
+    /// Whether an operator has to act. Missing information alone does not count.
     pub fn asks_for_action(&self) -> bool {
         self.level > Some(Level::Ok)
     }
 }
 
-/// For terminals: a line of the verdict, then each step with its command below it.
+/// Formats the verdict for a terminal: one summary line, then each step with its command below it.
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.level {

@@ -1,6 +1,6 @@
-//! What a release offered and the daemons no longer need in that form: deprecated names, and the
-//! conversions between the released overview types and the cluster model. Programs written against that
-//! release still compile, and each item is reachable at its old path.
+//! Released API that the daemons no longer use: deprecated names, and the conversions between the
+//! released overview types and the cluster model. Programs written against an earlier release still
+//! compile, because each item remains reachable at its old path.
 
 mod from_overview;
 mod overview_methods;

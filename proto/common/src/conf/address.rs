@@ -18,7 +18,7 @@ pub struct HostPort {
     pub port: u16,
 }
 
-/// Not an address Java's `NetUtils.createSocketAddr` would take.
+/// An address that Hadoop's `NetUtils.createSocketAddr` would reject.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not a host:port address: {}", visible_reason(.text, .reason))]
 pub struct HostPortError {
@@ -28,7 +28,7 @@ pub struct HostPortError {
     pub reason: &'static str,
 }
 
-/// Returns the reason, or the character that looks right and is the cause.
+/// Returns the reason, or describes a look-alike character if the text contains one.
 fn visible_reason(text: &str, reason: &str) -> String {
     look_alike(text).map_or_else(|| reason.to_owned(), |found| format!("it has {found}"))
 }
@@ -51,20 +51,20 @@ impl HostPort {
         Ok(HostPort { host: host.to_owned(), port })
     }
 
-    /// Whether this is the address that stands for every interface (`0.0.0.0` or `::`).
+    /// Whether this is a wildcard address (`0.0.0.0` or `::`).
     pub fn is_wildcard(&self) -> bool {
         IpAddr::from_str(&self.host).is_ok_and(|ip| ip.is_unspecified())
     }
 
-    /// Looks the address up at which a server with this one listens. Blocks.
+    /// Resolves the address to the socket address on which a server should listen. Blocks.
     pub fn listen_address(&self) -> io::Result<SocketAddr> {
         let addresses = (self.host.as_str(), self.port).to_socket_addrs()?;
         javas_choice(addresses).ok_or_else(|| io::Error::other("the name has no address"))
     }
 }
 
-/// Returns the first IPv4 address, if there is one. Hadoop's scripts start Java with IPv4 alone, so
-/// `hdfs haadmin` would not find a server at another one. Java: `InetAddress.getByName`.
+/// Prefers the first IPv4 address. Hadoop's scripts start Java with IPv4 only, so `hdfs haadmin`
+/// would not find a server on an IPv6 address. Java: `InetAddress.getByName`.
 fn javas_choice(addresses: impl Iterator<Item = SocketAddr>) -> Option<SocketAddr> {
     addresses.min_by_key(SocketAddr::is_ipv6)
 }
@@ -133,7 +133,7 @@ const DEFAULT_PORT: u16 = 8485;
 #[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
 #[display("qjournal://{}/{journal_id}", journal_nodes.iter().join(";"))]
 pub struct QuorumJournalUri {
-    /// The JournalNodes in the order written. Java warns, and no more, if their number is even.
+    /// The JournalNodes, in the order written. Hadoop only warns if their number is even.
     pub journal_nodes: Vec<HostPort>,
     /// The journal: by convention the nameservice.
     pub journal_id: String,
@@ -142,7 +142,7 @@ pub struct QuorumJournalUri {
 /// The reason why a text is not a `qjournal://` address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QuorumJournalUriError {
-    /// Another scheme, or none.
+    /// The scheme is missing or is not `qjournal`.
     #[error("{text:?} does not begin with qjournal://")]
     Scheme {
         /// The text that was read.
@@ -156,7 +156,7 @@ pub enum QuorumJournalUriError {
         /// The text that was read.
         text: String,
     },
-    /// One of the addresses between the semicolons.
+    /// One of the semicolon-separated addresses is invalid.
     #[error("in {text:?}: {source} (JournalNodes are separated by ';')")]
     Address {
         /// The text that was read.

@@ -13,7 +13,7 @@ use super::values::{java_trim, trimmed_strings};
 
 /// A key that nothing reads, and the one that was probably meant.
 #[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
-// A letter that is not visible may be the one too many.
+// Escape the key, because the extra character may be invisible.
 #[display(
     "{place} has {}, which is not a known key; if {meant} is meant, correct the name",
     found.escape_debug()
@@ -21,20 +21,21 @@ use super::values::{java_trim, trimmed_strings};
 pub struct Misspelling {
     /// The key as it is written.
     pub found: String,
-    /// The key that is read, is not set, and differs in one letter.
+    /// The intended key, which the daemon reads, is not set, and differs by one letter.
     pub meant: String,
-    /// The file or option that has it.
+    /// The file or option that sets the misspelled key.
     pub place: String,
 }
 
 impl Configuration {
-    /// The keys in files and `-D` that are one letter from a key that was read and is not set. Only
-    /// keys read so far count, so ask when all settings are read.
+    /// Returns the keys in files and `-D` options that differ by one letter from a key that was
+    /// read but is not set. Only keys read so far are considered, so call this after reading all
+    /// settings.
     pub fn misspellings(&self) -> Vec<Misspelling> {
         let read = self.noted().read.clone();
         let missed: Vec<_> = read.iter().filter(|key| self.is_default(key)).collect();
         let ids = self.ids();
-        // A name with space around it has a warning of its own.
+        // A name with surrounding whitespace has its own warning.
         let unread = self.unread_keys().into_iter().filter(|key| java_trim(key) == key);
         let found = unread.filter_map(|found| {
             let meant = missed.iter().find(|key| is_meant(&found, key, &ids))?;
@@ -43,7 +44,7 @@ impl Configuration {
         found.collect()
     }
 
-    /// The misspelling because of which this key is not set.
+    /// Returns the misspelling that explains why this key is not set.
     pub(super) fn misspelling_of(&self, key: &str) -> Option<Misspelling> {
         let ids = self.ids();
         let found = self.unread_keys().into_iter().find(|found| is_meant(found, key, &ids))?;
@@ -93,8 +94,8 @@ impl Configuration {
     }
 }
 
-/// Whether one letter at most, and the case, keep `found` from being `key`. Operators choose the ids
-/// at the end of a key, so those may differ as they like.
+/// Whether `found` differs from `key` only in case and in at most one letter. Operators choose the
+/// IDs at the end of a key, so a difference in those is not a misspelling.
 fn is_meant(found: &str, key: &str, ids: &BTreeSet<String>) -> bool {
     let mut base = key;
     while let Some((rest, id)) = base.rsplit_once('.')
@@ -110,11 +111,12 @@ fn is_meant(found: &str, key: &str, ids: &BTreeSet<String>) -> bool {
         && osa_distance(&found.to_lowercase(), &base.to_lowercase()) <= 1
 }
 
-/// Keys of Hadoop's that are one letter from a key that a daemon of ours reads.
+/// Valid Hadoop keys that differ by one letter from a key that our daemons read.
 ///
-/// Made by comparing those that we read with every `<name>` in core-default.xml and
-/// hdfs-default.xml, and every constant of the classes `*Keys`, in the jars of Hadoop 2.7.7, 2.10.2,
-/// 3.1.4, 3.3.6, 3.4.3 and 3.5.0. Compare again when a daemon reads a new key.
+/// The list was made by comparing the keys that our daemons read with every `<name>` in
+/// core-default.xml and hdfs-default.xml, and with every constant of the `*Keys` classes, in the
+/// jars of Hadoop 2.7.7, 2.10.2, 3.1.4, 3.3.6, 3.4.3 and 3.5.0. Repeat the comparison when a daemon
+/// starts to read a new key.
 const HADOOPS: [&str; 10] = [
     "dfs.journalnode.http-address",
     "dfs.journalnode.http-bind-host",
@@ -128,10 +130,10 @@ const HADOOPS: [&str; 10] = [
     "dfs.namenode.secondary.https-address",
 ];
 
-/// For operators: which file to correct.
+/// Advice that tells an operator which file to correct.
 impl Configuration {
-    /// The place where a key is set: a file with its folder, since there may be several copies, or
-    /// `-D`.
+    /// Returns where a key is set: `-D`, or the full path of a file, since several copies may
+    /// exist.
     pub fn place(&self, key: &str) -> String {
         let Some(value) = self.stored(key) else {
             return "nothing".to_owned();
@@ -143,7 +145,8 @@ impl Configuration {
         }
     }
 
-    /// The configuration directory and what names it, as in `/etc/hadoop/conf (from --config)`.
+    /// Returns the configuration directory with its origin, as in `/etc/hadoop/conf (from
+    /// --config)`.
     pub fn shown_conf_dir(&self) -> Option<String> {
         let origin = match self.conf_dir_origin {
             None | Some(BY_DEFAULT) => "by default".to_owned(),
@@ -152,7 +155,8 @@ impl Configuration {
         self.conf_dir().map(|directory| format!("{} ({origin})", directory.display()))
     }
 
-    /// A sentence that names the file that sets a key, or the one that it belongs into.
+    /// Returns a sentence that names the file that sets a key, or the file in which the key
+    /// belongs.
     pub fn advice_on(&self, key: &str) -> String {
         if !self.is_default(key) {
             return self.origin_with(key, self.raw(key).and_then(look_alike));
@@ -178,8 +182,8 @@ impl Configuration {
         }
     }
 
-    /// A message about a key with the file to correct, if it does not name that already, and the
-    /// character in its value that is not what it seems.
+    /// Extends a message about a key with the file to correct, unless the message already names it,
+    /// and with any look-alike character in the value.
     pub fn explain(&self, message: &impl Display, key: Option<&str>) -> String {
         let message = message.to_string();
         let Some(key) = key else { return message };
@@ -195,7 +199,7 @@ impl Configuration {
     }
 }
 
-/// The file in which Hadoop's documentation has a key.
+/// Returns the site file in which Hadoop's documentation places a key.
 fn file_of(key: &str) -> &'static str {
     match key {
         _ if key.starts_with("dfs.") => "hdfs-site.xml",
@@ -214,8 +218,8 @@ mod tests {
     use super::*;
     use crate::conf::{Environment, GenericOptions, nameservices::suffixed_key};
 
-    /// The misspellings of a configuration of two nameservices with these keys, from which a daemon
-    /// has read some.
+    /// Returns the misspellings in a configuration with two nameservices and these keys, after
+    /// reading some keys as a daemon would.
     fn misspelled(keys: &[&str]) -> Vec<(String, String)> {
         let ids = ["dfs.nameservices=ns1,ns2", "dfs.ha.namenodes.ns1=nn1,nn2"].map(str::to_owned);
         let set = ids.into_iter().chain(keys.iter().map(|key| format!("{key}=x")));
@@ -249,12 +253,12 @@ mod tests {
     #[test]
     fn what_may_be_meant_as_it_is_stays() {
         for key in [
-            // Two letters.
+            // Two letters differ.
             "dfs.journalnode.edt.dir",
-            // Hadoop's own.
+            // Valid Hadoop keys.
             "dfs.journalnode.https-address",
             "dfs.namenode.rpc-address",
-            // Ids are free.
+            // IDs can be chosen freely.
             "dfs.namenode.rpc-address.ns1.nn3",
             "dfs.namenode.rpc-address.ns3.nn1",
             "dfs.namenode.rpc-address.ns3",

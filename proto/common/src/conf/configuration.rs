@@ -34,9 +34,9 @@ pub struct Configuration {
 #[derive(Debug, Clone)]
 pub(super) struct StoredValue {
     pub(super) raw: String,
-    /// Its origins; `/conf` shows the first.
+    /// The origins of the value. `/conf` shows the first.
     pub(super) sources: Vec<String>,
-    /// The file in which it stands.
+    /// The file that contains the value.
     pub(super) file: Option<PathBuf>,
     set_by_caller: bool,
 }
@@ -46,7 +46,7 @@ pub(super) struct StoredValue {
 pub struct Property {
     /// The key.
     pub key: String,
-    /// The value with variables replaced; as written where they lead nowhere.
+    /// The value after variable substitution, or as written if substitution fails.
     pub value: String,
     /// Whether a file marked it `<final>`.
     pub is_final: bool,
@@ -60,12 +60,13 @@ impl Configuration {
         Configuration { environment, ..Configuration::default() }
     }
 
-    /// A copy to be changed, which keeps this one as its [`Configuration::base`].
+    /// Returns a copy for modification, which keeps this configuration as its
+    /// [`Configuration::base`].
     pub fn derive(&self) -> Configuration {
         Configuration { base: Some(Arc::new(self.clone())), ..self.clone() }
     }
 
-    /// The configuration from which this one was derived; else this one.
+    /// Returns the configuration from which this one was derived, or `self` if it was not derived.
     pub fn base(&self) -> &Configuration {
         self.base.as_deref().unwrap_or(self)
     }
@@ -156,7 +157,7 @@ impl Configuration {
         self.values.insert(key, value);
     }
 
-    /// Gives a key its built-in value again, or none.
+    /// Resets a key to its built-in default, or unsets it if it has none.
     pub fn reset(&mut self, key: &str) {
         let key = current_name(java_trim(key));
         self.values.remove(key);
@@ -195,7 +196,7 @@ impl Configuration {
         self.values.get(key).map(|value| value.raw.as_str())
     }
 
-    /// The entry of a key, which does not count as read for that.
+    /// Returns the entry of a key without marking the key as read.
     pub(super) fn stored(&self, key: &str) -> Option<&StoredValue> {
         self.values.get(current_name(java_trim(key)))
     }
@@ -230,8 +231,7 @@ impl Configuration {
         self.stored(key).is_none_or(|value| value.sources.iter().all(built_in))
     }
 
-    /// Every key that is set with its value as written, in order of their names. None counts as
-    /// read.
+    /// Returns every key that is set with its raw value, sorted by key. No key is marked as read.
     pub fn written(&self) -> impl Iterator<Item = (&str, &str)> {
         self.values.iter().map(|(key, value)| (key.as_str(), value.raw.as_str()))
     }
@@ -322,7 +322,7 @@ mod tests {
         assert_eq!(conf.origin("k"), "site-1.xml");
     }
 
-    /// Java stores it as it is, too, and trims what is asked for.
+    /// Hadoop also stores the name untrimmed, and trims the key that is looked up.
     #[test]
     fn a_name_with_surrounding_space_is_never_found_and_reported() {
         let conf = load(&["<property name='k&#10;' value='1'/>"]);

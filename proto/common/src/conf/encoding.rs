@@ -30,7 +30,7 @@ fn declared(bytes: &[u8], path: &Path) -> Result<&'static Encoding, ConfError> {
     }
     let Some(name) = declared_name(bytes) else { return Ok(UTF_8) };
     match Encoding::for_label(name.as_bytes()) {
-        // The declaration was readable as single bytes, so it is out of date.
+        // The declaration was readable as single bytes, so the declared wide encoding is wrong.
         Some(wide) if !wide.is_ascii_compatible() => Ok(UTF_8),
         Some(encoding) => Ok(encoding),
         None => Err(ConfError::UnknownEncoding { path: path.to_owned(), name }),
@@ -45,7 +45,7 @@ fn declared_name(bytes: &[u8]) -> Option<String> {
     value[1..].split_once(quote).map(|(name, _)| name.to_owned())
 }
 
-/// The depth to which the XML parser follows entities into each other.
+/// The maximum depth to which the XML parser expands nested entities.
 const MAX_DEPTH: usize = 10;
 
 static DECLARATION: LazyLock<Regex> = LazyLock::new(|| {
@@ -64,12 +64,12 @@ fn pattern(text: &str) -> Regex {
 /// The entities that a site file declares.
 pub(super) struct Entities {
     by_name: HashMap<String, String>,
-    /// The text of files, by the name they are declared with.
+    /// The contents of external entities, by the file name in their declaration.
     external: HashMap<String, String>,
 }
 
 impl Entities {
-    /// Reads the declarations, and with `read` the files that they name.
+    /// Reads the entity declarations, and uses `read` to load the files that they refer to.
     pub(super) fn read(
         text: &str,
         mut read: impl FnMut(&str) -> Result<Option<String>, ConfError>,
@@ -91,13 +91,13 @@ impl Entities {
         Ok(found)
     }
 
-    /// The text of a file that an entity stands for.
+    /// Returns the content of an external entity.
     pub(super) fn external(&self, href: &str) -> Option<&str> {
         self.external.get(href).map(String::as_str)
     }
 
-    /// Whether `text` would be larger than any site file once its entities are put in. The XML
-    /// parser bounds how they refer to each other, not how much text that makes.
+    /// Whether `text` would exceed the size limit of a site file after entity expansion. The XML
+    /// parser limits the nesting of entities, but not the size of the result.
     pub(super) fn expand_too_far(&self, text: &str) -> bool {
         let mut sizes: HashMap<&str, u64> = HashMap::new();
         for _ in 0..MAX_DEPTH {
@@ -111,7 +111,7 @@ impl Entities {
     }
 }
 
-/// The size of a text in which each entity has its size.
+/// Returns the size of a text after expansion, given the size of each entity.
 fn size(text: &str, entities: &HashMap<&str, u64>) -> u64 {
     let references = REFERENCE.captures_iter(text);
     let sizes = references.map(|reference| entities.get(&reference[1]).copied().unwrap_or(0));

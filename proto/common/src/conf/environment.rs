@@ -16,7 +16,7 @@ pub struct Environment {
 /// (`hadoop-functions.sh`, `hadoop_finalize_hadoop_opts`).
 const SCRIPT_PROPERTIES: [(&str, &str); 8] = [
     ("hadoop.home.dir", "HADOOP_HOME"),
-    // Hadoop 2's name for the same, which counts if both are set (`hadoop_deprecate_envvar`).
+    // Hadoop 2's name for `HADOOP_HOME`. It wins if both are set (`hadoop_deprecate_envvar`).
     ("hadoop.home.dir", "HADOOP_PREFIX"),
     ("hadoop.log.dir", "HADOOP_LOG_DIR"),
     ("hadoop.log.file", "HADOOP_LOGFILE"),
@@ -27,7 +27,7 @@ const SCRIPT_PROPERTIES: [(&str, &str); 8] = [
 ];
 
 impl Environment {
-    /// Nothing at all: for tests.
+    /// Returns an environment without variables or properties, for tests.
     pub fn empty() -> Environment {
         Environment::default()
     }
@@ -66,14 +66,14 @@ impl Environment {
         }
     }
 
-    /// The same with one more environment variable.
+    /// Adds an environment variable.
     #[must_use]
     pub fn with_variable(mut self, name: &str, value: &str) -> Environment {
         self.variables.insert(name.to_owned(), value.to_owned());
         self
     }
 
-    /// The same with one more property.
+    /// Adds a system property.
     #[must_use]
     pub fn with_property(mut self, name: &str, value: &str) -> Environment {
         self.properties.insert(name.to_owned(), value.to_owned());
@@ -95,7 +95,7 @@ impl Environment {
     }
 }
 
-/// The value holds variables that lead to each other without end.
+/// The value contains variables that refer to each other endlessly.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct TooDeep;
 
@@ -136,7 +136,7 @@ fn find_variable(text: &str) -> Option<Range<usize>> {
         if bytes[stop] == b'}' && stop > start {
             return Some(start..stop);
         }
-        // A `$` may itself begin the next variable; anything else is passed over.
+        // A `$` may itself begin the next variable. Any other character is skipped.
         from = if bytes[stop] == b'$' { stop } else { stop + 1 };
     }
     None

@@ -15,7 +15,8 @@ pub const MAX_INCLUDES: usize = 256;
 /// Java: `Configuration.MAX_SUBST`. The last round counts: 19 steps pass, 20 do not.
 pub const MAX_SUBSTITUTIONS: usize = 20;
 
-/// Of the providers' keystores: the variable, a file with it, and what it is without both.
+/// The sources of a credential provider's keystore password: an environment variable, a password
+/// file, and the default.
 pub(super) const STORE_PASSWORD_VARIABLE: &str = "HADOOP_CREDSTORE_PASSWORD";
 pub(super) const STORE_PASSWORD_FILE: &str =
     "hadoop.security.credstore.java-keystore-provider.password-file";
@@ -24,21 +25,21 @@ pub(super) const STORE_PASSWORD: &str = "none";
 /// The reason why a credential provider cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ProviderProblem {
-    /// In HDFS, which may need this daemon first, or of a kind that is not known.
+    /// The provider has an unknown type, or is stored in HDFS, which may depend on this daemon.
     #[error(
         "only local providers (jceks://file/… and localjceks://file/…) are supported; copy the \
          provider to this host, and add the copy to hadoop.security.credential.provider.path"
     )]
     Elsewhere,
-    /// The file with the password of the keystore.
+    /// The file with the keystore password cannot be read.
     #[error("{STORE_PASSWORD_FILE} names {}: {source}", path.display())]
     StorePassword {
         /// The file.
         path: PathBuf,
-        /// The system's words.
+        /// The I/O error.
         source: io::Error,
     },
-    /// The keystore itself.
+    /// The keystore cannot be read.
     #[error(
         "{0} (the keystore password is read from the variable {STORE_PASSWORD_VARIABLE} or from \
          the file named by {STORE_PASSWORD_FILE}, and defaults to {STORE_PASSWORD:?})"
@@ -79,7 +80,7 @@ pub enum ConfError {
         /// The reason why it cannot be read.
         problem: Box<ProviderProblem>,
     },
-    /// `${a}` leads to `${b}` leads to … without end.
+    /// Variables refer to each other endlessly, as when `${a}` expands to `${b}` and back.
     #[error(
         "{key} = {value:?}, set by {origin}: still contains variables after {MAX_SUBSTITUTIONS} \
          substitutions; check for variables that refer to each other"
@@ -102,7 +103,7 @@ pub enum ConfError {
         line: u32,
         /// Column, from 1.
         column: u32,
-        /// The XML parser's words.
+        /// The XML parser's message.
         problem: String,
     },
     /// The file exists and cannot be read.
@@ -110,7 +111,7 @@ pub enum ConfError {
     Unreadable {
         /// The file.
         path: PathBuf,
-        /// The system's words.
+        /// The I/O error.
         source: io::Error,
     },
     /// Larger than [`MAX_FILE_BYTES`].
@@ -160,7 +161,7 @@ pub enum ConfError {
         /// The value of `href`.
         href: String,
     },
-    /// More includes than anyone writes by hand.
+    /// There are too many includes, or they are nested too deeply.
     #[error("{}: more than {MAX_INCLUDES} xi:include elements, or nested deeper than {MAX_INCLUDE_DEPTH}", path.display())]
     TooManyIncludes {
         /// The including file.
@@ -222,7 +223,8 @@ pub enum Warning {
         /// The file whose value was ignored.
         ignored: String,
     },
-    /// A name with space around it, which no reader asks for. Only as an attribute is it kept.
+    /// A key with surrounding whitespace, which no lookup can find. The whitespace is kept only if
+    /// the name is written as an attribute.
     #[display(
         "{key:?} in {origin} has no effect, here or in Hadoop's daemons, because its name has \
          leading or trailing whitespace; remove the whitespace"

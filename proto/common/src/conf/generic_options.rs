@@ -26,7 +26,7 @@ pub struct GenericOptions {
     warnings: Vec<Warning>,
 }
 
-/// The source of a `-D` value, as `/conf` names it. Java's words.
+/// The source that `/conf` shows for a `-D` value. The text is the same as in Hadoop.
 pub(super) const COMMAND_LINE: &str = "from command line";
 
 /// Options for MapReduce jobs: taken with their argument, and without effect on a daemon.
@@ -94,7 +94,8 @@ impl GenericOptions {
         Ok(conf)
     }
 
-    /// As [`load`](Self::load), and logs nothing: a daemon that cannot start reports why first.
+    /// Like [`load`](Self::load), but logs nothing, so that a daemon that cannot start can report
+    /// the reason first.
     pub fn read(&self, environment: Environment) -> Result<Configuration, ConfError> {
         let found = conf_dir(self.conf_dir.as_deref(), &environment)?;
         let mut conf = Configuration::empty(environment);
@@ -121,7 +122,7 @@ impl GenericOptions {
     }
 }
 
-/// Whether core-site.xml or hdfs-site.xml was there.
+/// Loads the site files. Returns whether core-site.xml or hdfs-site.xml exists.
 fn load_site_files(conf: &mut Configuration) -> Result<bool, ConfError> {
     conf.add_defaults(&CORE);
     let core = conf.add_resource("core-site.xml")?;
@@ -142,10 +143,10 @@ fn split_option(arg: &str) -> Option<(&'static str, Option<&str>)> {
     }
 }
 
-/// The configuration directory: `--config`, else `HADOOP_CONF_DIR`, else `etc/hadoop` of
-/// `HADOOP_PREFIX`, the name in Hadoop 2, or of `HADOOP_HOME`, else `/etc/hadoop/conf`. The first
-/// two must exist when they are given; the others count only if they do. With the option or
-/// variable that names it.
+/// Returns the configuration directory, and the option or variable that names it. The order of
+/// precedence is `--config`, `HADOOP_CONF_DIR`, `etc/hadoop` under `HADOOP_PREFIX` (Hadoop 2) or
+/// `HADOOP_HOME`, and `/etc/hadoop/conf`. The first two must exist if they are given. The others
+/// are used only if they exist.
 pub(super) fn conf_dir(
     option: Option<&Path>,
     environment: &Environment,
@@ -164,7 +165,7 @@ pub(super) fn conf_dir(
     Ok(under_home.chain([default]).find(|(path, _)| path.is_dir()))
 }
 
-/// The origin of a directory that nothing names.
+/// The origin of the default directory.
 pub(super) const BY_DEFAULT: &str = "default";
 
 fn existing(path: PathBuf, origin: &'static str) -> Result<(PathBuf, &'static str), ConfError> {

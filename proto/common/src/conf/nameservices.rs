@@ -73,8 +73,8 @@ pub fn suffixed_key(key: &str, nameservice: Option<&str>, namenode: Option<&str>
     suffixes.fold(key.to_owned(), |key, suffix| format!("{key}.{suffix}"))
 }
 
-/// The most special of `key.NS.NN`, `key.NS` and `key` that is set, as a key to read.
-/// Java promotes the special values onto the plain key: `DFSUtil.setGenericConf`.
+/// Returns the most specific of `key.NS.NN`, `key.NS` and `key` that is set. Hadoop instead copies
+/// the specific value to the plain key: `DFSUtil.setGenericConf`.
 pub fn effective_key(
     conf: &Configuration,
     key: &str,
@@ -109,8 +109,8 @@ fn or_none(ids: Vec<String>) -> Vec<Option<String>> {
     if ids.is_empty() { vec![None] } else { ids.into_iter().map(Some).collect() }
 }
 
-/// The URLs, without a path, at which the web server of a NameNode may be: the default port is
-/// another one since Hadoop 3.
+/// Returns the possible base URLs of a NameNode's web server. There can be several, because the
+/// default port changed in Hadoop 3.
 pub fn namenode_web_servers(
     conf: &Configuration,
     namenode: &NameNodeAddress,
@@ -147,7 +147,8 @@ pub fn shared_edits_dir(
     }
 }
 
-/// The same without the plain key. A host's site files may have the key of its own NameNode only.
+/// Like [`shared_edits_dir`], but ignores the key without a suffix. A host's site files may have
+/// only the key of its own NameNode.
 pub(super) fn suffixed_shared_edits_dir(
     conf: &Configuration,
     nameservice: &str,
@@ -193,12 +194,12 @@ pub fn shared_journal(
 ) -> Result<Option<QuorumJournalUri>, SharedEditsError> {
     let dir = shared_edits_dir(conf, nameservice)?;
     let Some(dir) = dir else { return Ok(None) };
-    // It decides what the names mean, so the address is unusable with a wrong value.
+    // This key decides how the host names are resolved, so an invalid value makes the URI unusable.
     conf.boolean(GROUP_NAMES)?;
     Ok(Some(QuorumJournalUri::parse(&dir)?))
 }
 
-/// Checks the addresses of the JournalNodes, as Java's JournalNode does when it starts.
+/// Checks the addresses of the JournalNodes, as Hadoop's JournalNode does at startup.
 pub fn check_journal_addresses(conf: &Configuration) -> Result<(), ConfError> {
     let nameservices = internal_nameservices(conf)?;
     let named = nameservices.iter().map(|name| Some(name.as_str()));

@@ -78,8 +78,8 @@ fn is_missing(problem: &ProviderProblem) -> bool {
     )
 }
 
-/// The keystore behind a provider's address (`ProviderUtils.unnestUri`); `None` for `user:///`,
-/// which are the tokens of a job.
+/// Returns the keystore file of a provider's URI (`ProviderUtils.unnestUri`), or `None` for
+/// `user:///`, which refers to the tokens of a job.
 fn file_of(provider: &str) -> Result<Option<PathBuf>, ProviderProblem> {
     let (scheme, rest) = provider.split_once("://").unwrap_or_default();
     match (scheme, rest.split_once('/')) {
@@ -189,7 +189,10 @@ mod tests {
         assert!(failure(&in_file).contains("store.password: No such file"));
         let wrong = Environment::empty().with_variable("HADOOP_CREDSTORE_PASSWORD", "wrong");
         let message = conf_with(wrong, &in_file).password(AUTH).unwrap_err().to_string();
-        assert!(message.contains("keystore password is wrong") && message.contains("HADOOP_CREDSTORE_PASSWORD"));
+        assert!(
+            message.contains("keystore password is wrong")
+                && message.contains("HADOOP_CREDSTORE_PASSWORD")
+        );
         let escaped = PathBuf::from("/a b/c.jceks");
         assert_eq!(file_of("jceks://file/a%20b/c.jceks").unwrap(), Some(escaped));
     }

@@ -18,7 +18,7 @@ impl Configuration {
         Ok(self.string(key)?.map(|value| java_trim(&value).to_owned()))
     }
 
-    /// The value trimmed, of a key the caller cannot do without.
+    /// Returns the trimmed value of a key that must be set.
     pub fn required(&self, key: &str) -> Result<String, ConfError> {
         self.trimmed(key)?.ok_or_else(|| ConfError::Missing { key: key.to_owned() })
     }
@@ -84,7 +84,7 @@ impl Configuration {
         let read = |text: &str| {
             let nanos = parse_duration(text, default_unit, TimeUnit::Nanoseconds)?;
             let millis = parse_duration(text, default_unit, TimeUnit::Milliseconds)?;
-            // Nanoseconds end after 292 years; beyond that milliseconds are exact enough.
+            // Nanoseconds overflow after 292 years. Longer durations use milliseconds.
             match u64::try_from(nanos).ok()? {
                 nanos if nanos < i64::MAX as u64 => Some(Duration::from_nanos(nanos)),
                 _ => Some(Duration::from_millis(u64::try_from(millis).ok()?)),

@@ -37,8 +37,8 @@ pub(super) fn parse_long_bytes(text: &str) -> Option<i64> {
     number.checked_mul(1 << shift)
 }
 
-/// Java's `getTimeDuration`: a decimal number with an optional unit, in any case, with no
-/// space between; without a unit it counts `default_unit`. The answer is in `answer_unit`.
+/// Java's `getTimeDuration`: a decimal number, directly followed by an optional case-insensitive
+/// unit that defaults to `default_unit`. The result is in `answer_unit`.
 pub(super) fn parse_duration(
     text: &str,
     default_unit: TimeUnit,
@@ -50,7 +50,7 @@ pub(super) fn parse_duration(
     Some(answer_unit.convert(number.parse().ok()?, unit))
 }
 
-/// Java's `getBoolean`: `None` is "neither", which Java answers with the default.
+/// Java's `getBoolean`. Returns `None` for any other text, for which Hadoop uses the default.
 pub(super) fn parse_boolean(text: &str) -> Option<bool> {
     java_trim(text).to_ascii_lowercase().parse().ok()
 }
@@ -106,16 +106,16 @@ impl TimeUnit {
         }
     }
 
-    /// `amount` of `from`, in this unit: rounded toward zero, held at the ends of `i64`.
-    /// Java: `TimeUnit.convert`.
+    /// Converts `amount` from the unit `from` to this unit, rounding toward zero and saturating at
+    /// the limits of `i64`. Java: `TimeUnit.convert`.
     pub fn convert(self, amount: i64, from: TimeUnit) -> i64 {
         let converted = i128::from(amount) * from.nanos() / self.nanos();
         i64::try_from(converted).unwrap_or(if converted < 0 { i64::MIN } else { i64::MAX })
     }
 }
 
-/// Java's `String.trim`: everything up to and including U+0020 goes, at both ends.
-/// Unlike Rust's `trim` it takes control characters and leaves Unicode spaces.
+/// Java's `String.trim`: removes all characters up to and including U+0020 from both ends. Unlike
+/// Rust's `trim`, it removes control characters and keeps Unicode spaces.
 pub fn java_trim(text: &str) -> &str {
     text.trim_matches(|c: char| c <= ' ')
 }

@@ -19,7 +19,8 @@ pub(super) struct ParsedProperty {
     pub(super) is_final: bool,
     /// `<source>` elements, oldest first; the file itself is not among them.
     pub(super) sources: Vec<String>,
-    /// The file in which it stands, which another may include; none for built-in defaults.
+    /// The file that contains the property, which may be an included file; `None` for built-in
+    /// defaults.
     pub(super) file: Option<PathBuf>,
 }
 
@@ -32,12 +33,12 @@ pub(super) trait Includes {
     fn entity(&mut self, href: &str) -> Result<Option<String>, ConfError>;
 }
 
-/// Elements nested deeper than Hadoop's files ever are: the XML tree would cost memory for nothing.
+/// The maximum number of XML nodes. It bounds memory use, and is far above the size of Hadoop's
+/// files.
 const MAX_NODES: u32 = 1_000_000;
 
-/// Reads a configuration file. Elements are taken by local name, wherever they stand; stray text
-/// and comments between them are passed over, as Java's event reader does.
-/// Java: `Configuration.Parser`.
+/// Parses a configuration file. Elements are matched by local name at any position. Stray text and
+/// comments between them are skipped, as in Hadoop's event reader. Java: `Configuration.Parser`.
 pub(super) fn parse_properties(
     text: &str,
     path: &Path,
@@ -55,7 +56,7 @@ pub(super) fn parse_properties(
     };
     let document = Document::parse_with_options(text, options).map_err(|e| malformed(path, &e))?;
     let mut parser = PropertyParser { path: path.to_owned(), ..PropertyParser::default() };
-    // Not recursive: a file may nest deeper than the stack is.
+    // Iterate instead of recursing, because a deeply nested file could overflow the stack.
     let mut open: Vec<Node<'_, '_>> = Vec::new();
     for node in document.root_element().descendants() {
         while let Some(ended) = open.pop_if(|last| Some(*last) != node.parent()) {
@@ -74,8 +75,8 @@ fn malformed(path: &Path, error: &roxmltree::Error) -> ConfError {
     ConfError::Malformed { path, line: at.row, column: at.col, problem }
 }
 
-/// Java's parser state, kept the same so that odd files mean the same: a `<value>` outside its
-/// place, a name given twice, elements within a value.
+/// The parser state, which mirrors Hadoop's so that unusual files have the same meaning: a
+/// misplaced `<value>`, a repeated name, or elements within a value.
 #[derive(Default)]
 struct PropertyParser {
     path: PathBuf,

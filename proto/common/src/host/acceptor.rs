@@ -1,5 +1,5 @@
-//! The loop that accepts a limited number of connections, for all ports but those of Hadoop RPC,
-//! which close connections by Java's rules.
+//! An accept loop with a connection limit. All ports use it except those of Hadoop RPC, which close
+//! connections by Hadoop's rules.
 
 use std::io;
 use std::net::SocketAddr;
@@ -17,16 +17,16 @@ use super::descriptors::{AcceptFailures, OTHER_PART, connections_in};
 /// The time between two requests to the open connections to free a slot.
 const REQUEST_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The fate of a caller that finds all slots taken.
+/// What happens to a new connection when all slots are taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Overflow {
-    /// It waits, and the open connections are [asked](Slot::wanted) to end.
+    /// The new connection waits, and the open connections are [asked](Slot::wanted) to close.
     Wait,
-    /// Its connection is closed.
+    /// The new connection is closed.
     Close,
 }
 
-/// The limit of one port.
+/// Accepts connections on one port, up to a limit.
 #[derive(Debug)]
 pub struct Acceptor {
     free: Arc<Semaphore>,
@@ -35,7 +35,7 @@ pub struct Acceptor {
     failures: AcceptFailures,
 }
 
-/// The share of one connection in that limit, until this is dropped.
+/// One connection's share of the limit. Dropping the slot frees it.
 #[derive(Debug)]
 pub struct Slot {
     _permit: OwnedSemaphorePermit,
@@ -43,8 +43,8 @@ pub struct Slot {
 }
 
 impl Acceptor {
-    /// Allows this many connections, or fewer if the process has few descriptors. `server` is for
-    /// the log.
+    /// Allows up to `connections` connections, or fewer if the file descriptor limit is low.
+    /// `server` names the server in log messages.
     pub fn new(server: &'static str, connections: usize, overflow: Overflow) -> Self {
         let slots = connections.min(connections_in(OTHER_PART)).min(Semaphore::MAX_PERMITS);
         let free = Arc::new(Semaphore::new(slots));
@@ -78,7 +78,7 @@ impl Acceptor {
     where
         A: Future<Output = io::Result<(S, SocketAddr)>>,
     {
-        // Only this loop takes slots, so one that is free stays free.
+        // Only this loop takes slots, so a free slot stays free.
         while self.overflow == Overflow::Wait
             && timeout(REQUEST_INTERVAL, self.free.acquire()).await.is_err()
         {
@@ -97,7 +97,8 @@ impl Acceptor {
 }
 
 impl Slot {
-    /// Ends when all slots are taken, but not before this connection had `time` for a request.
+    /// Completes when all slots are taken, but not before this connection has had `time` to send a
+    /// request.
     pub async fn wanted(&self, time: Duration) {
         sleep(time).await;
         self.wanted.notified().await;
@@ -111,7 +112,7 @@ mod tests {
 
     use super::*;
 
-    /// Whether a second caller is greeted by a server with one slot.
+    /// Whether a server with one slot serves a second client.
     async fn is_second_served(overflow: Overflow) -> bool {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();

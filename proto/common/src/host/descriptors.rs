@@ -1,5 +1,5 @@
-//! The descriptors that this process may have open. Each server gets a part of them for its
-//! connections, so that clients that leave theirs open do not use up those of files.
+//! Divides the file descriptor limit of this process. Each server gets a fraction for its
+//! connections, so that idle clients cannot use up the descriptors that are needed for files.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -8,29 +8,30 @@ use rustix::process::{Resource, getrlimit};
 use tokio::time::sleep;
 use tracing::warn;
 
-/// The part of the descriptors for connections of RPC. A hand-over takes a second one for each.
+/// RPC connections may use a quarter of the descriptors. A handover needs a second descriptor for
+/// each connection.
 pub const RPC_PART: u64 = 4;
 
-/// The part for connections to each other port.
+/// The connections to each other port may use a sixteenth of the descriptors.
 pub const OTHER_PART: u64 = 16;
 
-/// Returns the number of connections that fit into the descriptors, divided by `parts`.
+/// Returns the connection limit: the file descriptor limit divided by `parts`.
 pub fn connections_in(parts: u64) -> usize {
     let limit = getrlimit(Resource::Nofile).current;
     limit.map_or(usize::MAX, |limit| usize::try_from(limit / parts).unwrap_or(usize::MAX).max(1))
 }
 
-/// The time without a fault after which it is over.
+/// An [`Episode`] ends when its fault has not occurred for this long.
 const OVER_AFTER: Duration = Duration::from_secs(60);
 
-/// A recurring fault, to be logged once until it is over.
+/// A recurring fault that is logged only once per episode.
 #[derive(Debug, Default)]
 pub struct Episode {
     last: Option<Instant>,
 }
 
 impl Episode {
-    /// Notes the fault. Returns whether it is the first time since it was over.
+    /// Records an occurrence of the fault. Returns whether it starts a new episode.
     pub fn begins(&mut self) -> bool {
         self.begins_at(Instant::now())
     }
@@ -41,10 +42,11 @@ impl Episode {
     }
 }
 
-/// The pause after a failed accept: the usual reason, no free descriptor, lasts for a while.
+/// The pause after a failed `accept`. The usual cause, a lack of descriptors, does not clear at
+/// once.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// The connections that a server could not accept.
+/// Logs failures of `accept`, and backs off after each.
 #[derive(Debug)]
 pub struct AcceptFailures {
     server: &'static str,
@@ -52,7 +54,7 @@ pub struct AcceptFailures {
 }
 
 impl AcceptFailures {
-    /// Names the server for its log line.
+    /// `server` names the server in log messages.
     pub fn new(server: &'static str) -> Self {
         Self { server, episode: Episode::default() }
     }

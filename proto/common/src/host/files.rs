@@ -1,4 +1,4 @@
-//! Files and directories that this process may not use.
+//! Explains permission errors on files and directories.
 
 use std::{
     fs, io,
@@ -14,8 +14,8 @@ use rustix::{
 
 use super::user_name;
 
-/// The same error, and what an operator needs to mend it: the owner, the user of this process, and
-/// the command that changes one of them.
+/// Adds to a permission error what an operator needs to fix it: the owner of the path, the user of
+/// this process, and a command that grants access.
 pub fn explain(path: &Path, error: io::Error) -> io::Error {
     let reason = match error.kind() {
         io::ErrorKind::PermissionDenied => Obstacle::before(path).map(|found| found.reason(path)),
@@ -46,11 +46,11 @@ pub fn existing_parent(path: &Path) -> Option<&Path> {
 /// The reason why this process cannot use a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Denial {
-    /// The path itself may not be used.
+    /// Access to the path itself is denied.
     Use,
-    /// A directory on the way may not be entered.
+    /// A parent directory cannot be entered.
     Enter,
-    /// The path does not exist, and may not be made.
+    /// The path does not exist and cannot be created.
     Make,
 }
 
@@ -63,7 +63,7 @@ struct Obstacle {
 }
 
 impl Obstacle {
-    /// The outermost one.
+    /// Finds the outermost file or directory that blocks access to `path`.
     fn before(path: &Path) -> Option<Self> {
         let on_the_way: Vec<_> = path.ancestors().skip(1).collect();
         let closed = on_the_way.into_iter().rev().find(|parent| {
@@ -119,7 +119,7 @@ mod tests {
             "{shown} belongs to {user} and has mode 500, and this process runs as {user}: `chmod \
              u+rwx {shown}`"
         );
-        // A missing directory would have to be made in it.
+        // A missing directory would have to be created inside `directory`.
         for path in [directory.clone(), directory.join("a/b")] {
             assert!(denied(&path).ends_with(&expected), "{}", denied(&path));
         }

@@ -1,5 +1,5 @@
-//! The owners of files and ports of this host, for the message of a daemon that cannot start; and
-//! the descriptors and connections that a daemon may have.
+//! Facts about this host: the owners of files and ports, for the error message of a daemon that
+//! cannot start, and the limits on file descriptors and connections.
 
 pub mod acceptor;
 pub mod descriptors;
@@ -9,12 +9,13 @@ pub mod ports;
 
 use crate::process::{LOOKUP_LIMIT, run_with_timeout};
 
-/// The name of a user, or the number if there is none.
+/// Returns the name of a user, or the UID if the user has no name.
 pub fn user_name(uid: u32) -> String {
     account(uid).map_or_else(|| uid.to_string(), |(name, _)| name)
 }
 
-/// The name and the home directory of a user. One that only a directory service knows is in no file.
+/// Returns the name and home directory of a user. A user from a directory service is not in
+/// `/etc/passwd`.
 pub(crate) fn account(uid: u32) -> Option<(String, String)> {
     let passwd = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     let ask = || run_with_timeout("getent", &["passwd", &uid.to_string()], LOOKUP_LIMIT);

@@ -1,4 +1,4 @@
-//! Ports that this process may not listen on, and their owners.
+//! Explains why this process cannot listen on a port, and finds the process that uses the port.
 
 use std::{io, net::SocketAddr, path::Path};
 
@@ -8,16 +8,16 @@ use rustix::net::{AddressFamily, SocketFlags, SocketType, bind, socket_with, soc
 
 use super::user_name;
 
-/// A daemon that exists twice: ours, and Java's, which has the same ports.
+/// A daemon with two implementations that use the same ports: this project's and Hadoop's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Daemon {
-    /// Hadoop's name for it.
+    /// Hadoop's name for the daemon.
     pub title: &'static str,
-    /// Our binary.
+    /// The name of this project's binary.
     pub program: &'static str,
-    /// The class that Java's begins with.
+    /// The main class of Hadoop's daemon.
     pub java_class: &'static str,
-    /// The name of Java's in `hdfs --daemon stop NAME`.
+    /// The name of Hadoop's daemon in `hdfs --daemon stop NAME`.
     pub java_name: &'static str,
 }
 
@@ -52,28 +52,28 @@ impl Daemon {
     }
 }
 
-/// A process, as far as any user may see it.
+/// The details of a process that any user may read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Process {
-    /// Its number.
+    /// The PID.
     pub pid: u32,
     /// Its program and its arguments.
     command: Vec<String>,
 }
 
-/// The kind of a process, to one of the daemons.
+/// How a process relates to a [`Daemon`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// The same program.
+    /// This project's implementation of the daemon.
     Ours,
-    /// Hadoop's own.
+    /// Hadoop's implementation of the daemon.
     Javas,
-    /// Something else.
+    /// An unrelated program.
     Other,
 }
 
 impl Process {
-    /// The process of this number, if it runs.
+    /// Returns the process with this PID, if it exists.
     pub fn of(pid: u32) -> Option<Self> {
         let line = std::fs::read(format!("/proc/{pid}/cmdline")).ok()?;
         let line = String::from_utf8_lossy(&line);
@@ -81,7 +81,7 @@ impl Process {
         Some(Self { pid, command })
     }
 
-    /// Whether it is the daemon, and which of the two.
+    /// Returns which implementation of the daemon this process is, if any.
     pub fn kind(&self, daemon: Daemon) -> Kind {
         match () {
             () if self.program() == daemon.program => Kind::Ours,
@@ -90,7 +90,8 @@ impl Process {
         }
     }
 
-    /// Its name and number. Arguments may be secrets.
+    /// Returns the program name and the PID. The arguments are omitted because they may contain
+    /// secrets.
     pub fn describe(&self, daemon: Daemon) -> String {
         match self.kind(daemon) {
             Kind::Javas => format!("Hadoop's {} (process {})", daemon.title, self.pid),
@@ -107,9 +108,9 @@ impl Process {
 /// The owner of a port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PortOwner {
-    /// A process that this one may inspect.
+    /// A process that this process may inspect.
     Process(Process),
-    /// A process of this user.
+    /// A process of which only the user is known.
     User(String),
 }
 
@@ -124,7 +125,8 @@ impl PortOwner {
         Some(owner.map_or_else(|| Self::User(user_name(found.uid)), Self::Process))
     }
 
-    /// Whether it is the daemon, and which of the two; `None` if that cannot be seen.
+    /// Returns which implementation of the daemon the owner is, or `None` if it cannot be
+    /// inspected.
     pub fn kind(&self, daemon: Daemon) -> Option<Kind> {
         match self {
             Self::Process(process) => Some(process.kind(daemon)),
@@ -141,14 +143,15 @@ impl PortOwner {
     }
 }
 
-/// Whether only one socket can listen on both. The address of all interfaces includes each.
+/// Whether two listen addresses conflict. A wildcard address conflicts with any address on its
+/// port.
 pub fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
     let (ip, other_ip) = (one.ip().to_canonical(), other.ip().to_canonical());
     let same_host = ip == other_ip || ip.is_unspecified() || other_ip.is_unspecified();
     one.port() == other.port() && same_host
 }
 
-/// The process that has this socket open, among those whose files this one may see.
+/// Finds the process that has this socket open, among the processes that this process may inspect.
 fn process_with(inode: u64) -> Option<u32> {
     all_processes().ok()?.flatten().find_map(|process| {
         let mut files = process.fd().ok()?.flatten();
@@ -157,7 +160,7 @@ fn process_with(inode: u64) -> Option<u32> {
     })
 }
 
-/// Tries whether an address can be listened on, and does not listen.
+/// Tests whether an address can be bound, without listening on it.
 pub fn try_bind(address: SocketAddr) -> io::Result<()> {
     let family = if address.is_ipv4() { AddressFamily::INET } else { AddressFamily::INET6 };
     let socket = socket_with(family, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
@@ -165,7 +168,7 @@ pub fn try_bind(address: SocketAddr) -> io::Result<()> {
     Ok(bind(&socket, &address)?)
 }
 
-/// The reason why an address cannot be listened on, and the remedy besides choosing another one.
+/// The reason why an address cannot be bound, and a remedy other than changing the address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Obstacle {
     /// The process that has the port, if there is one and it can be seen.
@@ -177,7 +180,7 @@ pub struct Obstacle {
 }
 
 impl Obstacle {
-    /// The obstacle behind an error of `bind`, for the daemon that wants to listen.
+    /// Diagnoses an error of `bind` for the daemon that wants to listen.
     pub fn of(daemon: Daemon, address: SocketAddr, error: &io::Error) -> Self {
         let plain = |reason, remedy: &str| Self { owner: None, reason, remedy: remedy.to_owned() };
         match error.kind() {
@@ -209,7 +212,7 @@ impl Obstacle {
     }
 }
 
-/// An error of `bind` that names the reason and the remedy; `, or change KEY` may follow.
+/// Adds the reason and the remedy to an error of `bind`. The caller may append `, or change KEY`.
 pub fn explain(daemon: Daemon, address: SocketAddr, error: &io::Error) -> io::Error {
     let Obstacle { reason, remedy, .. } = Obstacle::of(daemon, address, error);
     io::Error::new(error.kind(), format!("{error}: {reason}; {remedy}"))
@@ -278,7 +281,7 @@ mod tests {
 
     #[test]
     fn an_address_of_another_host_is_reported() {
-        // From the addresses for documentation.
+        // This address is reserved for documentation.
         let address = "[2001:db8::1]:8485".parse().unwrap();
         let error = io::ErrorKind::AddrNotAvailable.into();
         let message = explain(JOURNALNODE, address, &error).to_string();

@@ -30,10 +30,10 @@ const CERTIFICATE_ENTRY: u32 = 2;
 
 const SECRET_ENTRY: u32 = 3;
 
-/// From this version on certificates name their type.
+/// The first format version in which each certificate is preceded by its type.
 const TYPED_VERSION: u32 = 2;
 
-/// Java mixes it in.
+/// A fixed string that Java includes in the keystore's digest.
 const WHITENER: &[u8] = b"Mighty Aphrodite";
 
 /// An `EncryptedPrivateKeyInfo`.
@@ -146,13 +146,14 @@ fn sha1(parts: &[&[u8]]) -> Vec<u8> {
     context.finish().as_ref().to_vec()
 }
 
-/// Of private keys; `PBEWithMD5AndTripleDES` with [`Protection`] as its parameters.
+/// The OID of `PBEWithMD5AndTripleDES`, which protects private keys. Its parameters are a
+/// [`Protection`].
 pub(super) const TRIPLE_DES: ObjectIdentifier =
     ObjectIdentifier::new_unwrap("1.3.6.1.4.1.42.2.19.1");
 
 const KEY_BYTES: usize = 24;
 
-/// Java takes no more.
+/// The highest iteration count that Java accepts.
 const MAX_ROUNDS: u32 = 5_000_000;
 
 /// A text stored under an alias, as by `hadoop credential create`.
@@ -164,7 +165,7 @@ pub struct Secret {
     sealed: Vec<u8>,
 }
 
-/// A `PBEParameter`: what makes a cipher's key of a password.
+/// A `PBEParameter`: the salt and iteration count for deriving a key from a password.
 #[derive(Clone, Debug, Sequence)]
 pub(super) struct Protection {
     salt: OctetString,
@@ -172,7 +173,7 @@ pub(super) struct Protection {
 }
 
 impl Secret {
-    /// Takes a `SealedObject` from the front of a keystore.
+    /// Reads a `SealedObject` from the start of `rest`.
     pub(super) fn read(alias: String, rest: &mut &[u8]) -> Result<Self, Problem> {
         let object = object(rest)?;
         let protection = Protection::from_der(bytes(&object, "encodedParams")?);
@@ -188,7 +189,7 @@ impl Secret {
 }
 
 impl Protection {
-    /// Decrypts what is under the password.
+    /// Decrypts `sealed` with a key that is derived from the password.
     pub(super) fn open(&self, sealed: &[u8], password: &str) -> Result<Vec<u8>, Problem> {
         if self.rounds > MAX_ROUNDS {
             return Err(Problem::Damaged(format!(
@@ -211,7 +212,7 @@ impl Protection {
     }
 }
 
-/// The serialized Java object that comes next.
+/// Reads the next serialized Java object.
 fn object<'a>(source: &mut &'a [u8]) -> Result<ByteFields<'a>, Problem> {
     ByteFields::read(source).ok_or_else(|| damaged("not a Java-serialized key"))
 }
@@ -245,7 +246,7 @@ struct EllipticKey {
     public: Option<BitString>,
 }
 
-/// A key of a keystore, whole. What it is not about stays as it is.
+/// Adds the missing public key to an elliptic curve key. Other keys are returned unchanged.
 pub(super) fn completed(
     pkcs8: Vec<u8>,
     owner: Option<&CertificateDer<'_>>,

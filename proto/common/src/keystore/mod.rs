@@ -1,6 +1,6 @@
-//! Keys and certificates in the formats that operators have: Java's keystores (JKS, JCEKS, PKCS12),
-//! which `keytool` writes, or PEM files. The format is detected from the content; Java does not
-//! insist on the configured type either.
+//! Reads keys and certificates from Java keystores (JKS, JCEKS, PKCS12), which `keytool` writes,
+//! and from PEM files. The format is detected from the content; Java does not insist on the
+//! configured type either.
 
 mod java;
 mod serialized;
@@ -26,7 +26,7 @@ const JKS: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
 
 const JCEKS: [u8; 4] = [0xce, 0xce, 0xce, 0xce];
 
-/// The first byte of any DER structure of some length.
+/// The tag of a DER `SEQUENCE`, with which a PKCS12 file begins.
 const DER_SEQUENCE: u8 = 0x30;
 
 const PEM: &[u8] = b"-----BEGIN ";
@@ -46,9 +46,9 @@ pub struct KeyStore {
 #[derive(Clone, Default, derive_more::Debug)]
 #[debug("Passwords {{ .. }}")]
 pub struct Passwords {
-    /// Of the whole.
+    /// The password of the keystore.
     pub store: Option<String>,
-    /// Of the keys in it, if that is another one: a PKCS12 keystore has but one.
+    /// The password of the keys, if it differs. A PKCS12 keystore has only one password.
     pub key: Option<String>,
 }
 
@@ -63,7 +63,7 @@ impl KeyStore {
     pub fn read_pem_pair(certificate: &Path, key: &Path) -> Result<Self, KeyStoreError> {
         let failed = |path: &Path, problem| KeyStoreError { path: path.to_owned(), problem };
         let mut both = read(certificate).map_err(|problem| failed(certificate, problem))?;
-        // The first file may lack its last line end.
+        // The first file may lack a final newline.
         both.push(b'\n');
         both.extend(read(key).map_err(|problem| failed(key, problem))?);
         parse_pem(&both).map_err(|problem| failed(key, problem))
@@ -92,7 +92,7 @@ fn read(path: &Path) -> Result<Vec<u8>, Problem> {
 }
 
 impl Passwords {
-    /// One password for all.
+    /// Uses one password for both the keystore and its keys.
     pub fn one(password: &str) -> Self {
         Self { store: Some(password.to_owned()), key: None }
     }
@@ -106,7 +106,7 @@ impl Passwords {
 #[derive(derive_more::Debug)]
 #[debug("Identity {{ certificates: {}, .. }}", chain.len())]
 pub struct Identity {
-    /// The certificate, and those between it and an authority.
+    /// The certificate, followed by any intermediate certificates.
     pub chain: Vec<CertificateDer<'static>>,
     /// The key of the first certificate.
     pub key: PrivateKeyDer<'static>,
@@ -134,22 +134,22 @@ pub enum Problem {
     /// The file cannot be read.
     #[error("{0}")]
     Read(#[from] io::Error),
-    /// Something else altogether.
+    /// The file has none of the supported formats.
     #[error("unknown format: expected a JKS, JCEKS or PKCS12 keystore, or a PEM file")]
     Unknown,
     /// The format is known, but the content is invalid.
     #[error("damaged: {0}")]
     Damaged(String),
-    /// Its password is not known.
+    /// A password is needed, but none is configured.
     #[error("the keystore needs a password, but none is configured")]
     NoPassword,
-    /// The password opens nothing.
+    /// The keystore password is wrong.
     #[error("the keystore password is wrong, or the file is damaged")]
     WrongPassword,
-    /// The keystore opens, the key in it does not.
+    /// The keystore password is correct, but the key password is wrong.
     #[error("the password of the private key is wrong")]
     WrongKeyPassword,
-    /// A PEM file with a key that has a password.
+    /// A PEM file contains an encrypted key.
     #[error(
         "its private key is encrypted; decrypt it with `openssl pkey -in FILE`, and make the \
          result readable only by the daemon's user"
@@ -157,13 +157,14 @@ pub enum Problem {
     EncryptedPem,
 }
 
-/// A key with its certificates, or certificates alone: those are to be trusted.
+/// Parses a key with its certificates. If there is no key, the certificates are trusted
+/// certificates.
 fn parse_pem(content: &[u8]) -> Result<KeyStore, Problem> {
     let damaged = |error: PemError| Problem::Damaged(error.to_string());
     let chain = CertificateDer::pem_slice_iter(content).collect::<Result<Vec<_>, _>>();
     let chain = chain.map_err(damaged)?;
     match PrivateKeyDer::from_pem_slice(content) {
-        // The authorities beside a key are trusted too, if the file is a truststore as well.
+        // The CAs next to a key are trusted too, in case the file is also used as a truststore.
         Ok(key) => Ok(KeyStore {
             imported: chain.get(1..).unwrap_or_default().to_vec(),
             identities: vec![Identity { chain, key }],
@@ -175,14 +176,14 @@ fn parse_pem(content: &[u8]) -> Result<KeyStore, Problem> {
     }
 }
 
-/// Both spellings: PKCS#8's own kind of block, and the header of the older formats.
+/// Whether a PEM file has an encrypted key, either as a PKCS#8 block or with the legacy header.
 fn is_encrypted(content: &[u8]) -> bool {
     String::from_utf8_lossy(content).contains("ENCRYPTED")
 }
 
 /// Parses the format that `keytool` writes since Java 9, and `openssl pkcs12 -export`.
 fn parse_pkcs12(content: &[u8], passwords: &Passwords) -> Result<KeyStore, Problem> {
-    // Without a password there is an empty one: some truststores are made so.
+    // If no password is configured, try the empty password, which some truststores use.
     let password = passwords.store.as_deref().unwrap_or_default();
     let opened = Pkcs12::from_pkcs12(content, password, Pkcs12ImportPolicy::Strict);
     let store = opened.map_err(|error| problem(&error, passwords.store.is_some()))?;
@@ -224,7 +225,7 @@ mod tests {
     /// The keystore that `hadoop credential create` wrote.
     const CREDENTIALS: &[u8] = include_bytes!("testdata/credentials.jceks");
     const PKCS12: &[u8] = include_bytes!("testdata/identity.p12");
-    /// With the ciphers of Java 8.
+    /// A keystore that uses the ciphers of Java 8.
     const LEGACY: &[u8] = include_bytes!("testdata/legacy.p12");
     const TRUST_JKS: &[u8] = include_bytes!("testdata/trust.jks");
     const TRUST_PKCS12: &[u8] = include_bytes!("testdata/trust.p12");
@@ -238,7 +239,7 @@ mod tests {
         &store.identities[0]
     }
 
-    /// The key is the one of the certificate: a signature says so.
+    /// Asserts, by making a signature, that the key matches the certificate.
     fn assert_is_whole(identity: &Identity) {
         use ring::signature::{self, EcdsaKeyPair, KeyPair};
         let (random, algorithm) =
@@ -308,7 +309,7 @@ mod tests {
                 assert!(KeyStore::parse(&store[..end], &both_passwords()).is_err());
             }
         }
-        // Without a password nothing protects a JKS.
+        // Without a password, the integrity of a JKS keystore is not checked.
         for place in 0..TRUST_JKS.len() {
             let mut damaged = TRUST_JKS.to_vec();
             damaged[place] ^= 0xff;

@@ -10,20 +10,20 @@ use crate::cluster::{
     Text, Verdict, full_disk,
 };
 
-/// The state of one or more nameservices at one moment. `…_ms` in `at_ms`, `since_ms` and the like
-/// is milliseconds since 1970, by the clock of the host that answers; elsewhere it is a duration.
-/// `None` is what is not known.
+/// The state of one or more nameservices at one point in time. Fields such as `at_ms` and
+/// `since_ms` are milliseconds since 1970, by the clock of the responding host. Other `…_ms` fields
+/// are durations. `None` means that a value is unknown.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Overview {
-    /// When this was put together. The page takes figures for old whose time stands still.
+    /// The time of the poll. The page marks the data as stale if this timestamp stops advancing.
     pub at_ms: u64,
-    /// The host that answers.
+    /// The host that produced the overview.
     pub by: Text,
-    /// The sources that were asked and did not answer.
+    /// The servers that were polled and did not respond.
     pub silent: Vec<SilentSource>,
     /// The ensemble that all nameservices share.
     pub zookeeper: ZooKeeper,
-    /// In the order of the configuration.
+    /// The nameservices, in the order of the configuration.
     pub nameservices: Vec<Nameservice>,
     /// The lead of other hosts' clocks over this one's, in milliseconds, by the server that
     /// reported its time.
@@ -31,104 +31,106 @@ pub struct Overview {
     pub clocks_ahead_ms: BTreeMap<Text, i64>,
 }
 
-/// The servers of ZooKeeper.
+/// The ZooKeeper ensemble.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ZooKeeper {
-    /// The number of servers that have a vote.
+    /// The number of voting servers.
     pub voters: Option<u64>,
-    /// The number of these that answered that they vote.
+    /// The number of servers that report a voting role.
     pub voters_up: Option<u64>,
-    /// The number that makes a majority.
+    /// The number of voters in a majority.
     pub majority: Option<u64>,
-    /// In the order of `ha.zookeeper.quorum`.
+    /// The servers, in the order of `ha.zookeeper.quorum`.
     pub servers: Vec<ZooKeeperServer>,
 }
 
-/// One server of ZooKeeper.
+/// One ZooKeeper server.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ZooKeeperServer {
     /// `host:port`.
     pub address: Text,
     /// `leader`, `follower`, `observer`, `standalone`, `unreachable`, `not serving` or `unknown`.
     pub role: Option<Text>,
-    /// The reason why it has none of the first four roles.
+    /// The reason why the server has none of the first four roles.
     pub error: Option<Text>,
-    /// The mean time of its answers.
+    /// The average latency of requests.
     pub latency_avg_ms: Option<f64>,
-    /// The longest time of an answer.
+    /// The highest latency of a request.
     pub latency_max_ms: Option<u64>,
 }
 
 /// One nameservice.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Nameservice {
-    /// Its name.
+    /// The nameservice's name.
     pub nameservice: Text,
-    /// The meaning of all of this. [`Overview::judge`] fills it in; collectors leave it out.
+    /// The verdict. Collectors leave it empty, and [`Overview::judge`] fills it in.
     #[serde(default)]
     pub verdict: Option<Verdict>,
     /// `nameservice/namenode` of an old active that must be fenced before another takes over.
     pub to_be_fenced: Option<Text>,
     /// The election in ZooKeeper; `None` if it could not be read.
     pub election: Option<Election>,
-    /// In the order of the configuration.
+    /// The NameNodes, in the order of the configuration.
     pub namenodes: Vec<NameNode>,
-    /// The time for which the active NameNode may be silent before its controller lets another take
-    /// over.
+    /// The time for which the active NameNode may be unresponsive before its controller lets
+    /// another NameNode take over.
     pub silence_limit_ms: Option<u64>,
     /// The failover that is under way.
     pub failover: Option<OngoingFailover>,
     /// The JournalNodes.
     pub journal: Journal,
-    /// Those that ended, the latest first.
+    /// Past failovers, the latest first.
     pub failovers: Vec<Failover>,
-    /// The last hours.
+    /// The samples of the last hours.
     pub hours: Option<Hours>,
 }
 
 /// One NameNode and its controller.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NameNode {
-    /// Its name in the nameservice.
+    /// The NameNode's ID within its nameservice.
     pub id: Text,
     /// `host:port` of its RPC server.
     pub address: Text,
-    /// The state that it reports; `None` if it does not answer, or was not asked.
+    /// The HA state; `None` if the NameNode does not respond or was not polled.
     pub state: Option<NameNodeState>,
-    /// The reason why it reports none. With neither of the two it was not asked.
+    /// The reason why `state` is missing. If both fields are `None`, the NameNode was not polled.
     pub state_error: Option<Text>,
-    /// Whether its host refuses connections to it, since no process listens there.
+    /// Whether the host refuses connections to the NameNode, because no process listens on its
+    /// port.
     pub is_stopped: Option<bool>,
-    /// When it came into this state.
+    /// The time of the last HA transition.
     pub since_ms: Option<u64>,
-    /// Whether it reports that it is healthy.
+    /// Whether the NameNode reports that it is healthy.
     pub healthy: Option<bool>,
-    /// The reason why it is not.
+    /// The reason why the NameNode is not healthy.
     pub health_error: Option<Text>,
     /// Whether a standby reports that it could become active.
     pub ready: Option<bool>,
-    /// The reason why it could not.
+    /// The reason why a standby could not become active.
     pub not_ready_reason: Option<Text>,
-    /// The last transaction that it has written or applied.
+    /// The last transaction that the NameNode has written or applied.
     pub last_txid: Option<u64>,
-    /// The number of transactions that the active one has and this one lacks.
+    /// The number of transactions by which this NameNode lags the active NameNode.
     pub lag_txns: Option<u64>,
-    /// When the last checkpoint was made. Only the active one counts.
+    /// The time of the last checkpoint. Only the value of the active NameNode is used.
     pub checkpoint_ms: Option<u64>,
-    /// The number of transactions since then.
+    /// The number of transactions since the last checkpoint.
     pub txns_since_checkpoint: Option<u64>,
-    /// Whether its controller listens.
+    /// Whether the NameNode's controller accepts connections.
     pub controller_listens: Option<bool>,
-    /// The reason why it seems not to.
+    /// The error from connecting to the controller.
     pub controller_error: Option<Text>,
-    /// Whether its controller is Java's.
+    /// Whether the controller is Hadoop's ZKFC.
     pub controller_java: Option<bool>,
-    /// The last attempt of each other controller to fence it, short of killing it.
+    /// The other controllers' latest tests of fencing this NameNode. A test does not kill it.
     pub fencing: Vec<FencingTest>,
-    /// Whether its controller stops it if both are cut off. Then it need not be fenced.
+    /// Whether the controller suspends this NameNode in a network partition, which makes other
+    /// fencing unnecessary.
     #[serde(default)]
     pub self_fencing: Option<bool>,
-    /// The reason why it does not.
+    /// The reason why self-fencing is off.
     #[serde(default)]
     pub self_fencing_error: Option<Text>,
 }
@@ -136,13 +138,13 @@ pub struct NameNode {
 /// The JournalNodes of a nameservice.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Journal {
-    /// The number that a writer needs.
+    /// The number of nodes that a writer needs.
     pub needed: Option<u64>,
     /// The highest transaction that is known to be committed.
     pub committed_txid: Option<u64>,
-    /// In the order of the configuration.
+    /// The nodes, in the order of the configuration.
     pub nodes: Vec<JournalNode>,
-    /// The backup of the namespace, if its archiver reported to one of our JournalNodes.
+    /// The backup of the namespace, if an archiver has reported to a `journalnode`.
     #[serde(default)]
     pub archive: Option<Archive>,
 }
@@ -152,33 +154,33 @@ pub struct Journal {
 pub struct JournalNode {
     /// `host:port` of its RPC server.
     pub address: Text,
-    /// Its state among the others; `None` if it was not asked.
+    /// The node's state compared with the other nodes; `None` if it was not polled.
     pub state: Option<JournalNodeState>,
-    /// Its relation to its writer: `in-step`, `idle`, `awaiting-writer` or `out-of-step`. Java's
-    /// does not report it.
+    /// The node's own view of its writer: `in-step`, `idle`, `awaiting-writer` or `out-of-step`.
+    /// Hadoop's JournalNode does not report it.
     pub standing: Option<Text>,
     /// The reason why its state is not `ok`.
     pub reason: Option<Text>,
-    /// Whether it is Java's.
+    /// Whether the node is Hadoop's JournalNode.
     pub java: Option<bool>,
-    /// Its last transaction.
+    /// The node's last transaction.
     pub last_txid: Option<u64>,
-    /// The number of committed transactions that it lacks.
+    /// The number of committed transactions that the node lacks.
     pub lag_txns: Option<u64>,
-    /// Half of its syncs of the last minute took no longer.
+    /// The median sync latency over the last minute.
     pub sync_p50_micros: Option<u64>,
-    /// 99 of 100 of its syncs of the last minute took no longer.
+    /// The 99th percentile of the sync latency over the last minute.
     pub sync_p99_micros: Option<u64>,
     /// The free space on its disk.
     pub free_bytes: Option<u64>,
-    /// With less free space it begins no segment.
+    /// The free space below which the node starts no segment.
     pub reserve_bytes: Option<u64>,
-    /// When its last batch was written, if one was since it started.
+    /// The time of the last batch since the node started.
     pub last_write_ms: Option<u64>,
-    /// When the figures were read, if not just now.
+    /// The time at which these values were read, if they are not from the current poll.
     #[serde(default)]
     pub as_of_ms: Option<u64>,
-    /// The epoch that it promised: no writer with a lower one may write.
+    /// The promised epoch. The node rejects writers with a lower epoch.
     #[serde(default)]
     pub promised_epoch: Option<u64>,
     /// `http://host:port` of its web server, or `https`.
@@ -187,27 +189,27 @@ pub struct JournalNode {
 }
 
 impl JournalNode {
-    /// The fault of its disk if that is full: it takes no further segment.
+    /// Describes the node's disk if it has no room for another segment.
     pub fn full_disk(&self) -> Option<String> {
         full_disk(self.free_bytes, self.reserve_bytes)
     }
 }
 
-/// The state of a JournalNode among the others, in the words of `journalnode status --json`.
+/// The state of a JournalNode compared with the others, as `journalnode status --json` names it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum JournalNodeState {
-    /// In step.
+    /// The node is in sync.
     Ok,
-    /// It lacks committed transactions.
+    /// The node lacks committed transactions.
     Behind,
-    /// It has them, but its writer ignores it until the next segment.
+    /// The node has all committed transactions, but the writer excludes it until the next segment.
     OutOfStep,
-    /// Its disk failed, or is full.
+    /// The node's disk has failed or is full.
     OutOfService,
-    /// It does not have the journal.
+    /// The node does not have the journal.
     NotFormatted,
-    /// It did not answer, or not enough; or something newer than this program.
+    /// The node's response was missing or incomplete, or its state is unknown to this release.
     #[serde(other)]
     Unreachable,
 }

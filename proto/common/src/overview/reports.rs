@@ -13,14 +13,15 @@ impl Overview {
 /// A journal as its JournalNode sees it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct JournalReport {
-    /// Its time.
+    /// The time of the report.
     #[serde(default)]
     pub at_ms: u64,
-    /// The highest transaction that it knows to be committed.
+    /// The highest transaction that the node knows to be committed.
     pub committed_txid: Option<u64>,
-    /// Its state by itself: never `behind` or `out-of-step`, which takes a comparison.
+    /// The node's own state. It is never `behind` or `out-of-step`, because those states require a
+    /// comparison with other nodes.
     pub node: JournalNode,
-    /// Its samples.
+    /// The node's samples.
     pub hours: Option<Hours>,
     /// The last report of an archiver.
     #[serde(default)]

@@ -7,7 +7,7 @@ use ring::digest::{SHA256, digest};
 const HTML: &str = include_str!("assets/overview.html");
 const STYLE: &str = include_str!("assets/overview.css");
 
-/// One script, in the order in which its parts need each other.
+/// The page's scripts, concatenated in dependency order.
 const SCRIPT: &str = concat!(
     "'use strict';\n",
     include_str!("assets/elements.js"),
@@ -18,7 +18,7 @@ const SCRIPT: &str = concat!(
     include_str!("assets/page.js"),
 );
 
-/// The page with its policy.
+/// The page and its Content Security Policy.
 static PAGE: LazyLock<(String, String)> = LazyLock::new(|| {
     let body = HTML.replace("/* overview.css */", STYLE).replace("/* overview.js */", SCRIPT);
     let policy = format!(
@@ -34,17 +34,18 @@ fn hash(text: &str) -> String {
     BASE64_STANDARD.encode(digest(&SHA256, text.as_bytes()))
 }
 
-/// An answer to `GET`, for any web server. `examples/overview.rs` serves both with axum.
+/// A response to `GET`, independent of the web server. `examples/overview.rs` serves the page and
+/// its data with axum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Response {
-    /// Names and values, `Content-Type` the first.
+    /// The names and values of the headers. `Content-Type` comes first.
     pub headers: [(&'static str, &'static str); 5],
     /// The body.
     pub body: Cow<'static, str>,
 }
 
 impl Response {
-    /// The path of the page. It asks for the data beside it, whatever is before this path.
+    /// The path of the page. The page loads its data from a relative URL, so any prefix works.
     pub const PAGE_PATH: &'static str = "/overview";
 
     /// The path of the data.

@@ -16,8 +16,8 @@ pub enum Mechanism {
     Mit,
 }
 
-/// From a Kerberos principal to the name of a local user.
-/// Java: `KerberosName.getShortName`, `HadoopKerberosName.setConfiguration`.
+/// Maps a Kerberos principal to a local user name. Java: `KerberosName.getShortName`,
+/// `HadoopKerberosName.setConfiguration`.
 #[derive(Debug, Clone)]
 pub struct AuthToLocal {
     rules: Vec<AuthRule>,
@@ -69,7 +69,7 @@ impl AuthToLocal {
         if name.host.is_none() && name.realm.is_none() {
             return Ok(name.service);
         }
-        // Java prints the realm it does not have as "null".
+        // Hadoop prints a missing realm as "null".
         let realm = name.realm.as_deref().unwrap_or("null");
         let parts: Vec<&str> = [Some(realm), Some(&name.service), name.host.as_deref()]
             .into_iter()
@@ -109,7 +109,8 @@ struct Rewrite {
 #[derive(Debug, Clone)]
 struct Substitution {
     from: Regex,
-    /// Java finds a mistake in it only when a name gets that far, so files that run may hold one.
+    /// Hadoop reports an invalid replacement only when it is applied, so a working configuration
+    /// may contain one.
     to: Result<Replacement, String>,
     repeat: bool,
 }
@@ -261,8 +262,9 @@ mod tests {
         AuthToLocal::new(rules, mechanism, "EX.COM").ok()?.short_name(principal).ok()
     }
 
-    /// Rows printed by Hadoop 3.4.3's KerberosName with default realm EX.COM: the answers of the
-    /// mechanisms hadoop and MIT; none where it throws, be it for the rule or for the name.
+    /// The rows come from Hadoop 3.4.3's KerberosName with the default realm EX.COM. They give the
+    /// results for the mechanisms hadoop and MIT, or none if Hadoop throws for the rule or the
+    /// name.
     #[test]
     #[expect(clippy::too_many_lines, reason = "a table of cases")]
     fn principals_are_mapped_as_java_maps_them() {

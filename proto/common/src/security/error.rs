@@ -221,7 +221,7 @@ pub enum KerberosCause {
     UnknownClient,
     /// The KDC does not know the server's principal.
     UnknownServer,
-    /// The KDC has another key than the keytab.
+    /// The key in the keytab differs from the key in the KDC.
     WrongKey,
     /// Clocks differ by more than a few minutes.
     ClockSkew,

@@ -2,8 +2,8 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Answers kept for a while. At most `limit` of them: when it is full, what has expired goes,
-/// and if that is not enough, everything does.
+/// A cache of at most `limit` entries, each with a TTL. When it is full, the expired entries are
+/// evicted. If that frees no room, all entries are evicted.
 #[derive(derive_more::Debug)]
 pub(super) struct ExpiringCache<K, V> {
     #[debug(skip)]
@@ -16,9 +16,9 @@ impl<K: Ord + Clone, V: Clone> ExpiringCache<K, V> {
         ExpiringCache { entries: Mutex::new(BTreeMap::new()), limit }
     }
 
-    /// The kept answer if it is still good at `now`, else the one `ask` finds and how long it is
-    /// good for. `ask` gets the expired answer. No lock is held while asking, so two callers may ask
-    /// the same.
+    /// Returns the cached value if it is still valid at `now`. Otherwise calls `ask` with the
+    /// expired value, and caches the result for the TTL that `ask` returns. No lock is held during
+    /// `ask`, so two callers may look up the same key concurrently.
     pub(super) fn find_or_ask(
         &self,
         key: &K,

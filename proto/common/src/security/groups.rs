@@ -27,9 +27,9 @@ impl GroupMapping for NoGroups {
     }
 }
 
-/// The groups the operating system knows: `id -Gn`, which asks the name service switch (LDAP and
-/// so on), or without that program `/etc/passwd` and `/etc/group`. The answer may take seconds;
-/// put a [`super::CachedGroups`] before it.
+/// The groups according to the operating system. They come from `id -Gn`, which uses the name
+/// service switch (LDAP and so on), or from `/etc/passwd` and `/etc/group` if `id` is missing. A
+/// lookup may take seconds, so wrap this mapping in a [`super::CachedGroups`].
 #[derive(Debug, Clone, Copy, Default)]
 pub struct SystemGroups;
 
@@ -38,7 +38,7 @@ impl GroupMapping for SystemGroups {
         if user.is_empty() || user.contains(|c: char| c.is_control() || c == ':') {
             return Vec::new();
         }
-        // Java's native mapping has no time limit.
+        // Hadoop's native mapping has no timeout.
         match run_with_timeout("id", &["-Gn", "--", user], LOOKUP_LIMIT) {
             Some(names) => names.split_whitespace().map(str::to_owned).collect(),
             None => {
@@ -63,11 +63,11 @@ fn groups_in_files(user: &str, passwd: &str, group: &str) -> Vec<String> {
     first.chain(others).filter_map(|line| field(line, 0)).collect()
 }
 
-/// Users whose groups are remembered at a time.
+/// The maximum number of users whose groups are cached.
 const MAX_CACHED_USERS: usize = 10_000;
 
-/// Another mapping with a memory, and with the fixed answers of
-/// `hadoop.user.group.static.mapping.overrides` before it. Java: `Groups`.
+/// A cache in front of another mapping. The static mappings in
+/// `hadoop.user.group.static.mapping.overrides` take precedence. Java: `Groups`.
 #[derive(Debug)]
 pub struct CachedGroups {
     source: Arc<dyn GroupMapping>,
@@ -79,7 +79,7 @@ pub struct CachedGroups {
 }
 
 impl CachedGroups {
-    /// Reads `hadoop.security.groups.cache.secs`, `.negative-cache.secs` and the fixed answers.
+    /// Reads `hadoop.security.groups.cache.secs`, `.negative-cache.secs` and the static mappings.
     pub fn from_configuration(
         conf: &Configuration,
         source: Arc<dyn GroupMapping>,

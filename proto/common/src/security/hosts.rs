@@ -11,17 +11,18 @@ use ipnet::IpNet;
 use super::{error::SecurityError, expiring_cache::ExpiringCache};
 use crate::{conf::trimmed_strings, host::dns::is_reverse_name_absent, process::LOOKUP_LIMIT};
 
-/// Longest wait if an earlier answer is known: connections wait for it, and name servers may be down.
+/// The timeout of a reverse lookup if an earlier result is cached. Connections wait for the lookup,
+/// and DNS may be down.
 const PATIENCE: Duration = Duration::from_millis(250);
 
 /// The time for which a name is cached; a connection must not cost a DNS round trip each
 /// (HDFS-17776).
 const NAME_GOOD_FOR: Duration = Duration::from_secs(60);
 
-/// Addresses whose names are remembered at a time.
+/// The maximum number of addresses whose names are cached.
 const MAX_CACHED_NAMES: usize = 4096;
 
-/// Names of hosts and their addresses.
+/// Forward and reverse resolution of host names.
 pub trait HostNames: Send + Sync + std::fmt::Debug {
     /// The name of an address; the address itself as text if it has none.
     /// Java: `DNSDomainNameResolver.getHostnameByIP`.
@@ -34,16 +35,16 @@ pub trait HostNames: Send + Sync + std::fmt::Debug {
     fn local_name(&self) -> String;
 }
 
-/// The names the operating system knows: hosts file, DNS and what else its name service switch
-/// asks. Blocks while asking. Answers to `name_of` are remembered for a minute, and for longer while
-/// DNS is slow or down.
+/// Resolves names through the operating system: the hosts file, DNS and any other source in the
+/// name service switch. Lookups block. Results of `name_of` are cached for a minute, and for longer
+/// while DNS is slow or down.
 #[derive(Debug)]
 pub struct SystemHostNames {
     names: ExpiringCache<IpAddr, String>,
 }
 
 impl SystemHostNames {
-    /// Remembers nothing yet.
+    /// Creates a resolver with an empty cache.
     pub fn new() -> SystemHostNames {
         SystemHostNames { names: ExpiringCache::new(MAX_CACHED_NAMES) }
     }
@@ -132,7 +133,7 @@ impl MachineList {
                 list.ranges.push(entry.parse().map_err(|_| bad())?);
                 continue;
             }
-            // Java takes the first address of a name and no other.
+            // Hadoop uses only the first address of a name.
             match entry.parse().ok().or_else(|| names.addresses_of(&entry).first().copied()) {
                 Some(address) => list.ranges.push(IpAddr::to_canonical(&address).into()),
                 None => tracing::warn!("{key}: host {entry:?} cannot be resolved and is ignored"),

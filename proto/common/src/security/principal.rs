@@ -5,8 +5,8 @@ use globset::{GlobBuilder, GlobMatcher};
 use super::{SecurityError, error::NameError, hosts::HostNames};
 use crate::conf::{Configuration, Environment};
 
-/// A Kerberos principal taken apart: `service/host@REALM`, of which only the first part is sure.
-/// Java: `KerberosName`.
+/// A parsed Kerberos principal, `service/host@REALM`. The host and the realm are optional. Java:
+/// `KerberosName`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KerberosName {
     /// First component; the whole text if it is not a principal.
@@ -18,7 +18,8 @@ pub struct KerberosName {
 }
 
 impl KerberosName {
-    /// A text that is not of the form is a plain name, unless it holds an `@`: then it is wrong.
+    /// Parses a principal. A text of another form is a plain name, or an error if it contains an
+    /// `@`.
     pub fn parse(text: &str) -> Result<KerberosName, NameError> {
         match split(text) {
             Some(name) => Ok(name),
@@ -70,7 +71,7 @@ pub struct PrincipalPattern {
 const HOST: &str = "_HOST";
 
 impl PrincipalPattern {
-    /// Any text; it is trimmed nowhere.
+    /// Accepts any text, and does not trim it.
     pub fn new(text: &str) -> PrincipalPattern {
         PrincipalPattern { text: text.to_owned() }
     }
@@ -80,9 +81,9 @@ impl PrincipalPattern {
         self.parts().is_some()
     }
 
-    /// The principal of a service on this host: the name in lower case. An empty name and the
-    /// wildcard address stand for this host, another address for its name, as Java's callers ask
-    /// `InetSocketAddress.getHostName`.
+    /// Returns the principal of a service on `host`, with the host name in lower case. An empty
+    /// name or the wildcard address means the local host. Any other IP address is replaced by its
+    /// name, as with `InetSocketAddress.getHostName` in Hadoop.
     pub fn on_host(&self, host: &str, names: &dyn HostNames) -> String {
         let Some((service, realm)) = self.parts() else { return self.text.clone() };
         let host = match host.parse::<IpAddr>() {
@@ -94,7 +95,8 @@ impl PrincipalPattern {
         format!("{service}/{}@{realm}", host.to_lowercase())
     }
 
-    /// The principal of a service at this address, whose name is asked for only if needed.
+    /// Returns the principal of a service at this address. The reverse lookup is made only if
+    /// needed.
     pub fn at_address(&self, address: IpAddr, names: &dyn HostNames) -> String {
         match self.has_host_variable() {
             true => self.on_host(&names.name_of(address), names),
@@ -112,8 +114,8 @@ impl PrincipalPattern {
     }
 }
 
-/// The realm of principals that name none: `default_realm` of the file `KRB5_CONFIG` names, else
-/// of `/etc/krb5.conf`. Included files and DNS are not asked.
+/// Returns `default_realm` from the file in `KRB5_CONFIG`, or else from `/etc/krb5.conf`. Included
+/// files and DNS are not consulted.
 pub fn default_realm(environment: &Environment) -> Option<String> {
     let paths = environment.variable("KRB5_CONFIG").unwrap_or("/etc/krb5.conf");
     let texts = paths.split(':').filter_map(|path| fs::read_to_string(path).ok());
@@ -167,8 +169,9 @@ impl ServerPrincipal {
         })
     }
 
-    /// The full principal of the server at this address that claims to be `service/host`, or why it
-    /// is not to be talked to. Asks for the name of the address if the principal has `_HOST`.
+    /// Returns the full principal of the server at this address that claims to be `service/host`,
+    /// or the reason to reject the server. Makes a reverse lookup if the principal contains
+    /// `_HOST`.
     pub fn check(
         &self,
         advertised: &str,
@@ -201,7 +204,8 @@ impl ServerPrincipal {
         }
     }
 
-    /// The server does not send its realm: it is that of the pattern, if that names one.
+    /// The server does not send its realm, so the realm of the pattern is used if the pattern has
+    /// one.
     fn check_pattern(&self, pattern: &GlobMatcher, advertised: &str) -> Result<String, String> {
         let text = pattern.glob().glob();
         let named = text.rsplit_once('@').map(|(_, realm)| realm.to_owned());
@@ -220,7 +224,7 @@ impl ServerPrincipal {
     }
 }
 
-/// Java: `GlobPattern`, whose sets and groups are those of a shell.
+/// Compiles a glob with shell-style sets and groups. Java: `GlobPattern`.
 fn matcher(glob: &str) -> Option<GlobMatcher> {
     Some(GlobBuilder::new(glob).empty_alternates(true).build().ok()?.compile_matcher())
 }

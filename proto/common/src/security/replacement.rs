@@ -1,7 +1,7 @@
 use regex::{Captures, Regex};
 
-/// The right side of a substitution, in Java's syntax: `$1`, `${name}`, and `\` before anything
-/// to be taken as it is. Java: `Matcher.appendReplacement`.
+/// The right side of a substitution, in Java's syntax: `$1`, `${name}`, and `\` to escape the next
+/// character. Java: `Matcher.appendReplacement`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Replacement {
     parts: Vec<Part>,
@@ -15,7 +15,7 @@ enum Part {
 }
 
 impl Replacement {
-    /// Reads the text; groups must exist in `pattern`. The error is what is wrong with it.
+    /// Parses the text. Every group that it refers to must exist in `pattern`.
     pub(super) fn parse(text: &str, pattern: &Regex) -> Result<Replacement, String> {
         let mut parts = Vec::new();
         let mut rest = text;
@@ -31,8 +31,8 @@ impl Replacement {
         Ok(Replacement { parts })
     }
 
-    /// `base` with the first match of `pattern` replaced, or every one. After a match that is not
-    /// empty an empty one may follow at once, which Rust's own `replace_all` does not allow.
+    /// Replaces the first match of `pattern` in `base`, or all matches if `repeat` is set. An empty
+    /// match may directly follow a non-empty match, which Rust's `replace_all` does not allow.
     pub(super) fn apply(&self, base: &str, pattern: &Regex, repeat: bool) -> String {
         let (mut result, mut copied, mut from) = (String::new(), 0, 0);
         while let Some(captures) = pattern.captures_at(base, from) {
@@ -88,7 +88,7 @@ fn group(rest: &mut &str, pattern: &Regex) -> Result<Part, String> {
         return Err(format!("no group {number}"));
     }
     *rest = &rest[1..];
-    // As many digits as still name a group that exists.
+    // Consume digits for as long as they form the number of an existing group.
     while let Some(next) = digit(rest).map(|digit| number * 10 + digit) {
         if next >= pattern.captures_len() {
             break;

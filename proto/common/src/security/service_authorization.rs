@@ -94,7 +94,7 @@ impl ServiceAuthorization {
         if is_client && self.lists_admit(policy, user) {
             return Ok(());
         }
-        // Java names the principal even where a list was what refused.
+        // Hadoop's message names the principal even if an ACL caused the denial.
         let cause = match client {
             Some(client) => format!("this service is only accessible by {client}"),
             None => "denied by configured ACL".to_owned(),
@@ -198,7 +198,7 @@ pub(super) struct ProtocolPolicy {
     pub(super) interface: &'static str,
     /// Key of its access control list.
     pub(super) acl_key: &'static str,
-    /// Key of the principal that alone may call it, where there is such.
+    /// The key of the only principal that may call the protocol, if the protocol has one.
     pub(super) client_principal_key: Option<&'static str>,
 }
 
@@ -314,8 +314,8 @@ impl AccessControlList {
         AccessControlList { everybody, users: list(users), groups: list(groups) }
     }
 
-    /// Whether it admits the user of this short name. Groups are asked for only when the list
-    /// names some and the user's own name does not decide.
+    /// Whether the list admits the user with this short name. Groups are looked up only if the list
+    /// contains groups and the user name alone does not decide.
     pub fn admits(&self, user: &str, mapping: &dyn GroupMapping) -> bool {
         if self.everybody || self.users.iter().any(|known| known == user) {
             return true;

@@ -1,4 +1,5 @@
-//! The names for which an authority may sign (`NameConstraintsExtension`).
+//! X.509 name constraints, which limit the names that a CA may certify
+//! (`NameConstraintsExtension`).
 
 use std::mem::discriminant;
 use std::net::IpAddr;
@@ -15,7 +16,7 @@ use x509_parser::{
 
 use super::names::{alternative_names, common_name};
 
-/// A name as Java compares it: without regard to capitals, blanks and kinds of strings.
+/// A distinguished name, normalized as Java does it: case, whitespace and string types are ignored.
 pub(super) type PlainName = Vec<(String, String)>;
 
 pub(super) fn plain(name: &X509Name<'_>) -> PlainName {
@@ -43,7 +44,7 @@ pub(super) fn has_distances(authority: &X509Certificate<'_>) -> bool {
     trees.flatten().flatten().any(|tree| tree.minimum != 0 || tree.maximum.is_some())
 }
 
-/// Whether an authority with these constraints may sign this certificate, directly or not.
+/// Whether a CA with these constraints may sign this certificate, directly or indirectly.
 pub(super) fn allow(constraints: &NameConstraints<'_>, certificate: &X509Certificate<'_>) -> bool {
     let subject = certificate.subject();
     let mut names: Vec<_> = alternative_names(certificate).cloned().collect();
@@ -54,7 +55,7 @@ pub(super) fn allow(constraints: &NameConstraints<'_>, certificate: &X509Certifi
     if subject.iter().next().is_some() {
         names.push(GeneralName::DirectoryName(subject.clone()));
     }
-    // The common name stands in for a missing alternative name, if it has the form of one.
+    // The common name replaces a missing subjectAltName if it looks like a host name or address.
     let is_common_name_allowed = common_name(subject).is_none_or(|common| {
         with_host(&common, |host| {
             let is_replaced = names.iter().any(|name| discriminant(name) == discriminant(host));
@@ -107,8 +108,8 @@ fn of_kind<'a>(
     bases.filter(move |base| discriminant(*base) == discriminant(name))
 }
 
-/// Whether a name is within a subtree. `None` if the two cannot be compared, which refuses the
-/// certificate.
+/// Whether a name is within a subtree. Returns `None` if the two cannot be compared, in which case
+/// the certificate is rejected.
 fn covers(base: &GeneralName<'_>, name: &GeneralName<'_>) -> Option<bool> {
     match (base, name) {
         (GeneralName::DNSName(base), GeneralName::DNSName(name)) => Some(

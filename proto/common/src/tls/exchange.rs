@@ -1,5 +1,5 @@
-//! The exchange of keys on P-521, which `ring` lacks. Over TLS 1.2, a server shows a certificate on
-//! this curve only to clients that can exchange keys on it.
+//! Key exchange on P-521, which `ring` lacks. With TLS 1.2, a server presents a P-521 certificate
+//! only to clients that support key exchange on that curve.
 
 use p521::{
     PublicKey,

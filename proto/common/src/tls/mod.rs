@@ -1,7 +1,8 @@
-//! TLS as Java's daemons have it, so that ours can replace them: the same keystores, and the same
-//! rules of trust. `rustls` carries the connections. Its own verifier and `ring` refuse
-//! certificates that Java takes from a private authority, so both are done here: `path` has the
-//! rules, `signature` the algorithms.
+//! TLS that is compatible with Hadoop's daemons: the same keystores and the same trust rules.
+//!
+//! `rustls` handles the connections. Its verifier and `ring` reject some certificates from private
+//! CAs that Java accepts, so this module replaces both: `path` validates certificate chains, and
+//! `signature` verifies signatures.
 
 mod constraints;
 mod exchange;
@@ -32,7 +33,7 @@ pub use verifier::CallerVerifier;
 pub(crate) use verifier::check_server;
 pub use weakness::Weakness;
 
-/// The configuration of a client, which shows its certificate to servers that ask for one.
+/// Returns the configuration of a client, which presents its certificate if a server requests one.
 pub fn client_config(
     trust: Trust,
     identity: Option<&IdentitySource>,

@@ -20,30 +20,30 @@ const PUBLIC_SECOND_LEVELS: [&str; 14] =
 /// The rule for the host name in a certificate (`hadoop.ssl.hostname.verifier`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum HostCheck {
-    /// It must (`DEFAULT`).
+    /// The certificate must name the host (`DEFAULT`).
     #[default]
     Named,
-    /// It must, unless the host is this one (`DEFAULT_AND_LOCALHOST`).
+    /// The certificate must name the host, unless the host is localhost (`DEFAULT_AND_LOCALHOST`).
     NamedOrLocal,
-    /// It need not (`ALLOW_ALL`).
+    /// The host name is not checked (`ALLOW_ALL`).
     Anybody,
 }
 
-/// The levels of a domain that `*` in a certificate stands for.
+/// The number of domain levels that a `*` in a certificate matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wildcard {
-    /// Any number: `*.example.com` is for `a.b.example.com` too.
+    /// Any number of levels: `*.example.com` also matches `a.b.example.com`.
     AnyDepth,
-    /// One (`STRICT`, `STRICT_IE6`).
+    /// Exactly one level (`STRICT`, `STRICT_IE6`).
     OneLevel,
 }
 
 /// The names in a certificate.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
-    /// Its subjectAltNames for hosts.
+    /// The subjectAltNames that are DNS names.
     hosts: Vec<String>,
-    /// Its subjectAltNames for addresses.
+    /// The subjectAltNames that are IP addresses.
     addresses: Vec<IpAddr>,
     /// The most specific common name of its subject.
     common: Option<String>,
@@ -95,8 +95,8 @@ impl Names {
         self.hosts.is_empty() && self.addresses.is_empty()
     }
 
-    /// The rule of HTTPS in Java (`HostnameChecker`) or else Hadoop's (`SSLHostnameVerifier`), as
-    /// `HttpsURLConnection` asks both.
+    /// Whether the names match `host` by Java's HTTPS rule (`HostnameChecker`) or by Hadoop's rule
+    /// (`SSLHostnameVerifier`). `HttpsURLConnection` tries both.
     fn fit_hadoop(&self, host: &str, any_depth: bool) -> bool {
         let host = host.strip_suffix('.').unwrap_or(host);
         let mut names = self.hosts.iter().chain(&self.common);
@@ -114,8 +114,9 @@ impl Names {
         }
     }
 
-    /// ZooKeeper's rule (`ZKHostnameVerifier`): the common name counts only where there are no other
-    /// names. `host` is a name or an address; a certificate for either is good.
+    /// Whether the names match `host` by ZooKeeper's rule (`ZKHostnameVerifier`), in which the
+    /// common name counts only if there are no other names. `host` may be a DNS name or an IP
+    /// address.
     pub fn fit_zookeeper(&self, host: &str) -> bool {
         if self.are_common_alone() {
             return self.common.as_ref().is_some_and(|name| matches(name, host));
@@ -126,7 +127,7 @@ impl Names {
         }
     }
 
-    /// The error for a host that is not among them.
+    /// Returns the error for a host that matches none of the names.
     pub fn do_not_fit(&self, host: &ServerName<'_>) -> CertificateError {
         let addresses = self.addresses.iter().map(ToString::to_string);
         let names =
@@ -163,8 +164,8 @@ fn is_local(host: &str) -> bool {
     matches!(host, "localhost" | "localhost.localdomain" | "127.0.0.1" | "::1")
 }
 
-/// Whether a name in a certificate is that of a host. A `*` stands for any letters within the first
-/// component of a DNS name, and never for a part of an IP address.
+/// Whether a name in a certificate matches a host. A `*` matches any characters within the first
+/// label of a DNS name, and never a part of an IP address.
 fn matches(name: &str, host: &str) -> bool {
     let (name, host) = (name.to_ascii_lowercase(), host.to_ascii_lowercase());
     let Some((before, after)) = name.split_once('*') else { return name == host };

@@ -1,10 +1,11 @@
-//! The trust in a certificate, by the rules of `PKIXValidator` of `sun.security.validator`:
+//! Certificate path validation, by the rules of `sun.security.validator.PKIXValidator`:
 //!
-//! - A certificate that stands itself in the truststore is good, whatever it contains.
-//! - Others need a path to one in the truststore. Of that last one only key and subject count, and
-//!   whether it may sign: its own signature, dates and version do not.
-//! - All between have dates, signatures, and since X.509 version 3 the right to sign. An authority of
-//!   version 1 is good in the truststore alone.
+//! - A certificate that is itself in the truststore is accepted, whatever it contains.
+//! - Any other certificate needs a path to a trust anchor in the truststore. Only the anchor's key,
+//!   subject and right to sign are checked. Its signature, validity period and version are not.
+//! - Every intermediate certificate needs a current validity period, a valid signature and the
+//!   right to sign, which only X.509 version 3 can express. A version 1 CA is therefore accepted
+//!   only as a trust anchor.
 
 use std::cell::Cell;
 
@@ -24,10 +25,10 @@ use super::refusal::refused;
 use super::signature::{PublicKey, check_certificate};
 use super::sources::Trust;
 
-/// The authorities between a certificate and the truststore, as in Java.
+/// The maximum number of intermediate CAs in a path, as in Java.
 const MAX_BETWEEN: usize = 5;
 
-/// The certificates that are examined for one peer: its own may name each other in circles.
+/// The maximum number of certificates examined for one peer, whose chain may contain cycles.
 const MAX_EXAMINED: u32 = 100;
 
 /// The critical extensions that are checked here, in `constraints` or in `policies`.
@@ -44,15 +45,15 @@ const KNOWN_EXTENSIONS: [&str; 10] = [
     "2.16.840.1.113730.1.1",
 ];
 
-/// The side of a connection that shows a certificate.
+/// The side of a connection that presents a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Side {
     Server,
     Client,
 }
 
-/// Checks a peer's certificate with the others that it has sent. Returns the names for which the
-/// certificate is valid.
+/// Validates a peer's certificate, using the intermediate certificates that the peer has sent.
+/// Returns the names for which the certificate is valid.
 pub(super) fn check(
     trust: &Trust,
     certificate: &CertificateDer<'_>,
@@ -119,7 +120,7 @@ impl<'a> Search<'a> {
         Err(reason)
     }
 
-    /// Checks what must be right in every certificate of a path.
+    /// Applies the checks that every certificate in a path must pass.
     fn check_one(&self, one: &X509Certificate<'_>) -> Result<(), CertificateError> {
         self.examined.set(self.examined.get() + 1);
         if self.examined.get() > MAX_EXAMINED {
@@ -135,7 +136,7 @@ impl<'a> Search<'a> {
         if self.now > not_after {
             return Err(CertificateError::ExpiredContext { time: self.now, not_after });
         }
-        // Else the common name would count in place of damaged names.
+        // Without this check, the common name would be used in place of a malformed subjectAltName.
         one.subject_alternative_name().map_err(|_| CertificateError::BadEncoding)?;
         let is_malformed = |one: &X509Extension<'_>| one.parsed_extension().error().is_some();
         let has_duplicates = one.extensions_map().is_err();
@@ -161,12 +162,13 @@ fn check_signature(
     check_certificate(signed, &PublicKey::decode(issuer.public_key())?)
 }
 
-/// Checks that a trusted certificate may sign others: one of version 1 cannot state that.
+/// Checks that a trust anchor may sign certificates. Version 1 cannot express that, and is
+/// accepted.
 fn check_anchor(anchor: &X509Certificate<'_>) -> Result<(), CertificateError> {
     if anchor.version() == X509Version::V3 { check_right_to_sign(anchor).map(drop) } else { Ok(()) }
 }
 
-/// Checks that the owner of a certificate may sign those of a path, which begins with the peer's.
+/// Checks that a CA may sign the certificates in `below`, which begins with the peer's certificate.
 fn check_authority(
     authority: &X509Certificate<'_>,
     below: &[&X509Certificate<'_>],
@@ -198,7 +200,7 @@ fn check_authority(
     Ok(())
 }
 
-/// Returns the number of authorities that may follow, if there is a limit.
+/// Checks that a certificate is a CA. Returns its path length constraint, if it has one.
 fn check_right_to_sign(authority: &X509Certificate<'_>) -> Result<Option<usize>, CertificateError> {
     let usage = authority.key_usage().map_err(|_| CertificateError::BadEncoding)?;
     let constraints = authority.basic_constraints().map_err(|_| CertificateError::BadEncoding)?;
@@ -244,6 +246,6 @@ fn check_purpose(owner: &X509Certificate<'_>, side: Side) -> Result<(), Certific
 }
 
 fn named(subject: &X509Name<'_>) -> String {
-    // The peer has written it, and it goes to a log.
+    // The subject comes from the peer and is logged, so it must be escaped.
     subject.to_string().escape_debug().to_string()
 }

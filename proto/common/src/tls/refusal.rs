@@ -1,11 +1,11 @@
-//! The reason why a certificate is refused, in words for an operator.
+//! Explains to an operator why a certificate was rejected.
 
 use std::sync::Arc;
 
 use rustls::{CertificateError, Error, OtherError};
 use x509_parser::time::ASN1Time;
 
-/// A reason that `rustls` has no name for. It shows it by `Debug`.
+/// A reason for which `rustls` has no variant. `rustls` formats it with `Debug`.
 #[derive(derive_more::Debug, thiserror::Error)]
 #[debug("{_0}")]
 #[error("{0}")]
@@ -15,9 +15,9 @@ pub(super) fn refused(reason: impl Into<String>) -> CertificateError {
     CertificateError::Other(OtherError(Arc::new(Reason(reason.into()))))
 }
 
-/// Returns the reason why a peer was refused, and the remedy. `truststore` is the file or the key of
-/// the configuration with the trusted certificates. `None` if the peer's certificate is not the
-/// reason.
+/// Returns the reason why a peer was rejected, with the remedy, or `None` if the error is not about
+/// the peer's certificate. `truststore` is the file or configuration key of the trusted
+/// certificates.
 pub fn explain(error: &Error, truststore: &str) -> Option<String> {
     let Error::InvalidCertificate(reason) = error else { return None };
     let remedy = match reason {

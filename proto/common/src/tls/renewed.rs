@@ -1,4 +1,4 @@
-//! Files that are read again when they change.
+//! Reloads certificate files when they change.
 
 use std::{
     fs,
@@ -15,14 +15,14 @@ use super::TlsError;
 
 type Load<T> = dyn Fn() -> Result<T, TlsError> + Send + Sync;
 
-/// A value made from files, and made again when they change. The files are checked only when the
-/// value is needed, and at most once per `interval`.
+/// A value that is loaded from files and reloaded when they change. The files are checked only when
+/// the value is needed, and at most once per `interval`.
 #[derive(derive_more::Debug)]
 #[debug("Renewed({files:?})")]
 pub struct Renewed<T> {
     load: Box<Load<T>>,
     files: Vec<PathBuf>,
-    /// `None` for never.
+    /// The interval between checks of the files; `None` disables reloading.
     interval: Option<Duration>,
     state: Mutex<Option<State<T>>>,
 }
@@ -33,8 +33,8 @@ struct State<T> {
     checked: Instant,
 }
 
-/// A file's number, length, and the time at which anything of it was changed. A copy may keep the
-/// time at which the original was written, and Kubernetes replaces files by turning a link.
+/// A file's inode, length and ctime. The mtime is not enough: a copy may preserve it, and
+/// Kubernetes replaces files by switching a symlink.
 type Version = (u64, u64, i64, i64);
 
 impl<T: Send + Sync + 'static> Renewed<T> {
@@ -47,7 +47,7 @@ impl<T: Send + Sync + 'static> Renewed<T> {
         Self { load: Box::new(load), files, interval, state: Mutex::new(None) }
     }
 
-    /// Returns the present value.
+    /// Returns the current value.
     pub async fn current(self: &Arc<Self>) -> Result<Arc<T>, TlsError> {
         if let Some(value) = self.fresh() {
             return Ok(value);
@@ -57,8 +57,8 @@ impl<T: Send + Sync + 'static> Renewed<T> {
         checked.unwrap_or_else(|panic| Err(TlsError::Unusable(panic.to_string())))
     }
 
-    /// As [`current`](Self::current), for callers that may block. If the files have become
-    /// unusable, the previous value stays.
+    /// Like [`current`](Self::current), for callers that may block. If the files have become
+    /// unusable, the previous value is kept.
     pub fn refresh(&self) -> Result<Arc<T>, TlsError> {
         let versions: Vec<_> = self.files.iter().map(|path| version(path)).collect();
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
@@ -90,7 +90,7 @@ impl<T: Send + Sync + 'static> Renewed<T> {
         let state = match self.state.try_lock() {
             Ok(state) => state,
             Err(TryLockError::Poisoned(state)) => state.into_inner(),
-            // The files are being read: the caller waits for that on a thread that may block.
+            // Another thread is reading the files. The caller must wait on a thread that may block.
             Err(TryLockError::WouldBlock) => return None,
         };
         let state = state.as_ref()?;
@@ -135,7 +135,7 @@ mod tests {
         assert_eq!(*renewed.current().await.unwrap(), "another");
     }
 
-    /// Of the same length, and written at the same time.
+    /// The old and the new file have the same length and the same mtime.
     #[tokio::test]
     async fn a_file_behind_a_link_is_read_again_when_the_link_is_turned() {
         let directory = TempDir::new().unwrap();

@@ -1,4 +1,5 @@
-//! `ssl-server.xml` and `ssl-client.xml`, and our own keys for PEM files in their place.
+//! Reads `ssl-server.xml` and `ssl-client.xml`, and this project's keys for using PEM files
+//! instead.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,21 +8,21 @@ use super::{IdentitySource, TrustSource};
 use crate::conf::{ConfError, Configuration};
 use crate::keystore::{KeyStore, Passwords, Problem};
 
-/// PEM files in the place of keystores, for the HTTPS port and for fetching from others.
+/// PEM files to use instead of keystores, for the HTTPS port and for downloads from other nodes.
 const CERTIFICATE: &str = "dfs.journalnode.https.tls.certificate";
 const KEY: &str = "dfs.journalnode.https.tls.key";
 
-/// PEM file of the authorities that sign the certificates of others.
+/// The PEM file with the CAs that sign the certificates of peers.
 const AUTHORITIES: &str = "dfs.journalnode.https.tls.ca";
 
-/// Java leaves the braces as they are.
+/// The braces are part of the key, because Java does not substitute them.
 const STORES_RELOAD: &str = "ssl.{0}.stores.reload.interval";
 
 /// Hadoop's default, in milliseconds.
 const RELOAD_MS: i64 = 10_000;
 
-/// `ssl-server.xml` or `ssl-client.xml`: a configuration of its own beside the site files, whose
-/// keys all begin alike.
+/// `ssl-server.xml` or `ssl-client.xml`: a configuration that is separate from the site files, and
+/// whose keys share one prefix.
 #[derive(Clone, Debug)]
 pub struct SslResource {
     /// The name of the file.
@@ -94,7 +95,7 @@ impl SslResource {
     }
 }
 
-/// Returns the identity in PEM files: certificate and key, or neither.
+/// Returns the identity in PEM files. The certificate and the key must both be set, or neither.
 pub fn pem_identity(conf: &Configuration) -> Result<Option<IdentitySource>, ConfError> {
     let file = |key| -> Result<Option<PathBuf>, ConfError> {
         Ok(conf.trimmed(key)?.filter(|path| !path.is_empty()).map(PathBuf::from))
@@ -110,7 +111,7 @@ pub fn pem_identity(conf: &Configuration) -> Result<Option<IdentitySource>, Conf
     }
 }
 
-/// Returns the authorities in a PEM file.
+/// Returns the PEM file with the trusted CAs, if one is configured.
 pub fn pem_authorities(conf: &Configuration) -> Result<Option<TrustSource>, ConfError> {
     let path = conf.trimmed(AUTHORITIES)?.filter(|path| !path.is_empty());
     Ok(path.map(|path| TrustSource { path: path.into(), passwords: Passwords::default() }))
@@ -122,7 +123,7 @@ pub fn reload_interval(conf: &Configuration) -> Result<Option<Duration>, ConfErr
     Ok(u64::try_from(millis).ok().filter(|millis| *millis > 0).map(Duration::from_millis))
 }
 
-/// Whether a key is one of those that set how other servers are reached over TLS.
+/// Whether a key configures TLS connections to other servers.
 pub fn is_own_key(key: &str) -> bool {
     [CERTIFICATE, KEY, AUTHORITIES, STORES_RELOAD].contains(&key)
 }

@@ -1,6 +1,6 @@
-//! Signatures of certificates and of handshakes, with every algorithm that Java takes by default:
-//! RSA from 1024 bits, ECDSA on the three curves of NIST, and SHA-1 in certificates. MD5 is
-//! refused, as there.
+//! Verifies the signatures of certificates and handshakes with every algorithm that Java accepts by
+//! default: RSA from 1024 bits, ECDSA on the three NIST curves, and SHA-1 in certificates. MD5 is
+//! rejected, as in Java.
 
 use rsa::{
     Pkcs1v15Sign, Pss,
@@ -24,8 +24,8 @@ use x509_parser::{
 use super::names::parse;
 use super::refusal::refused;
 
-/// `rsa_pss_pss_sha256`, `384` and `512`: of keys that may sign by RSASSA-PSS alone. `rustls` has
-/// no names for them.
+/// `rsa_pss_pss_sha256`, `384` and `512`: the schemes for keys that are restricted to RSASSA-PSS.
+/// `rustls` has no names for them.
 pub(super) const PSS_KEY_SCHEMES: [SignatureScheme; 3] = [
     SignatureScheme::Unknown(0x0809),
     SignatureScheme::Unknown(0x080a),
@@ -171,7 +171,7 @@ fn algorithm(named: &AlgorithmIdentifier<'_>) -> Option<(Method, Hash)> {
         "1.2.840.10045.4.3.2" => (Method::Ecdsa, Hash::Sha256),
         "1.2.840.10045.4.3.3" => (Method::Ecdsa, Hash::Sha384),
         "1.2.840.10045.4.3.4" => (Method::Ecdsa, Hash::Sha512),
-        // Its hash is part of the method.
+        // Ed25519 always uses SHA-512.
         ED25519 => (Method::Ed25519, Hash::Sha512),
         RSA_PSS => return pss(named),
         _ => return None,
@@ -189,15 +189,16 @@ fn pss(named: &AlgorithmIdentifier<'_>) -> Option<(Method, Hash)> {
         "2.16.840.1.101.3.4.2.3" => Hash::Sha512,
         _ => return None,
     };
-    // The mask has the same hash in everything that `openssl` and `keytool` write.
+    // `openssl` and `keytool` always use the same hash for the mask generation function.
     let mask = parameters.mask_gen_algorithm().ok()?;
     let is_usual = mask.hash.to_id_string() == name && parameters.trailer_field() == 1;
     let salt_bytes = usize::try_from(parameters.salt_length()).ok()?;
     is_usual.then_some((Method::Pss { salt_bytes }, hash))
 }
 
-/// The signatures that peers may use. Servers of Java show a certificate only if this list has its
-/// signature too, hence SHA-1: no handshake may use it.
+/// Returns the signature schemes that are offered to peers. A Java server presents a certificate
+/// only if the list includes the certificate's own signature scheme. SHA-1 is therefore listed,
+/// although no handshake may use it.
 pub(super) fn offered() -> Vec<SignatureScheme> {
     let mut schemes = vec![
         SignatureScheme::ECDSA_NISTP256_SHA256,

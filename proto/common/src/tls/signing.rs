@@ -1,5 +1,5 @@
-//! Private keys that `ring` does not sign with, although Java does: RSA with less than 2048 or more
-//! than 4096 bits, RSA for RSASSA-PSS alone, and P-521.
+//! Signs with private keys that Java supports and `ring` does not: RSA with fewer than 2048 or more
+//! than 4096 bits, RSA restricted to RSASSA-PSS, and P-521.
 
 use std::sync::Arc;
 
@@ -32,8 +32,8 @@ const RSA_SCHEMES: [SignatureScheme; 6] = [
     SignatureScheme::RSA_PKCS1_SHA512,
 ];
 
-/// Returns a key for handshakes; `None` if it is of no accepted kind. `for_pss`: its certificate
-/// allows RSASSA-PSS alone.
+/// Returns a key for signing handshakes, or `None` if the key type is unsupported. `for_pss` means
+/// that the certificate allows only RSASSA-PSS.
 pub(super) fn signing_key(key: &PrivateKeyDer<'_>, for_pss: bool) -> Option<Arc<dyn SigningKey>> {
     if let Ok(key) = any_supported_type(key) {
         return Some(key);
@@ -68,7 +68,8 @@ struct RsaSigner {
 
 impl SigningKey for RsaKey {
     fn choose_scheme(&self, offered: &[SignatureScheme]) -> Option<Box<dyn Signer>> {
-        // PSS puts two hashes and two bytes into a signature: too much for RSA 1024 with SHA-512.
+        // A PSS signature holds two hashes and two bytes, which is too long for RSA 1024 with
+        // SHA-512.
         let is_short = self.key.size() < 2 * Sha512::output_size() + 2;
         let fits = |scheme| !(is_short && scheme == SignatureScheme::RSA_PSS_SHA512);
         let mut schemes = self.schemes.iter().copied();

@@ -19,7 +19,7 @@ use crate::keystore::{Identity, KeyStore, KeyStoreError, Passwords};
 /// The location of a private key and its certificates.
 #[derive(Clone, Debug)]
 pub enum IdentitySource {
-    /// In one file: a keystore of Java's, or PEM.
+    /// One file: a Java keystore or a PEM file.
     KeyStore {
         /// Its path.
         path: PathBuf,
@@ -28,7 +28,7 @@ pub enum IdentitySource {
     },
     /// In two PEM files.
     Pem {
-        /// The certificate, with those between it and the authority.
+        /// The certificate, followed by any intermediate certificates.
         certificate: PathBuf,
         /// Its private key.
         key: PathBuf,
@@ -45,7 +45,7 @@ impl IdentitySource {
         let owner = parse(owner).map_err(damaged)?;
         let public = owner.public_key();
         let for_pss = public.algorithm.algorithm.to_id_string() == RSA_PSS;
-        // No peer takes a certificate with another key.
+        // No peer would accept a certificate whose public key has an unsupported type.
         let key = signing_key(&key, for_pss).filter(|_| PublicKey::decode(public).is_ok());
         let key = key.ok_or_else(|| {
             unusable(
@@ -89,7 +89,7 @@ fn is_half_of(key: &dyn SigningKey, public: &[u8]) -> bool {
     })
 }
 
-/// Returns when the first certificate of a chain ends, as Unix time.
+/// Returns the earliest expiry of the certificates in a chain, as Unix time.
 pub fn first_end(chain: &[CertificateDer<'_>]) -> Option<i64> {
     let ends = chain.iter().filter_map(|one| Some(parse(one).ok()?.validity().not_after));
     ends.map(|end| end.timestamp()).min()
@@ -100,7 +100,7 @@ pub fn first_end(chain: &[CertificateDer<'_>]) -> Option<i64> {
 pub struct TrustSource {
     /// Its path.
     pub path: PathBuf,
-    /// The passwords that open it. A JKS truststore can be read without.
+    /// The passwords of the file. A JKS truststore can be read without a password.
     pub passwords: Passwords,
 }
 
@@ -113,13 +113,13 @@ impl TrustSource {
     }
 }
 
-/// The trusted certificates: authorities and, as in Java, every certificate that is itself in the
+/// The trusted certificates: CAs and, as in Java, every certificate that is itself in the
 /// truststore.
 #[derive(Clone, Debug)]
 pub struct Trust(Vec<(PlainName, CertificateDer<'static>)>);
 
 impl Trust {
-    /// `None` if no certificate can be trusted.
+    /// Returns `None` if no certificate can be trusted.
     fn from_certificates(
         certificates: impl Iterator<Item = CertificateDer<'static>>,
     ) -> Option<Self> {
@@ -131,7 +131,7 @@ impl Trust {
         (!trust.0.is_empty()).then_some(trust)
     }
 
-    /// Returns the authorities of this machine, where Java has those of its virtual machine.
+    /// Returns the system's CA certificates. Java uses the JVM's truststore in this case.
     pub fn of_system() -> Result<Self, TlsError> {
         let found = rustls_native_certs::load_native_certs();
         let reasons: Vec<String> = found.errors.iter().map(ToString::to_string).collect();
@@ -156,7 +156,7 @@ impl Trust {
     pub(super) fn subjects(&self) -> Vec<DistinguishedName> {
         let subjects = self.0.iter().filter_map(|(_, certificate)| {
             let certificate = parse(certificate).ok()?;
-            // Without the outer tag and length, which come back here.
+            // `as_slice` strips the outer tag and length, and `in_sequence` adds them again.
             let (_, name) =
                 x509_parser::der_parser::parse_der(certificate.subject().as_raw()).ok()?;
             Some(DistinguishedName::in_sequence(name.content.as_slice().ok()?))
@@ -180,7 +180,7 @@ pub enum TlsError {
     /// A truststore without a trusted certificate.
     #[error("{0}: it contains no certificate that can be trusted")]
     NobodyTrusted(String),
-    /// Key, certificate and rules do not go together.
+    /// The key or the certificate is unusable, or they do not match the TLS settings.
     #[error("{0}")]
     Unusable(String),
 }

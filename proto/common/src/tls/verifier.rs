@@ -1,4 +1,4 @@
-//! The rules of [`path`](super::path) for `rustls`.
+//! Adapts the validation in [`path`](super::path) to the verifier traits of `rustls`.
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -10,14 +10,14 @@ use super::signature::{check_handshake, offered};
 use super::sources::Trust;
 use super::{HostCheck, Wildcard};
 
-/// A verifier of servers.
+/// Verifies the certificates of servers.
 #[derive(Debug)]
 pub(super) struct PeerVerifier {
     pub(super) trust: Trust,
     pub(super) host_check: (HostCheck, Wildcard),
 }
 
-/// A verifier of clients, which have no name to check.
+/// Verifies the certificates of clients. No host name is checked.
 #[derive(Debug)]
 pub struct CallerVerifier {
     trust: Trust,

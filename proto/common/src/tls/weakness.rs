@@ -1,4 +1,4 @@
-//! The weaknesses of certificates that are accepted, with their remedies.
+//! Finds weaknesses in certificates that are still accepted, and suggests remedies.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -13,7 +13,7 @@ use crate::keystore::KeyStore;
 
 const SOON: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
-/// A truststore may have the hundreds of authorities of a whole system.
+/// The maximum number of weaknesses shown. A truststore may contain hundreds of CAs.
 const MAX_SHOWN: usize = 5;
 
 /// The weaknesses of the certificates of a file.
@@ -28,14 +28,14 @@ pub struct Weakness {
 /// The use of a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Use {
-    /// A daemon shows it to others.
+    /// A daemon presents the certificate to its peers.
     Shown,
-    /// It is trusted, and its own signature is never checked.
+    /// The certificate is a trust anchor, so its own signature is never checked.
     Trusted,
 }
 
 impl IdentitySource {
-    /// Returns what is weak, if anything is.
+    /// Returns the weaknesses of the certificates, if there are any.
     pub fn weakness(&self) -> Result<Option<Weakness>, TlsError> {
         let chain = self.read()?.chain;
         let own = chain.first().into_iter().flat_map(|one| weaknesses(one, Use::Shown));
@@ -45,7 +45,7 @@ impl IdentitySource {
 }
 
 impl TrustSource {
-    /// Returns what is weak, if anything is.
+    /// Returns the weaknesses of the certificates, if there are any.
     pub fn weakness(&self) -> Result<Option<Weakness>, TlsError> {
         let store = KeyStore::read(&self.path, &self.passwords)?;
         Ok(Weakness::summarize(store.trusted().flat_map(|one| weaknesses(one, Use::Trusted))))

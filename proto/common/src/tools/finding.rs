@@ -15,7 +15,7 @@ use super::{ToolExit, table};
 /// One row of the table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// The part of the whole that it is about.
+    /// The area that the finding belongs to, such as `ports`.
     pub area: &'static str,
     /// The checked item.
     pub subject: String,
@@ -30,28 +30,28 @@ pub struct Finding {
 /// The verdict of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
-    /// As it should be.
+    /// The check passed.
     Good,
-    /// Could not be found out from here.
+    /// The check could not be made from this host.
     Unknown,
-    /// Works, and could be better or safer.
+    /// The item works, but could be better or safer.
     Doubtful,
-    /// Does not work, or will not when it is needed.
+    /// The item does not work, or will fail when it is needed.
     Bad,
 }
 
 impl Finding {
-    /// Something that is as it should be.
+    /// Creates a finding for a check that passed.
     pub fn good(area: &'static str, subject: impl ToString, found: impl ToString) -> Self {
         Self::new(area, &subject, Verdict::Good, &found, None)
     }
 
-    /// Something that could not be found out.
+    /// Creates a finding for a check that could not be made.
     pub fn unknown(area: &'static str, subject: impl ToString, found: impl ToString) -> Self {
         Self::new(area, &subject, Verdict::Unknown, &found, None)
     }
 
-    /// Something that works, and could be better.
+    /// Creates a finding for an item that works, but could be better.
     pub fn doubtful(
         area: &'static str,
         subject: impl ToString,
@@ -61,7 +61,7 @@ impl Finding {
         Self::new(area, &subject, Verdict::Doubtful, &found, Some(remedy.to_string()))
     }
 
-    /// Something that does not work.
+    /// Creates a finding for an item that does not work.
     pub fn bad(
         area: &'static str,
         subject: impl ToString,
@@ -71,7 +71,7 @@ impl Finding {
         Self::new(area, &subject, Verdict::Bad, &found, Some(remedy.to_string()))
     }
 
-    /// The same, and not worse than that.
+    /// Lowers the severity of the finding to `verdict` if it is higher.
     #[must_use]
     pub fn at_most(self, verdict: Verdict) -> Self {
         Self { verdict: self.verdict.min(verdict), ..self }
@@ -84,7 +84,7 @@ impl Finding {
         found: &impl ToString,
         remedy: Option<String>,
     ) -> Self {
-        // Values of files and answers of hosts go to a terminal.
+        // The text comes from files and remote hosts, so escape it for the terminal.
         let plain = |text: String| printable(&text).into_owned();
         let (subject, found) = (plain(subject.to_string()), plain(found.to_string()));
         Self { area, subject, verdict, found, remedy: remedy.map(plain) }
@@ -102,7 +102,7 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// Prints the findings to standard output. The exit shows whether one of them is bad.
+/// Prints the findings to standard output. The exit status shows whether any finding is bad.
 pub fn report(program: &str, findings: &[Finding], as_json: bool) -> ToolExit {
     let is_bad = findings.iter().any(|finding| finding.verdict == Verdict::Bad);
     let exit = if is_bad { ToolExit::Found } else { ToolExit::Clean };
@@ -133,7 +133,7 @@ fn render(findings: &[Finding], style: OutputStyle) -> String {
     text
 }
 
-/// The remedies, each with everything that it is for.
+/// Returns each distinct remedy with the subjects that it applies to.
 fn remedies(findings: &[Finding]) -> Vec<(&str, Vec<String>)> {
     let subjects = |remedy| {
         let meant = findings.iter().filter(|finding| finding.remedy.as_deref() == Some(remedy));
@@ -161,7 +161,7 @@ fn row(finding: &Finding) -> [Cell; 4] {
     [(*area).into(), subject.as_str().into(), state, found.as_str().into()]
 }
 
-/// The same for scripts.
+/// Returns the findings as JSON, for scripts.
 fn to_json(findings: &[Finding]) -> Value {
     let rows = findings.iter().map(|finding| {
         json!({

@@ -1,4 +1,4 @@
-//! Whether a daemon could listen where it is configured to.
+//! Checks whether a daemon can listen on its configured addresses.
 
 use std::net::SocketAddr;
 
@@ -10,7 +10,7 @@ use crate::{
 
 const AREA: &str = "ports";
 
-/// A row for the address that a key sets. The daemon itself may be running there.
+/// Checks the address that `key` sets. It is not a problem if the daemon itself listens there.
 pub fn check(daemon: Daemon, conf: &Configuration, key: &str, address: SocketAddr) -> Finding {
     let Err(error) = try_bind(address) else {
         return Finding::good(AREA, key, format!("{address} is free"));

@@ -1,5 +1,5 @@
-//! Shared parts of both daemons' tools: exit statuses, findings, messages, times, tables, and what a
-//! terminal takes.
+//! The code that the tools of both daemons share: exit statuses, findings, messages, time formats,
+//! tables and terminal output.
 
 pub mod finding;
 pub mod listening;
@@ -17,9 +17,9 @@ use std::{io, process::ExitCode};
 pub enum ToolExit {
     /// Nothing to report.
     Clean,
-    /// It did its work and found something wrong.
+    /// The tool ran and found a problem.
     Found,
-    /// It could not do its work, or was asked for something it does not do.
+    /// The tool could not do its work, or its arguments were invalid.
     Failed,
 }
 
@@ -33,14 +33,14 @@ impl ToolExit {
         }
     }
 
-    /// The exit of a tool of `program` that could not do its work, after reporting why.
+    /// Reports why a tool of `program` failed, and returns [`Self::Failed`].
     pub fn failed(program: &str, why: impl Display) -> Self {
         report(program, why);
         Self::Failed
     }
 
-    /// The exit of a tool of `program` whose output may have failed. A closed pipe (`| head`) is
-    /// not reported.
+    /// Returns the outcome of a tool of `program`, and reports an error in writing its output. A
+    /// closed pipe (`| head`) is not reported.
     pub fn of(program: &str, done: io::Result<Self>) -> Self {
         done.unwrap_or_else(|error| {
             if error.kind() != io::ErrorKind::BrokenPipe {
@@ -51,8 +51,8 @@ impl ToolExit {
     }
 }
 
-/// Reports something to the user of `program` on standard error. Only its line ends reach the
-/// terminal as they are.
+/// Prints a message of `program` to standard error. Control characters other than newlines are
+/// escaped.
 pub fn report(program: &str, text: impl Display) {
     format!("{program}: {text}").lines().for_each(|text| eprint!("{}", terminal::line(text)));
 }

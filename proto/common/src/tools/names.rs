@@ -1,4 +1,4 @@
-//! The hosts of a configuration, as this host resolves their names.
+//! Checks that the host names in a configuration resolve on this host.
 
 use std::{
     collections::BTreeMap,
@@ -13,7 +13,7 @@ use super::finding::Finding;
 
 const AREA: &str = "names";
 
-/// Names of hosts, each with what it is there for.
+/// Host names, each with the roles for which the configuration uses it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Hosts(BTreeMap<String, Vec<String>>);
 
@@ -26,13 +26,14 @@ impl Hosts {
         }
     }
 
-    /// A row for each host. All are looked up at once, which blocks for as long as `patience`.
+    /// Returns a finding for each host. The lookups run concurrently, and block for at most
+    /// `timeout`.
     pub fn check(self, patience: Duration) -> Vec<Finding> {
         let deadline = Instant::now() + patience;
         let pending = self.0.into_iter().map(|(host, uses)| {
             let (answer, answered) = mpsc::channel();
             let name = host.clone();
-            // A lookup cannot be given up: it outlives this call, and ends with the process.
+            // A lookup cannot be cancelled, so its thread may outlive this call.
             thread::spawn(move || answer.send(addresses_of(&name)));
             (host, uses.join(", "), answered)
         });

@@ -3,11 +3,11 @@
 use super::finding::Finding;
 use crate::conf::Configuration;
 
-/// The part that the rows are of; for those about single settings, too.
+/// The area of these findings, and of findings about individual settings.
 pub const AREA: &str = "configuration";
 
-/// A row for the directory, and one for each old, ignored or misspelled key. Only keys that were
-/// read count, so ask when all settings are read.
+/// Returns a finding for the directory, and one for each deprecated, ignored or misspelled key.
+/// Only keys that have been read are considered, so call this after reading all settings.
 pub fn check(conf: &Configuration) -> Vec<Finding> {
     let warnings = conf.warnings().iter().map(|warning| {
         Finding::doubtful(

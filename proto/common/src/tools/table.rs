@@ -7,14 +7,14 @@ use textwrap::{Options, WordSplitter, wrap};
 
 use super::terminal::{OutputStyle, Tone, printable};
 
-/// Blanks between two columns.
+/// The number of spaces between two columns.
 const GAP: usize = 2;
 
-/// The additional indentation of columns that go below the first ones.
+/// The additional indentation of columns that wrap onto the next line.
 const BELOW: usize = 4;
 
-/// The least room beside the other columns in which the last one is wrapped; with less it goes
-/// below them.
+/// The minimum width in which the last column is wrapped next to the others. If less room is left,
+/// the column moves to the next line.
 const ROOM_FOR_TEXT: usize = 24;
 
 /// A cell of a table.
@@ -31,14 +31,14 @@ impl<T: Into<String>> From<T> for Cell {
 }
 
 impl Cell {
-    /// A state with its meaning; `None` for one that means neither good nor bad.
+    /// Creates a cell for a state. The tone is `None` if the state is neither good nor bad.
     pub fn state(text: impl Into<String>, tone: impl Into<Option<Tone>>) -> Self {
         Self { text: text.into(), tone: tone.into() }
     }
 }
 
-/// Aligns rows in columns. Columns that do not fit the width go below the first ones, and a long
-/// text at the end is wrapped: nothing is left out.
+/// Aligns rows in columns. Columns that exceed the width move to the next line, and a long last
+/// column is wrapped. Nothing is truncated.
 pub fn render<const N: usize>(
     indent: usize,
     head: [&str; N],
@@ -65,7 +65,7 @@ pub fn shown(value: Option<impl ToString>) -> String {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Place {
     line: usize,
-    /// Blanks before it.
+    /// The number of spaces before the column.
     blanks: usize,
     width: usize,
 }
@@ -111,9 +111,9 @@ fn write_row(text: &mut String, row: &[Cell], places: &[Place], style: OutputSty
     }
 }
 
-/// No line for an empty cell.
+/// Wraps a cell into lines. An empty cell has no lines.
 fn lines(cell: &Cell, width: usize) -> Vec<String> {
-    // Names with hyphens stay whole.
+    // Do not break hyphenated names.
     let options = Options::new(width).word_splitter(WordSplitter::NoHyphenation);
     let lines = wrap(&cell.text, options).into_iter().map(|line| line.into_owned());
     lines.filter(|line| !line.is_empty()).collect()

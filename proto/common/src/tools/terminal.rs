@@ -1,4 +1,4 @@
-//! Output for terminals: how wide, in which colours, and without anything that controls them.
+//! Terminal output: width, colours, and the escaping of control characters.
 
 use std::borrow::Cow;
 use std::env;
@@ -11,7 +11,7 @@ use rustix::termios::tcgetwinsize;
 
 use crate::logging::escape_controls;
 
-/// The style of a tool's output. The default is that of pipes and files: whole and plain.
+/// The style of a tool's output. The default suits pipes and files: no wrapping and no colours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct OutputStyle {
     /// The width that tables must fit, in columns of the terminal; `None` for any.
@@ -20,10 +20,10 @@ pub struct OutputStyle {
     pub colours: bool,
 }
 
-/// The meaning of a state. Its colour only repeats its word.
+/// The severity of a state. The colour never carries information that the text lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tone {
-    /// As it should be: green.
+    /// Healthy: green.
     Good,
     /// In need of attention: yellow.
     Warning,
@@ -32,12 +32,12 @@ pub enum Tone {
 }
 
 impl OutputStyle {
-    /// The style that standard output takes now.
+    /// Detects the style that standard output supports.
     pub fn of_stdout() -> Self {
         Self { width: columns(stdout()), colours: has_colours(&stdout()) }
     }
 
-    /// The text in the colour of its meaning, where there are colours.
+    /// Returns the text in the colour of its tone, if colours are enabled.
     pub fn paint(self, tone: Option<Tone>, text: &str) -> String {
         let colour = match tone.filter(|_| self.colours) {
             None => return text.to_owned(),
@@ -49,19 +49,19 @@ impl OutputStyle {
     }
 }
 
-/// The width of a terminal in columns, if it is one and knows.
+/// Returns the width in columns, if the stream is a terminal that reports its size.
 pub fn columns(terminal: impl AsFd) -> Option<usize> {
     let size = tcgetwinsize(terminal).ok()?;
     Some(usize::from(size.ws_col)).filter(|columns| *columns > 0)
 }
 
-/// Whether text can be erased there: on any terminal but a `dumb` one.
+/// Whether the stream can erase text, as any terminal except a `dumb` one can.
 pub fn can_erase(stream: &impl IsTerminal) -> bool {
     stream.is_terminal() && !is_dumb(env::var_os("TERM").as_deref())
 }
 
-/// Whether text there may have colours: on a terminal, unless `NO_COLOR` (<https://no-color.org>)
-/// or `TERM` is against it.
+/// Whether the stream is a terminal, and neither `NO_COLOR` (<https://no-color.org>) nor `TERM`
+/// disables colours.
 pub fn has_colours(stream: &impl IsTerminal) -> bool {
     can_erase(stream) && !forbids_colours(env::var_os("NO_COLOR").as_deref())
 }
@@ -74,12 +74,12 @@ fn forbids_colours(no_color: Option<&OsStr>) -> bool {
     no_color.is_some_and(|value| !value.is_empty())
 }
 
-/// Text from anywhere, with its control characters spelled out.
+/// Escapes the control characters in untrusted text.
 pub fn printable(text: &str) -> Cow<'_, str> {
     escape_controls(text, |c| !c.is_control())
 }
 
-/// A line of a report, [printable] whatever is in it.
+/// Returns one line of a report, escaped with [`printable`].
 pub fn line(text: impl Display) -> String {
     printable(&text.to_string()).into_owned() + "\n"
 }

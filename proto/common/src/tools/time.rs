@@ -1,4 +1,4 @@
-//! Times for operators, all in UTC. A time past the year 9999 counts as its end.
+//! Formats times for operators, always in UTC. Later times are clamped to the end of the year 9999.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -65,12 +65,12 @@ pub fn java_date(time: SystemTime) -> String {
     format!("{weekday:.3} {month:.3} {:02} {} UTC {}", at.day(), clock(at), at.year())
 }
 
-/// The time since `then_ms`, in the largest two units that matter.
+/// Formats the time since `then_ms` in its two largest units.
 pub fn ago(then_ms: u64, now_ms: u64) -> String {
     span(Duration::from_millis(now_ms.saturating_sub(then_ms))) + " ago"
 }
 
-/// A span in the largest two units that matter.
+/// Formats a duration in its two largest units.
 pub fn span(span: Duration) -> String {
     let seconds = span.as_secs();
     match seconds {
@@ -81,7 +81,7 @@ pub fn span(span: Duration) -> String {
     }
 }
 
-/// The time that the rest of some work takes at the rate so far; `None` while nothing is done.
+/// Estimates the remaining time from the rate so far. Returns `None` if there is no progress yet.
 pub fn remaining(done: u64, of: u64, elapsed: Duration) -> Option<Duration> {
     let rest = of.saturating_sub(done) as f64 / done as f64;
     Duration::try_from_secs_f64(elapsed.as_secs_f64() * rest).ok()

@@ -1,9 +1,11 @@
 //! The parts of GSSAPI that a daemon needs and `libgssapi` lacks.
 //!
-//! The credentials of `libgssapi` come from the files that environment variables name, one of each
-//! kind for the whole process. MIT's extension `gss_acquire_cred_from` takes the names as
-//! arguments: [`acquire`]. Its contexts stay in their process, while a server that is replaced
-//! passes its own on: [`ServerContext`].
+//! `libgssapi` reads credentials from files that environment variables name, so a process can have
+//! only one keytab and one cache of each kind. [`acquire`] uses MIT's extension
+//! `gss_acquire_cred_from`, which takes the names as arguments.
+//!
+//! The contexts of `libgssapi` cannot leave their process. A server that hands over to a new
+//! process exports its contexts with [`ServerContext`].
 
 use std::{
     ffi::{CString, c_int},
@@ -33,16 +35,16 @@ const SPNEGO: &[u8] = b"\x2b\x06\x01\x05\x05\x02";
 /// The source of credentials.
 #[derive(Debug, Clone, Copy)]
 pub enum Source<'a> {
-    /// To accept: the keys of a keytab, and a cache of what was accepted already (`dfl:` is the
-    /// system's, `none:` keeps none).
+    /// Acceptor credentials: the keys of a keytab, and a replay cache (`dfl:` is the system's
+    /// cache, and `none:` disables it).
     Accept {
         /// `FILE:/path`.
         keytab: &'a str,
         /// The replay cache.
         replay_cache: &'a str,
     },
-    /// To initiate: tickets obtained with the keys of a keytab and kept in a cache; renewed after
-    /// half their lifetime.
+    /// Initiator credentials: tickets that are obtained with a keytab, kept in a cache, and renewed
+    /// after half their lifetime.
     Initiate {
         /// `FILE:/path`.
         keytab: &'a str,
@@ -55,11 +57,11 @@ pub enum Source<'a> {
 /// inside SPNEGO. Initiating may wait for the KDC.
 pub fn acquire(principal: &str, spnego: bool, source: Source<'_>) -> Result<Cred, Error> {
     let credentials = acquire_raw(&Principal::import(principal, PRINCIPAL_NAME)?, spnego, source)?;
-    // SAFETY: the library has just made them, for this caller alone.
+    // SAFETY: the library has just created the credentials, and nothing else owns them.
     Ok(unsafe { Cred::from_c(credentials) })
 }
 
-/// The same as the library has them; to be released by the caller.
+/// Like [`acquire`], but returns the raw handle, which the caller must release.
 fn acquire_raw(
     principal: &Principal,
     spnego: bool,
@@ -140,7 +142,7 @@ impl Principal {
         }
     }
 
-    /// Good as long as this is.
+    /// Returns the raw name, which is valid for as long as `self` lives.
     fn raw(&self) -> gss_name_t {
         self.0
     }
@@ -158,7 +160,7 @@ fn oid(bytes: &'static [u8]) -> gss_OID_desc {
     gss_OID_desc { length: bytes.len() as u32, elements: bytes.as_ptr().cast_mut().cast() }
 }
 
-/// Names of files for `gss_acquire_cred_from`, and the memory that they are in.
+/// The file names for `gss_acquire_cred_from`. This type owns their memory.
 struct Store {
     texts: Vec<[CString; 2]>,
 }
@@ -186,7 +188,7 @@ impl Store {
 }
 
 impl RawStore<'_> {
-    /// Good as long as this is.
+    /// Returns the descriptor, which is valid for as long as `self` lives.
     fn set(&mut self) -> gss_key_value_set_desc {
         gss_key_value_set_desc {
             count: self.elements.len() as u32,
@@ -204,7 +206,7 @@ fn borrowed(bytes: &[u8]) -> gss_buffer_desc {
     gss_buffer_desc { length: bytes.len(), value: bytes.as_ptr().cast_mut().cast() }
 }
 
-/// Bytes that the library made; released when dropped.
+/// A buffer that the library allocated; released when dropped.
 struct Buffer(pub(crate) gss_buffer_desc);
 
 impl Buffer {
@@ -228,17 +230,16 @@ impl Drop for Buffer {
     }
 }
 
-/// The bits of a status that report errors; the rest are remarks.
+/// The bits of a major status that report errors. The other bits are supplementary information.
 const ERRORS: OM_uint32 = 0xffff_0000;
 
-/// The keys that a server lets its clients in with.
+/// The acceptor credentials with which a server authenticates its clients.
 #[derive(Debug)]
 pub struct ServerKeys(gss_cred_id_t);
 
-// SAFETY: credentials do not change once they are made, and the library locks what it looks up in
-// them.
+// SAFETY: credentials are immutable once created, and the library locks its lookups in them.
 unsafe impl Send for ServerKeys {}
-// SAFETY: the same.
+// SAFETY: as for `Send`.
 unsafe impl Sync for ServerKeys {}
 
 impl ServerKeys {
@@ -278,16 +279,16 @@ impl Drop for ServerKeys {
 #[derive(Debug)]
 pub struct ServerContext {
     raw: gss_ctx_id_t,
-    /// Until the client is known; never in a context of another process.
+    /// Present until the client is authenticated. A context imported from another process has none.
     keys: Option<Arc<ServerKeys>>,
     peer: Option<String>,
 }
 
-// SAFETY: the library wants one thread at a time for a context, not always the same.
+// SAFETY: a context may be used by one thread at a time, but need not stay on the same thread.
 unsafe impl Send for ServerContext {}
 
 impl ServerContext {
-    /// For one client, whose first token is still to come.
+    /// Creates a context for a client that has not yet sent its first token.
     pub fn new(keys: Arc<ServerKeys>) -> Self {
         Self { raw: ptr::null_mut(), keys: Some(keys), peer: None }
     }
@@ -297,7 +298,7 @@ impl ServerContext {
         Ok(Self { raw: import(exported)?, keys: None, peer: None })
     }
 
-    /// Takes a token of the client; returns the next one for it, which may be empty.
+    /// Processes a token from the client. Returns the reply token, which may be empty.
     pub fn step(&mut self, token: &[u8]) -> Result<Vec<u8>, Error> {
         let Some(keys) = &self.keys else { return Ok(Vec::new()) };
         let (mut minor, mut peer) = (0, ptr::null_mut());
@@ -333,12 +334,13 @@ impl ServerContext {
         self.keys.is_none()
     }
 
-    /// The client's principal, in the process that let it in.
+    /// Returns the client's principal. It is known only in the process that authenticated the
+    /// client.
     pub fn peer(&self) -> Option<&str> {
         self.peer.as_deref()
     }
 
-    /// Protects bytes: signed, and encrypted too if `confidential`.
+    /// Signs a message, and also encrypts it if `confidential` is set.
     pub fn wrap(&mut self, plain: &[u8], confidential: bool) -> Result<Vec<u8>, Error> {
         let (mut minor, mut input, mut output) = (0, borrowed(plain), Buffer::empty());
         let confidential = c_int::from(confidential);
@@ -359,7 +361,7 @@ impl ServerContext {
         Ok(output.to_vec())
     }
 
-    /// Checks and recovers bytes. The same a second time is a replay.
+    /// Verifies and decodes a token. A repeated token is rejected as a replay.
     pub fn unwrap(&mut self, token: &[u8]) -> Result<Vec<u8>, Error> {
         let (mut minor, mut input, mut output) = (0, borrowed(token), Buffer::empty());
         // SAFETY: as in `wrap`.
@@ -373,15 +375,15 @@ impl ServerContext {
                 ptr::null_mut(),
             )
         };
-        // To the library it is a mere remark that a token comes again or out of turn.
+        // The library reports a duplicate or out-of-order token only as supplementary information.
         match major {
             GSS_S_COMPLETE => Ok(output.to_vec()),
             _ => Err(error(major, minor)),
         }
     }
 
-    /// Exports the context, keys included, for another process. This one stays usable, in case the
-    /// other does not take over.
+    /// Exports the context, including its keys, for another process. This context stays usable in
+    /// case that process does not take over.
     pub fn export(&mut self) -> Result<Vec<u8>, Error> {
         let (mut minor, mut token) = (0, Buffer::empty());
         // SAFETY: both pointers are to live values. The library deletes the context that it

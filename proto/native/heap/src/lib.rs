@@ -1,16 +1,18 @@
-//! A limit for the number of heaps in glibc's malloc.
+//! Limits the number of arenas in glibc's malloc.
 //!
-//! It has one for nearly every thread, and each keeps a megabyte or more of freed memory: after a
-//! few large packets, a daemon with a thread per writer holds tens of unused megabytes.
+//! By default, malloc creates an arena for nearly every thread, and each arena retains a megabyte
+//! or more of freed memory. After a few large packets, a daemon with a thread per writer holds tens
+//! of unused megabytes.
 //!
-//! Another allocator is not needed: a batch of edits makes about ten allocations, and with jemalloc
-//! or mimalloc it takes as long.
+//! Another allocator is not needed: a batch of edits makes about ten allocations, and is no faster
+//! with jemalloc or mimalloc.
 
-/// Lets all threads share two heaps. For the start of a program: the heaps of threads that have
-/// allocated already stay theirs. Without glibc there is nothing to do.
+/// Makes all threads share two arenas. Call this at program start, because threads that have
+/// already allocated keep their arenas. Does nothing without glibc.
 pub fn limit_malloc_arenas() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    // SAFETY: it takes malloc's own locks, and sets a number that is read when a heap is chosen.
+    // SAFETY: `mallopt` takes malloc's locks, and only sets a limit that is read to choose an
+    // arena.
     let _ = unsafe { libc::mallopt(libc::M_ARENA_MAX, 2) };
 }
 
@@ -46,7 +48,7 @@ mod tests {
         limit_malloc_arenas();
         // SAFETY: as above. The tests of other crates run with a threshold that keeps all memory.
         let _ = unsafe { libc::mallopt(libc::M_TRIM_THRESHOLD, 128 << 10) };
-        // Once such a piece was freed, malloc takes the next ones from its heaps.
+        // After a block of this size is freed, malloc serves such blocks from its arenas.
         drop(vec![1_u8; PACKET_BYTES]);
         let before = resident_bytes();
         let all_there = Barrier::new(THREADS + 1);

@@ -1,4 +1,4 @@
-//! The rules where one NameNode is active.
+//! The rules for a nameservice with exactly one active NameNode.
 
 use super::names::{brief, list};
 use super::{Opinion, Situation, steps, takeover};
@@ -39,7 +39,7 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
     Opinion { level, headline, sentence, namenodes, steps, ..Opinion::default() }
 }
 
-/// The problems and the unknowns.
+/// The problems that were found, and the facts that are unknown.
 #[derive(Default)]
 struct Findings {
     faults: Vec<String>,
@@ -61,7 +61,7 @@ impl Findings {
         }
     }
 
-    /// The worst of it.
+    /// Returns the findings of the highest severity as text, or `None` if there are no findings.
     fn sentence(&self) -> Option<String> {
         let worst = if self.faults.is_empty() { &self.warnings } else { &self.faults };
         match worst.as_slice() {
@@ -91,7 +91,8 @@ fn health(active: &NameNodeInfo, findings: &mut Findings) {
     }
 }
 
-/// Without an election the obstacles of the standbys say so.
+/// Checks that the active NameNode holds the lock. If the election could not be read, the obstacles
+/// of the standbys already report that.
 fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Findings) {
     let Some(election) = situation.election() else { return };
     match situation.holder() {
@@ -100,7 +101,7 @@ fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Finding
             findings
                 .warn(format!("However, {} holds the lock, so expect a failover.", brief(holder)));
         }
-        // No controller takes it during a pause.
+        // No controller takes the lock while automatic failover is paused.
         None if election.lock.is_none() && election.paused.is_some() => {}
         None if election.lock.is_none() => {
             findings.warn("However, the lock is free, so a standby may take over at any moment.");
@@ -109,7 +110,7 @@ fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Finding
     }
 }
 
-/// Methods that fail where the active's own controller stands in for them.
+/// Warns about fencing methods that fail, if self-fencing makes a slower failover possible anyway.
 fn slow_fencing(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Findings) {
     let waiting = situation.ns.namenodes.iter().filter(|other| {
         other.is(NameNodeState::Standby) && takeover::waits_for_self_fencing(active, other)
@@ -145,7 +146,7 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
     }
 }
 
-/// With too few servers the obstacles of the standbys say so.
+/// Checks the ZooKeeper margin. A lost quorum is already reported by the obstacles of the standbys.
 fn zookeeper(situation: &Situation<'_>, findings: &mut Findings) {
     let Margin { spare, silent, total, .. } = situation.zookeeper;
     let servers = &situation.cluster.zookeeper.servers;
@@ -168,7 +169,7 @@ fn zookeeper(situation: &Situation<'_>, findings: &mut Findings) {
     }
 }
 
-/// The weakest margins, in words. All are at least one.
+/// Describes the smallest margins in a sentence. Every known margin must be at least one.
 fn survival(situation: &Situation<'_>, namenodes: &Margin) -> String {
     let kinds = [
         (namenodes.spare, "NameNode"),

@@ -1,4 +1,4 @@
-//! Margins: the number of JournalNodes and servers of ZooKeeper that may still fail.
+//! Margins: the number of JournalNodes and ZooKeeper servers that can still fail.
 
 use crate::cluster::journal::{JournalNodeInfo, SyncState};
 use crate::cluster::namenode::NameNodeInfo;
@@ -51,7 +51,8 @@ fn unchecked(margin: Margin) -> Margin {
     Margin { spare: None, summary, detail, ..margin }
 }
 
-/// An election that could be read proves a majority, whatever the servers say of themselves.
+/// Returns the margin of the ensemble. If the election could be read, the ensemble has a quorum,
+/// regardless of the roles that its servers report.
 pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
     let (Some(total), Some(working)) = (zookeeper.voters, zookeeper.voters_up) else {
         return complete(Margin::default(), "the voting members are unknown".to_owned());
@@ -76,16 +77,16 @@ pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
     margin
 }
 
-/// Fills in what follows from the counts.
+/// Derives `spare` and the summary from the counts.
 fn complete(margin: Margin, detail: String) -> Margin {
-    // If no server answers, the fault may be on the side that asks.
+    // If no server responds, the fault may be on the polling host.
     let is_known = margin.needed > 0 && margin.total > 0 && margin.silent < margin.total;
     let signed = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
     let spare = is_known.then(|| signed(margin.working) - signed(margin.needed));
     Margin { spare, summary: summary(spare).into(), detail: detail.into(), ..margin }
 }
 
-/// `spare` in words.
+/// Describes `spare` for an operator.
 pub(super) fn summary(spare: Option<i64>) -> String {
     match spare {
         None => "Unknown".to_owned(),

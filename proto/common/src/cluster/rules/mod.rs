@@ -76,7 +76,8 @@ impl<'a> Situation<'a> {
         lock.namenode.as_deref().map(namenode)
     }
 
-    /// A JournalNode does not ask it, and relies on controllers.
+    /// Whether the poller contacted ZooKeeper. A JournalNode does not, and relies on the
+    /// controllers.
     fn has_asked_zookeeper(&self) -> bool {
         !self.cluster.zookeeper.servers.is_empty()
     }
@@ -86,13 +87,14 @@ impl<'a> Situation<'a> {
         self.ns.namenode(id).map(|node| host(&node.address)).filter(|host| !host.is_empty())
     }
 
-    /// NameNodes that could be active.
+    /// Returns the number of NameNodes that could be active, which excludes observers.
     fn members(&self) -> u64 {
         let is_member = |node: &&NameNodeInfo| !node.is(NameNodeState::Observer);
         margins::count(self.ns.namenodes.iter().filter(is_member))
     }
 
-    /// An option of zkfc-rs, where one is needed to tell nameservices apart.
+    /// Returns `option` followed by the nameservice's name, or nothing if there is only one
+    /// nameservice.
     fn option(&self, option: &str) -> String {
         match self.has_several_nameservices() {
             true => format!(" {option}{}", argument(&self.ns.name, "NAMESERVICE")),
@@ -109,7 +111,7 @@ impl<'a> Situation<'a> {
         format!("hdfs dfsadmin{} {arguments}", self.option("-fs hdfs://"))
     }
 
-    /// Too few JournalNodes in step, in words.
+    /// Describes a shortage of JournalNodes: how many work, and how many a quorum needs.
     fn quorum(&self) -> String {
         let Margin { working, total, needed, .. } = &self.journal;
         let are = if *working == 1 { "is" } else { "are" };
@@ -149,7 +151,7 @@ impl Opinion {
     }
 }
 
-/// Only one of them can write: the JournalNodes take nothing from the others.
+/// Judges a split-brain. Only one NameNode can write, because the JournalNodes reject the others.
 fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinion {
     let names: Vec<_> = active.iter().map(|node| brief(&node.id)).collect();
     let holder = situation.holder().filter(|holder| active.iter().any(|node| *node.id == **holder));
@@ -177,10 +179,7 @@ fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinio
     };
     Opinion {
         level: Some(Level::Trouble),
-        headline: format!(
-            "{} report that they are active (split-brain).",
-            list(&names, "and")
-        ),
+        headline: format!("{} report that they are active (split-brain).", list(&names, "and")),
         sentence,
         namenodes: Margin {
             spare: Some(0),

@@ -1,13 +1,13 @@
-//! Names as sentences and commands have them.
+//! Formats names for use in sentences and commands.
 
 use std::collections::BTreeMap;
 
 use crate::cluster::text::Text;
 
-/// Longest name in a sentence; a label of DNS is no longer.
+/// The maximum length of a name in a sentence, which is also the maximum length of a DNS label.
 const MAX_CHARS: usize = 63;
 
-/// A name that leaves room for the sentence around it.
+/// Truncates a name to [`MAX_CHARS`], so that the sentence around it is not cut off.
 pub(super) fn brief(name: &str) -> String {
     match name.chars().count() {
         0 => "(no name)".to_owned(),
@@ -16,7 +16,7 @@ pub(super) fn brief(name: &str) -> String {
     }
 }
 
-/// The NameNode of `nameservice/namenode`, also of `nameservice/namenode at host:port`.
+/// Extracts the NameNode ID from `nameservice/namenode` or `nameservice/namenode at host:port`.
 pub(super) fn namenode(id: &str) -> &str {
     let name = id.split_once('/').map_or(id, |(_, name)| name);
     name.split(' ').next().unwrap_or(name)
@@ -25,13 +25,14 @@ pub(super) fn namenode(id: &str) -> &str {
 /// The host of `host:port`.
 pub(super) fn host(address: &str) -> &str {
     match address.rsplit_once(':') {
-        // An address of IPv6 has colons of its own, and brackets if a port follows.
+        // An IPv6 address contains colons, and is enclosed in brackets if a port follows.
         Some((host, _)) if !host.contains(':') || host.ends_with(']') => host,
         _ => address,
     }
 }
 
-/// A name for each address: the first label of its host, where that is enough to tell them apart.
+/// Returns a short name for each address: the first label of the host if that label is unique, and
+/// otherwise the whole address.
 pub(super) fn distinct<'a>(addresses: impl Iterator<Item = &'a Text> + Clone) -> Vec<String> {
     let mut uses = BTreeMap::<_, usize>::new();
     for address in addresses.clone() {
@@ -50,7 +51,7 @@ fn label(address: &str) -> &str {
     if is_number { host } else { host.split('.').next().unwrap_or(host) }
 }
 
-/// A name as an argument of a command, or this placeholder where a shell might take it for more.
+/// Returns `name` if it is safe to use as a shell argument, and otherwise `placeholder`.
 pub(super) fn argument(name: &str, placeholder: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
     let starts_well = name.starts_with(|first: char| first.is_ascii_alphanumeric());
@@ -58,7 +59,7 @@ pub(super) fn argument(name: &str, placeholder: &str) -> String {
     if is_safe { name } else { placeholder }.to_owned()
 }
 
-/// `nn1`, `nn1 and nn2`, `nn1, nn2 and nn3`.
+/// Joins words as in `nn1`, `nn1 and nn2` or `nn1, nn2 and nn3`.
 pub(super) fn list(words: &[String], last: &str) -> String {
     match words {
         [] => String::new(),

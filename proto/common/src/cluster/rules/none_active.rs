@@ -1,4 +1,4 @@
-//! The rules where no NameNode says that it is active.
+//! The rules for a nameservice in which no NameNode reports that it is active.
 
 use super::names::{argument, brief, list, namenode};
 use super::steps::step;
@@ -8,7 +8,7 @@ use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState};
 use crate::cluster::poll_error::{PollError, is_restricted};
 use crate::cluster::verdict::{Level, Margin, Step};
 
-/// A failover that takes longer needs an operator.
+/// A failover that takes longer than this needs an operator's attention.
 const PATIENCE_MS: u64 = 60_000;
 
 /// The verdict shows the duration of a transition to active that has taken this long.
@@ -16,7 +16,7 @@ const SLOW_TRANSITION_MS: u64 = 3000;
 
 pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     let nodes = &situation.ns.namenodes;
-    // One that does not run is not active either.
+    // A NameNode that is known to be stopped cannot be active.
     let may_run = |node: &&NameNodeInfo| node.role.is_err() && !node.is_stopped();
     let silent: Vec<_> = nodes.iter().filter(may_run).collect();
     if let Some(run) = &situation.ns.failover {
@@ -107,7 +107,7 @@ fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
     }
 }
 
-/// The usual time to wait, from the last failovers.
+/// Tells the operator how long to wait, based on the durations of recent failovers.
 fn usual(failovers: &[Failover]) -> String {
     let done = failovers.iter().filter(|failover| failover.outcome == Outcome::Activated);
     let took: Vec<_> = done
@@ -130,7 +130,7 @@ fn seconds(ms: u64) -> String {
     format!("{}.{} s", tenths / 10, tenths % 10)
 }
 
-/// What follows if the holder of the lock stays silent.
+/// Describes what will happen if the holder of the lock stays unresponsive.
 fn outlook(situation: &Situation<'_>, holder: &str) -> String {
     let Some(holder) = situation.ns.namenode(holder) else { return String::new() };
     if holder.health == Ok(Health::Healthy) {
@@ -152,7 +152,7 @@ fn outlook(situation: &Situation<'_>, holder: &str) -> String {
     }
 }
 
-/// These may be active, and cannot be heard.
+/// Returns the opinion that the NameNodes in `who` may be active, although they do not respond.
 fn maybe(situation: &Situation<'_>, who: String, why: String) -> Opinion {
     let mut steps = vec![elsewhere(situation)];
     steps.extend(steps::servers(situation, None));
@@ -166,7 +166,7 @@ fn maybe(situation: &Situation<'_>, who: String, why: String) -> Opinion {
     }
 }
 
-/// There is nothing that a verdict could stand on.
+/// Returns an opinion without a level, for a poll that found too little to judge.
 fn unknown(situation: &Situation<'_>, headline: &str, sentence: String) -> Opinion {
     Opinion {
         headline: headline.to_owned(),
@@ -199,7 +199,7 @@ fn down(
         (Some(old), Some(run)) if is_stuck => stuck(situation, old, run),
         _ => (cause(situation, silent, run, old), Vec::new()),
     };
-    // Without a healthy NameNode, the old active needs its repair like any other.
+    // If no NameNode is healthy, the old active NameNode needs repair like the others.
     let skips_old_active = !is_none_healthy(situation);
     steps.extend(steps::repairs_without_active(situation, skips_old_active));
     Opinion {
@@ -212,8 +212,9 @@ fn down(
     }
 }
 
-/// The old active cannot be fenced. To confirm that it is gone is offered only for one that does
-/// not answer, and only after a look at its host.
+/// Explains a failover that is blocked because the old active NameNode cannot be fenced. The steps
+/// offer `confirm-fenced` only if that NameNode does not respond, and only after a step that makes
+/// sure it is down.
 fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String, Vec<Step>) {
     let (name, next) = (brief(old), namenode(&run.to));
     let sentence = format!(
@@ -230,7 +231,7 @@ fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String
     if target.is_none_or(|target| target.role.is_err()) {
         let host = situation.host_of(old).map_or_else(|| format!("the host of {name}"), brief);
         if run.reason.as_deref().is_some_and(is_login_refused) {
-            // A host that refuses a login is on.
+            // A host that refuses a login is running.
             if steps.is_empty() {
                 let text =
                     format!("{host} refuses the SSH login from {}. Find the cause:", brief(next));
@@ -252,7 +253,7 @@ fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String
     (sentence, steps)
 }
 
-/// Whether ssh reached the host, which did not let it in.
+/// Whether SSH reached the host, but the login failed.
 fn is_login_refused(reason: &str) -> bool {
     let refusals = ["Permission denied", "Host key verification failed", "authentication failures"];
     refusals.iter().any(|refusal| reason.contains(refusal))
@@ -265,7 +266,7 @@ fn is_none_healthy(situation: &Situation<'_>) -> bool {
         && candidates.all(|node| matches!(node.health, Ok(Health::Unhealthy(_))))
 }
 
-/// The first reason that explains it.
+/// Returns the first cause that explains why no NameNode is active.
 fn cause(
     situation: &Situation<'_>,
     silent: &[&NameNodeInfo],
@@ -324,7 +325,7 @@ fn cause(
     }
 }
 
-/// `spare` is -1 where certainly none is active.
+/// Returns the margin of the NameNodes. `spare` is -1 if it is certain that none is active.
 fn margin(situation: &Situation<'_>, spare: Option<i64>) -> Margin {
     let nodes = situation.ns.namenodes.iter();
     let is_ready = |node: &&NameNodeInfo| {

@@ -1,4 +1,4 @@
-//! Steps that mend each trouble.
+//! The steps that tell an operator how to repair each problem.
 
 use std::time::Duration;
 
@@ -13,10 +13,10 @@ use crate::cluster::verdict::Step;
 use crate::cluster::zookeeper::ZooKeeperRole;
 use crate::tools::time::{span, utc};
 
-/// A disk with less free space is about to fill up.
+/// A disk with less free space than this is reported as almost full.
 const LOW_BYTES: u64 = 1 << 30;
 
-/// A writer waits for a sync; it gives up after 20 s.
+/// A sync that takes this long is reported as slow. The writer times out after 20 s.
 const SLOW_MICROS: u64 = 1_000_000;
 
 pub(super) fn step(
@@ -58,7 +58,7 @@ pub(super) fn repairs_without_active(
     steps
 }
 
-/// The same but for the NameNodes.
+/// Returns the repair steps for everything except the NameNodes and their controllers.
 pub(super) fn servers(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec<Step> {
     let mut steps = journalnodes(situation, active);
     steps.extend(election(situation));
@@ -67,14 +67,14 @@ pub(super) fn servers(situation: &Situation<'_>, active: Option<&NameNodeInfo>) 
     steps
 }
 
-/// A backup gets on every few seconds.
+/// A backup older than this is reported. The archiver normally updates it every few seconds.
 const OLD_BACKUP_MS: u64 = 600_000;
 
 fn backup(situation: &Situation<'_>) -> Option<Step> {
     let archive = situation.ns.journal.archive.as_ref()?;
     let old_ms = situation.cluster.at_ms.saturating_sub(archive.at_ms);
     if old_ms <= OLD_BACKUP_MS {
-        // The only error that does not stop the copy of the edits is that of a snapshot.
+        // A snapshot error is the only error that does not stop the archiving of edits.
         let why = archive.error.as_deref()?.strip_prefix("cannot keep snapshots")?;
         let text = format!(
             "The archiver cannot keep snapshots{}. List the snapshottable directories:",
@@ -131,7 +131,7 @@ fn excluded(situation: &Situation<'_>, names: &[String]) -> Vec<Step> {
     logs.chain(roll).collect()
 }
 
-/// A slow disk has a step of its own.
+/// Returns the step for a lagging JournalNode, unless [`disk`] already reports a slow disk.
 fn lagging(node: &JournalNodeInfo, name: &str) -> Option<Step> {
     (node.is(SyncState::Lagging) && node.sync_p99_micros < Some(SLOW_MICROS)).then(|| {
         let text = format!("{name} lags behind the writer. Check its network and its disk:");
@@ -243,7 +243,7 @@ fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
     broken.collect()
 }
 
-/// The first thing that is wrong with a NameNode or its controller.
+/// Returns the step for the first problem of a NameNode or its controller.
 fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     let (id, at) = (brief(&node.id), Some(host(&node.address)));
     if node.role.as_ref().is_err_and(|error| error.is_fault()) {
@@ -323,7 +323,7 @@ pub(super) fn leave_safe_mode(
     }
 }
 
-/// Steps that are left to make sure that the active NameNode can be fenced.
+/// Returns the steps that are still needed to verify that the active NameNode can be fenced.
 pub(super) fn fencing_tests(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<Step> {
     let is_standby = |node: &&NameNodeInfo| node.is(NameNodeState::Standby);
     let standbys = situation.ns.namenodes.iter().filter(is_standby);

@@ -7,13 +7,14 @@ use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, S
 use crate::cluster::poll_error::{Polled, is_restricted};
 use crate::cluster::verdict::Margin;
 
-/// A fencing test proves nothing for longer than this. Controllers repeat it every few minutes.
+/// The time for which the result of a fencing test is trusted. Controllers repeat the test every
+/// few minutes.
 const TEST_LIFETIME_MS: u64 = 3_600_000;
 
 /// The reason why a NameNode cannot take over.
 pub(super) struct Obstacle {
     pub(super) why: String,
-    /// If not, it is a figure that is missing.
+    /// `true` for a known fault, `false` if information is missing.
     pub(super) is_known: bool,
 }
 
@@ -27,7 +28,8 @@ impl Obstacle {
     }
 }
 
-/// The number of NameNodes that may fail, the active one among them, and the obstacle to more.
+/// Returns how many NameNodes can fail, including the active NameNode, and the obstacles that keep
+/// the other standbys from counting.
 pub(super) fn of_namenodes(
     situation: &Situation<'_>,
     active: &NameNodeInfo,
@@ -83,7 +85,7 @@ fn whole_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
     election.paused.is_some().then(|| Obstacle::known("automatic failover is paused"))
 }
 
-/// The obstacle that keeps this one from taking over from the active one.
+/// Returns the obstacle that keeps `other` from taking over from `active`.
 fn obstacle(
     situation: &Situation<'_>,
     active: &NameNodeInfo,
@@ -93,12 +95,13 @@ fn obstacle(
     readiness(other).or_else(|| fencing(situation, active, other).filter(|_| !can_wait))
 }
 
-/// Whether this one takes over also if no method works, seconds later. Java's controller does not.
+/// Whether `other` takes over even if every fencing method fails, by waiting some seconds for
+/// `active` to fence itself. Hadoop's ZKFC does not do that.
 pub(super) fn waits_for_self_fencing(active: &NameNodeInfo, other: &NameNodeInfo) -> bool {
     active.controller.self_fencing == Some(SelfFencing::On) && !other.controller.is_hadoop()
 }
 
-/// The obstacle that keeps this one from becoming active, if there were no old active to fence.
+/// Returns the obstacle that keeps `node` from becoming active, apart from fencing.
 pub(super) fn readiness(node: &NameNodeInfo) -> Option<Obstacle> {
     let id = brief(&node.id);
     match &node.role {
@@ -154,7 +157,7 @@ pub(super) fn is_fencing_unchecked(node: &NameNodeInfo) -> bool {
     node.controller.is_hadoop() || is_restricted(&node.controller.implementation)
 }
 
-/// The obstacle that keeps the controller of this one from fencing the active one.
+/// Returns the obstacle that keeps the controller of `other` from fencing `active`.
 pub(super) fn fencing(
     situation: &Situation<'_>,
     active: &NameNodeInfo,

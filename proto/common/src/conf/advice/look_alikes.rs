@@ -1,7 +1,7 @@
-//! Characters in values that look like others, or like nothing.
+//! Finds characters in values that are invisible or look like other characters.
 
-/// Describes the first character of a value that is not what it seems: `'，' (U+FF0C) where ','
-/// belongs`. `None` if all are plain.
+/// Describes the first look-alike character in a value, as in `'，' (U+FF0C) where ',' belongs`.
+/// Returns `None` if there is none.
 pub(in crate::conf) fn look_alike(value: &str) -> Option<String> {
     let (found, meant) = value.chars().find_map(|found| Some((found, meant(found)?)))?;
     let code = format!("U+{:04X}", u32::from(found));
@@ -22,7 +22,7 @@ enum Meant {
 
 fn meant(found: char) -> Option<Meant> {
     Some(match found {
-        // The full-width forms of ASCII, in its order.
+        // The full-width forms of ASCII characters, which are in ASCII order.
         '\u{ff01}'..='\u{ff5e}' => Meant::Plain(char::from_u32(u32::from(found) - 0xfee0)?),
         '、' => Meant::Plain(','),
         '。' => Meant::Plain('.'),

@@ -21,7 +21,7 @@ fn parse(body: &str) -> Result<String, ConfError> {
     parse_declared("", body)
 }
 
-/// The same with these declarations in the file's DOCTYPE.
+/// Parses a file with these declarations in its DOCTYPE.
 fn parse_declared(declarations: &str, body: &str) -> Result<String, ConfError> {
     let xi = "xmlns:xi=\"http://www.w3.org/2001/XInclude\"";
     let doctype = match declarations {

@@ -1,5 +1,4 @@
-//! The states that the page is shown with, what is said of each, and states that no cluster
-//! should be in.
+//! Tests the verdicts for the sample states of the page, and for randomly corrupted states.
 
 mod rules;
 
@@ -10,13 +9,13 @@ use serde_json::{Value, json};
 
 use super::{Level, NameNodeState, Overview, Text};
 
-/// A state from a file, judged.
+/// Parses a state and judges it.
 fn state(json: &str) -> Overview {
     let overview: Overview = serde_json::from_str(json).unwrap();
     overview.judge()
 }
 
-/// The state in this file of `testdata`, and its verdicts in a terminal.
+/// Defines a test for each file in `testdata` that compares its verdicts with the expected text.
 macro_rules! states {
     ($($name:ident $file:literal $expected:literal)*) => {
         $(#[test]
@@ -141,11 +140,11 @@ fn no_state_ends_the_program_or_is_well_without_an_active_namenode() {
         read += 1;
         well += check(&overview, seed);
     }
-    // Else the test would show nothing.
+    // The test is meaningless unless enough states can be parsed and enough are healthy.
     assert!(read > SEEDS / 4 && well > SEEDS / 50, "{read} were read, {well} are well");
 }
 
-/// The same without the samples, which no rule looks at.
+/// Parses a state without its samples, which no rule reads.
 fn without_hours(json: &str) -> Value {
     let mut state: Value = serde_json::from_str(json).unwrap();
     for nameservice in state["nameservices"].as_array_mut().unwrap() {
@@ -154,7 +153,7 @@ fn without_hours(json: &str) -> Value {
     state
 }
 
-/// Puts something odd into one place.
+/// Corrupts one randomly chosen part of a JSON value.
 fn spoil(value: &mut Value, rng: &mut StdRng) {
     match value {
         Value::Object(fields) if !fields.is_empty() => {
@@ -174,7 +173,7 @@ fn spoil(value: &mut Value, rng: &mut StdRng) {
     }
 }
 
-/// An odd value of the same kind, or of any kind where there was none.
+/// Returns an unusual value of the same JSON type, or of any type in place of `null`.
 fn odd(value: &Value, rng: &mut StdRng) -> Value {
     let numbers = [json!(0), json!(1), json!(u64::MAX), json!(1_795_576_447_412_u64)];
     let words = [
@@ -209,7 +208,7 @@ fn odd(value: &Value, rng: &mut StdRng) -> Value {
     }
 }
 
-/// Checks what holds of every state. Returns the number of nameservices that are well.
+/// Checks the invariants of every state. Returns the number of healthy nameservices.
 fn check(overview: &Overview, seed: usize) -> usize {
     let written = serde_json::to_string(overview).unwrap();
     assert_eq!(serde_json::from_str::<Overview>(&written).unwrap(), *overview, "seed {seed}");

@@ -1,4 +1,4 @@
-//! Each rule of the verdict, on a cluster in order with one thing changed.
+//! Tests each rule of the verdict by changing one thing in a sample cluster.
 
 use super::state;
 use crate::overview::{
@@ -10,7 +10,7 @@ const ALL_WELL: &str = include_str!("../testdata/all-well.json");
 const NO_ACTIVE: &str = include_str!("../testdata/no-active.json");
 const IN_PROGRESS: &str = include_str!("../testdata/failover-in-progress.json");
 
-/// The verdict on a state with this change.
+/// Applies a change to a state and returns the resulting verdict.
 fn changed(json: &str, change: impl FnOnce(&mut Overview)) -> Verdict {
     let mut overview = state(json);
     change(&mut overview);
@@ -34,7 +34,7 @@ fn silence(namenode: &mut NameNode) {
     namenode.state_error = Some("no answer within 5 s".into());
 }
 
-/// Level, headline with sentence, and each command with its host.
+/// Returns the level, the headline with the sentence, and each command with its host.
 fn outline(verdict: &Verdict) -> (Option<Level>, String, Vec<String>) {
     let command = |step: &crate::overview::Step| {
         let host = step.host.as_deref().unwrap_or("any");
@@ -264,7 +264,7 @@ fn zookeeper_needs_a_majority_for_a_failover() {
     let text = "nn1 is active. If the active NameNode fails, no standby will take over: too few \
          ZooKeeper servers respond.";
     assert_eq!((two.level, outline(&two).1.as_str()), (WARNING, text));
-    // They may not be allowed to tell their roles; the election was read all the same.
+    // The servers may be configured not to report their roles, yet the election could be read.
     let mute = changed(ALL_WELL, |state| lose(state, &[0, 1, 2], "unknown"));
     assert_eq!((mute.margins.zookeeper.spare, mute.margins.namenodes.spare), (None, Some(1)));
     assert!(

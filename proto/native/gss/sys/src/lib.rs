@@ -1,8 +1,8 @@
-//! GSSAPI as the crate `libgssapi-sys` declares it, without a binary that needs the library.
+//! The GSSAPI declarations of the crate `libgssapi-sys`, loaded at run time instead of linked.
 //!
-//! That crate links `libgssapi_krb5.so.2`, without which a program does not start, and not every
-//! host has it. Here the first call loads the library. Without it, calls fail with
-//! `GSS_S_UNAVAILABLE`, and the error's text says what to install.
+//! That crate links `libgssapi_krb5.so.2`, so a program would not start on a host without the
+//! library. Here the first call loads the library. If it is missing, calls fail with
+//! `GSS_S_UNAVAILABLE`, and the error text says what to install.
 //!
 //! The declarations are those that `libgssapi` uses without optional features, and those that
 //! `gss-credentials` adds. Names and values are from MIT's `gssapi.h` and `gssapi_ext.h`; RFC 2744
@@ -21,7 +21,7 @@ pub type OM_uint32 = u32;
 pub type gss_qop_t = OM_uint32;
 pub type gss_cred_usage_t = c_int;
 
-/// Types that only the library looks into.
+/// Declares types that are opaque outside the library.
 macro_rules! opaque {
     ($($name:ident, $pointer:ident;)*) => {
         $(
@@ -153,10 +153,10 @@ pub const _GSS_S_BAD_MECH_ATTR: OM_uint32 = 19 << GSS_C_ROUTINE_ERROR_OFFSET;
 const LIBRARY: &str = "libgssapi_krb5.so.2";
 const ADVICE: &str =
     "install krb5-libs on Red Hat's systems, libgssapi-krb5-2 on Debian's, krb5 on SUSE's";
-/// The mechanism's own status without the library: any value but 0, which means success.
+/// The minor status if the library is missing. Any value works except 0, which means success.
 const NO_LIBRARY: OM_uint32 = 1;
 
-/// Loaded by the first call. Without the library, the reason and the remedy.
+/// The functions, loaded on first use. If the library is missing, the error gives the remedy.
 static FUNCTIONS: LazyLock<Result<Functions, String>> =
     LazyLock::new(|| Functions::load().map_err(|error| format!("{error}; {ADVICE}")));
 
@@ -169,7 +169,7 @@ type DisplayStatus = unsafe extern "C" fn(
     gss_buffer_t,
 ) -> OM_uint32;
 
-/// Each function with its arguments but for the first, which takes the mechanism's own status.
+/// Declares each function by its arguments, except the first, which receives the minor status.
 macro_rules! functions {
     ($($name:ident($($argument:ident: $kind:ty),*);)*) => {
         struct Functions {
@@ -180,7 +180,8 @@ macro_rules! functions {
 
         impl Functions {
             fn load() -> Result<Self, libloading::Error> {
-                // SAFETY: loading it runs nothing but what every user of the library has run.
+                // SAFETY: loading runs only the library's initializers, as in any program that
+                // links it.
                 let library = unsafe { Library::new(LIBRARY) }?;
                 Ok(Self {
                     // SAFETY: the header has this type.
@@ -198,10 +199,11 @@ macro_rules! functions {
             /// RFC 2744 says what the arguments have to be.
             pub unsafe fn $name(minor: *mut OM_uint32, $($argument: $kind),*) -> OM_uint32 {
                 match &*FUNCTIONS {
-                    // SAFETY: the caller's.
+                    // SAFETY: the caller upholds the function's contract.
                     Ok(functions) => unsafe { (functions.$name)(minor, $($argument),*) },
                     Err(_) => {
-                        // SAFETY: the library would write there.
+                        // SAFETY: `minor` must be writable, because the library would write to it
+                        // too.
                         unsafe { minor.write(NO_LIBRARY) };
                         _GSS_S_UNAVAILABLE
                     }
@@ -347,13 +349,13 @@ pub unsafe fn gss_display_status(
     text: gss_buffer_t,
 ) -> OM_uint32 {
     match &*FUNCTIONS {
-        // SAFETY: the caller's.
+        // SAFETY: the caller upholds the function's contract.
         Ok(functions) => unsafe {
             (functions.gss_display_status)(minor, code, kind, mechanism, more, text)
         },
         Err(reason) => {
             let value = reason.as_ptr().cast_mut().cast();
-            // SAFETY: the library would write there.
+            // SAFETY: `text` must be writable, because the library would write to it too.
             unsafe { text.write(gss_buffer_desc { length: reason.len(), value }) };
             GSS_S_COMPLETE
         }
