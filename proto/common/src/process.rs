@@ -6,7 +6,7 @@ use std::{
 };
 
 /// The timeout of a command that queries a directory service or DNS.
-pub(crate) const LOOKUP_LIMIT: Duration = Duration::from_secs(10);
+pub(crate) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The interval at which a running command is checked.
 const POLL: Duration = Duration::from_millis(2);

@@ -84,7 +84,7 @@ fn address(name: &OsStr) -> Option<SocketAddr> {
 
 /// The number of loop iterations per watchdog timeout. Two pings are due within the timeout, and
 /// each may be late by one iteration.
-const TURNS_PER_LIMIT: u32 = 4;
+const TICKS_PER_TIMEOUT: u32 = 4;
 
 /// A watchdog that reports to the supervisor that the main loop runs, if `WatchdogSec` is set.
 ///
@@ -108,7 +108,7 @@ impl Watchdog {
     }
 
     fn new(supervisor: Supervisor, limit: Option<Duration>) -> Self {
-        let longest_turn = limit.map(|limit| limit / TURNS_PER_LIMIT);
+        let longest_turn = limit.map(|limit| limit / TICKS_PER_TIMEOUT);
         Self { supervisor, longest_turn: longest_turn.filter(|turn| !turn.is_zero()), last: None }
     }
 
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_and_an_abstract_name_are_heard() {
+    fn notifications_reach_path_and_abstract_sockets() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("notify");
         let name = format!("hadoop-ipc-supervisor-{}", std::process::id());
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn many_turns_make_few_pings() {
+    fn frequent_ticks_send_few_pings() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("notify");
         let listener = UnixDatagram::bind(&path).unwrap();
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_limit_there_are_no_turns_to_keep() {
+    fn the_watchdog_is_off_without_a_timeout() {
         for limit in [None, Some(Duration::ZERO), Some(Duration::from_nanos(3))] {
             assert_eq!(Watchdog::new(Supervisor::default(), limit).longest_turn(), None);
         }

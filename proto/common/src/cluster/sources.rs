@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_is_compared_with_the_middle_between_question_and_answer() {
+    fn a_clock_is_compared_with_the_midpoint_of_the_round_trip() {
         assert_eq!(ahead_ms(15_000, 8_000, 10_000), 6_000);
         assert_eq!(ahead_ms(8_000, 8_000, 10_000), -1_000);
         assert_eq!(ahead_ms(0, 8_000, 7_000), -8_000);

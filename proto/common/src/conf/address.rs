@@ -59,13 +59,13 @@ impl HostPort {
     /// Resolves the address to the socket address on which a server should listen. Blocks.
     pub fn listen_address(&self) -> io::Result<SocketAddr> {
         let addresses = (self.host.as_str(), self.port).to_socket_addrs()?;
-        javas_choice(addresses).ok_or_else(|| io::Error::other("the name has no address"))
+        prefer_ipv4(addresses).ok_or_else(|| io::Error::other("the name has no address"))
     }
 }
 
 /// Prefers the first IPv4 address. Hadoop's scripts start Java with IPv4 only, so `hdfs haadmin`
 /// would not find a server on an IPv6 address. Java: `InetAddress.getByName`.
-fn javas_choice(addresses: impl Iterator<Item = SocketAddr>) -> Option<SocketAddr> {
+fn prefer_ipv4(addresses: impl Iterator<Item = SocketAddr>) -> Option<SocketAddr> {
     addresses.min_by_key(SocketAddr::is_ipv6)
 }
 
@@ -280,7 +280,7 @@ mod tests {
     fn a_server_listens_where_java_looks_for_it() {
         let choice = |text: &str| {
             let addresses = text.split(' ').map(|address| address.parse().unwrap());
-            javas_choice(addresses).unwrap().to_string()
+            prefer_ipv4(addresses).unwrap().to_string()
         };
         assert_eq!(choice("[fd00::1]:1 10.0.0.1:1 10.0.0.2:1"), "10.0.0.1:1");
         assert_eq!(choice("[fd00::1]:1 [fd00::2]:1"), "[fd00::1]:1");

@@ -107,7 +107,7 @@ fn is_meant(found: &str, key: &str, ids: &BTreeSet<String>) -> bool {
     let is_about_as_long = found.chars().count().abs_diff(base.chars().count()) <= 1;
     is_about_as_long
         && found != base
-        && !HADOOPS.contains(&found)
+        && !SIMILAR_HADOOP_KEYS.contains(&found)
         && osa_distance(&found.to_lowercase(), &base.to_lowercase()) <= 1
 }
 
@@ -117,7 +117,7 @@ fn is_meant(found: &str, key: &str, ids: &BTreeSet<String>) -> bool {
 /// core-default.xml and hdfs-default.xml, and with every constant of the `*Keys` classes, in the
 /// jars of Hadoop 2.7.7, 2.10.2, 3.1.4, 3.3.6, 3.4.3 and 3.5.0. Repeat the comparison when a daemon
 /// starts to read a new key.
-const HADOOPS: [&str; 10] = [
+const SIMILAR_HADOOP_KEYS: [&str; 10] = [
     "dfs.journalnode.http-address",
     "dfs.journalnode.http-bind-host",
     "dfs.journalnode.https-address",
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_be_meant_as_it_is_stays() {
+    fn plausible_keys_are_not_reported_as_misspellings() {
         for key in [
             // Two letters differ.
             "dfs.journalnode.edt.dir",

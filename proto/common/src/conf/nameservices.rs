@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn the_most_special_key_that_is_set_is_read() {
+    fn the_most_specific_key_that_is_set_is_read() {
         let key = "dfs.ha.zkfc.port";
         let mut conf = conf(&[(key, "1")]);
         assert_eq!(effective_key(&conf, key, "ns", Some("nn1")), key);

@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_caller_too_many_is_closed() {
+    async fn a_connection_above_the_limit_is_closed() {
         assert!(!is_second_served(Overflow::Close).await);
     }
 }

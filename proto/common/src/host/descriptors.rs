@@ -22,7 +22,7 @@ pub fn connections_in(parts: u64) -> usize {
 }
 
 /// An [`Episode`] ends when its fault has not occurred for this long.
-const OVER_AFTER: Duration = Duration::from_secs(60);
+const EPISODE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A recurring fault that is logged only once per episode.
 #[derive(Debug, Default)]
@@ -38,7 +38,7 @@ impl Episode {
 
     fn begins_at(&mut self, now: Instant) -> bool {
         let before = self.last.replace(now);
-        before.is_none_or(|before| now.saturating_duration_since(before) >= OVER_AFTER)
+        before.is_none_or(|before| now.saturating_duration_since(before) >= EPISODE_TIMEOUT)
     }
 }
 
@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lasting_trouble_is_logged_once() {
+    fn a_persistent_fault_is_logged_once() {
         let (mut episode, start) = (Episode::default(), Instant::now());
         let mut at = |seconds| episode.begins_at(start + Duration::from_secs(seconds));
         assert_eq!(

@@ -7,7 +7,7 @@ pub(crate) mod dns;
 pub mod files;
 pub mod ports;
 
-use crate::process::{LOOKUP_LIMIT, run_with_timeout};
+use crate::process::{LOOKUP_TIMEOUT, run_with_timeout};
 
 /// Returns the name of a user, or the UID if the user has no name.
 pub fn user_name(uid: u32) -> String {
@@ -18,7 +18,7 @@ pub fn user_name(uid: u32) -> String {
 /// `/etc/passwd`.
 pub(crate) fn account(uid: u32) -> Option<(String, String)> {
     let passwd = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
-    let ask = || run_with_timeout("getent", &["passwd", &uid.to_string()], LOOKUP_LIMIT);
+    let ask = || run_with_timeout("getent", &["passwd", &uid.to_string()], LOOKUP_TIMEOUT);
     passwd_entry(&passwd, uid).or_else(|| passwd_entry(&ask()?, uid))
 }
 

@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_open_says_which_password_is_wrong() {
+    fn the_error_says_which_password_is_wrong() {
         let problem = |store, passwords: &Passwords| KeyStore::parse(store, passwords).unwrap_err();
         let wrong = Passwords::one("nonsense");
         for store in [JKS, JCEKS, PKCS12, LEGACY, TRUST_PKCS12] {

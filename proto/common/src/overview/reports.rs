@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn javas_nodes_show_by_their_last_write_that_there_is_a_writer() {
+    fn a_recent_write_to_hadoop_journalnodes_indicates_a_writer() {
         let javas = |last_write_ms| {
             let mut report = report(9, "");
             (report.node.standing, report.node.last_write_ms) = (None, Some(last_write_ms));

@@ -29,7 +29,7 @@ impl<K: Ord + Clone, V: Clone> ExpiringCache<K, V> {
             Some((until, value)) if until > now => return value,
             kept => kept.map(|(_, value)| value),
         };
-        let (value, good_for) = ask(expired);
+        let (value, ttl) = ask(expired);
         let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
         if entries.len() >= self.limit {
             entries.retain(|_, (until, _)| *until > now);
@@ -37,7 +37,7 @@ impl<K: Ord + Clone, V: Clone> ExpiringCache<K, V> {
         if entries.len() >= self.limit {
             entries.clear();
         }
-        entries.insert(key.clone(), (now + good_for, value.clone()));
+        entries.insert(key.clone(), (now + ttl, value.clone()));
         value
     }
 

@@ -8,7 +8,7 @@ use std::{
 use super::expiring_cache::ExpiringCache;
 use crate::{
     conf::{ConfError, Configuration, trimmed_strings},
-    process::{LOOKUP_LIMIT, run_with_timeout},
+    process::{LOOKUP_TIMEOUT, run_with_timeout},
 };
 
 /// The groups of a local user. Java: `GroupMappingServiceProvider`.
@@ -39,7 +39,7 @@ impl GroupMapping for SystemGroups {
             return Vec::new();
         }
         // Hadoop's native mapping has no timeout.
-        match run_with_timeout("id", &["-Gn", "--", user], LOOKUP_LIMIT) {
+        match run_with_timeout("id", &["-Gn", "--", user], LOOKUP_TIMEOUT) {
             Some(names) => names.split_whitespace().map(str::to_owned).collect(),
             None => {
                 let read = |path| fs::read_to_string(path).unwrap_or_default();
@@ -73,9 +73,9 @@ pub struct CachedGroups {
     source: Arc<dyn GroupMapping>,
     fixed: BTreeMap<String, Vec<String>>,
     cache: ExpiringCache<String, Vec<String>>,
-    good_for: Duration,
+    ttl: Duration,
     /// The time for which an empty result is cached.
-    empty_good_for: Duration,
+    negative_ttl: Duration,
 }
 
 impl CachedGroups {
@@ -93,8 +93,8 @@ impl CachedGroups {
             source,
             fixed: parse_fixed(fixed.as_deref().unwrap_or("dr.who=;")),
             cache: ExpiringCache::new(MAX_CACHED_USERS),
-            good_for: seconds("hadoop.security.groups.cache.secs", 300)?,
-            empty_good_for: seconds("hadoop.security.groups.negative-cache.secs", 30)?,
+            ttl: seconds("hadoop.security.groups.cache.secs", 300)?,
+            negative_ttl: seconds("hadoop.security.groups.negative-cache.secs", 30)?,
         })
     }
 }
@@ -106,8 +106,8 @@ impl GroupMapping for CachedGroups {
         }
         self.cache.find_or_ask(&user.to_owned(), Instant::now(), |_| {
             let groups = self.source.groups(user);
-            let good_for = if groups.is_empty() { self.empty_good_for } else { self.good_for };
-            (groups, good_for)
+            let ttl = if groups.is_empty() { self.negative_ttl } else { self.ttl };
+            (groups, ttl)
         })
     }
 }

@@ -9,15 +9,15 @@ use dns_lookup::{LookupError, LookupErrorKind, lookup_addr};
 use ipnet::IpNet;
 
 use super::{error::SecurityError, expiring_cache::ExpiringCache};
-use crate::{conf::trimmed_strings, host::dns::is_reverse_name_absent, process::LOOKUP_LIMIT};
+use crate::{conf::trimmed_strings, host::dns::is_reverse_name_absent, process::LOOKUP_TIMEOUT};
 
 /// The timeout of a reverse lookup if an earlier result is cached. Connections wait for the lookup,
 /// and DNS may be down.
-const PATIENCE: Duration = Duration::from_millis(250);
+const REFRESH_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The time for which a name is cached; a connection must not cost a DNS round trip each
 /// (HDFS-17776).
-const NAME_GOOD_FOR: Duration = Duration::from_secs(60);
+const NAME_CACHE_TTL: Duration = Duration::from_secs(60);
 
 /// The maximum number of addresses whose names are cached.
 const MAX_CACHED_NAMES: usize = 4096;
@@ -62,11 +62,11 @@ impl HostNames for SystemHostNames {
         let text = address.to_string();
         self.names.find_or_ask(&address, Instant::now(), |earlier| {
             let earlier = earlier.filter(|name| *name != text);
-            let limit = if earlier.is_some() { PATIENCE } else { LOOKUP_LIMIT };
+            let limit = if earlier.is_some() { REFRESH_TIMEOUT } else { LOOKUP_TIMEOUT };
             let has_earlier = earlier.is_some();
             let is_absent = move || !has_earlier || is_reverse_name_absent(address);
             let name = reverse_lookup(move || lookup_addr(&address), is_absent, limit, earlier);
-            (name.unwrap_or_else(|| text.clone()), NAME_GOOD_FOR)
+            (name.unwrap_or_else(|| text.clone()), NAME_CACHE_TTL)
         })
     }
 
@@ -176,12 +176,12 @@ pub(crate) mod tests {
     #[test]
     fn an_earlier_name_survives_an_outage_of_dns_but_not_its_deletion() {
         let earlier = || Some("old.example".to_owned());
-        let after = |found| reverse_lookup(move || found, || true, LOOKUP_LIMIT, earlier());
+        let after = |found| reverse_lookup(move || found, || true, LOOKUP_TIMEOUT, earlier());
         assert_eq!(after(Ok("nn01.example.".to_owned())).as_deref(), Some("nn01.example"));
         assert_eq!(after(Err(LookupError::new(libc::EAI_NONAME))), None);
         assert_eq!(after(Err(LookupError::new(libc::EAI_AGAIN))), earlier());
         let hidden_outage = || Err(LookupError::new(libc::EAI_NONAME));
-        assert_eq!(reverse_lookup(hidden_outage, || false, LOOKUP_LIMIT, earlier()), earlier());
+        assert_eq!(reverse_lookup(hidden_outage, || false, LOOKUP_TIMEOUT, earlier()), earlier());
         let (_reply, pending) = mpsc::channel();
         let hangs = move || Ok(pending.recv().unwrap_or_default());
         assert_eq!(reverse_lookup(hangs, || true, Duration::ZERO, earlier()), earlier());

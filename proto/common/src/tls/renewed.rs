@@ -137,7 +137,7 @@ mod tests {
 
     /// The old and the new file have the same length and the same mtime.
     #[tokio::test]
-    async fn a_file_behind_a_link_is_read_again_when_the_link_is_turned() {
+    async fn a_file_is_reloaded_when_its_symlink_changes() {
         let directory = TempDir::new().unwrap();
         let path = |name: &str| directory.path().join(name);
         for name in ["one", "two"] {

@@ -28,8 +28,8 @@ impl Hosts {
 
     /// Returns a finding for each host. The lookups run concurrently, and block for at most
     /// `timeout`.
-    pub fn check(self, patience: Duration) -> Vec<Finding> {
-        let deadline = Instant::now() + patience;
+    pub fn check(self, timeout: Duration) -> Vec<Finding> {
+        let deadline = Instant::now() + timeout;
         let pending = self.0.into_iter().map(|(host, uses)| {
             let (answer, answered) = mpsc::channel();
             let name = host.clone();
@@ -43,7 +43,7 @@ impl Hosts {
             match answered.recv_timeout(left) {
                 Ok(Ok(addresses)) => good(&host, &what, &addresses),
                 Ok(Err(error)) => bad(&host, &what, &error.to_string()),
-                Err(_) => bad(&host, &what, &format!("no answer within {patience:?}")),
+                Err(_) => bad(&host, &what, &format!("no answer within {timeout:?}")),
             }
         });
         rows.collect()

@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rest_takes_as_long_as_what_is_done_did() {
+    fn remaining_time_is_extrapolated_from_progress() {
         let left = |done, of| remaining(done, of, Duration::from_secs(30));
         assert_eq!(left(1, 4), Some(Duration::from_secs(90)));
         assert_eq!((left(4, 4), left(5, 4)), (Some(Duration::ZERO), Some(Duration::ZERO)));

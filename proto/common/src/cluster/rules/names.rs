@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shell_takes_an_argument_for_nothing_else() {
+    fn unsafe_shell_arguments_become_placeholders() {
         assert_eq!(argument("nn1", "NAMENODE"), "nn1");
         for odd in ["", "-x", "a b", "a;reboot", "$(x)", "`x`", "a\"b", "a/b", "é"] {
             assert_eq!(argument(odd, "NAMENODE"), "NAMENODE", "{odd:?}");

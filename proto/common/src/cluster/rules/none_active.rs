@@ -9,7 +9,7 @@ use crate::cluster::poll_error::{PollError, is_restricted};
 use crate::cluster::verdict::{Level, Margin, Step};
 
 /// A failover that takes longer than this needs an operator's attention.
-const PATIENCE_MS: u64 = 60_000;
+const FAILOVER_TIMEOUT_MS: u64 = 60_000;
 
 /// The verdict shows the duration of a transition to active that has taken this long.
 const SLOW_TRANSITION_MS: u64 = 3000;
@@ -22,7 +22,7 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     if let Some(run) = &situation.ns.failover {
         let age_ms = situation.cluster.at_ms.saturating_sub(run.began_ms);
         // The controller itself decides how long a transition may take.
-        let is_in_time = age_ms <= PATIENCE_MS || run.transition_began_ms().is_some();
+        let is_in_time = age_ms <= FAILOVER_TIMEOUT_MS || run.transition_began_ms().is_some();
         return if run.reason.is_none() && is_in_time {
             under_way(situation, run)
         } else {

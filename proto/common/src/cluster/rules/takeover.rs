@@ -9,7 +9,7 @@ use crate::cluster::verdict::Margin;
 
 /// The time for which the result of a fencing test is trusted. Controllers repeat the test every
 /// few minutes.
-const TEST_LIFETIME_MS: u64 = 3_600_000;
+const FENCING_TEST_TTL_MS: u64 = 3_600_000;
 
 /// The reason why a NameNode cannot take over.
 pub(super) struct Obstacle {
@@ -37,7 +37,7 @@ pub(super) fn of_namenodes(
     let others = situation.ns.namenodes.iter().filter(|other| may_stand_by(other, active));
     let (mut ready, mut obstacles) = (Vec::new(), Vec::new());
     for other in others {
-        match whole_obstacle(situation).or_else(|| obstacle(situation, active, other)) {
+        match nameservice_obstacle(situation).or_else(|| obstacle(situation, active, other)) {
             Some(obstacle) => obstacles.push(obstacle),
             None => ready.push(brief(&other.id)),
         }
@@ -71,7 +71,7 @@ fn may_stand_by(other: &NameNodeInfo, active: &NameNodeInfo) -> bool {
 }
 
 /// The obstacle that keeps every NameNode from taking over.
-fn whole_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
+fn nameservice_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
     if situation.zookeeper.spare.is_some_and(|spare| spare < 0) {
         return Some(Obstacle::known("too few ZooKeeper servers respond"));
     }
@@ -170,7 +170,7 @@ pub(super) fn fencing(
             Obstacle::missing(format!("{id} has not tested that it can fence {active_id}"));
         return (!is_fencing_unchecked(other)).then_some(untested);
     };
-    let limit_ms = situation.cluster.at_ms.saturating_sub(TEST_LIFETIME_MS);
+    let limit_ms = situation.cluster.at_ms.saturating_sub(FENCING_TEST_TTL_MS);
     let is_recent = test.tested_ms.is_some_and(|tested_ms| tested_ms >= limit_ms);
     match test.ok {
         Some(false) => Some(Obstacle::known(format!("{id} cannot fence {active_id}"))),

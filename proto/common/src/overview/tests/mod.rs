@@ -45,7 +45,7 @@ nsd1907: WARNING: nn1 may be active. It holds the lock, but does not respond to 
   1. Check from a host other than nn02:
      on any host:  zkfc-rs status
 "
-    a_failover_under_way_needs_patience "failover-in-progress.json" "\
+    a_failover_in_progress_advises_waiting "failover-in-progress.json" "\
 nsd1907: WARNING: No NameNode is active yet. nn2 is taking over from nn1.
   since 2026-11-25 03:14:05Z
   1. Wait. The last 4 failovers took 0.8 s to 7.1 s.
@@ -126,7 +126,7 @@ const STATES: [&str; 4] = [
 const SEEDS: usize = 2_000;
 
 #[test]
-fn no_state_ends_the_program_or_is_well_without_an_active_namenode() {
+fn no_state_panics_or_is_ok_without_an_active_namenode() {
     let states = STATES.map(without_hours);
     let (mut read, mut well) = (0, 0);
     for seed in 0..SEEDS {

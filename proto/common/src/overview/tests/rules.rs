@@ -83,7 +83,7 @@ fn a_standby_that_cannot_take_over_is_no_margin() {
 }
 
 #[test]
-fn what_a_standby_does_not_report_is_not_taken_for_good() {
+fn an_unreported_fact_about_a_standby_is_not_assumed_good() {
     let changes: [fn(&mut NameNode); 4] = [
         |standby| standby.healthy = None,
         |standby| standby.ready = None,
@@ -224,7 +224,7 @@ fn nothing_is_known_where_no_journalnode_answers() {
 }
 
 #[test]
-fn a_journalnode_is_in_step_only_if_it_says_nothing_else() {
+fn a_journalnode_that_reports_its_exclusion_is_not_in_sync() {
     let verdict = changed(ALL_WELL, |state| {
         journalnode(state, 0).standing = Some("out-of-step".into());
     });
@@ -276,7 +276,7 @@ fn zookeeper_needs_a_majority_for_a_failover() {
 }
 
 #[test]
-fn the_worst_is_said_first_and_all_of_a_kind_together() {
+fn the_verdict_lists_all_findings_of_the_highest_severity() {
     let verdict = changed(ALL_WELL, |state| {
         journalnode(state, 2).state = Some(JournalNodeState::Behind);
         silence(namenode(state, 1));
@@ -336,7 +336,7 @@ fn without_an_active_the_cause_is_named() {
 }
 
 #[test]
-fn where_no_server_answers_it_may_be_the_side_that_asks() {
+fn if_no_server_responds_the_poller_may_be_partitioned() {
     let down = changed(ALL_WELL, |state| {
         (0..2).for_each(|at| silence(namenode(state, at)));
         election(state).lock = None;
@@ -380,7 +380,7 @@ fn a_journalnode_without_a_controller_does_not_blame_zookeeper() {
 }
 
 #[test]
-fn an_active_that_was_killed_under_a_pause_is_not_said_to_be_active_perhaps() {
+fn an_active_killed_during_a_pause_is_reported_as_down() {
     let kill = |state: &mut Overview| {
         silence(namenode(state, 0));
         namenode(state, 0).is_stopped = Some(true);
@@ -401,7 +401,7 @@ fn an_active_that_was_killed_under_a_pause_is_not_said_to_be_active_perhaps() {
 }
 
 #[test]
-fn a_frozen_active_comes_with_what_will_follow() {
+fn the_verdict_on_a_frozen_active_predicts_the_failover() {
     let freeze = |state: &mut Overview| {
         silence(namenode(state, 0));
         state.nameservices[0].silence_limit_ms = Some(45_000);
@@ -446,7 +446,7 @@ fn a_full_disk_asks_for_room_and_not_for_a_roll() {
 }
 
 #[test]
-fn a_failover_that_takes_too_long_is_a_trouble() {
+fn an_overdue_failover_is_reported_as_trouble() {
     let late = changed(IN_PROGRESS, |state| state.at_ms += 60_000);
     assert_eq!((late.level, &*late.sentence), (TROUBLE, "nn2 has not finished taking over."));
 }
