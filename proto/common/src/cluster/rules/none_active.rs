@@ -301,8 +301,7 @@ fn cause(
             .to_owned();
     }
     if is_restricted(&situation.ns.election) {
-        return "The cause is unknown, because this user may not read the election state."
-            .to_owned();
+        return "The cause is unknown, because this user may not read the election.".to_owned();
     }
     if election.is_none() {
         return "ZooKeeper does not respond, so no standby can take over.".to_owned();
