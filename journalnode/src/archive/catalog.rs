@@ -5,12 +5,12 @@ use anyhow::{Result, bail};
 use super::store::{Object, Store};
 use crate::types::TxId;
 
-/// A part of the edit log, as one object.
+/// A range of the edit log that is stored as one object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Piece {
     pub(crate) first: TxId,
     pub(crate) last: TxId,
-    /// Whether it is a whole segment that the NameNode has finished.
+    /// Whether the piece is a complete, finalized segment.
     pub(crate) is_finished: bool,
     pub(crate) bytes: u64,
     pub(crate) written_ms: u64,
@@ -19,31 +19,32 @@ pub(crate) struct Piece {
 /// A checkpoint of the namespace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Image {
-    /// The last transaction in it.
+    /// The last transaction in the fsimage.
     pub(crate) txid: TxId,
-    /// The MD5 of its content, as Hadoop writes it.
+    /// The MD5 of the fsimage, in Hadoop's format.
     pub(crate) md5: String,
     pub(crate) bytes: u64,
     pub(crate) written_ms: u64,
 }
 
-/// A range of moments that can be restored: from an image on as long as no transaction is missing.
+/// A range of restore points. It starts at an fsimage and ends before the first missing
+/// transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RestorableRange {
-    /// The image to begin with.
+    /// The fsimage at which the range starts.
     pub(crate) image: Image,
     /// The last transaction.
     pub(crate) last: TxId,
-    /// When that was archived.
+    /// The time at which the last transaction was archived.
     pub(crate) until_ms: u64,
 }
 
 /// The content of a timeline.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Catalog {
-    /// Whole ones, the oldest first.
+    /// The complete fsimages, the oldest first.
     pub(crate) images: Vec<Image>,
-    /// By their first transaction. They may overlap.
+    /// The pieces, sorted by their first transaction. They may overlap.
     pub(crate) pieces: Vec<Piece>,
 }
 
@@ -51,7 +52,8 @@ const EDITS: &str = "edits/";
 const OPEN: &str = "open/";
 const IMAGES: &str = "images/";
 
-/// Reads a transaction ID only in the form in which it is written, so that a name leads back to its object.
+/// Parses a transaction ID in canonical form only, so that the object's name can be rebuilt from
+/// the ID.
 fn parse_txid(text: &str) -> Option<TxId> {
     let is_canonical = text.len() == 20 && text.bytes().all(|byte| byte.is_ascii_digit());
     text.parse().ok().filter(|txid| is_canonical && *txid < i64::MAX / 2).map(TxId)
@@ -99,7 +101,7 @@ impl Image {
 }
 
 impl Catalog {
-    /// Reads what a timeline has.
+    /// Lists the content of a timeline.
     pub(crate) async fn read(timeline: &Store) -> Result<Self> {
         Ok(Self::of(&timeline.objects().await?))
     }
@@ -122,13 +124,13 @@ impl Catalog {
         self.pieces.insert(at, piece);
     }
 
-    /// Returns the last segment that was archived as a whole.
+    /// Returns the newest finalized segment.
     pub(crate) fn newest_finished(&self) -> Option<&Piece> {
         self.pieces.iter().filter(|piece| piece.is_finished).max_by_key(|piece| piece.last)
     }
 
-    /// Returns the pieces that lead on from an image, up to a transaction or as far as they go. Each
-    /// adds something to those before.
+    /// Returns the contiguous pieces that follow an fsimage, up to `until` or as far as possible.
+    /// Each piece adds at least one transaction.
     pub(crate) fn pieces_after(&self, image: TxId, until: Option<TxId>) -> Vec<&Piece> {
         let (mut next, mut found) = (image.next(), Vec::new());
         let mut rest = self.pieces.as_slice();
@@ -136,13 +138,13 @@ impl Catalog {
             let reach = rest.partition_point(|piece| piece.first <= next);
             let (candidates, later) = rest.split_at(reach);
             let best = candidates.iter().filter(|piece| piece.last >= next);
-            // Of two that reach as far, the segment.
+            // If two pieces end at the same transaction, prefer the finalized segment.
             let Some(best) = best.max_by_key(|piece| (piece.last, piece.is_finished)) else {
                 break;
             };
             next = best.last.next();
             found.push(best);
-            // One that began earlier may still reach further than those to come.
+            // Keep the candidates while one of them may still extend further than the later pieces.
             if candidates.iter().all(|piece| piece.last < next) {
                 rest = later;
             }
@@ -150,8 +152,8 @@ impl Catalog {
         found
     }
 
-    /// Returns what can be restored, the oldest first. An image that the edits of an older one lead
-    /// to only makes it quicker.
+    /// Returns the restorable ranges, the oldest first. An fsimage that can be reached by replaying
+    /// edits from an older fsimage starts no new range; it only makes a restore faster.
     pub(crate) fn ranges(&self) -> Vec<RestorableRange> {
         let mut moments: Vec<RestorableRange> = Vec::new();
         for image in &self.images {
@@ -162,7 +164,7 @@ impl Catalog {
         moments
     }
 
-    /// Returns what can be restored from one image.
+    /// Returns the range that can be restored from one fsimage.
     pub(crate) fn range_after(&self, image: &Image) -> RestorableRange {
         let last = self.pieces_after(image.txid, None).pop();
         RestorableRange {
@@ -172,7 +174,7 @@ impl Catalog {
         }
     }
 
-    /// Returns the piece that reaches furthest.
+    /// Returns the piece with the highest last transaction.
     pub(crate) fn newest(&self) -> Option<&Piece> {
         self.pieces.iter().max_by_key(|piece| (piece.last, piece.is_finished))
     }
@@ -186,15 +188,15 @@ impl Catalog {
         gaps.filter(|(first, last)| first <= last).collect()
     }
 
-    /// Returns the finished segment that has taken the place of a part.
+    /// Returns the finalized segment that supersedes a part of an in-progress segment.
     pub(crate) fn replacement(&self, part: &Piece) -> Option<&Piece> {
         let earlier = &self.pieces[..self.pieces.partition_point(|one| one.first <= part.first)];
         let segment = earlier.iter().rfind(|one| one.is_finished)?;
         (!part.is_finished && part.last <= segment.last).then_some(segment)
     }
 
-    /// Returns the newest image from which a transaction can be reached, with the pieces up to it. The
-    /// image has nothing of what came after `before`.
+    /// Returns the newest fsimage from which `txid` can be reached, and the pieces up to `txid`.
+    /// The fsimage contains no transaction after `before`.
     pub(crate) fn route_to(&self, txid: TxId, before: TxId) -> Result<(&Image, Vec<&Piece>)> {
         let is_meant = |image: &&Image| image.txid <= txid && image.txid <= before;
         for image in self.images.iter().rev().filter(is_meant) {

@@ -1,4 +1,5 @@
-//! Credentials and addresses, from where the clouds' own tools take them.
+//! Reads credentials and endpoints from the same variables and files as the cloud providers' own
+//! tools.
 
 use std::collections::BTreeMap;
 use std::{env, fs};
@@ -8,12 +9,13 @@ use object_store::ObjectStoreScheme;
 
 type Variables = BTreeMap<String, String>;
 
-/// They come from one source together: a token is valid with its own key only.
+/// These values must all come from one source, because a session token is valid only with its own
+/// key.
 const AWS_CREDENTIALS: [&str; 3] =
     ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
 
-/// The keys of a profile that name a source of credentials which the library does not have. It would use
-/// the machine's role instead, without a word.
+/// The profile keys that select a credential source which `object_store` does not support. The
+/// library would silently use the machine's role instead.
 const UNSUPPORTED_KEYS: [&str; 6] = [
     "role_arn",
     "credential_process",
@@ -23,7 +25,7 @@ const UNSUPPORTED_KEYS: [&str; 6] = [
     "sso_start_url",
 ];
 
-/// Returns the options of the library for a store; `None` if that is of none of the three clouds.
+/// Returns the `object_store` options for a scheme; `None` unless the scheme is S3, Azure or GCS.
 pub(super) fn options(scheme: &ObjectStoreScheme) -> Result<Option<Vec<(String, String)>>> {
     let variables = env::vars_os()
         .filter_map(|(key, value)| Some((key.into_string().ok()?, value.into_string().ok()?)));
@@ -50,12 +52,13 @@ fn options_of(
         }
         _ => return Ok(None),
     };
-    // The library would also take TOKEN, REGION or TIMEOUT, which are other programs'.
+    // The library would also read TOKEN, REGION or TIMEOUT, which belong to other programs.
     variables.retain(|name, _| name.starts_with(prefix));
-    // Only an address that says so is reached without TLS.
+    // Plain HTTP is allowed only if an endpoint explicitly starts with `http://`.
     let is_plain =
         variables.iter().any(|(name, url)| name.contains("ENDPOINT") && url.starts_with("http://"));
-    // The library's limit of 30 s for a whole request would end each download of a large image.
+    // The library's default timeout of 30 s per request would abort every download of a large
+    // fsimage.
     let defaults = [("timeout", "24h"), ("read_timeout", "60s")].into_iter();
     let defaults = defaults.chain(is_plain.then_some(("allow_http", "true")));
     let defaults = defaults.map(|(key, value)| (key.to_owned(), value.to_owned()));
@@ -96,11 +99,11 @@ fn add_amazons_files(variables: &mut Variables) -> Result<()> {
 
 fn unsupported_key(settings: &[(String, String)]) -> Option<&'static str> {
     let has = |name: &str| settings.iter().any(|(key, _)| key.eq_ignore_ascii_case(name));
-    // The library does assume a role with the token of a pod.
+    // The library can assume a role if it has the web identity token of a pod.
     UNSUPPORTED_KEYS.into_iter().find(|key| has(key) && !has("web_identity_token_file"))
 }
 
-/// The command `az` has other names than the library.
+/// Translates the variable names of the `az` command into the names that the library expects.
 fn add_azures_names(variables: &mut Variables) {
     rename(variables, "AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_ACCOUNT_NAME");
     rename(variables, "AZURE_STORAGE_KEY", "AZURE_STORAGE_ACCOUNT_KEY");
@@ -112,7 +115,8 @@ fn add_azures_names(variables: &mut Variables) {
     let protocol = part("DefaultEndpointsProtocol").unwrap_or("https".to_owned());
     let of_suffix = |(name, suffix)| format!("{protocol}://{name}.blob.{suffix}");
     let endpoint = part("AccountName").zip(part("EndpointSuffix")).map(of_suffix);
-    // A signature comes with an address alone. The library needs a name then, and does not use it.
+    // A shared access signature comes with only an endpoint. The library still requires an account
+    // name, but does not use it.
     let account = part("AccountName").or(part("BlobEndpoint").map(|_| "unused".to_owned()));
     let found = [
         ("ACCOUNT_NAME", account),
@@ -126,7 +130,8 @@ fn add_azures_names(variables: &mut Variables) {
     }
 }
 
-/// The library reads the file of a key only as UTF-8 without a byte order mark.
+/// Reads the service account key, because the library accepts the key file only as UTF-8 without a
+/// byte order mark.
 fn add_googles_key(variables: &mut Variables) {
     let key = variables.get("GOOGLE_APPLICATION_CREDENTIALS").map(|path| read_text(path));
     let has_other = variables.keys().any(|name| name.starts_with("GOOGLE_SERVICE_ACCOUNT"));
@@ -134,7 +139,8 @@ fn add_googles_key(variables: &mut Variables) {
     variables.extend(key.map(|key| ("GOOGLE_SERVICE_ACCOUNT_KEY".to_owned(), key)));
 }
 
-/// A byte order mark chooses another encoding than UTF-8. A missing file is empty.
+/// Reads a file as UTF-8, unless a byte order mark selects another encoding. A missing file is
+/// treated as empty.
 fn read_text(path: &str) -> String {
     encoding_rs::UTF_8.decode(&fs::read(path).unwrap_or_default()).0.into_owned()
 }
@@ -145,7 +151,7 @@ fn rename(variables: &mut Variables, alias: &str, name: &str) {
     }
 }
 
-/// Returns the settings of a profile in one of the files of Amazon's tools.
+/// Returns the settings of a profile in an AWS `credentials` or `config` file.
 fn of_profile(text: &str, profile: &str) -> Vec<(String, String)> {
     let mut is_meant = false;
     let mut found = Vec::new();

@@ -1,4 +1,4 @@
-//! One nameservice, as the archiver and the restore commands reach it.
+//! Access to one nameservice, for the archiver and the restore commands.
 
 use std::time::Duration;
 
@@ -27,7 +27,8 @@ use crate::types::TxId;
 
 const NAMENODE_PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol";
 
-/// A change of the namespace waits for its lock, which a large deletion can hold for a while.
+/// A change to the namespace waits for the NameNode's lock, which a large deletion can hold for a
+/// long time.
 const FILE_SYSTEM_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The daemons of a nameservice, and the identities with which to call them.
@@ -61,7 +62,7 @@ impl Cluster {
         let login = login(conf)?;
         let mut credentials = Credentials::from_conf(conf);
         if let Some(login) = &login {
-            // Hadoop's JournalNodes know a NameNode by its whole principal.
+            // Hadoop's JournalNodes recognize a NameNode by its full Kerberos principal.
             credentials =
                 credentials.logged_in(KerberosLogin::new(login.clone(), login.principal()));
         }
@@ -130,7 +131,7 @@ async fn first_success<T>(
             Err(error) => failures.push(error),
         }
     }
-    // The same fault gives the same text, and is logged once.
+    // Sorting gives a repeated failure the same text, so that it is logged only once.
     failures.sort();
     bail!("{failure}: {}", failures.join("; "))
 }
@@ -168,7 +169,8 @@ impl ClusterNameNode {
     }
 }
 
-/// Returns the login of a NameNode of this host, whose key lasts; else that of the user.
+/// Logs in with the keytab of this host's NameNode, which does not expire. Falls back to the user's
+/// ticket cache.
 fn login(conf: &Configuration) -> Result<Option<Login>> {
     if !Authentication::from_configuration(conf)?.is_secure() {
         return Ok(None);

@@ -13,7 +13,7 @@ use crate::editlog::{HEADER_BYTES, Header, encode_header, read_header};
 use crate::quorum::engine::{Op, OpDecoder};
 use crate::types::{LayoutVersion, TxId};
 
-/// The operations of an edits file on their way in, each checked.
+/// Streams the operations of an edits file, and verifies each operation.
 pub(crate) struct OpStream {
     source: Source,
     decoder: OpDecoder,
@@ -25,7 +25,7 @@ pub(crate) struct OpStream {
 
 enum Source {
     Object(Box<Download>),
-    /// With the longest wait for the next part.
+    /// An HTTP response, and the timeout for each chunk of its body.
     Answer(Response<Incoming>, Duration),
 }
 
@@ -38,7 +38,7 @@ impl Source {
     }
 }
 
-/// Returns the next part of a body; `None` at its end.
+/// Returns the next chunk of a response body; `None` at the end.
 pub(super) async fn next_part(
     answer: &mut Response<Incoming>,
     patience: Duration,
@@ -49,7 +49,8 @@ pub(super) async fn next_part(
 }
 
 impl OpStream {
-    /// Opens a piece in the archive. A running archiver may have replaced it since it was listed.
+    /// Opens a piece in the archive. If a running archiver has replaced the piece since the
+    /// listing, reads the finalized segment instead.
     pub(crate) async fn of_piece(timeline: &Store, piece: &Piece) -> Result<Self> {
         let (download, stored) = match timeline.download(&piece.name()).await {
             Ok(download) => (download, piece.clone()),
@@ -95,7 +96,8 @@ impl OpStream {
         self.layout_version
     }
 
-    /// Returns the next operation; `None` after the last one. An error if one is missing or damaged.
+    /// Returns the next operation, or `None` at the end. Fails if an operation is missing or
+    /// damaged.
     pub(crate) async fn next_op(&mut self) -> Result<Option<Op>> {
         if self.next > self.last {
             return Ok(None);
@@ -120,7 +122,7 @@ impl OpStream {
         Ok(())
     }
 
-    /// Checks all that is left, up to the checksum at the end of an object.
+    /// Verifies the rest of the stream, including the checksum at the end of an object.
     pub(crate) async fn check(mut self) -> Result<()> {
         self.skip_to(self.last.next()).await?;
         while self.source.next().await?.is_some() {}
@@ -128,11 +130,11 @@ impl OpStream {
     }
 }
 
-/// A piece on its way into the archive.
+/// Uploads a piece to the archive.
 pub(crate) struct PieceWriter(Upload);
 
 impl PieceWriter {
-    /// Begins an edits file of this layout.
+    /// Starts an edits file with this layout version.
     pub(crate) async fn begin(
         timeline: &Store,
         piece: &Piece,
@@ -147,13 +149,13 @@ impl PieceWriter {
         self.0.write(op).await
     }
 
-    /// Makes it visible.
+    /// Completes the upload, which makes the piece visible.
     pub(crate) async fn finish(self) -> Result<()> {
         self.0.finish().await
     }
 
-    /// Copies all operations, and returns the last one. Fails at an operation that `is_expected` refuses.
-    /// Nothing is kept of a copy that fails.
+    /// Copies all operations, and returns the last operation. Fails if `is_expected` rejects an
+    /// operation. A failed copy is discarded.
     pub(crate) async fn copy(
         mut self,
         mut ops: OpStream,

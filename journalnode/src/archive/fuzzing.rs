@@ -1,4 +1,5 @@
-//! The rules that the parsers of an archive keep for any input. `scripts/fuzz archive` tries them.
+//! Invariants that the archive's parsers must keep for any input. `scripts/fuzz archive` tests
+//! them.
 
 use std::io::Cursor;
 
@@ -12,7 +13,8 @@ use crate::editlog::encode_op;
 use crate::quorum::engine::Op;
 use crate::types::{LayoutVersion, TxId};
 
-/// Reads the input as an operation, a listing, a description and an fsimage. Panics if a rule is broken.
+/// Parses the input as an operation, a listing, a description and an fsimage. Panics if an
+/// invariant is violated.
 pub fn check_archive_input(input: &[u8]) {
     if let Some((opcode, fields)) = input.split_first() {
         check_operation(&Op { txid: TxId(1), bytes: encode_op(*opcode, TxId(1), fields).into() });

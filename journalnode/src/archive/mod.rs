@@ -1,20 +1,22 @@
-//! A second copy of the namespace, in an object store: images and edits, seconds old. A NameNode's
-//! directory of any moment can be made from it.
+//! Continuous backup and point-in-time restore of the HDFS namespace. The archive is an object
+//! store that holds fsimages and edits, and lags the cluster by seconds. A NameNode directory can
+//! be rebuilt from it for any restore point.
 //!
-//! [`Archiver`] reads as a standby does, from Java's daemons as well as ours, and changes nothing
-//! there. [`Restorer`] needs the archive alone. What is stored:
+//! [`Archiver`] reads the way a standby NameNode does, from Hadoop's daemons as well as from
+//! `journalnode`, and does not modify their data. [`Restorer`] needs only the archive, which has
+//! this layout:
 //!
 //! ```text
-//! CID-….1711363522/                 a namespace, by the ids of its cluster and its own
-//!   timeline-1/                     a history; a restore, an upgrade or a rollback begins the next
+//! CID-….1711363522/                 a namespace, named CLUSTER_ID.NAMESPACE_ID
+//!   timeline-1/                     a history; a restore, upgrade or rollback starts a new one
 //!     images/00000000000000000100-<md5>.zst     a checkpoint
-//!     images/00000000000000000100-<md5>.json    its VERSION; written last, so that it is whole
-//!     edits/00000000000000000101-00000000000000000200.zst     a finished segment
-//!     open/00000000000000000201-00000000000000000213.zst      a part of the one being written
+//!     images/00000000000000000100-<md5>.json    its VERSION; written last, marks it complete
+//!     edits/00000000000000000101-00000000000000000200.zst     a finalized segment
+//!     open/00000000000000000201-00000000000000000213.zst      a part of the in-progress segment
 //! ```
 //!
-//! An object is named by what it holds, so a second archiver writes the same ones, and nothing is
-//! ever overwritten with something else.
+//! The name of an object is derived from its content. A second archiver therefore writes the same
+//! objects, and no object is ever overwritten with different content.
 
 mod archiver;
 mod catalog;

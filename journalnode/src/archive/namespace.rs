@@ -7,16 +7,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{LayoutVersion, StorageInfo};
 
-/// The ids of a namespace, and all else that its NameNodes keep in VERSION.
+/// The IDs of a namespace, and the other values that its NameNodes keep in VERSION.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Namespace {
     pub(crate) namespace_id: u32,
     pub(crate) cluster_id: String,
     pub(crate) c_time: u64,
     pub(crate) block_pool_id: String,
-    /// Negative; a later one needs a later release of Hadoop.
+    /// The layout version, which is negative. A newer layout needs a newer release of Hadoop.
     pub(crate) layout_version: i32,
-    /// The release of the NameNode, for the reader.
+    /// The Hadoop release of the NameNode, for information only.
     pub(crate) software_version: String,
     /// Whether the described fsimage is the one to which a rolling upgrade can be rolled back.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -41,7 +41,7 @@ impl Namespace {
         format!("{}.{}", self.cluster_id, self.namespace_id)
     }
 
-    /// Whether a folder has such a name.
+    /// Whether `name` has the form of a namespace's folder name.
     pub(crate) fn is_folder(name: &str) -> bool {
         name.rsplit_once('.').is_some_and(|(_, id)| id.parse::<u32>().is_ok())
     }
@@ -51,7 +51,7 @@ impl Namespace {
         self.folder() == other.folder() && self.c_time == other.c_time
     }
 
-    /// Returns what JournalNodes compare before they send a segment.
+    /// Returns the storage info that a JournalNode checks before it sends a segment.
     pub(crate) fn storage_info(&self) -> StorageInfo {
         StorageInfo {
             layout_version: LayoutVersion(self.layout_version),

@@ -2,28 +2,28 @@ use std::fmt;
 
 use crate::quorum::engine::Op;
 
-/// What an operation did to the paths of the namespace, as far as that makes files disappear
-/// (`FSEditLogOp`).
+/// The effect of an operation (`FSEditLogOp`) on paths, limited to the effects that can make files
+/// disappear.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Change {
     /// A path was deleted, with everything below it.
     Deleted(String),
-    /// A path was moved. Trash is such a move.
+    /// A path was renamed. Moving a path to the trash is also a rename.
     Renamed(String, String),
-    /// A path was moved into the place of a file or an empty directory, if there was one.
+    /// A path was renamed, overwriting the target if that was a file or an empty directory.
     Replaced(String, String),
-    /// A snapshot was deleted, and with it the files that it alone kept.
+    /// A snapshot was deleted, together with the files that only this snapshot retained.
     SnapshotDeleted(String),
-    /// A file was created, perhaps in the place of another.
+    /// A file was created, possibly overwriting another file.
     Created(String),
-    /// Files became part of another one.
+    /// Files were concatenated into a target file.
     Merged(Vec<String>, String),
-    /// A file was cut off.
+    /// A file was truncated.
     Truncated(String),
 }
 
 impl Change {
-    /// Whether the path, or one above it, is no longer what it was.
+    /// Whether the change removed or replaced `path` or one of its ancestors.
     pub(crate) fn concerns(&self, path: &str) -> bool {
         match self {
             Self::Deleted(changed) | Self::SnapshotDeleted(changed) | Self::Renamed(changed, _) => {
@@ -47,7 +47,7 @@ impl Change {
     }
 }
 
-/// Whether a path is the other one, or below it.
+/// Whether `path` is equal to `other` or is below it.
 pub(crate) fn is_within(path: &str, other: &str) -> bool {
     let rest = path.strip_prefix(other.trim_end_matches('/'));
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
@@ -72,14 +72,15 @@ impl fmt::Display for Change {
 /// The meaning of an operation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Meaning {
-    /// When it was done, by the clock of the active NameNode. Some operations have no time.
+    /// The time of the operation, by the clock of the active NameNode. Some operations have no
+    /// timestamp.
     pub(crate) at_ms: Option<u64>,
-    /// What it did to paths.
+    /// The effect of the operation on paths.
     pub(crate) change: Option<Change>,
-    /// The path that is there since then.
+    /// The path that the operation created.
     pub(crate) made: Option<String>,
-    /// The path that is there instead if `made` was a directory. Hadoop 2 logs the target of a rename as
-    /// the client gave it.
+    /// The path that the operation created if `made` was an existing directory. Hadoop 2 logs the
+    /// target of a rename as the client specified it.
     pub(crate) made_inside: Option<String>,
 }
 
@@ -140,7 +141,7 @@ pub(super) fn opcode(op: &Op) -> u8 {
     op.bytes.first().copied().unwrap_or(u8::MAX)
 }
 
-/// Returns the fields of an operation of a layout since -56.
+/// Returns the fields of an operation in layout version -56 or newer.
 pub(super) fn body(op: &Op) -> Option<&[u8]> {
     const PREFIX_BYTES: usize = 13;
     const CHECKSUM_BYTES: usize = 4;
@@ -148,7 +149,7 @@ pub(super) fn body(op: &Op) -> Option<&[u8]> {
 }
 
 impl Meaning {
-    /// Reads an operation of a layout since -56.
+    /// Decodes an operation in layout version -56 or newer.
     pub(crate) fn of(op: &Op) -> Self {
         body(op).and_then(|body| read(opcode(op), &mut Fields(body))).unwrap_or_default()
     }
@@ -211,7 +212,7 @@ fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
             let merged = (0..count).map(|_| fields.text()).collect::<Option<_>>()?;
             (fields.long()?, Some(Change::Merged(merged, target)))
         }
-        // OP_DELETE_SNAPSHOT. Only later layouts have its time.
+        // OP_DELETE_SNAPSHOT. Only newer layouts include a timestamp.
         27 => (0, Some(Change::SnapshotDeleted(fields.snapshot_path()?))),
         // OP_TRUNCATE
         46 => {
@@ -226,7 +227,7 @@ fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
     Some(Meaning { at_ms: u64::try_from(at).ok().filter(|at| *at > 0), change, made, made_inside })
 }
 
-/// The fields of an operation, one after the other (`FSImageSerialization`).
+/// A sequential reader for the fields of an operation (`FSImageSerialization`).
 struct Fields<'a>(&'a [u8]);
 
 impl Fields<'_> {
@@ -260,7 +261,7 @@ impl Fields<'_> {
         self.0.split_off(..length)
     }
 
-    /// Hadoop's `UTF8`: a length of two bytes, and each UTF-16 unit encoded alone.
+    /// Reads Hadoop's `UTF8`: a two-byte length, then each UTF-16 code unit encoded separately.
     fn text(&mut self) -> Option<String> {
         let length = u16::from_be_bytes(self.take()?).into();
         let text = self.0.split_off(..length)?;
@@ -320,7 +321,7 @@ mod tests {
             let change = rename(options);
             assert!(change.concerns("/new") && !change.concerns("/a"), "{change}");
             assert_eq!(change.concerns("/a/b"), overwrites, "{change}");
-            // So a deletion that emptied the target cannot be left out.
+            // A deletion that emptied the target therefore cannot be omitted.
             assert_eq!(change.concerns("/a/b/deleted"), overwrites, "{change}");
         }
     }

@@ -1,6 +1,7 @@
-//! The segment with which a restored log ends. It continues the ids of blocks and their generation
-//! stamps far behind all that were ever given. A replica that was written after the restored moment may
-//! still be on a DataNode, and would else pass as a copy of a new file with the same id.
+//! The reservation segment, with which a restored edit log ends. It makes new block IDs and
+//! generation stamps start well above all earlier values. A replica that was written after the
+//! restore point may still be on a DataNode, and would otherwise be mistaken for a replica of a new
+//! block with the same ID.
 
 use std::ops::RangeInclusive;
 
@@ -13,13 +14,14 @@ use crate::editlog::{encode_header, encode_op};
 use crate::quorum::engine::Op;
 use crate::types::{LayoutVersion, TxId};
 
-/// Since then there are also groups of blocks, with negative ids.
+/// The first layout version with erasure-coded block groups, which have negative IDs.
 pub(super) const ERASURE_CODING: LayoutVersion = LayoutVersion(-64);
 
-/// No cluster makes this many blocks a second, so ids by the clock are behind those of any earlier time.
+/// No cluster allocates this many blocks per second, so an ID derived from the clock is higher than
+/// all IDs allocated earlier.
 const IDS_PER_SECOND: i64 = 1 << 20;
 
-/// The number of its transactions, by layout.
+/// The number of transactions in a reservation segment, which depends on the layout version.
 pub(super) const TXNS: RangeInclusive<i64> = 4..=5;
 
 /// Returns the ID to reserve. The clock is not enough: an earlier restore may have run on a host whose
@@ -34,7 +36,7 @@ pub(super) fn sequence_number(block_id: i64) -> i64 {
     block_id & i64::MAX
 }
 
-/// Returns its content and its last transaction.
+/// Returns the content and the last transaction of a reservation segment.
 pub(super) fn segment(
     first: TxId,
     layout_version: LayoutVersion,
@@ -57,7 +59,7 @@ pub(super) fn segment(
     (content, next.previous())
 }
 
-/// Whether an operation is the second one of such a segment.
+/// Whether `op` is the second operation of a reservation segment.
 pub(super) fn is_reservation(op: &Op) -> bool {
     reserved_id(op).is_some()
 }
@@ -68,7 +70,7 @@ pub(super) fn is_hold_file(op: &Op) -> bool {
     path.strip_prefix('/').is_some_and(|name| name.starts_with(HOLD_FILE_PREFIX))
 }
 
-/// Returns the time by which the restore was done, if these operations are such a segment.
+/// If `ops` are a reservation segment, returns an upper bound for the time of the restore.
 pub(super) fn restored_by_ms(ops: &[Op], layout_version: LayoutVersion) -> Option<u64> {
     let reserved = reserved_id(ops.get(1)?)?;
     let second = u64::try_from(reserved / IDS_PER_SECOND).ok()?;

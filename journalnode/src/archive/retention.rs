@@ -1,7 +1,7 @@
-//! Decides which fsimages are not worth their space.
+//! Decides which fsimages can be deleted to save space.
 //!
-//! An fsimage that the edits of an older fsimage lead to only makes a restore faster. Deleting it does not
-//! change what can be restored.
+//! An fsimage that can be reached by replaying edits from an older fsimage only makes a restore
+//! faster. Deleting it does not change what can be restored.
 
 use std::collections::HashSet;
 
@@ -10,10 +10,11 @@ use super::catalog::{Catalog, Image};
 const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
-/// The second newest fsimage stands in if the newest is damaged.
+/// The second newest fsimage is kept as a fallback in case the newest is damaged.
 const NEWEST_KEPT: usize = 2;
 
-/// Returns the fsimages beyond one in six hours for the last day, and one a day before that.
+/// Returns the surplus fsimages. One fsimage per six hours is kept for the last day, and one per
+/// day before that.
 pub(super) fn surplus_images(catalog: &Catalog, now_ms: u64) -> Vec<Image> {
     let ranges = catalog.ranges();
     let mut periods = HashSet::new();

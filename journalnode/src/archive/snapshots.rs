@@ -24,7 +24,8 @@ pub(crate) struct SnapshotPolicy {
 }
 
 impl SnapshotPolicy {
-    /// Returns the start of the interval that contains a time. Two archivers choose the same name by it.
+    /// Returns the start of the interval that contains `at_ms`. Concurrent archivers derive the
+    /// same snapshot name from it.
     pub(crate) fn slot_ms(&self, at_ms: u64) -> u64 {
         at_ms - at_ms % (self.interval.as_secs().max(1) * 1000)
     }

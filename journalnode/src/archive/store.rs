@@ -25,10 +25,11 @@ pub(crate) use self::download::Download;
 /// A running upload writes to its file more often than this.
 const ABANDONED_UPLOAD_AGE: Duration = Duration::from_secs(3600);
 
-/// An object that is larger is sent in parts of this size.
+/// Larger objects are sent as a multipart upload with parts of this size.
 const PART_BYTES: usize = 8 << 20;
 
-/// A folder for objects: in a directory, or in a bucket of S3 and what speaks it, GCS or Azure.
+/// A folder of objects in a local directory, or in a bucket of S3 (or a compatible store), GCS or
+/// Azure.
 #[derive(Clone, Debug, derive_more::Display)]
 #[display("{shown}")]
 pub(crate) struct Store {
@@ -48,28 +49,30 @@ struct Location {
 /// An object in a folder.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Object {
-    /// Its name below the folder.
+    /// The name, relative to the folder.
     pub(crate) name: String,
-    /// Its size, compressed.
+    /// The compressed size.
     pub(crate) bytes: u64,
-    /// When it was written, by the clock of the store.
+    /// The modification time, by the clock of the store.
     pub(crate) written_ms: u64,
 }
 
-/// A store that does not answer, or refuses. It says nothing about the content of an object.
+/// The store did not respond, or refused a request. This error does not imply that an object is
+/// damaged.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct StoreError(String);
 
-/// Whether the content of an object is at fault, and neither the store nor the local disk.
+/// Whether the error is caused by the content of an object, rather than by the store or the local
+/// disk.
 pub(super) fn is_damage(error: &anyhow::Error) -> bool {
     let of_disk = error.root_cause().downcast_ref::<io::Error>().and_then(io::Error::raw_os_error);
     !error.is::<StoreError>() && of_disk.is_none()
 }
 
 impl Store {
-    /// Opens a directory, or a URL such as `s3://bucket/folder`. Nothing is created: a directory that
-    /// is missing may be a disk that is not mounted.
+    /// Opens a directory, or a URL such as `s3://bucket/folder`. A missing directory is not
+    /// created, because it may be on a disk that is not mounted.
     pub(crate) fn open(target: &str) -> Result<Self> {
         let backend = Backend::open(target, false)?;
         let (folder, shown) = (backend.root.clone(), target.trim_end_matches('/').to_owned());
@@ -92,7 +95,7 @@ impl Store {
         needs_checksums && !had_checksums
     }
 
-    /// Returns a folder in this one.
+    /// Returns a subfolder.
     pub(crate) fn folder(&self, name: &str) -> Self {
         let (location, folder) = (Arc::clone(&self.location), self.folder.clone().join(name));
         Self { location, folder, shown: format!("{}/{name}", self.shown) }
@@ -109,7 +112,7 @@ impl Store {
         remove_abandoned_uploads(&directory.join(self.folder.as_ref()))
     }
 
-    /// Returns the names of the folders in this one, sorted.
+    /// Returns the sorted names of the subfolders.
     pub(crate) async fn folders(&self) -> Result<Vec<String>> {
         let found = self.client().list_with_delimiter(Some(&self.folder)).await;
         let found = found.map_err(|error| self.failed("list", "", &error))?.common_prefixes;
@@ -147,7 +150,8 @@ impl Store {
         written.map(drop).map_err(|error| self.failed("write", name, &error))
     }
 
-    /// Begins an object of any size. It is there once [`Upload::finish`] has returned.
+    /// Starts the upload of an object of any size. The object becomes visible when
+    /// [`Upload::finish`] returns.
     pub(crate) fn upload(&self, name: &str) -> Result<Upload> {
         let out = BufWriter::with_capacity(self.client(), self.path(name), PART_BYTES);
         let mut encoder = zstd::stream::write::Encoder::new(Vec::new(), LEVEL)?;
@@ -171,7 +175,7 @@ impl Store {
         found.await.map_err(|error| self.failed("read", name, &error))
     }
 
-    /// Deletes an object; one that another archiver has deleted is no error.
+    /// Deletes an object. It is not an error if another archiver has already deleted the object.
     pub(crate) async fn delete(&self, name: &str) -> Result<()> {
         match self.client().delete(&self.path(name)).await {
             Err(object_store::Error::NotFound { .. }) => Ok(()),
@@ -223,21 +227,23 @@ fn is_upload(name: &str) -> bool {
     })
 }
 
-/// Returns a part of a path as it was before characters were replaced that a store does not take.
+/// Decodes a path component, in which the library percent-encodes characters that a store does not
+/// accept.
 fn decoded(part: &str) -> String {
     percent_encoding::percent_decode_str(part).decode_utf8_lossy().into_owned()
 }
 
-/// The place and the innermost cause: what the libraries say around it names their own types.
+/// Returns an error with the location and the root cause. The outer errors are omitted, because
+/// they only name the libraries' own types.
 fn explained(place: &str, error: &(dyn std::error::Error + 'static)) -> anyhow::Error {
     StoreError(format!("{place}: {}", plain(&root_cause(error).to_string()))).into()
 }
 
-/// Returns what a store says, without the XML around it.
+/// Extracts the error code and message from a store's XML response.
 fn plain(answer: &str) -> String {
     let part = |name: &str| {
         let (_, rest) = answer.split_once(&format!("<{name}>"))?;
-        // Azure adds lines with the id of the request, so that no two errors would be the same.
+        // Azure appends lines with the request ID, which would make every error unique.
         rest.split_once("</")?.0.lines().next()
     };
     match (part("Code"), part("Message")) {
@@ -246,10 +252,10 @@ fn plain(answer: &str) -> String {
     }
 }
 
-/// Quick, and half the size of what is quickest.
+/// The zstd compression level. It is fast, and its output is half the size of the fastest level's.
 const LEVEL: i32 = 3;
 
-/// An object on its way into the store, which is compressed.
+/// The upload of an object, which is compressed on the fly.
 pub(crate) struct Upload {
     encoder: zstd::stream::write::Encoder<'static, Vec<u8>>,
     out: BufWriter,
@@ -263,7 +269,7 @@ impl Upload {
         self.send(ready).await
     }
 
-    /// Makes it visible.
+    /// Completes the upload, which makes the object visible.
     pub(crate) async fn finish(mut self) -> Result<()> {
         io::Write::flush(&mut self.encoder)?;
         self.encoder.do_finish()?;
@@ -272,9 +278,9 @@ impl Upload {
         self.out.shutdown().await.map_err(|error| self.failed(&error))
     }
 
-    /// Gives it up, so that no part of it is kept and paid for.
+    /// Aborts the upload, so that no uploaded part is retained and billed.
     pub(crate) async fn abandon(mut self) {
-        // What cannot be removed now is removed by the rules of the bucket.
+        // If the abort fails, the bucket's lifecycle rules have to remove the parts.
         let _ = self.out.abort().await;
     }
 

@@ -6,10 +6,10 @@ use super::namespace::Namespace;
 use super::retention::surplus_images;
 use super::store::{Store, is_damage};
 
-/// One history of a namespace in the archive. After a restore or a rollback the same transaction ids
-/// come again, in the next timeline.
+/// One history of a namespace in the archive. After a restore or a rollback, transaction IDs are
+/// reused in the next timeline.
 pub(crate) struct Timeline {
-    /// With the other timelines.
+    /// The namespace's folder, which contains all timelines.
     parent: Store,
     pub(crate) number: u64,
     pub(crate) store: Store,
@@ -30,13 +30,13 @@ impl Timeline {
         Ok(numbers)
     }
 
-    /// Reads what it has, which is nothing for a new number.
+    /// Reads the catalog of a timeline. The catalog is empty if the timeline does not exist yet.
     pub(crate) async fn read(parent: &Store, number: u64) -> Result<Self> {
         let store = parent.folder(&timeline_name(number));
         Ok(Self { parent: parent.clone(), number, catalog: Catalog::read(&store).await?, store })
     }
 
-    /// Returns the newest one that has content.
+    /// Returns the newest timeline that is not empty.
     pub(crate) async fn newest(parent: &Store) -> Result<Option<Self>> {
         for number in Self::numbers(parent).await?.into_iter().rev() {
             let timeline = Self::read(parent, number).await?;
@@ -47,7 +47,7 @@ impl Timeline {
         Ok(None)
     }
 
-    /// Whether another archiver has begun a later one.
+    /// Whether another archiver has started the next timeline.
     pub(crate) async fn has_successor(&self) -> Result<bool> {
         Ok(!Self::read(&self.parent, self.number + 1).await?.catalog.images.is_empty())
     }
@@ -63,7 +63,7 @@ impl Timeline {
         description.with_context(|| format!("{}/{name} is damaged", self.store))
     }
 
-    /// Lets an image count whose content is stored.
+    /// Adds an uploaded fsimage to the timeline by storing its description.
     pub(crate) async fn add_image(&mut self, image: Image, namespace: &Namespace) -> Result<()> {
         self.store.put(&image.description(), serde_json::to_vec_pretty(namespace)?).await?;
         info!("archived the image of transaction {}", image.txid);
@@ -72,16 +72,17 @@ impl Timeline {
         Ok(())
     }
 
-    /// Deletes up to this many parts of segments that are archived as a whole.
+    /// Deletes up to `most` parts of segments that have since been archived as finalized segments.
     pub(crate) async fn remove_replaced(&mut self, most: usize) -> Result<()> {
         let parts = self.catalog.pieces.iter().filter(|piece| !piece.is_finished);
         let replaced = parts.filter(|part| self.catalog.replacement(part).is_some());
         self.remove(replaced.take(most).cloned().collect()).await
     }
 
-    /// Deletes what is not needed for a moment since then. The newest moment always stays.
+    /// Deletes the objects that no restore point since `oldest_ms` needs. The newest restore point
+    /// is always kept.
     pub(crate) async fn prune(&mut self, oldest_ms: u64) -> Result<()> {
-        // A moment within the time needs the image before it.
+        // A restore point within the retention period needs the fsimage that precedes it.
         let images = &self.catalog.images;
         let needed = images.iter().rposition(|image| image.written_ms <= oldest_ms).unwrap_or(0);
         let expired = images[..needed].to_vec();
@@ -109,7 +110,7 @@ impl Timeline {
     }
 
     async fn remove_image(&mut self, image: &Image) -> Result<()> {
-        // Without its description, an image no longer counts.
+        // Deleting the description removes the fsimage from the catalog.
         self.store.delete(&image.description()).await?;
         self.catalog.images.retain(|other| other != image);
         self.store.delete(&image.name()).await
@@ -178,7 +179,8 @@ mod tests {
             add(&store, &path, &image(txid).description(), written_ms).await;
             add(&store, &path, &piece(txid + 1, txid + 10).name(), written_ms + 20_000).await;
         }
-        // The second one was still written to within the time; the third is newer than this one.
+        // Timeline 2 was written to within the retention period, and timeline 4 is newer than the
+        // pruned timeline.
         for (number, last_ms) in [(1, 45_000), (2, 55_000), (4, 45_000)] {
             let name = timeline_name(number);
             let (store, path) = (namespace.folder(&name), directory.path().join(&name));
@@ -192,7 +194,8 @@ mod tests {
         assert_eq!(left, timeline.catalog);
         let images: Vec<_> = left.images.iter().map(|image| image.txid.0).collect();
         let pieces: Vec<_> = left.pieces.iter().map(|one| (one.first.0, one.last.0)).collect();
-        // The image of 20 leads to the moments between the oldest one to keep and the image of 30.
+        // The fsimage at 20 is needed for the restore points between the retention limit and the
+        // fsimage at 30.
         assert_eq!((images, pieces), (vec![20, 30], vec![(21, 30), (31, 40)]));
         let timelines: Vec<_> = [2, 3, 4].map(timeline_name).into();
         assert_eq!(namespace.folders().await.unwrap(), timelines);

@@ -1,5 +1,5 @@
-//! Fetching from other JournalNodes: segments from `/getJournal`, for `acceptRecovery` and for the
-//! syncer.
+//! Downloads segments from the `/getJournal` endpoint of other JournalNodes, for `acceptRecovery`
+//! and for the syncer.
 
 mod segment_fetcher;
 pub(crate) mod segment_url;

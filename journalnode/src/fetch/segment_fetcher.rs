@@ -19,10 +19,10 @@ use crate::storage::{DownloadFile, JournalFiles, StorageError};
 use crate::throttle::Throttle;
 use crate::types::{SegmentFile, TxId};
 
-/// Longest page of a refusal that is read, in bytes.
+/// The maximum size of an error page that is read, in bytes.
 const MAX_PAGE_BYTES: usize = 64 * 1024;
 
-/// Java sends it along if it has a digest of the file (`TransferFsImage.MD5_HEADER`).
+/// Hadoop sends this header if it has a digest of the file (`TransferFsImage.MD5_HEADER`).
 const MD5_HEADER: &str = "x-md5-digest";
 
 /// A fetcher of segments over HTTP (`TransferFsImage.doGetUrl`), shared by all journals.
@@ -36,13 +36,13 @@ pub struct SegmentFetcher {
 }
 
 impl SegmentFetcher {
-    /// Creates a fetcher that waits this long for a connection, and for each next piece of a file
+    /// Creates a fetcher with this timeout for connecting and for each chunk of a file
     /// (`dfs.image.transfer.timeout`).
     pub fn new(patience: Duration) -> Self {
         Self::throttled(patience, None)
     }
 
-    /// As [`new`](Self::new), for transfers that share this bandwidth in total
+    /// Like [`new`](Self::new), but limits the total bandwidth of all transfers
     /// (`dfs.edit.log.transfer.timeout` and `.bandwidthPerSec`).
     pub fn throttled(patience: Duration, bytes_per_second: Option<u64>) -> Self {
         let client = HttpClient::new(patience, &Credentials::default());
@@ -57,19 +57,19 @@ impl SegmentFetcher {
         Self { client: HttpClient::new(self.patience, credentials), ..self }
     }
 
-    /// Fetches nothing that would leave less than this free.
+    /// Refuses any download that would leave less than `reserve_bytes` of free disk space.
     #[must_use]
     pub fn with_reserve(self, reserve_bytes: u64) -> Self {
         Self { reserve_bytes, ..self }
     }
 
-    /// Ends every fetch, under way or to come, with [`FetchError::Stopping`].
+    /// Aborts all current and future downloads with [`FetchError::Stopping`].
     pub fn stop(&self) {
         self.stopping.cancel();
     }
 
-    /// Fetches a segment into its temporary file, checks that it is the one agreed on, and syncs
-    /// it. Deletes the temporary file on failure.
+    /// Fetches a segment into its temporary file, checks that it is the segment that the recovery
+    /// chose, and syncs it. Deletes the temporary file on failure.
     pub async fn fetch(
         &self,
         files: &JournalFiles,
@@ -89,8 +89,8 @@ impl SegmentFetcher {
         self.download(files, url, blocking, || files.create_download(first, epoch), verify).await
     }
 
-    /// Fetches a finalized segment into `edits.sync/`, checks that it holds what its name promises,
-    /// and syncs it. Deletes it on failure.
+    /// Fetches a finalized segment into `edits.sync/`, checks that its transactions match its name,
+    /// and syncs it. Deletes the file on failure.
     pub async fn fetch_finalized(
         &self,
         files: &JournalFiles,
@@ -102,8 +102,8 @@ impl SegmentFetcher {
         self.download(files, url, blocking, || files.create_synced(segment), verify).await
     }
 
-    /// Fetches one peer's copy of a damaged segment, checks that it holds what its name promises,
-    /// and syncs it. Deletes it on failure.
+    /// Fetches one peer's copy of a damaged segment, checks that its transactions match its name,
+    /// and syncs it. Deletes the file on failure.
     pub async fn fetch_copy(
         &self,
         files: &JournalFiles,
@@ -116,7 +116,7 @@ impl SegmentFetcher {
         self.download(files, url, blocking, || files.create_copy(segment, peer), verify).await
     }
 
-    /// Returns the page that a peer answers with when it refuses, or any other small page.
+    /// Returns the body of a peer's error response, or of any other small page.
     pub async fn refusal_page(&self, url: &str) -> Result<String, FetchError> {
         let refused = |error: &dyn std::error::Error| FetchError::Connect {
             url: url.to_owned(),
@@ -159,8 +159,8 @@ impl SegmentFetcher {
         fetched.await.unwrap_or(Err(FetchError::Stopping))
     }
 
-    /// Checks the free space before anything is written: a disk that is full stops the journal
-    /// itself.
+    /// Checks the free space before anything is written, because a full disk would stop the journal
+    /// too.
     fn check_space(
         &self,
         files: &JournalFiles,
@@ -196,7 +196,7 @@ impl SegmentFetcher {
         Ok(response)
     }
 
-    /// Writes the body and checks its length and, if there is one, its digest.
+    /// Writes the body to the file, and checks its length and, if the peer sent one, its digest.
     async fn receive(
         &self,
         url: &str,
@@ -231,7 +231,8 @@ impl SegmentFetcher {
         Ok(())
     }
 
-    /// Waits as long as the bandwidth limit asks. Unread bytes make the peer wait too.
+    /// Sleeps as long as the bandwidth limit requires. TCP flow control then slows the peer down
+    /// too.
     async fn wait(&self, bytes: usize) {
         let Some(throttle) = &self.throttle else { return };
         let wait = {
@@ -253,7 +254,7 @@ pub(crate) fn content_length(headers: &HeaderMap) -> Option<u64> {
 /// The reason why a segment could not be fetched. No part of it remains on disk.
 #[derive(Debug, Error)]
 pub enum FetchError {
-    /// Not the address of a web server. Java checks the scheme before anything else.
+    /// The URL is not an HTTP or HTTPS URL. Hadoop checks the scheme first.
     #[error("cannot fetch from {url}: only http and https addresses can be fetched")]
     UnsupportedUrl {
         /// The URL as the writer sent it.
@@ -275,10 +276,10 @@ pub enum FetchError {
     Timeout {
         /// The requested URL.
         url: String,
-        /// The time limit.
+        /// The timeout.
         after: Duration,
     },
-    /// The peer refused.
+    /// The peer returned an HTTP error.
     #[error(
         "Image transfer servlet at {url} failed with status code {status}\nResponse message:\n{reason}"
     )]
@@ -296,7 +297,7 @@ pub enum FetchError {
         /// The requested URL.
         url: String,
     },
-    /// It would fill the disk.
+    /// The download would use up the reserved disk space.
     #[error(
         "{url} has {needed_bytes} bytes, {free_bytes} are free here, of which \
          dfs.journalnode.free-space.reserve.bytes keeps {reserve_bytes} back; free some space, \
@@ -312,7 +313,7 @@ pub enum FetchError {
         /// The space that must stay free.
         reserve_bytes: u64,
     },
-    /// The connection broke in the middle.
+    /// The connection broke during the transfer.
     #[error("File {url} received length {received} is not of the advertised size {advertised}")]
     Length {
         /// The requested URL.
@@ -332,7 +333,8 @@ pub enum FetchError {
         /// MD5 announced by the peer, in hex.
         advertised: String,
     },
-    /// A whole segment, but not the one that was agreed on. Java would have taken it.
+    /// The segment is intact, but is not the segment that the recovery chose. Hadoop's JournalNode
+    /// would accept it.
     #[error("{url} served a segment that ends at txid {found:?} instead of {expected}")]
     OtherSegment {
         /// The requested URL.

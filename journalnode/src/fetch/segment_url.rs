@@ -2,8 +2,9 @@ use url::Url;
 
 use crate::types::{StorageInfo, TxId};
 
-/// Returns the address of a segment on a peer (`GetJournalEditServlet.buildPath`): scheme and port
-/// as the peer reports, the host as configured here, for the peer may know itself as `0.0.0.0`.
+/// Returns the URL of a segment on a peer (`GetJournalEditServlet.buildPath`). The URL has the
+/// scheme and port that the peer reports, but the configured host, because the peer may report its
+/// own address as `0.0.0.0`.
 pub(crate) fn peer_segment_url(
     from_url: &str,
     host: &str,
@@ -15,9 +16,9 @@ pub(crate) fn peer_segment_url(
     Some(segment_url(&base, journal, Some(namespace), first, false))
 }
 
-/// Returns the base of the addresses at which a node serves segments: scheme and port as it reports
-/// them, the host as configured here (`IPCLoggerChannel.getHttpServerURI`). A node that listens on
-/// all addresses reports `0.0.0.0`.
+/// Returns the base URL at which a node serves segments (`IPCLoggerChannel.getHttpServerURI`). The
+/// URL has the scheme and port that the node reports, but the configured host, because a node that
+/// listens on all addresses reports `0.0.0.0`.
 pub(crate) fn http_base(host: &str, from_url: Option<&str>, http_port: u32) -> String {
     base(host, from_url.and_then(|url| Url::parse(url).ok()).as_ref(), http_port)
 }
@@ -31,8 +32,8 @@ fn base(host: &str, announced: Option<&Url>, http_port: u32) -> String {
     }
 }
 
-/// Returns the address of the segment that starts with `first` (`GetJournalEditServlet.buildPath`).
-/// Without a namespace, a node serves a segment of any.
+/// Returns the URL of the segment that starts at `first` (`GetJournalEditServlet.buildPath`). If
+/// `storage` is `None`, the node does not check the namespace.
 pub(crate) fn segment_url(
     base: &str,
     journal: &str,

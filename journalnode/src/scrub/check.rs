@@ -20,18 +20,18 @@ pub(super) struct Checked {
 
 #[derive(Clone, Debug)]
 pub(super) enum ScrubVerdict {
-    /// The segment is intact, and this describes it.
+    /// The segment is intact, and has this record.
     Sound(SegmentRecord),
-    /// The segment is damaged. With its content, if it can be read to its end.
+    /// The segment is damaged. The content is included if the file can be read to the end.
     Damaged(SegmentDamage, Option<Content>),
-    /// It could not be read now, which is not a sign of damage.
+    /// The segment could not be read now, which is not a sign of damage.
     Unknown(String),
-    /// The process is ending.
+    /// The process is shutting down.
     Stopped,
 }
 
-/// Reads a segment, checks every checksum and every transaction's place, and compares it with its
-/// record. Blocks the thread for as long as the pace makes it take.
+/// Reads a segment, verifies every checksum and the sequence of transaction IDs, and compares the
+/// segment with its record. Blocks the thread, including the pauses of the bandwidth limit.
 pub(super) fn check(
     files: &JournalFiles,
     segment: SegmentFile,
@@ -57,7 +57,7 @@ fn check_opened(
         Ok(extent) => compare(opened, (first, last), extent, &file, record),
         Err(SegmentError::Read(PacedReadError::Stopped)) => ScrubVerdict::Stopped,
         Err(SegmentError::Read(PacedReadError::Disk(error))) => unreadable(&error),
-        // Before Hadoop 2.3: there is no way to verify it.
+        // Segments from before Hadoop 2.3 cannot be verified.
         Err(SegmentError::Header(fault @ HeaderFault::NotFramed(_))) => {
             ScrubVerdict::Unknown(fault.to_string())
         }
@@ -66,8 +66,8 @@ fn check_opened(
     Checked { bytes: file.bytes_read(), verdict }
 }
 
-/// Compares a segment with its record. The digest covers more than the checksums: they leave out the
-/// header and missing transactions.
+/// Compares a segment with its record. The digest detects more than the checksums, which cover
+/// neither the header nor missing transactions.
 fn compare(
     opened: &OpenedSegment,
     (first, last): (TxId, TxId),
@@ -89,7 +89,8 @@ fn compare(
         Err(error) => return unreadable(&error),
     };
     opened.file.forget_cached();
-    // A different amount of padding is not damage: a recovery leaves it, a writer cuts it.
+    // A different amount of padding is not damage: a recovery keeps the padding, and a writer
+    // truncates it.
     if extent.stray.is_none() && content.is_recorded_as(record) {
         return ScrubVerdict::Sound(found);
     }
@@ -105,8 +106,8 @@ fn damaged(what: String, withheld: bool, content: Option<Content>) -> ScrubVerdi
     ScrubVerdict::Damaged(SegmentDamage { what, withheld }, content)
 }
 
-/// Judges a failed read. A file that is gone or that the disk does not give back is damaged; a
-/// process that is short of something, or lacks a permission, knows nothing.
+/// Classifies a failed read. A missing file or a disk error is damage. A lack of resources or
+/// permissions says nothing about the segment.
 fn unreadable(error: &DiskError) -> ScrubVerdict {
     const PASSING: [Errno; 8] = [
         Errno::NOMEM,
@@ -127,27 +128,27 @@ fn unreadable(error: &DiskError) -> ScrubVerdict {
 /// The result of checking a finalized segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Finding {
-    /// It is intact.
+    /// The segment is intact.
     Sound,
-    /// It matches a peer's copy; the record kept here was wrong.
+    /// The segment matches a peer's copy, and the local record was wrong.
     NotRecorded,
-    /// It is damaged.
+    /// The segment is damaged.
     Damaged {
         /// A description of the damage.
         what: String,
-        /// The reason why it is still damaged; `None` if a peer's copy has replaced it.
+        /// The reason why the segment was not repaired; `None` if a peer's copy has replaced it.
         not_healed: Option<String>,
     },
-    /// It could not be read now, which is not a sign of damage.
+    /// The segment could not be read now, which is not a sign of damage.
     Unknown(String),
-    /// It was purged meanwhile.
+    /// The segment was purged in the meantime.
     Gone,
-    /// The process is ending.
+    /// The process is shutting down.
     Stopped,
 }
 
 impl Finding {
-    /// Whether it must be checked again.
+    /// Whether the segment is still damaged and must be checked again.
     pub(super) fn is_open(&self) -> bool {
         matches!(self, Self::Damaged { not_healed: Some(_), .. })
     }
@@ -213,7 +214,7 @@ mod tests {
             let mut bad = good.clone();
             bad[bit / 8] ^= 1 << (bit % 8);
             let verdict = found(&bad, Some(&record), true);
-            // A header that turns the version into one of long ago cannot be judged.
+            // If the flipped bit yields a very old layout version, the segment cannot be verified.
             let in_version = bit / 8 < 4 && matches!(verdict, ScrubVerdict::Unknown(_));
             assert!(
                 in_version || matches!(verdict, ScrubVerdict::Damaged(..)),

@@ -1,8 +1,8 @@
-//! The scrub: reads finished segments again, slowly, and has what rotted replaced by a copy of
-//! a peer's.
+//! The scrub rereads finalized segments at a limited rate, and replaces corrupt segments with a
+//! peer's copy.
 //!
-//! It reads beside the journal and never as its owner. What it finds becomes a mark in the
-//! journal's state, and a replacement an effect, both decided by the engine.
+//! The scrub reads files concurrently with the journal, and never changes the journal's state
+//! itself. The engine decides whether to mark a segment as damaged and whether to replace it.
 
 mod check;
 mod repair;

@@ -17,20 +17,20 @@ const ALONE: &str =
 const DISAGREEMENT: &str = "the copies of the peers differ and no majority has the same: compare \
     them with `journalnode verify` and `md5sum`";
 
-/// Replaces a damaged segment by the copy of a peer, if the peers leave no doubt which is right.
+/// Replaces a damaged segment with a peer's copy, if it is clear which copy is correct.
 pub(super) struct Repair<'a> {
     pub(super) journal: &'a Arc<Journal>,
     /// The other nodes of the journal, if there are any.
     pub(super) peers: Option<&'a Peers>,
     pub(super) segment: SegmentFile,
-    /// The record made while it was good.
+    /// The length and digest that were recorded while the segment was intact.
     pub(super) record: Option<&'a SegmentRecord>,
-    /// The present content, if it can be read to its end.
+    /// The length and digest of the local file, if it can be read to the end.
     pub(super) ours: Option<Identity>,
 }
 
 impl Repair<'_> {
-    /// The error is the reason why the segment stays as it is for now.
+    /// Attempts the repair. The error explains why the segment cannot be repaired now.
     pub(super) async fn run(&self) -> Result<Repaired, String> {
         let peers = self.peers.ok_or(ALONE)?;
         let info = self.journal.namespace().ok_or("the journal is not formatted")?;
@@ -110,13 +110,13 @@ impl Repair<'_> {
 /// Length and digest of a segment's content.
 pub(super) type Identity = (u64, Digest);
 
-/// A peer's copy of a segment, every checksum of it good.
+/// A peer's copy of a segment, in which every checksum is valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Candidate {
     /// The index of the peer.
     pub(super) peer: usize,
     pub(super) identity: Identity,
-    /// Whether it matches the record that was made here while the segment was good.
+    /// Whether the copy matches the local record from when the segment was intact.
     pub(super) recorded: bool,
 }
 
@@ -125,18 +125,19 @@ pub(super) struct Candidate {
 pub(super) enum Choice {
     /// Take this peer's copy.
     Take(usize),
-    /// Our copy is right, the record kept of it is not.
+    /// The local copy is correct, and its record is wrong.
     Ours,
     /// No peer has a copy.
     NoCopy,
-    /// Copies differ, and no majority has the same.
+    /// The copies differ, and no version has a majority.
     Disagreement,
 }
 
-/// Chooses the copy to take. The record kept here decides. Without a record, or if no copy matches
-/// it, the nodes that have the segment must agree; if they do not, a majority of all nodes.
+/// Chooses the copy to use. A copy that matches the local record wins. If there is no record, it is
+/// enough that all fetched copies are identical. Otherwise a majority of all nodes must have the
+/// same copy.
 ///
-/// `ours` is the content on this node, if it can be read to its end.
+/// `ours` identifies the local content, if it can be read to the end.
 pub(super) fn choose(
     nodes: usize,
     has_record: bool,
@@ -149,8 +150,8 @@ pub(super) fn choose(
     if candidates.is_empty() {
         return Choice::NoCopy;
     }
-    // The record is ours alone and may be of another life of the segment; that a peer has by
-    // chance what rotted here is out of the question.
+    // The record is only local, and may describe an earlier version of the segment. A peer cannot
+    // have the same corruption by chance, so a matching copy shows that the local file is correct.
     if candidates.iter().any(|candidate| Some(candidate.identity) == ours) {
         return Choice::Ours;
     }
@@ -167,9 +168,9 @@ pub(super) fn choose(
 
 /// The outcome of a successful repair.
 pub(super) enum Repaired {
-    /// Replaced by the copy of a peer; the bad file is kept beside it.
+    /// A peer's copy has replaced the segment. The damaged file is kept next to it.
     Healed,
-    /// None was needed in the end.
+    /// The segment turned out to be intact.
     NotNeeded,
 }
 

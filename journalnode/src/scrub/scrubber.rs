@@ -22,21 +22,20 @@ use crate::storage::paced_file::{Content, ReadPace};
 use crate::sync::Peers;
 use crate::types::{JournalId, SegmentFile};
 
-/// The shortest interval at which it searches for segments that are due.
+/// The interval between two searches for segments that are due, unless the scrub interval
+/// is shorter.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The delay before a segment that could not be checked or replaced is tried again, if the syncer
-/// does not set one.
+/// The delay before a failed check or repair is retried, if no syncer provides an interval.
 const RETRY: Duration = Duration::from_secs(120);
 
-/// The longest wait for the index before the scrub begins without it.
+/// How long the scrub waits for the index before it starts without the index.
 const INDEX_PATIENCE: Duration = Duration::from_secs(30);
 
-/// A scrubber that checks the finalized segments of every loaded journal, one after the other,
-/// again and again.
+/// Periodically verifies the finalized segments of every loaded journal, one segment at a time.
 ///
-/// Its results are also in the index, where they outlive the process. Without an index every
-/// segment is due after a restart, and is judged by its checksums alone.
+/// The results are also stored in the index, so they survive a restart. Without an index, every
+/// segment is due after a restart, and is verified by its checksums only.
 #[derive(Debug)]
 pub struct Scrubber {
     node: Arc<JournalNode>,
@@ -44,8 +43,8 @@ pub struct Scrubber {
     pace: Arc<ReadPace>,
     /// The pace of requested checks that are not throttled.
     unpaced: Arc<ReadPace>,
-    /// The results of earlier checks. Locked while a segment is checked: no two checks repair the
-    /// same one.
+    /// The results of earlier checks. The lock is held while a segment is checked, so that two
+    /// checks never repair the same segment.
     known: Mutex<BTreeMap<JournalId, ScrubState>>,
     /// Held by a requested check.
     requested: Semaphore,
@@ -86,7 +85,7 @@ impl Scrubber {
         }
     }
 
-    /// Ends [`run`](Self::run), in the middle of a segment if need be.
+    /// Stops [`run`](Self::run), even in the middle of a segment.
     pub fn stop(&self) {
         self.pace.stop();
         self.unpaced.stop();
@@ -189,8 +188,8 @@ impl Scrubber {
         spawn_blocking(move || ask(&index, &id)).await.unwrap_or_default()
     }
 
-    /// Checks a segment, and a damaged one again: bad memory or a bad cable shows once, but lost
-    /// data stays lost.
+    /// Checks a segment, and repeats the check if the segment seems damaged. Faulty memory or a bad
+    /// cable causes a transient error, whereas corruption on disk is persistent.
     async fn check_twice(
         &self,
         journal: &Arc<Journal>,
@@ -289,7 +288,8 @@ impl ScrubState {
         self.later.retain(|segment, _| here(segment));
     }
 
-    /// Whether no segment is due. There may be 100,000 segments: this avoids a pass over them.
+    /// Whether no segment can be due yet. This avoids a pass over all segments, of which there may
+    /// be 100,000.
     fn rests(&self, version: u64) -> bool {
         self.rest.is_some_and(|(same, until)| same == version && Instant::now() < until)
     }
@@ -316,7 +316,7 @@ impl ScrubState {
             return *later <= Instant::now();
         }
         let Some(record) = self.good.get(&segment) else { return true };
-        // A clock that was set back makes it due.
+        // If the clock was set back, the segment is due.
         let age = SystemTime::now().duration_since(record.checked_at);
         age.map_or(true, |age| age >= interval)
     }
@@ -325,10 +325,11 @@ impl ScrubState {
 /// Options of the periodic scrub.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ScrubOptions {
-    /// `dfs.journalnode.scrub.interval`: how old a check may get; `None` for never by itself.
+    /// `dfs.journalnode.scrub.interval`: the maximum age of a segment's last check; `None` disables
+    /// the periodic scrub.
     pub interval: Option<Duration>,
-    /// `dfs.journalnode.scrub.bandwidthPerSec`: bytes that all scrubs of the process read per
-    /// second; `None` for as fast as it goes.
+    /// `dfs.journalnode.scrub.bandwidthPerSec`: the bytes per second that all scrubs of the process
+    /// may read; `None` for no limit.
     pub bandwidth: Option<u64>,
 }
 
@@ -344,10 +345,10 @@ pub enum ScrubEvent {
         done: u64,
         /// Segments to check in all.
         of: u64,
-        /// Bytes read for it.
+        /// Bytes read so far.
         bytes: u64,
     },
-    /// A segment that is not simply good.
+    /// A segment that is damaged or could not be checked.
     Found(JournalId, SegmentFile, Finding),
     /// The check is complete.
     Ended(ScrubTotals),
@@ -358,9 +359,9 @@ pub enum ScrubEvent {
 pub struct ScrubTotals {
     /// Segments checked.
     pub segments: u64,
-    /// Bytes read for it.
+    /// Bytes read.
     pub bytes: u64,
-    /// Segments found damaged, the healed ones included.
+    /// Segments found damaged, including the repaired segments.
     pub damaged: u64,
     /// Damaged segments that a peer's copy has replaced.
     pub healed: u64,
@@ -396,8 +397,9 @@ pub enum NotChecked {
 }
 
 impl Scrubber {
-    /// Checks all finalized segments of these journals now, in addition to the periodic scrub: at
-    /// the same pace, or `unpaced`. Ends early when the receiver of the events is gone.
+    /// Checks all finalized segments of these journals now, in addition to the periodic scrub. The
+    /// bandwidth limit applies unless `unpaced` is set. Returns early if the receiver of the events
+    /// is dropped.
     pub async fn check_now(
         &self,
         journals: &[Arc<Journal>],

@@ -5,34 +5,34 @@ use thiserror::Error;
 use crate::engine::{ManifestEntry, Rejoin};
 use crate::types::{Epoch, SegmentFile, StorageInfo, TxId};
 
-/// The state that a majority of all nodes, this one excluded, agrees on.
+/// The state on which a majority of all nodes agrees, not counting this node's vote.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Agreement {
-    /// Their namespace.
+    /// The namespace of the agreeing peers.
     pub namespace: StorageInfo,
-    /// Their highest promise: at least every promise that this node gave and that a writer
-    /// became a writer with.
+    /// The highest epoch that these peers have promised. It is at least as high as every epoch that
+    /// a writer won with this node's promise.
     pub promised: Epoch,
-    /// The most that one of them knows to be committed.
+    /// The highest transaction that any of these peers knows to be committed.
     pub committed_txid: Option<TxId>,
-    /// First transaction of their newest segment, finished or not. This node has acknowledged
-    /// nothing in a later one.
+    /// The first transaction of the peers' newest segment, whether finalized or in progress. This
+    /// node has not acknowledged any edit in a later segment.
     pub newest_start: Option<TxId>,
-    /// All finished and committed segments they have together, oldest first.
+    /// The union of the peers' finalized and committed segments, oldest first.
     pub segments: Vec<SegmentFile>,
 }
 
-/// The point up to which this node must have every finished segment before it may be a member
-/// again, fixed when a majority first agreed: later segments it has never written to.
+/// The point up to which this node must have every finalized segment before it may rejoin. The goal
+/// is fixed when a majority first agrees, because this node has never written to a later segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Goal {
     newest_start: Option<TxId>,
 }
 
-/// The reason why a blank node has to wait.
+/// The reason why an unformatted node cannot rejoin yet.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RejoinBlocked {
-    /// Fewer formatted peers than a majority of all nodes agree.
+    /// The formatted peers that agree are not a majority of all nodes.
     #[error("{agreeing} of {nodes} nodes agree on a namespace, {needed} others must")]
     NoMajority {
         /// The number of nodes that agree.
@@ -42,28 +42,28 @@ pub enum RejoinBlocked {
         /// The number of nodes that must agree.
         needed: usize,
     },
-    /// They were just formatted, as this node may be any moment.
+    /// The peers have just been formatted, and this node may be formatted at any moment too.
     #[error("the other nodes were never written to: format this one with them")]
     FreshlyFormatted,
-    /// Two peers finished the same segment differently, or segments overlap.
+    /// Two peers finalized the same segment differently, or segments overlap.
     #[error("peers contradict each other about segments {one} and {other}: verify their files")]
     Contradiction {
-        /// One of them.
+        /// The first of the conflicting segments.
         one: SegmentFile,
-        /// The other.
+        /// The second of the conflicting segments.
         other: SegmentFile,
     },
     /// No peer has the next transaction.
     #[error("no peer that answers has the segment that starts at txid {0}")]
     Gap(TxId),
-    /// The segment that this node may have written to is not finished yet.
+    /// The segment that this node may have written to is not finalized yet.
     #[error("the segment that starts at txid {0} is not finished yet; the next roll does that")]
     InProgress(TxId),
 }
 
-/// Returns the agreement of `nodes` nodes, one of them blank. Needs a majority of all of them
-/// without the blank one: any writer that ever won an election with the blank node's vote had its
-/// other votes from one of these.
+/// Returns the state on which the peers agree. `nodes` includes this unformatted node, but the
+/// peers alone must form a majority of `nodes`. Any writer that won an epoch with this node's vote
+/// then also had the vote of at least one of these peers.
 pub fn agreed(nodes: usize, reports: &[PeerReport]) -> Result<Agreement, RejoinBlocked> {
     let needed = nodes / 2 + 1;
     let group = largest_group(reports);
@@ -85,8 +85,8 @@ pub fn agreed(nodes: usize, reports: &[PeerReport]) -> Result<Agreement, RejoinB
     Ok(Agreement { namespace, promised, committed_txid, newest_start, segments })
 }
 
-/// Returns the largest group of peers with the same namespace. Layout versions differ in the middle
-/// of an upgrade, and are not part of the identity.
+/// Returns the largest group of peers with the same namespace. Layout versions are not compared,
+/// because they differ during an upgrade.
 fn largest_group(reports: &[PeerReport]) -> Vec<&PeerReport> {
     let same = |a: &StorageInfo, b: &StorageInfo| {
         (a.namespace_id, &a.cluster_id, a.c_time) == (b.namespace_id, &b.cluster_id, b.c_time)
@@ -116,7 +116,7 @@ impl Goal {
         Self { newest_start: agreement.newest_start }
     }
 
-    /// Returns the state to rejoin with, if the peers now have everything finished up to the goal.
+    /// Returns the state to rejoin with, if the peers have finalized all segments up to the goal.
     pub fn reached(&self, agreement: &Agreement) -> Result<Rejoin, RejoinBlocked> {
         whole(&agreement.segments)?;
         let end = agreement.segments.last().and_then(|file| file.last);
@@ -148,19 +148,19 @@ fn whole(segments: &[SegmentFile]) -> Result<(), RejoinBlocked> {
 pub struct PeerReport {
     /// The index of the peer.
     pub peer: usize,
-    /// Its namespace.
+    /// The peer's namespace.
     pub namespace: StorageInfo,
-    /// The highest epoch it promised.
+    /// The highest epoch that the peer has promised.
     pub promised: Epoch,
-    /// The last transaction that it knows to be committed.
+    /// The last transaction that the peer knows to be committed.
     pub committed_txid: Option<TxId>,
-    /// Its segments, the one in progress included.
+    /// The peer's segments, including the in-progress segment.
     pub logs: Vec<ManifestEntry>,
-    /// The address at which it serves them.
+    /// The URL at which the peer serves segments.
     pub url: String,
 }
 
-/// As a file, if it is finished and its range is one.
+/// Converts a manifest entry to a segment file, if the entry is finalized and has a valid range.
 pub(super) fn finalized(log: &ManifestEntry) -> Option<SegmentFile> {
     let last = log.end.filter(|end| !log.in_progress && log.start.0 > 0 && *end >= log.start)?;
     Some(SegmentFile::finalized(log.start, last))
@@ -223,12 +223,13 @@ mod tests {
 
     #[test]
     fn every_writer_that_won_with_the_lost_vote_is_fenced() {
-        // A writer of epoch 9 won with the blank node and one other, whichever that was.
+        // A writer won epoch 9 with the votes of the wiped node and just enough peers.
         for nodes in [3, 5, 7] {
             let (others, won_with) = (nodes - 1, nodes / 2);
             for silent in 0..others - nodes / 2 {
                 let promises = (0..others).map(|i| if i < won_with { 9 } else { 4 });
-                // The worst case: those that do not answer are of those that voted for it.
+                // In the worst case, the peers that do not respond are among those that voted for
+                // the writer.
                 let answering = promises.skip(silent).map(|promised| peer(promised, 0, &[]));
                 let reports: Vec<PeerReport> = answering.collect();
                 assert_eq!(agreed(nodes, &reports).unwrap().promised, Epoch(9), "{nodes}");

@@ -12,11 +12,11 @@ use super::QuorumMembers;
 use crate::journal::Journal;
 use crate::types::JournalId;
 
-/// Time between two lookups of the name that stands for all JournalNodes, until it stands for
-/// others than this one.
+/// The interval between two DNS lookups of a name that resolves to all JournalNodes, until the name
+/// includes a peer.
 const LOOKUP_PAUSE: Duration = Duration::from_secs(10);
 
-/// Finds the nodes that keep a journal. They can change where one name stands for all of them.
+/// Finds the nodes that keep a journal. The set can change if one DNS name resolves to all of them.
 pub(super) struct Membership {
     pub(super) conf: Configuration,
     pub(super) journal: Weak<Journal>,
@@ -29,7 +29,8 @@ pub(super) struct Membership {
 }
 
 impl Membership {
-    /// Returns the nodes once there are others than this one; `None` if there will be none.
+    /// Waits until this node has a peer, and returns the nodes. Returns `None` if there will never
+    /// be a peer.
     pub(super) async fn find(&mut self) -> Option<QuorumMembers> {
         let mut is_logged = false;
         while self.journal.strong_count() > 0 {
@@ -59,7 +60,7 @@ impl Membership {
         own.is_some_and(|uri| SharedJournal::new(&self.conf, uri).has_group_names)
     }
 
-    /// Whether the nodes are others than those that were found last.
+    /// Whether the set of nodes has changed since it was last found.
     pub(super) async fn has_changed(&self) -> bool {
         self.can_change() && self.ask().await.is_ok_and(|now| now != self.known)
     }

@@ -1,9 +1,9 @@
-//! The syncer: fetches finished segments that are missing here from the other JournalNodes of
-//! the shared edits directory (`JournalNodeSyncer`), and makes a node that lost its directory a
-//! member again (HDFS-16690, with a majority; docs/decisions.md).
+//! The syncer (`JournalNodeSyncer`) fetches missing finalized segments from the other JournalNodes
+//! of the shared edits directory. It also lets a node that has lost its directory rejoin the
+//! quorum. That corresponds to HDFS-16690, but requires a majority; see docs/decisions.md.
 //!
-//! Pure functions ([`missing`], [`agreed`]) decide; the rest asks peers,
-//! fetches files and leaves every change of the journal to the engine.
+//! Pure functions ([`missing`], [`agreed`]) make the decisions. The remaining code polls peers and
+//! fetches files, and leaves every change of the journal to the engine.
 
 mod goal;
 mod membership;

@@ -16,10 +16,10 @@ use crate::fetch::segment_url::peer_segment_url;
 use crate::types::{Epoch, JournalId, StorageInfo, TxId};
 use crate::wire;
 
-/// Longest a peer may take to answer. Only the syncer waits for it.
+/// The timeout for a peer's response. Only the syncer waits for it.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Another JournalNode, as one journal sees it.
+/// The client of another JournalNode, for one journal.
 pub(crate) struct Peer {
     journal: JournalId,
     client: JournalNodeClient,
@@ -53,7 +53,7 @@ impl Peer {
         peer_segment_url(from_url, &self.target().host, self.journal.as_str(), first, namespace)
     }
 
-    /// Logs that the peer stopped or began to answer, once for each change.
+    /// Logs when the peer starts failing and when it recovers, once per change.
     pub(super) fn note(&self, fault: Option<&ClientError>) {
         let mut is_failing = self.is_failing.lock().unwrap_or_else(PoisonError::into_inner);
         let (journal, peer) = (&self.journal, self.target());
@@ -76,10 +76,11 @@ impl Peer {
         }
     }
 
-    /// Asks for the finished segments, and then for those behind them.
+    /// Requests the finalized segments first, and then the segments after them.
     ///
-    /// A JournalNode of Java's that was killed within a segment keeps the unfinished file beside the
-    /// whole one that it fetches later, and refuses to list both.
+    /// If Hadoop's JournalNode is killed in the middle of a segment, it keeps the in-progress file
+    /// next to the finalized copy that it fetches later. It then refuses any listing that includes
+    /// both files.
     async fn manifest_in_parts(&self) -> Result<(Manifest, Option<String>), ClientError> {
         let (mut all, url) = self.manifest_since(TxId(0), false).await?;
         let last = all.logs.iter().filter_map(|log| log.end).max();
@@ -114,13 +115,13 @@ impl Peer {
         Ok(wire::epoch(self.client.state().await?.last_promised_epoch))
     }
 
-    /// Returns the time at which the peer's namespace was made or upgraded.
+    /// Returns the time at which the peer's namespace was formatted or upgraded.
     pub(super) async fn c_time(&self) -> Result<i64, ClientError> {
         self.client.c_time().await
     }
 }
 
-/// Whether Java's JournalNode refuses to list two files of one segment.
+/// Whether Hadoop's JournalNode refused a listing because it has two files for one segment.
 fn is_overlap(error: &ClientError) -> bool {
     let ClientError::Remote(error) = error else { return false };
     error.exception.message.starts_with("Invalid log manifest")
@@ -136,19 +137,19 @@ pub(crate) struct Peers {
     pub(crate) interval: Duration,
 }
 
-/// The other nodes of a journal, as configured. Names are resolved at each connect, not here.
+/// The configured peers of a journal. Host names are resolved for each connection, not here.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuorumMembers {
     /// The number of nodes that keep the journal, this one included.
     pub nodes: usize,
-    /// The others.
+    /// The addresses of the other nodes.
     pub others: Vec<Target>,
 }
 
 impl QuorumMembers {
     /// Reads `dfs.namenode.shared.edits.dir`; `None` if it does not name the nodes of this journal.
-    /// `own` is the address of this node: a node with that port on any address of this machine is
-    /// this node.
+    /// `own` is the address at which this node listens. An entry that leads to that address is not
+    /// a peer.
     pub async fn of(
         conf: &Configuration,
         journal: &str,
@@ -168,14 +169,14 @@ impl QuorumMembers {
                 others.push(target);
             }
         }
-        // A name server may leave this node out while it starts.
+        // DNS may omit this node while it is starting.
         let least = if written.has_group_names { others.len() + 1 } else { 0 };
         Ok(Some(Self { nodes: uri.journal_nodes.len().max(least), others }))
     }
 }
 
-/// Whether an address is that of this node. A name that cannot be resolved now is taken for another node's: a
-/// request to itself is harmless.
+/// Whether an address refers to this node. A name that cannot be resolved now is assumed to be a
+/// peer, because a node's request to itself is harmless.
 pub(crate) async fn is_self(host: &str, port: u16, own: SocketAddr) -> bool {
     if port != own.port() {
         return false;
@@ -189,7 +190,7 @@ fn serves(own: IpAddr, address: IpAddr) -> bool {
     address.is_unspecified() || own == address || (own.is_unspecified() && is_local(address))
 }
 
-/// Whether an address is one of this machine: only such an address can be bound.
+/// Whether an address belongs to this machine. Only local addresses can be bound.
 pub(crate) fn is_local(address: IpAddr) -> bool {
     UdpSocket::bind((address, 0)).is_ok()
 }

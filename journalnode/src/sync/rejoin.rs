@@ -14,13 +14,13 @@ use crate::fetch::{Credentials, SegmentFetcher};
 use crate::journal::Journal;
 use crate::types::{JournalId, LayoutVersion, SegmentFile, StorageInfo, TxId};
 
-/// A blank node that is rejoining the quorum. It is not formatted before the end, so that every
-/// writer is refused meanwhile; a restart begins again.
+/// An unformatted node that is rejoining the quorum. The node stays unformatted until the last
+/// step, so it rejects every writer in the meantime. After a restart, the rejoin starts over.
 #[derive(Default)]
 pub(super) struct Rejoining {
     goal: Option<Goal>,
     fetched: BTreeSet<SegmentFile>,
-    /// The last message logged about it, to avoid repeating it.
+    /// The last logged message, which is not logged again.
     last_message: String,
 }
 
@@ -86,8 +86,7 @@ impl Rejoining {
 
     async fn rejoin(&mut self, journal: &Arc<Journal>, rejoin: &Rejoin) {
         if let Err(failure) = journal.change(|state, _| engine::rejoin(state, rejoin)).await {
-            // edits.sync may have been emptied by hand, so nothing in it counts as fetched any
-            // more.
+            // An operator may have emptied edits.sync, so all segments must be fetched again.
             self.fetched.clear();
             return self.log_once(journal, format!("could not rejoin: {failure}"));
         }
@@ -144,7 +143,7 @@ async fn fetch_from_any(
     false
 }
 
-/// Asks a peer for its report; `None` if it is not formatted.
+/// Requests a peer's report. Returns `None` if the peer is not formatted.
 async fn ask_report(
     index: usize,
     peer: &Peer,
@@ -175,8 +174,8 @@ async fn ask_namespace(
     }
 }
 
-/// Asks a peer of Hadoop 3.4 for a segment as if from another namespace: its refusal names
-/// its own.
+/// Finds the namespace of a Hadoop 3.4 peer by requesting a segment with a wrong namespace. The
+/// error page names the peer's own namespace.
 async fn probe(
     peer: &Peer,
     fetcher: &SegmentFetcher,
@@ -194,11 +193,11 @@ async fn probe(
     }))
 }
 
-/// Longest a node may take to send the page that names its namespace.
+/// The timeout for the error page that names a node's namespace.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Returns the namespace of a journal, as reported by one of its nodes, ours or Java's; `None` if
-/// it is not formatted there.
+/// Returns the namespace of a journal as reported by one node, which may be `journalnode` or
+/// Hadoop's JournalNode. Returns `None` if the journal is not formatted there.
 pub async fn namespace_of_node(
     node: Target,
     journal: &JournalId,
@@ -221,7 +220,7 @@ static REFUSAL: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(&format!("namespaceId {quote}(-?\\d+) and clusterId {quote}({name}){quote}")).ok()
 });
 
-/// Returns namespace and cluster from the page of a refusal.
+/// Extracts the namespace ID and the cluster ID from the error page.
 pub(super) fn namespace_of_refusal(page: &str) -> Option<(i32, String)> {
     let found = REFUSAL.as_ref()?.captures(page)?;
     Some((found.get(1)?.as_str().parse().ok()?, found.get(2)?.as_str().to_owned()))

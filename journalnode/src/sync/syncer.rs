@@ -23,21 +23,23 @@ use crate::fetch::{Credentials, SegmentFetcher};
 use crate::journal::Journal;
 use crate::types::{JournalId, SegmentFile, StorageInfo, TxId};
 
-/// Longest time between two attempts of a blank node to rejoin. No writer uses it meanwhile.
+/// The maximum interval between two rejoin attempts of an unformatted node. No writer can use the
+/// node until it has rejoined.
 const REJOIN_POLL: Duration = Duration::from_secs(10);
 
-/// Keeps one journal in step with its peers.
+/// Keeps one journal in sync with its peers.
 struct Syncer<'a> {
     peers: &'a Peers,
     options: &'a SyncOptions,
 }
 
 impl Syncer<'_> {
-    /// Ends when the journal is forgotten or has other peers.
+    /// Runs until the journal is unloaded or its peers change.
     async fn run(self, members: &Membership) {
         let mut next = 0;
         let mut rejoining = Rejoining::default();
-        // A running node may lose its directory, too: what it answered until then still counts.
+        // A running node can lose its directory too, and a writer may still count its earlier
+        // responses.
         let mut blank_since = None;
         let mut is_woken = false;
         loop {
@@ -53,7 +55,8 @@ impl Syncer<'_> {
             let formatted = journal.status().is_formatted();
             if formatted {
                 blank_since = None;
-                // Each time: a rejoin removes it, and so does a cleaner of temporary files.
+                // Create the directory in every round: a rejoin removes it, and a cleaner of
+                // temporary files may too.
                 if create_sync_dir(&journal) {
                     // In a rolling restart, any one peer may be down or may lack the segment too.
                     for _ in 0..if is_woken { self.peers.all.len() } else { 1 } {
@@ -103,8 +106,9 @@ impl Syncer<'_> {
         }
     }
 
-    /// Whether to continue with the next segment. Java fetches first and then finds out that it may
-    /// not install; here this is checked before the fetch, and again after it.
+    /// Fetches and installs a segment, and returns whether to continue with the next segment.
+    /// Hadoop's JournalNode finds out only after the download that it may not install a segment.
+    /// This function checks both before and after the download.
     async fn take(
         &self,
         journal: &Arc<Journal>,
@@ -147,7 +151,7 @@ impl Syncer<'_> {
     }
 }
 
-/// All segments, from the first on.
+/// The start transaction that selects all segments.
 const FIRST: TxId = TxId(0);
 
 fn create_sync_dir(journal: &Journal) -> bool {
@@ -179,7 +183,8 @@ struct SyncedJournal {
 }
 
 impl Syncers {
-    /// Starts no syncer yet. `conf` names the peers, `identity` is what this node presents to them.
+    /// Creates the registry without starting a syncer. `conf` names the peers, and this node
+    /// authenticates to them as `identity`.
     pub fn new(conf: Configuration, options: SyncOptions, identity: Identity) -> Self {
         Self {
             conf,
@@ -200,13 +205,13 @@ impl Syncers {
         Self { fetcher: Arc::new(fetcher), ..self }
     }
 
-    /// Sets the address at which this node serves: from now on requests start syncers.
+    /// Sets the address at which this node listens. From then on, requests start syncers.
     pub fn serve_at(&self, own: SocketAddr) {
         let _ = self.own.set(own);
     }
 
-    /// Notes a request for this journal. Starts its syncer if it is the first one, or the first
-    /// that names the nameservice (`JournalNode.getOrCreateJournal`).
+    /// Records a request for this journal. The first request starts the journal's syncer, and so
+    /// does the first request that names the nameservice (`JournalNode.getOrCreateJournal`).
     pub fn touched(self: &Arc<Self>, journal: &Arc<Journal>, nameservice: Option<&str>) {
         let Some(own) = self.own.get().filter(|_| self.options.enabled) else { return };
         let nameservice = nameservice.filter(|name| !name.is_empty());
@@ -218,7 +223,7 @@ impl Syncers {
         }
     }
 
-    /// Whether a journal has a syncer: the files in its `edits.sync` are its own then.
+    /// Whether a journal has a syncer. If so, the syncer owns the files in `edits.sync`.
     pub(crate) fn is_running(&self, journal: &Arc<Journal>) -> bool {
         self.synced(journal).trigger.is_running()
     }
@@ -228,8 +233,8 @@ impl Syncers {
         self.synced(journal).peers.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Returns the syncing state of a journal. A journal that was forgotten and loaded again is
-    /// another one.
+    /// Returns the syncer state of a journal. A journal that was unloaded and loaded again gets a
+    /// new state.
     fn synced(&self, journal: &Arc<Journal>) -> Arc<SyncedJournal> {
         let mut journals = self.journals.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = journals.get(journal.id())
@@ -264,7 +269,8 @@ impl Syncers {
         };
         drop(journal);
         if membership.can_change() {
-            // It searches until it finds them: no other request has to start it again.
+            // The lookup is repeated until it finds peers, so no later request has to start it
+            // again.
             synced.trigger.started();
         }
         while let Some(members) = membership.find().await {
@@ -289,7 +295,7 @@ impl Syncers {
         }
     }
 
-    /// Ends all syncers, in the middle of a transfer if need be.
+    /// Stops all syncers, and aborts running transfers.
     pub async fn stop(&self) {
         self.fetcher.stop();
         self.stopping.cancel();
@@ -309,38 +315,38 @@ impl fmt::Debug for Syncers {
     }
 }
 
-/// 0 is for never tried.
+/// The states of a `SyncTrigger`. The initial state 0 means that no start has been tried.
 const TRIED: u8 = 1;
 
 const DONE: u8 = 2;
 
 const RUNNING: u8 = 3;
 
-/// The state of a journal's syncer: running, or the reason why not yet. It starts when the journal
-/// is first asked for, or later with the first request that names its nameservice: peers may be
-/// configured for that only (`JournalNode.getOrCreateJournal`).
+/// Tracks whether a journal's syncer has started. The first request for the journal tries to start
+/// the syncer. The first request that names the nameservice tries again, because the peers may be
+/// configured only for that nameservice (`JournalNode.getOrCreateJournal`).
 #[derive(Debug, Default)]
 pub struct SyncTrigger(AtomicU8);
 
 impl SyncTrigger {
-    /// Whether this request is to start the syncer.
+    /// Records a request, and returns whether that request should start the syncer.
     pub fn should_start(&self, names_nameservice: bool) -> bool {
         let now = self.0.load(Relaxed);
         let next = if names_nameservice { DONE } else { TRIED };
         next > now && self.0.compare_exchange(now, next, Relaxed, Relaxed).is_ok()
     }
 
-    /// Notes that the syncer runs: no request starts another.
+    /// Records that the syncer is running, so that no request starts a second syncer.
     pub fn started(&self) {
         self.0.store(RUNNING, Relaxed);
     }
 
-    /// Whether there is a syncer: the files in `edits.sync` are its own then.
+    /// Whether the syncer is running. If so, the syncer owns the files in `edits.sync`.
     pub fn is_running(&self) -> bool {
         self.0.load(Relaxed) == RUNNING
     }
 
-    /// Whether a later request could start it still.
+    /// Whether a later request could still start the syncer.
     pub fn is_open(&self) -> bool {
         self.0.load(Relaxed) < DONE
     }
@@ -355,20 +361,20 @@ pub struct SyncOptions {
     pub interval: Duration,
     /// `dfs.edit.log.transfer.timeout`: how long to wait for a peer that sends a segment.
     pub transfer_timeout: Duration,
-    /// `dfs.edit.log.transfer.bandwidthPerSec`, in bytes; `None` for as fast as it goes.
+    /// `dfs.edit.log.transfer.bandwidthPerSec`, in bytes; `None` for no limit.
     pub bandwidth: Option<u64>,
     /// `dfs.journalnode.free-space.reserve.bytes`: the space that no download may use up.
     pub reserve_bytes: u64,
-    /// `dfs.journalnode.enable.sync.format`: whether a blank node rejoins by itself.
+    /// `dfs.journalnode.enable.sync.format`: whether an unformatted node rejoins automatically.
     pub rejoin: bool,
-    /// The time for which a blank node waits before it asks for the epoch that it may have
-    /// promised: no writer may still count an answer that this node gave before it lost its
-    /// directory.
+    /// How long an unformatted node waits before it queries its peers for the epoch that it may
+    /// have promised. After this time, no writer may still count a response that this node sent
+    /// before it lost its directory.
     pub settle: Duration,
 }
 
-/// Returns the finished segments that a peer has and that start where none of ours does, oldest
-/// first (`JournalNodeSyncer.getMissingLogList`). Nonsensical entries are passed over.
+/// Returns the peer's finalized segments that start at a transaction where no local segment starts,
+/// oldest first (`JournalNodeSyncer.getMissingLogList`). Invalid entries are skipped.
 pub fn missing(ours: &[ManifestEntry], theirs: &[ManifestEntry]) -> Vec<SegmentFile> {
     let starts: BTreeSet<TxId> = ours.iter().map(|log| log.start).collect();
     let absent = theirs.iter().filter(|log| !starts.contains(&log.start));

@@ -1,6 +1,5 @@
-//! TLS as Hadoop's operators have set it up: keystores, truststores and the rules of
-//! `ssl-server.xml` and `ssl-client.xml`. Nothing of it is read or built before the first
-//! connection that needs it, or the port that offers it.
+//! TLS with Hadoop's configuration: keystores, truststores, and the settings in `ssl-server.xml`
+//! and `ssl-client.xml`. Nothing is loaded until a connection needs TLS or an HTTPS port is opened.
 
 mod server_tls;
 #[cfg(test)]

@@ -21,7 +21,7 @@ const HTTP_1_1: &[u8] = b"http/1.1";
 pub struct ServerTlsOptions {
     /// This node's certificate and key.
     pub identity: IdentitySource,
-    /// The authorities for client certificates; `None` if clients need none
+    /// The CAs for client certificates; `None` if clients need no certificate
     /// (`dfs.client.https.need-auth`).
     pub callers: Option<TrustSource>,
     /// The ciphers that are offered.
@@ -30,7 +30,7 @@ pub struct ServerTlsOptions {
     pub reload_interval: Option<Duration>,
 }
 
-/// The server's side of TLS, with the certificate that is on disk now.
+/// The server side of TLS. It reloads the certificate when the files on disk change.
 #[derive(Debug)]
 pub struct ServerTls(Arc<Renewed<Served>>);
 
@@ -38,13 +38,13 @@ pub struct ServerTls(Arc<Renewed<Served>>);
 #[derive(Debug)]
 struct Served {
     config: Arc<ServerConfig>,
-    /// The expiry of the first certificate of its chain, as Unix time; `None` if that cannot be
-    /// read.
+    /// The earliest expiry in the certificate chain, as Unix time; `None` if it cannot be read.
     ends_at: Option<i64>,
 }
 
 impl ServerTls {
-    /// Reads the certificates: a node that cannot serve must report it when it starts.
+    /// Loads the certificates immediately, so that a node with unusable certificates fails at
+    /// startup.
     pub fn open(options: ServerTlsOptions) -> Result<Self, TlsError> {
         let mut files = options.identity.files();
         files.extend(options.callers.as_ref().map(|trust| trust.path.clone()));
@@ -92,7 +92,7 @@ fn config(options: &ServerTlsOptions) -> Result<Served, TlsError> {
 /// are never offered.
 #[derive(Clone, Debug, Default)]
 pub struct CipherRules {
-    /// These alone, if there are any.
+    /// The allowed ciphers. If the list is empty, all ciphers are allowed.
     pub include: Vec<String>,
     /// The excluded ciphers.
     pub exclude: Vec<String>,
@@ -119,8 +119,7 @@ impl CipherRules {
     }
 }
 
-/// Patterns match whole names. An entry that is not a valid pattern names something else, and
-/// matches nothing here.
+/// Compiles patterns that must match a whole cipher name. An invalid pattern matches nothing.
 fn patterns(list: &[String]) -> Vec<Regex> {
     list.iter().filter_map(|pattern| Regex::new(&format!("^(?:{pattern})$")).ok()).collect()
 }

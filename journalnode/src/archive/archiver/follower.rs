@@ -1,4 +1,5 @@
-//! Appends a journal's edits to a timeline, as long as they are of the same history.
+//! Appends a journal's edits to a timeline for as long as the journal continues the archived
+//! history.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -18,15 +19,18 @@ use crate::archive::timeline::Timeline;
 use crate::quorum::engine::Op;
 use crate::types::TxId;
 
-/// Most pieces searched for an operation with a time: an idle cluster writes none.
+/// The maximum number of pieces to search for an operation with a timestamp. An idle cluster writes
+/// no such operations.
 const SEARCHED_PIECES: usize = 16;
 
-/// Most parts of the open segment that are searched for deletions. A standby rolls after about sixty.
+/// The maximum number of parts of the in-progress segment to search for deletions. A standby
+/// NameNode rolls the edit log after about sixty parts.
 const SEARCHED_PARTS: usize = 256;
 
 const CHANGED: &str = "the journal does not continue what was archived";
 
-/// A timeline and its place in the journal. After an error it must be opened and checked again.
+/// A timeline and its position in the journal. After an error, the follower must be opened and
+/// checked again.
 pub(super) struct Follower {
     pub(super) timeline: Timeline,
     pub(super) namespace: Namespace,
@@ -34,14 +38,16 @@ pub(super) struct Follower {
     c_time: i64,
     /// The last archived operation.
     last: Option<Op>,
-    /// The last one with a time when the timeline was opened: others look alike in any history.
+    /// The last operation with a timestamp when the timeline was opened. Operations without a
+    /// timestamp look the same in every history, so they cannot identify a history.
     dated: Option<Op>,
-    /// The archived deletions of the open segment. A restore that undoes one writes the same segment with
-    /// another operation in its place, and that segment must not replace the archived parts.
+    /// The archived deletions of the in-progress segment. A restore that undoes a deletion writes
+    /// the same segment with a different operation at that transaction ID, and that segment must
+    /// not replace the archived parts.
     open_deletions: HashSet<TxId>,
-    /// The first transaction of the open segment; `None` before the first pass.
+    /// The first transaction of the in-progress segment; `None` before the first pass.
     segment: Option<TxId>,
-    /// Of `last` in that segment.
+    /// The position of `last` in the in-progress segment.
     position: Option<Position>,
 }
 
@@ -111,7 +117,8 @@ impl Follower {
         Ok(found.as_ref() == Some(op))
     }
 
-    /// A namespace that was restored without a deletion ends like the archive, but for this segment.
+    /// Whether a restore wrote this segment. After a restore that undid a deletion, the journal
+    /// ends with the same operations as the archive, and only this segment reveals the restore.
     async fn is_of_restore(&self, journal: &JournalSource, segment: &Segment) -> Result<bool> {
         let txns = segment.last.map_or(0, |last| last.0 - segment.first.0 + 1);
         if txns == 1 {
@@ -139,8 +146,8 @@ impl Follower {
         read.await
     }
 
-    /// Copies finished segments, then what there is of the open one. Returns how long the JournalNodes
-    /// took to reach the new part of that.
+    /// Copies the finalized segments, then the available part of the in-progress segment. Returns
+    /// how long the JournalNodes took to reach the new edits in the in-progress segment.
     pub(super) async fn copy_edits(&mut self, journal: &JournalSource) -> Result<Duration> {
         self.ensure_in_place().await?;
         let is_first_pass = self.segment.is_none();
@@ -159,13 +166,14 @@ impl Follower {
         let first = open.map(|segment| segment.first).or(self.segment).unwrap_or(next);
         self.segment = Some(first);
         let reading = self.copy_open(journal, &listing, first).await?;
-        // A journal that ends before the archive must not pass as one without news.
+        // A journal that ends before the archive does must not be mistaken for an idle journal.
         let has_end = self.position.is_some() || listing.segments().next().is_some();
         ensure!(has_end || self.last.is_none(), CHANGED);
         Ok(reading)
     }
 
-    /// A directory whose disk was unmounted takes files like any other.
+    /// Fails if the newest fsimage is missing. A mount point still accepts files after its disk was
+    /// unmounted, so writes alone would not reveal that.
     async fn ensure_in_place(&self) -> Result<()> {
         let name = self.timeline.newest_image()?.description();
         ensure!(self.timeline.store.has(&name).await?, "{}/{name} is gone", self.timeline.store);
@@ -216,7 +224,7 @@ impl Follower {
         listing: &Listing,
         segment: TxId,
     ) -> Result<Duration> {
-        // It is read again, as proof that the segment is still the same.
+        // Read the last archived operation again, to verify that the segment has not changed.
         let mut known = self.last.clone().filter(|op| op.txid >= segment);
         let since = known.as_ref().map_or(segment, |op| op.txid);
         let wanted = Wanted { segment, since, is_known: known.is_some(), position: self.position };
@@ -261,7 +269,7 @@ impl Follower {
         self.timeline.catalog.add(piece);
     }
 
-    /// Returns the first transaction that no finished segment has.
+    /// Returns the first transaction after the archived finalized segments.
     pub(super) fn next_finished(&self) -> TxId {
         let catalog = &self.timeline.catalog;
         let image = catalog.images.first().map_or(TxId(0), |image| image.txid);

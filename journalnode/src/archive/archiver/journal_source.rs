@@ -23,16 +23,16 @@ use crate::fetch::segment_url::segment_url;
 use crate::types::TxId;
 use crate::wire::manifest_entry;
 
-/// The longest wait for an answer, and for each next part of a segment.
+/// The timeout for a response, and for each chunk of a segment.
 pub(super) const PATIENCE: Duration = Duration::from_secs(20);
 
-/// The wait for each further node once enough have answered.
+/// How long to wait for each remaining JournalNode after enough nodes have responded.
 const GRACE: Duration = Duration::from_millis(300);
 
 /// The JournalNodes of the namespace.
 pub(crate) struct JournalSource {
     nodes: Vec<JournalNodeClient>,
-    /// For each node, whether it is Hadoop's, which does not accept reports of the archive.
+    /// For each node, whether it is Hadoop's JournalNode, which does not accept archive reports.
     hadoop: Vec<HadoopDaemonCache>,
     journal: String,
     http: HttpClient,
@@ -44,7 +44,7 @@ pub(crate) struct SegmentCopy {
     /// The address of the node's web server.
     server: String,
     pub(crate) first: TxId,
-    /// `None` while it is open.
+    /// The last transaction; `None` while the segment is in progress.
     pub(crate) last: Option<TxId>,
 }
 
@@ -52,15 +52,15 @@ pub(crate) struct SegmentCopy {
 pub(crate) struct Listing {
     /// The web servers of these nodes.
     pub(crate) servers: Vec<String>,
-    /// By their first transaction.
+    /// The copies, sorted by their first transaction.
     copies: Vec<SegmentCopy>,
 }
 
-/// A segment, with the copies that count: finished ones, if there are any.
+/// A segment and its usable copies. If any copy is finalized, the in-progress copies are omitted.
 #[derive(Debug)]
 pub(crate) struct Segment {
     pub(crate) first: TxId,
-    /// `None` while it is open.
+    /// The last transaction; `None` while the segment is in progress.
     pub(crate) last: Option<TxId>,
     pub(crate) copies: Vec<SegmentCopy>,
 }
@@ -89,7 +89,7 @@ impl Segment {
         let mut result = Err(anyhow!("no JournalNode has segment {}", self.first));
         for copy in &self.copies {
             result = read(copy).await;
-            // Another copy does not help an archive that is full.
+            // If the store failed, for example because it is full, another copy would fail too.
             if result.as_ref().err().is_none_or(|error| error.is::<StoreError>()) {
                 break;
             }
@@ -130,10 +130,12 @@ impl JournalSource {
         join_all(reports).await;
     }
 
-    /// Returns the segments with a transaction and later ones.
+    /// Returns the segment that contains `since`, and all later segments.
     ///
-    /// The open one is asked for alone and seldom. Java's node reads all of it for that, in a handler that
-    /// the writer needs; and it refuses a list that would also have a segment left by a restart.
+    /// The in-progress segment is listed rarely, and with a separate request. To list that segment,
+    /// Hadoop's JournalNode reads all of it in an RPC handler that the writer needs. Hadoop's
+    /// JournalNode also refuses a listing that would include an in-progress segment left over from
+    /// a restart.
     pub(crate) async fn list(&self, since: TxId, with_open: bool) -> Result<Listing> {
         let mut listing = self.manifests(since, false).await?;
         if with_open {
@@ -174,7 +176,7 @@ impl JournalSource {
     /// Fails unless a majority serves the segments of this namespace.
     pub(crate) async fn ensure_serves(&self, namespace: &Namespace) -> Result<()> {
         let servers = self.list(TxId(i64::MAX), false).await?.servers;
-        // No segment begins there, and a node compares the namespace first.
+        // No segment starts at transaction 0, but a node checks the namespace before the segment.
         let calls = servers.iter().map(|server| self.fetch(server, namespace, TxId(0), 0));
         let (answers, failures) = gather(calls, |answers| answers.len() >= self.majority()).await;
         self.ensure_majority(answers.len(), &failures)
@@ -188,7 +190,8 @@ impl JournalSource {
         OpStream::of_answer(answer, PATIENCE, (copy.first, last), &name).await
     }
 
-    /// Requests a segment from a byte on; `None` if the node has no such segment.
+    /// Requests a segment, starting at a byte offset. Returns `None` if the node has no such
+    /// segment.
     pub(crate) async fn fetch(
         &self,
         server: &str,
@@ -233,8 +236,8 @@ impl JournalSource {
     }
 }
 
-/// Makes calls side by side, and returns their answers and failures. A node that hangs is not waited
-/// for once the others' answers are enough.
+/// Runs the calls concurrently, and returns their responses and failures. Once there are enough
+/// responses, a hung node delays the result only briefly.
 pub(super) async fn gather<T>(
     calls: impl Iterator<Item = impl Future<Output = Result<T>>>,
     is_enough: impl Fn(&[T]) -> bool,
@@ -249,7 +252,7 @@ pub(super) async fn gather<T>(
             Ok(None) | Err(_) => break,
         }
     }
-    // The same fault gives the same text, and is logged once.
+    // Sorting gives a repeated failure the same text, so that it is logged only once.
     failures.sort();
     (answers, failures)
 }

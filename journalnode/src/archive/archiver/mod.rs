@@ -1,4 +1,4 @@
-//! The way into the archive: it chooses the timeline, and copies images beside the edits.
+//! The archiver: chooses the timeline, and copies edits and fsimages into it concurrently.
 
 mod follower;
 mod journal_source;
@@ -27,30 +27,32 @@ use super::store::{Store, StoreError};
 use super::timeline::Timeline;
 use crate::types::TxId;
 
-/// The shortest time between two requests for a newer image.
+/// The minimum interval between two requests for a newer fsimage.
 const IMAGE_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The time between two reports to the JournalNodes.
 const ANNOUNCEMENT_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Most replaced parts that a service deletes in one pass, so that a roll delays no edits.
+/// The maximum number of superseded parts that a continuously running archiver deletes in one pass.
+/// The limit keeps the cleanup after a roll from delaying new edits.
 const REMOVALS: usize = 8;
 
-/// The time between two deletions of what is too old.
+/// The interval between two deletions of expired backups.
 const CLEAN_UP_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The settings of an archiver.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ArchiverOptions {
-    /// The time after which a moment need not be restored any more; `None` for never.
+    /// The retention period of restore points; `None` to keep them forever.
     pub(crate) keep: Option<Duration>,
-    /// Whether there is one pass only, which leaves no work to a later one.
+    /// Whether the archiver runs a single pass, which must not defer any work.
     pub(crate) is_once: bool,
-    /// The number of archived segments that a pass may read, to replace missing and damaged ones.
+    /// The number of archived segments that a pass may check in order to replace missing and
+    /// damaged segments.
     pub(crate) checked_segments: usize,
 }
 
-/// Copies images and edits to an archive.
+/// Copies fsimages and edits to an archive.
 pub(crate) struct Archiver {
     archive: Store,
     options: ArchiverOptions,
@@ -60,7 +62,8 @@ pub(crate) struct Archiver {
     follower: Option<Follower>,
     /// The folder of the namespace and the number of the timeline that were followed last.
     followed: Option<(String, u64)>,
-    /// An image on its way into that timeline. It may take minutes, and edits do not wait for it.
+    /// The running upload of an fsimage to that timeline. The upload may take minutes, and does not
+    /// delay the edits.
     image: Option<ImageUpload>,
     asked_for_image: Option<Instant>,
     /// The folder of the namespace that the cluster was last seen to have.
@@ -78,7 +81,8 @@ type ImageUpload = AbortOnDropHandle<Result<Option<(Image, Namespace)>>>;
 pub(crate) struct Progress {
     /// The last transaction that can be restored.
     pub(crate) last: TxId,
-    /// The time that Java's JournalNodes took to send the known part of their open segment again.
+    /// The time that Hadoop's JournalNodes took to resend the already archived part of the
+    /// in-progress segment.
     pub(crate) reading: Duration,
 }
 
@@ -103,7 +107,8 @@ impl Archiver {
         }
     }
 
-    /// Reports the result of a pass that began then to the JournalNodes, or else the failure of a snapshot.
+    /// Reports the result of the pass that began at `begun_ms` to the JournalNodes. If the pass
+    /// succeeded, the report carries the snapshot failure, if any.
     pub(crate) async fn announce(
         &mut self,
         begun_ms: u64,
@@ -119,20 +124,20 @@ impl Archiver {
             self.shown.last_txid = u64::try_from(progress.last.0).ok();
         }
         let is_due = self.announced.is_none_or(|at| at.elapsed() >= ANNOUNCEMENT_INTERVAL);
-        // Before the first success its age is not known.
+        // The age of the archive is unknown until the first pass succeeds.
         if self.shown.at_ms > 0 && (is_news || is_due) {
             self.announced = Some(Instant::now());
             self.journal.announce(&self.shown).await;
         }
     }
 
-    /// Copies all that is new, and deletes what is too old.
+    /// Copies new edits and fsimages, and deletes expired backups.
     pub(crate) async fn copy(&mut self) -> Result<Progress> {
         let mut copied = self.copy_news().await;
         let store_failure = copied.as_ref().err().filter(|error| error.is::<StoreError>());
         let mut is_worth_retrying =
             store_failure.is_some_and(|error| self.archive.reconnect(error));
-        // A destination that is full needs the deletions most.
+        // Clean up even after a failure, because the backup location may be full.
         if self.folder.is_some()
             && self.cleaned_up.is_none_or(|at| at.elapsed() >= CLEAN_UP_INTERVAL)
         {
@@ -168,7 +173,8 @@ impl Archiver {
     }
 
     async fn copy_news(&mut self) -> Result<Progress> {
-        // An image counts once the journal was found to be of the same history after it.
+        // An uploaded fsimage is added only after a later pass has confirmed that the journal still
+        // continues this timeline.
         let is_image_ready = self.image.as_ref().is_some_and(ImageUpload::is_finished);
         let (mut follower, reading) = self.copy_edits().await?;
         if is_image_ready {
@@ -192,7 +198,7 @@ impl Archiver {
         }
         let timeline = &mut follower.timeline;
         let most = if self.options.is_once { usize::MAX } else { REMOVALS };
-        // A bucket may forbid deletions, and is a backup all the same.
+        // A bucket may forbid deletions. The backup is still valid then.
         if let Err(error) = timeline.remove_replaced(most).await {
             warn!("{error:#}");
         }
@@ -226,7 +232,7 @@ impl Archiver {
         Ok((follower, reading))
     }
 
-    /// Finds the timeline that the journal continues, or begins one.
+    /// Finds the timeline that the journal continues, or starts a new timeline.
     async fn open(&mut self) -> Result<Follower> {
         let mut folders = self.archive.folders().await?;
         folders.retain(|name| Namespace::is_folder(name));
@@ -248,7 +254,7 @@ impl Archiver {
         self.journal.ensure_serves(&namespace).await?;
         let parent = self.archive.folder(self.folder.insert(namespace.folder()));
         let newest = Timeline::newest(&parent).await?;
-        // Two archivers choose the same.
+        // Concurrent archivers choose the same number.
         let number = newest.as_ref().map_or(1, |timeline| timeline.number + 1);
         if let Some(timeline) = newest {
             let why = match Follower::open(timeline, c_time).await {
@@ -275,7 +281,8 @@ impl Archiver {
         Follower::open(timeline, c_time).await
     }
 
-    /// After an accident the NameNodes are stopped, and the last edits are still to be had.
+    /// Finds the timeline without calling a NameNode. After an incident the NameNodes may be
+    /// stopped, but the last edits can still be archived.
     async fn open_without_namenodes(
         &self,
         folders: &[String],
@@ -322,7 +329,8 @@ impl Archiver {
         match upload.await? {
             Ok(Some((image, namespace))) => timeline.add_image(image, &namespace).await?,
             Ok(None) => {}
-            // Edits go on without, and the next image may come from another NameNode.
+            // Edits are archived without the new fsimage, and the next fsimage may come from
+            // another NameNode.
             Err(error) => {
                 self.archive.reconnect(&error);
                 warn!("no newer image: {error:#}");

@@ -14,11 +14,11 @@ use crate::archive::store::{Store, StoreError};
 use crate::fetch::HttpClient;
 use crate::types::TxId;
 
-/// Longest wait for an answer, and for each next part of an image. A NameNode that has just saved its
-/// namespace may hold its lock.
+/// The timeout for a response, and for each chunk of an fsimage. A NameNode that has just saved its
+/// namespace may still hold its lock.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The NameNodes, for their images.
+/// Downloads fsimages from the NameNodes.
 pub(crate) struct NameNodeSource {
     namenodes: Vec<ClusterNameNode>,
     http: HttpClient,
@@ -30,8 +30,8 @@ impl NameNodeSource {
         Self { namenodes: cluster.namenodes.clone(), http }
     }
 
-    /// Stores the newest image that a NameNode has, unless the archive has one that is as new.
-    /// It counts once its description is stored too.
+    /// Stores the newest fsimage of a NameNode, unless the archive already has an equally recent
+    /// fsimage. The fsimage is not part of the archive until its description is stored too.
     pub(crate) async fn copy_newest(
         &self,
         timeline: &Store,
@@ -40,7 +40,7 @@ impl NameNodeSource {
     ) -> Result<Option<(Image, Namespace)>> {
         let mut failures = Vec::new();
         let mut has_answered = false;
-        // A standby makes the images, and has time.
+        // Prefer a standby NameNode, which writes the checkpoints and has less load.
         for namenode in self.namenodes.iter().rev() {
             match self.copy_from(namenode, timeline, expected, known).await {
                 Ok(Some(image)) => return Ok(Some(image)),
@@ -61,8 +61,8 @@ impl NameNodeSource {
     ) -> Result<Option<(Image, Namespace)>> {
         let mut answer = match self.request(namenode, "latest").await? {
             Some(answer) => answer,
-            // After `-rollingUpgrade prepare`, the newest image is the rollback image, which a NameNode
-            // sends only by its number.
+            // After `-rollingUpgrade prepare`, the newest fsimage is the rollback image, which a
+            // NameNode sends only if the request names its transaction ID.
             None => {
                 let txid = namenode.checkpoint_txid().await?.to_string();
                 let answer = self.request(namenode, &txid).await?;
@@ -119,7 +119,7 @@ impl NameNodeSource {
     }
 }
 
-/// What a NameNode says of an image before it sends it.
+/// The HTTP headers with which a NameNode describes an fsimage.
 struct Head {
     txid: TxId,
     md5: String,

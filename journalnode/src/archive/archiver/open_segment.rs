@@ -1,7 +1,8 @@
-//! Reading the segment that is being written.
+//! Reads the in-progress segment.
 //!
-//! An operation counts once a majority has the same bytes for it: the writer then acknowledges it.
-//! JournalNodes learn that only with the next batch, and those of Hadoop 2.7 do not report it at all.
+//! An operation is archived once a majority of JournalNodes has identical bytes for it, because the
+//! writer then acknowledges the operation. The committed transaction ID is not used: JournalNodes
+//! learn it only with the next batch, and the JournalNodes of Hadoop 2.7 do not report it at all.
 
 use std::time::{Duration, Instant};
 
@@ -16,20 +17,20 @@ use crate::editlog::{HEADER_BYTES, Header, encode_header, read_header};
 use crate::quorum::engine::{Op, OpDecoder};
 use crate::types::{LayoutVersion, TxId};
 
-/// A part ends with the operation that goes beyond this.
+/// A part ends with the first operation that takes it past this size.
 const PART_BYTES: usize = 2 << 20;
 
-/// The place of an operation in its segment.
+/// The position of an operation in its segment.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Position {
     offset: u64,
     pub(super) layout_version: LayoutVersion,
 }
 
-/// Operations that a majority has.
+/// Consecutive operations that a majority of JournalNodes has.
 pub(super) struct Part {
     pub(super) ops: Vec<Op>,
-    /// Of the last one.
+    /// The position of the last operation.
     pub(super) position: Position,
 }
 
@@ -38,13 +39,13 @@ pub(super) struct Part {
 pub(super) struct Wanted {
     pub(super) segment: TxId,
     pub(super) since: TxId,
-    /// Whether a majority had `since` before.
+    /// Whether an earlier pass found `since` on a majority.
     pub(super) is_known: bool,
-    /// Of `since`. Without it, the segment is decoded from its beginning.
+    /// The position of `since`. If it is `None`, the segment is decoded from the start.
     pub(super) position: Option<Position>,
 }
 
-/// One reading of an open segment, up to where it ends now.
+/// One pass over an in-progress segment, up to its current end.
 pub(super) struct OpenSegment {
     majority: usize,
     copies: Vec<CopyReader>,
@@ -72,14 +73,15 @@ impl OpenSegment {
         let (copies, failures) = gather(calls, is_enough).await;
         journal.ensure_majority(copies.len(), &failures)?;
         if agreed(&copies, majority).1 < known {
-            // Unless a majority lacks it, a node that does not answer may have it.
+            // Unless a majority lacks the operation, a node that did not respond may have it.
             let why = [format!("those that answer differ about transaction {}", wanted.since)];
             journal.ensure_majority(with(&copies, 0), &[&why, &failures[..]].concat())?;
         }
         Ok(Self { majority, copies })
     }
 
-    /// Returns the longest time that a node without ranges took to send what was read before.
+    /// Returns the longest time that a node without support for HTTP ranges took to resend data
+    /// that was read before.
     pub(super) fn skipping(&self) -> Duration {
         self.copies.iter().map(|copy| copy.skipping).max().unwrap_or_default()
     }
@@ -113,21 +115,21 @@ fn agreed(copies: &[CopyReader], majority: usize) -> (usize, usize) {
     copies.iter().map(shared).enumerate().max_by_key(|(_, count)| *count).unwrap_or_default()
 }
 
-/// The copy of one node.
+/// Reads one JournalNode's copy of the segment.
 struct CopyReader {
-    /// `None` at the end.
+    /// The response; `None` after the end of its body.
     answer: Option<Response<Incoming>>,
-    /// The bytes before the position that a node without ranges has still to send.
+    /// The bytes still to discard before the position, if the node does not support HTTP ranges.
     unwanted_bytes: u64,
     begun: Instant,
     skipping: Duration,
     header: Vec<u8>,
     layout_version: Option<LayoutVersion>,
-    /// `None` behind an operation that is not whole: it may be written just now.
+    /// `None` after an incomplete operation, which the node may still be writing.
     decoder: Option<OpDecoder>,
     next: TxId,
     since: TxId,
-    /// Of `next`.
+    /// The byte offset of `next`.
     offset: u64,
     ops: Vec<Op>,
 }
@@ -156,7 +158,8 @@ impl CopyReader {
         reader
     }
 
-    /// Reads until it has a whole part, or to the end of the padding: Java logs each reader that hangs up.
+    /// Reads until a full part is buffered, or to the end of the padding. The padding is read
+    /// because Hadoop's JournalNode logs every reader that disconnects early.
     async fn fill(mut self) -> Result<Self> {
         let mut bytes: usize = self.ops.iter().map(|op| op.bytes.len()).sum();
         while let Some(answer) = self.answer.as_mut().filter(|_| bytes < PART_BYTES) {

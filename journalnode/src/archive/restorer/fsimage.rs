@@ -6,14 +6,15 @@ use prost::Message;
 
 use crate::archive::reservation::sequence_number;
 
-/// A block takes at least this many bytes in an fsimage, and in a compressed one.
+/// The minimum size of a block's entry in an uncompressed fsimage, and in a compressed fsimage.
 const MIN_BLOCK_BYTES: u64 = 12;
 const MIN_COMPRESSED_BLOCK_BYTES: u64 = 3;
 
 /// The summary and the section `NS_INFO` have a few hundred bytes.
 const MAX_MESSAGE_BYTES: u64 = 1 << 20;
 
-/// The facts of an fsimage. Of a compressed one, only the bound of its blocks is known.
+/// Values read from an fsimage. For a compressed fsimage, only the upper bound `max_blocks` is
+/// known.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::archive) struct ImageFacts {
     /// The highest block ID or generation stamp.

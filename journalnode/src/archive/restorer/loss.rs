@@ -1,4 +1,4 @@
-//! Counts what a restore gives up.
+//! Counts the work that a restore discards.
 
 use std::collections::HashMap;
 
@@ -17,7 +17,7 @@ use crate::types::TxId;
 pub(crate) struct Loss {
     pub(crate) timeline: u64,
     pub(crate) transactions: u64,
-    /// The times of the first and of the last operation that has one.
+    /// The timestamps of the first and the last operation that has a timestamp.
     pub(crate) span_ms: Option<(u64, u64)>,
     /// The files that were created, including temporary ones.
     pub(crate) files: u64,

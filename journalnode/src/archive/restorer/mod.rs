@@ -1,4 +1,5 @@
-//! The way out of the archive: what it has, whether that is whole, and a directory of one moment.
+//! The restorer: lists and verifies an archive, and rebuilds a NameNode directory for a restore
+//! point.
 
 mod epilogue;
 mod fsimage;
@@ -28,10 +29,10 @@ pub(crate) use self::name_directory::{CURRENT, NameDirectory, UNFINISHED, ensure
 pub(crate) use self::plan::{RestorePlan, RestoreRequest, RollingUpgrade};
 pub(crate) use self::search::{Disappearance, PathQuery, SearchEvent, SearchResult};
 
-/// The moment to restore.
+/// The requested restore point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Target {
-    /// The last one that was archived.
+    /// The last archived transaction.
     Newest,
     /// The last transaction at this time, by the clock of the NameNode that was active.
     Time(u64),
@@ -39,11 +40,11 @@ pub(crate) enum Target {
     Transaction(TxId),
 }
 
-/// A namespace in an archive, which is only read.
+/// Read-only access to one namespace in an archive.
 pub(crate) struct Restorer {
-    /// Its folder.
+    /// The name of the namespace's folder.
     pub(crate) name: String,
-    /// The oldest first.
+    /// The timelines, the oldest first.
     timelines: Vec<Timeline>,
     /// The timelines after the one that the operator has chosen.
     later_timelines: Vec<Timeline>,
@@ -59,7 +60,7 @@ pub(crate) struct RestoreWindow {
     pub(crate) gap: Option<(TxId, TxId)>,
 }
 
-/// The result of reading everything.
+/// The result of verifying the whole archive.
 #[derive(Debug, Default)]
 pub(crate) struct Verification {
     pub(crate) txns: u64,
@@ -67,7 +68,7 @@ pub(crate) struct Verification {
 }
 
 impl Restorer {
-    /// Reads what the archive has of each namespace. Other folders, such as `lost+found`, are ignored.
+    /// Opens every namespace in the archive. Other folders, such as `lost+found`, are ignored.
     pub(crate) async fn open_all(archive: &Store) -> Result<Vec<Self>> {
         let mut all = Vec::new();
         for name in archive.folders().await?.into_iter().filter(|name| Namespace::is_folder(name)) {
@@ -75,7 +76,7 @@ impl Restorer {
             for number in Timeline::numbers(&parent).await? {
                 timelines.push(Timeline::read(&parent, number).await?);
             }
-            // The first image of a timeline may be on its way.
+            // A timeline is empty while its first fsimage is being uploaded.
             timelines.retain(|timeline| timeline.catalog != Catalog::default());
             if !timelines.is_empty() {
                 all.push(Self { name, timelines, later_timelines: Vec::new() });
@@ -88,7 +89,7 @@ impl Restorer {
         Ok(all)
     }
 
-    /// Reads what it has of one; `name` is needed if there are several.
+    /// Opens one namespace. `name` is required if the archive has several.
     pub(crate) async fn open(archive: &Store, name: Option<&str>) -> Result<Self> {
         let mut all = Self::open_all(archive).await?;
         let names = all.iter().map(|one| one.name.as_str()).collect::<Vec<_>>().join(", ");
@@ -98,7 +99,7 @@ impl Restorer {
         })
     }
 
-    /// Leaves out all timelines but one.
+    /// Restricts the restorer to one timeline.
     pub(crate) fn choose_timeline(&mut self, number: u64) -> Result<()> {
         self.later_timelines = self.timelines.extract_if(.., |one| one.number > number).collect();
         self.timelines.retain(|timeline| timeline.number == number);
@@ -106,7 +107,7 @@ impl Restorer {
         Ok(())
     }
 
-    /// Returns what can be restored, the oldest first.
+    /// Returns the restorable ranges, the oldest first.
     pub(crate) async fn windows(&self) -> Vec<RestoreWindow> {
         let mut windows = Vec::new();
         for timeline in &self.timelines {
@@ -144,7 +145,8 @@ impl Restorer {
         ends.flatten().max().unwrap_or(TxId(0))
     }
 
-    /// Reads all images and edits. Fails if the store does.
+    /// Reads and verifies all fsimages and edits. Returns an error only if the store cannot be
+    /// read.
     pub(crate) async fn verify(&self) -> Result<Verification> {
         let mut found = Verification::default();
         for timeline in &self.timelines {
@@ -170,13 +172,13 @@ impl Restorer {
         Ok(found)
     }
 
-    /// Finds the restore point, and checks that all edits up to it are whole.
+    /// Finds the restore point, and checks that all edits up to it are intact.
     pub(crate) async fn plan(&self, request: &RestoreRequest) -> Result<RestorePlan<'_>> {
         let (timeline, last) = self.find(request.target).await?;
         RestorePlan::new(timeline, last, request).await
     }
 
-    /// Returns the work that a restore gives up, for each timeline that has some.
+    /// Returns the work that a restore discards, for each affected timeline.
     pub(crate) async fn losses(&self, plan: &RestorePlan<'_>) -> Result<Vec<Loss>> {
         let mut losses = vec![Loss::count(plan.timeline, Some(plan.last)).await?];
         for timeline in self.timelines.iter().chain(&self.later_timelines) {
@@ -220,7 +222,8 @@ impl Restorer {
     }
 }
 
-/// Returns the damage of an object. One that `--keep` has deleted meanwhile has none.
+/// Describes the damage of an object, if any. An object that `--keep` has deleted in the meantime
+/// is not damaged.
 async fn damage(store: &Store, name: &str, read: Result<()>) -> Result<Option<String>> {
     match read {
         Err(error) if is_damage(&error) => Ok(Some(format!("{error:#}"))),

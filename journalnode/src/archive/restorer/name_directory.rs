@@ -17,14 +17,15 @@ use crate::archive::store::Store;
 use crate::editlog::encode_header;
 use crate::types::{LayoutVersion, TxId};
 
-/// The directory while it is written, so that half of it is never taken for a whole one.
+/// The name of the directory while it is being written, so that an incomplete directory is never
+/// mistaken for a complete one.
 pub(crate) const UNFINISHED: &str = "restoring";
 pub(crate) const CURRENT: &str = "current";
 
-/// The length of the longest segment that a restore makes up.
+/// The maximum number of transactions in a segment that a restore generates.
 const SEGMENT_TXNS: usize = 1_000_000;
 
-/// Refuses a directory with a namespace.
+/// Fails if the directory already contains a namespace.
 pub(crate) fn ensure_free(into: &Path) -> Result<()> {
     let current = into.join(CURRENT);
     let shown = current.display();
@@ -35,7 +36,7 @@ pub(crate) fn ensure_free(into: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Copies an image, and checks that it is the one that a NameNode sent.
+/// Copies an fsimage, and verifies it against the MD5 that the NameNode reported.
 pub(super) async fn copy_image(store: &Store, image: &Image, out: &mut impl Write) -> Result<()> {
     let (mut download, mut hasher) = (store.download(&image.name()).await?, Md5::new());
     while let Some(part) = download.next().await? {
@@ -47,7 +48,7 @@ pub(super) async fn copy_image(store: &Store, image: &Image, out: &mut impl Writ
     Ok(())
 }
 
-/// `current` of a NameNode (`NNStorage`), while it has the name [`UNFINISHED`].
+/// A NameNode's `current` directory (`NNStorage`), while it is still named [`UNFINISHED`].
 pub(crate) struct NameDirectory {
     parent: PathBuf,
     path: PathBuf,
@@ -58,7 +59,7 @@ pub(crate) struct NameDirectory {
 }
 
 impl NameDirectory {
-    /// Begins an empty directory, in the place of what an interrupted restore left.
+    /// Creates an empty directory, replacing any leftovers of an interrupted restore.
     pub(super) fn begin(parent: &Path, last: TxId, layout_version: LayoutVersion) -> Result<Self> {
         let path = parent.join(UNFINISHED);
         if path.exists() {
@@ -77,7 +78,8 @@ impl NameDirectory {
         self.layout_version
     }
 
-    /// Adds an image under a name such as `fsimage_rollback`, which its transaction completes.
+    /// Adds an fsimage. Its file name consists of `kind`, such as `fsimage_rollback`, and its
+    /// transaction ID.
     pub(super) async fn add_image(
         &self,
         store: &Store,
@@ -160,7 +162,8 @@ impl NameDirectory {
         self.hand_over()
     }
 
-    /// Copies the complete directory into another parent. A directory for edits alone needs no images.
+    /// Copies the complete directory into another parent. An edits-only directory needs no
+    /// fsimages.
     pub(crate) fn copy_to(&self, parent: &Path, with_images: bool) -> Result<()> {
         let copied = || {
             let copy = Self::begin(parent, self.last, self.layout_version)?;
@@ -207,7 +210,8 @@ impl NameDirectory {
         finish(file)
     }
 
-    /// A NameNode cannot start from files of root.
+    /// Changes the owner of all files, because a NameNode cannot start from files that belong to
+    /// root.
     fn give_to_owner_of(&self, directory: &Path) -> Result<()> {
         let owner = fs::metadata(directory)?;
         let (user, group) = (Some(owner.uid()), Some(owner.gid()));

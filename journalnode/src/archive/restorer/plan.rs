@@ -1,4 +1,4 @@
-//! A restore that is decided but not written yet, and the writing of its directory.
+//! Plans a restore, and writes the resulting NameNode directory.
 
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -21,13 +21,13 @@ use crate::archive::timeline::Timeline;
 use crate::quorum::engine::Op;
 use crate::types::{LayoutVersion, TxId};
 
-/// What the operator wants back.
+/// The restore that the operator has requested.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RestoreRequest {
     pub(crate) target: Target,
     /// The transactions whose deletions are undone.
     pub(crate) without: Vec<RangeInclusive<TxId>>,
-    /// The HDFS directory for deleted paths whose place is taken.
+    /// The HDFS directory that receives a recovered path if its original location is occupied.
     pub(crate) recover_into: String,
 }
 
@@ -45,7 +45,7 @@ pub(crate) struct RestorePlan<'a> {
 struct Route<'a> {
     image: &'a Image,
     pieces: Vec<&'a Piece>,
-    /// The time of the last operation that has one.
+    /// The timestamp of the last operation that has a timestamp.
     at_ms: Option<u64>,
     highest_id: i64,
     allocated_blocks: u64,
@@ -77,7 +77,7 @@ impl<'a> RestorePlan<'a> {
         last: TxId,
         request: &RestoreRequest,
     ) -> Result<Self> {
-        // An image that contains one of the deletions is of no use.
+        // An fsimage that already includes one of the deletions cannot be used.
         let before =
             request.without.iter().map(|range| range.start().previous()).fold(last, Ord::min);
         let mut planner = UndoPlanner::new(&request.without);

@@ -1,7 +1,8 @@
-//! Finds the transaction of a time.
+//! Maps a point in time to a transaction ID.
 //!
-//! Only some operations have a time. The others count as done by then if a later one was, or if they
-//! were archived by then: a `chmod` that came afterwards must not be restored.
+//! Only some operations have a timestamp. Any other operation is restored only if a later operation
+//! has a timestamp up to the requested time, or if the operation was archived by that time. This
+//! ensures that a later `chmod`, for example, is not restored.
 
 use anyhow::{Result, bail, ensure};
 use hadoop_common::tools::time::{now_ms, utc};
@@ -14,14 +15,15 @@ use crate::archive::store::Store;
 use crate::archive::timeline::Timeline;
 use crate::types::TxId;
 
-/// The last transaction of a range that was certainly done by a time.
+/// The last transaction of a range that is known to have happened by the requested time.
 struct Candidate {
     last: TxId,
-    /// The latest sign, up to that time, that its timeline was the cluster's.
+    /// The latest time, up to the requested time, at which the cluster is known to have used this
+    /// timeline.
     seen_ms: u64,
 }
 
-/// Returns the timeline that the cluster had at a time, and its last transaction then.
+/// Returns the timeline that the cluster used at `at_ms`, and its last transaction at that time.
 pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timeline, TxId)> {
     let at = utc(at_ms);
     ensure!(
@@ -31,7 +33,8 @@ pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timelin
     let mut best: Option<(&Timeline, Candidate)> = None;
     for timeline in timelines {
         for range in timeline.catalog.ranges() {
-            // A restored timeline repeats the end of the one before: of two equals, the older one.
+            // A restored timeline repeats the end of the previous timeline. On a tie, choose the
+            // older timeline.
             if let Some(found) = search(timeline, &range, at_ms).await?
                 && best.as_ref().is_none_or(|(_, best)| best.seen_ms < found.seen_ms)
             {
@@ -52,7 +55,7 @@ pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timelin
 
 /// Returns the earliest time that can be restored in a range.
 pub(super) async fn earliest(timeline: &Timeline, range: &RestorableRange) -> u64 {
-    // An idle cluster writes no times, and reading all of its segments would take long.
+    // An idle cluster writes no timestamps, and reading all of its segments would be slow.
     const SEARCHED_PIECES: usize = 16;
     let mut pieces = timeline.catalog.pieces_after(range.image.txid, None);
     pieces.truncate(SEARCHED_PIECES);
@@ -99,7 +102,7 @@ async fn search(
     Ok(found)
 }
 
-/// Returns the number of pieces up to the last one whose first time is not later.
+/// Returns the number of pieces up to the last piece whose first timestamp is at or before `at_ms`.
 async fn count_begun(store: &Store, pieces: &[&Piece], at_ms: u64) -> Result<usize> {
     let (mut low, mut high) = (0, pieces.len());
     while low < high {
@@ -112,7 +115,7 @@ async fn count_begun(store: &Store, pieces: &[&Piece], at_ms: u64) -> Result<usi
     Ok(low)
 }
 
-/// Returns the first piece with a time, and that time.
+/// Returns the index of the first piece that has a timestamp, and that timestamp.
 async fn first_time(store: &Store, pieces: &[&Piece]) -> Result<Option<(usize, u64)>> {
     for (index, piece) in pieces.iter().enumerate() {
         if let Some(at_ms) = restore_time(store, piece).await? {
@@ -128,8 +131,8 @@ async fn first_time(store: &Store, pieces: &[&Piece]) -> Result<Option<(usize, u
     Ok(None)
 }
 
-/// Returns the time of the restore that wrote a piece, if one did. Its timeline is the cluster's from
-/// then on, however late it is archived and first written to.
+/// If a restore wrote the piece, returns the time of that restore. The cluster uses the piece's
+/// timeline from then on, even if the timeline is first archived or written to much later.
 async fn restore_time(store: &Store, piece: &Piece) -> Result<Option<u64>> {
     if !reservation::TXNS.contains(&(piece.last.0 - piece.first.0 + 1)) {
         return Ok(None);

@@ -13,12 +13,12 @@ use crate::types::TxId;
 /// Deletions in a directory belong to the same accident while each is within this time of the next.
 const ACCIDENT_GAP_MS: u64 = 300_000;
 
-/// The path that the operator misses.
+/// The missing path that the operator is searching for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PathQuery {
-    /// Without a slash at the end, so the root directory is empty.
+    /// The path without a trailing slash. The root directory is the empty string.
     pub(crate) path: String,
-    /// Whether the entries of that directory are meant, as in `/data/*`.
+    /// Whether the query refers to the entries of the directory, as in `/data/*`.
     pub(crate) is_content: bool,
 }
 
@@ -49,7 +49,7 @@ pub(crate) struct SearchResult {
     pub(crate) has_stopped_early: bool,
 }
 
-/// The content of one segment, in its order.
+/// The matches in one segment, in transaction order.
 #[derive(Default)]
 struct Findings {
     changes: Vec<(TxId, Option<u64>, Change)>,

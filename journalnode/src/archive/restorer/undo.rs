@@ -1,7 +1,8 @@
 //! Decides how each wrong deletion is undone while all later work is kept.
 //!
-//! A deleted path stays where it was, unless a later operation needs that place or removes a directory above
-//! it. In that case the deletion becomes a rename to `recovered-TXID`.
+//! A deleted path is restored at its original location, unless a later operation needs that
+//! location or removes an ancestor directory. In that case the deletion becomes a rename to
+//! `recovered-TXID`.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -16,7 +17,7 @@ use crate::types::TxId;
 pub(crate) struct UndoneDeletion {
     pub(crate) txid: TxId,
     pub(crate) path: String,
-    /// The place of the file or directory in the restored namespace.
+    /// The path of the file or directory in the restored namespace.
     pub(crate) restored_path: String,
     /// Whether the deletion becomes a rename.
     pub(super) is_renamed: bool,
@@ -71,7 +72,8 @@ impl<'a> UndoPlanner<'a> {
         }
     }
 
-    /// Returns the deletions in their order. `directory` takes those that cannot stay in place.
+    /// Returns the deletions in transaction order. Paths that cannot stay in place are moved to
+    /// `directory`.
     pub(super) fn finish(self, directory: &str) -> Result<Vec<UndoneDeletion>> {
         for range in self.wanted {
             let from = self.deletions.partition_point(|(txid, ..)| txid < range.start());

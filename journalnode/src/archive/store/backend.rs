@@ -14,7 +14,7 @@ use url::Url;
 use super::explained;
 use crate::archive::cloud;
 
-/// A client, and the place of the archive in it.
+/// The client of an object store, and the root path of the archive in that store.
 #[derive(Clone, Debug)]
 pub(super) struct Backend {
     pub(super) client: Arc<dyn ObjectStore>,
@@ -26,7 +26,7 @@ pub(super) struct Backend {
 }
 
 impl Backend {
-    /// Reads the credentials as they are now.
+    /// Creates a client with the current credentials.
     pub(super) fn open(target: &str, sends_checksums: bool) -> Result<Self> {
         let path = target.strip_prefix("file://").unwrap_or(target);
         if path.contains("://") {
@@ -39,7 +39,7 @@ impl Backend {
         ensure!(found.is_dir(), "{path} is not a directory");
         let client = LocalFileSystem::new_with_prefix(path);
         let client = client.map_err(|error| explained(path, &error))?;
-        // As in a bucket, a folder is gone with its last object.
+        // As in a bucket, a folder disappears when its last object is deleted.
         let client = Arc::new(client.with_fsync(true).with_automatic_cleanup(true));
         Ok(Self { client, root: Path::default(), directory: Some(path.into()), sends_checksums })
     }
@@ -58,7 +58,7 @@ fn open_bucket(target: &str, sends_checksums: bool) -> Result<(Arc<dyn ObjectSto
     let (scheme, root) = ObjectStoreScheme::parse(&url).ok().with_context(invalid)?;
     let options = cloud::options(&scheme)?.with_context(invalid)?;
     let unusable = format!("the credentials for {target} cannot be used (see docs/restore.md)");
-    // There is one provider for the whole process, and another part of it may have installed the same.
+    // The crypto provider is process-wide, and another module may already have installed it.
     let _ = rustls::crypto::ring::default_provider().install_default();
     if scheme != ObjectStoreScheme::AmazonS3 {
         let (client, _) =
