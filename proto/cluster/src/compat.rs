@@ -43,14 +43,16 @@ impl JournalReader {
 }
 
 impl NameNodeFigures {
-    /// Returns what was read, and notes a silent web server. That of a dead NameNode is no news.
+    /// Returns the metrics, and records an unresponsive web server unless the NameNode itself is
+    /// down.
     pub fn noted(read: Result<Self, String>, id: &str, is_alive: bool, sources: &Sources) -> Self {
         let read = if is_alive { read } else { Ok(Self::default()) };
         sources.note(format!("web server of NameNode {id}"), &read);
         read.unwrap_or_default()
     }
 
-    /// Returns their part of the overview: checkpoints for the active, the lag behind it for others.
+    /// Converts the metrics for the overview: checkpoint data for the active NameNode, and the lag
+    /// for the other NameNodes.
     pub fn shown(&self, is_active: bool, of_active: Option<&Self>) -> NameNode {
         let Self { since_ms, last_txid, checkpoint_txid, checkpoint_ms } = *self;
         let distance = |from: Option<u64>, to: Option<u64>| Some(to?.saturating_sub(from?));

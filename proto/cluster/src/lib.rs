@@ -1,5 +1,5 @@
-//! Clients that read the state of a cluster: its JournalNodes and the web pages of all
-//! daemons, Java's and ours. The public clients change nothing.
+//! Clients that read the state of a cluster from its JournalNodes and from the web servers of all
+//! daemons, both Hadoop's and this project's. The public clients are read-only.
 
 mod compat;
 mod file_system;
@@ -17,11 +17,12 @@ use hadoop_common::overview::without_code;
 use hadoop_ipc::call::class_name::RPC_NO_SUCH_METHOD;
 use hadoop_ipc::client::ClientError;
 
-/// The time for which Java's daemons are not asked again for what only ours have: they log each call
-/// that they do not know.
+/// How long a server is remembered as one of Hadoop's daemons. During this time, the methods that
+/// only this project's daemons have are not called again, because Hadoop logs each call of an
+/// unknown method.
 pub const JAVA_LASTS: Duration = Duration::from_secs(600);
 
-/// Returns what went wrong, in one line for a person.
+/// Describes an error in one human-readable line.
 pub fn reason(error: &ClientError) -> String {
     match error {
         ClientError::Remote(remote) => {
@@ -36,7 +37,8 @@ pub fn reason(error: &ClientError) -> String {
     }
 }
 
-/// Whether a server does not know a method that only our daemons or later releases have.
+/// Whether the server lacks the called method, which only this project's daemons or newer Hadoop
+/// releases have.
 pub fn is_unknown_method(error: &ClientError) -> bool {
     matches!(error, ClientError::Remote(remote) if remote.exception.class == RPC_NO_SUCH_METHOD)
 }

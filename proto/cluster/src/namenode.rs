@@ -1,4 +1,4 @@
-//! The figures that a NameNode reports over HTTP only.
+//! The metrics that a NameNode reports only over HTTP.
 
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::poll_error::of_page;
 use crate::web::{Credentials, HttpClient};
 
-/// Pages with one figure each: whole beans may have megabytes.
+/// Each attribute is requested separately, because a whole bean can be megabytes in size.
 const STATE_SINCE: &str = "NameNodeStatus::LastHATransitionTime";
 const TRANSACTIONS: &str = "NameNodeInfo::JournalTransactionInfo";
 const LAST_CHECKPOINT: &str = "FSNamesystem::LastCheckpointTime";
@@ -20,7 +20,8 @@ const SAFE_MODE: &str = "NameNodeInfo::Safemode";
 
 /// A client for the web server of one NameNode.
 pub struct NameNodePages {
-    /// Its possible addresses: the default port depends on the release.
+    /// The candidate URLs. There can be several, because the default port depends on the Hadoop
+    /// release.
     servers: Vec<String>,
     http: HttpClient,
 }
@@ -42,17 +43,17 @@ pub(crate) struct NameNodeIdentity {
 }
 
 impl NameNodePages {
-    /// Creates a client that waits at most this long for the figures.
+    /// Creates a client with this overall timeout for reading the metrics.
     pub fn new(servers: Vec<String>, patience: Duration, credentials: &Credentials) -> Self {
         Self { servers, http: HttpClient::new(patience / 2, credentials) }
     }
 
-    /// Reads the figures; an error if no web server answers.
+    /// Reads the metrics. Fails if no web server responds.
     pub async fn figures(&self) -> Result<NameNodeFigures, String> {
         self.poll_figures().await.map_err(|error| error.to_string())
     }
 
-    /// Reads the figures, and the explanation of safe mode, which is empty outside safe mode.
+    /// Reads the metrics and the safe mode message, which is empty outside safe mode.
     pub(crate) async fn poll(&self) -> Polled<(NameNodeFigures, Option<String>)> {
         let (figures, safe_mode) = tokio::join!(self.poll_figures(), self.text(SAFE_MODE));
         Ok((figures?, safe_mode.ok().flatten()))
@@ -75,7 +76,7 @@ impl NameNodePages {
             self.figure(TRANSACTIONS),
             self.figure(LAST_CHECKPOINT),
         );
-        // It is JSON in a text, with numbers as texts.
+        // The attribute is a string that contains JSON, in which the numbers are strings too.
         let transactions: Option<Value> =
             transactions?.and_then(|text| serde_json::from_str(text.as_str()?).ok());
         let txid = |key: &str| transactions.as_ref()?[key].as_str()?.parse().ok();
@@ -96,7 +97,7 @@ impl NameNodePages {
         Ok(self.figure(name).await?.as_ref().and_then(Value::as_str).map(str::to_owned))
     }
 
-    /// Returns one figure of a bean, `BEAN::FIGURE`.
+    /// Returns one attribute of a bean. `name` has the form `BEAN::ATTRIBUTE`.
     async fn figure(&self, name: &str) -> Polled<Option<Value>> {
         let mut failure = None;
         for server in &self.servers {
@@ -113,8 +114,8 @@ impl NameNodePages {
     }
 }
 
-/// Returns a figure from the answer to a question for it alone. A NameNode that starts has no beans
-/// yet.
+/// Extracts an attribute from the response to a request for that attribute. A NameNode that is
+/// starting has no beans yet.
 fn figure_in(answer: &[u8], name: &str) -> Option<Value> {
     let answer: Value = serde_json::from_slice(answer).ok()?;
     let (_, figure) = name.split_once("::")?;

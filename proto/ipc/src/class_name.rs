@@ -20,7 +20,7 @@ pub const RPC_NO_SUCH_METHOD: &str = "org.apache.hadoop.ipc.RpcNoSuchMethodExcep
 pub const INVALID_PROTOCOL_BUFFER: &str =
     "org.apache.hadoop.thirdparty.protobuf.InvalidProtocolBufferException";
 
-/// A way to authenticate that is not enabled.
+/// An authentication method that is not enabled.
 pub const ACCESS_CONTROL: &str = "org.apache.hadoop.security.AccessControlException";
 
 /// A user that may not use the protocol, or not act for another user.
@@ -50,7 +50,7 @@ pub const SOCKET_TIMEOUT: &str = "java.net.SocketTimeoutException";
 /// Any IO failure.
 pub const IO: &str = "java.io.IOException";
 
-/// A file that should be there.
+/// A missing file.
 pub const FILE_NOT_FOUND: &str = "java.io.FileNotFoundException";
 
 /// A bad argument.
@@ -65,5 +65,5 @@ pub const RUNTIME: &str = "java.lang.RuntimeException";
 /// A broken invariant.
 pub const ASSERTION: &str = "java.lang.AssertionError";
 
-/// A class name that names nothing here.
+/// An unknown class name.
 pub const CLASS_NOT_FOUND: &str = "java.lang.ClassNotFoundException";

@@ -27,7 +27,7 @@ impl RpcException {
 /// The reason why a handler failed a call.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
-    /// The protocol has no method of that name; the server words the reply.
+    /// The protocol has no method of that name. The server builds the error reply.
     #[error("no such method")]
     NoSuchMethod,
     /// The exception that Java's handler would have thrown.

@@ -3,7 +3,8 @@ use hadoop_common::internal::cluster::{
 };
 use serde_json::Value;
 
-/// The figures of a journal on a JournalNode's `/jmx`. Java's has fewer than ours.
+/// The metrics of a journal on a JournalNode's `/jmx` page. Hadoop's JournalNode has fewer metrics
+/// than `journalnode`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JournalBeans {
     journal: Value,
@@ -26,41 +27,42 @@ impl JournalBeans {
         Some(Self { journal: named(&format!("Journal-{journal}"))?, info })
     }
 
-    /// Returns a figure of the journal. Negative ones stand for what is not known.
+    /// Returns a metric of the journal; `None` for a negative value, which means unknown.
     pub fn number(&self, name: &str) -> Option<u64> {
         self.journal[name].as_u64()
     }
 
-    /// Returns a figure that is 0 until there is something to report.
+    /// Returns a metric that uses 0 to mean that there is no value yet.
     pub fn positive(&self, name: &str) -> Option<u64> {
         self.number(name).filter(|value| *value > 0)
     }
 
-    /// Returns an attribute that is true or false.
+    /// Returns a boolean attribute.
     pub fn flag(&self, name: &str) -> Option<bool> {
         self.journal[name].as_bool()
     }
 
-    /// Returns an attribute with a text, unless that is empty.
+    /// Returns a string attribute; `None` if it is empty.
     pub fn text(&self, name: &str) -> Option<&str> {
         self.journal[name].as_str().filter(|text| !text.is_empty())
     }
 
-    /// Returns how long a sync took at most in this percentage of cases, in microseconds; `None` if
-    /// nothing was synced in the last minute.
+    /// Returns a percentile of the sync latency, in microseconds; `None` if nothing was synced in
+    /// the last minute.
     pub fn sync_micros(&self, percentile: u8) -> Option<u64> {
         let has_synced = self.number("Syncs60sNumOps") != Some(0);
         let time = self.number(&format!("Syncs60s{percentile}thPercentileLatencyMicros"));
         time.filter(|_| has_synced)
     }
 
-    /// Returns `JournalNodeInfo`, which is about the whole node; null if it has none.
+    /// Returns the node-wide `JournalNodeInfo` bean; null if the page has no such bean.
     pub fn info(&self) -> &Value {
         &self.info
     }
 
-    /// Every segment begins with an edit, so a node that has written no batch since its start has no
-    /// segment open. A promise to a new writer closes the segment of the old one.
+    /// Every segment begins with an edit, so a node that has written no batch since it started has
+    /// no in-progress segment open. An epoch promise to a new writer closes the old writer's
+    /// segment.
     pub(crate) fn has_open_segment(&self) -> bool {
         self.positive("BatchesWritten").is_some()
             && self.number("LastWriterEpoch") == self.number("LastPromisedEpoch")

@@ -22,8 +22,8 @@ use crate::web::HttpClient;
 const Q_JOURNAL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 const INTER_Q_JOURNAL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.InterQJournalProtocol";
 
-/// The kind of a JournalNode's caller. With Kerberos and service authorization, each kind is
-/// admitted by a protocol of its own.
+/// The kind of client that calls a JournalNode. With Kerberos and service-level authorization, each
+/// kind is authorized for a different protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Caller {
     /// A NameNode, a controller or an operator.
@@ -32,26 +32,26 @@ pub enum Caller {
     JournalNode,
 }
 
-/// A client for one journal on one JournalNode. It changes no edits.
+/// A client for one journal on one JournalNode. It never modifies edits.
 pub struct JournalNodeClient {
     target: Target,
     journal: JournalIdProto,
     nameservice: Option<String>,
     /// `QJournalProtocol`.
     writers: Client,
-    /// For JournalNodes only.
+    /// The additional clients that are used if the caller is a JournalNode.
     peers: Option<PeerClients>,
 }
 
 struct PeerClients {
     /// `InterQJournalProtocol`.
     inter: Client,
-    /// `QJournalProtocol` on a connection of its own, as Hadoop 2 has no other.
+    /// `QJournalProtocol` on a separate connection, because Hadoop 2 has no other protocol.
     hadoop_2: Client,
 }
 
 impl JournalNodeClient {
-    /// Creates a client that waits this long for an answer. It connects at the first call.
+    /// Creates a client with this timeout for each call. The client connects at the first call.
     pub fn new(
         target: Target,
         journal: &str,
@@ -82,12 +82,12 @@ impl JournalNodeClient {
         Self { target, journal, nameservice, writers, peers }
     }
 
-    /// Returns its address.
+    /// Returns the address of the JournalNode.
     pub fn target(&self) -> &Target {
         &self.target
     }
 
-    /// Whether it has the journal.
+    /// Whether the journal is formatted on this JournalNode.
     pub async fn is_formatted(&self) -> Result<bool, ClientError> {
         let request = IsFormattedRequestProto {
             jid: self.journal.clone(),
@@ -102,7 +102,7 @@ impl JournalNodeClient {
         self.call("getJournalState", &self.state_request()).await
     }
 
-    /// Returns the report of one of our own; `None` if it is Java's.
+    /// Returns the report of a `journalnode`; `None` for Hadoop's JournalNode.
     pub async fn report(&self) -> Result<Option<JournalReport>, ClientError> {
         Ok(self.report_json().await?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }
@@ -120,7 +120,8 @@ impl JournalNodeClient {
         }
     }
 
-    /// Reports the state of a backup to one of our own. Java's does not know the method.
+    /// Reports the state of a backup to a `journalnode`. Hadoop's JournalNode does not have this
+    /// method.
     pub async fn report_archive(&self, archive: &Archive) -> Result<(), ClientError> {
         let report = ArchiveReport {
             journal: self.journal.identifier.clone(),
@@ -145,7 +146,7 @@ impl JournalNodeClient {
         }
     }
 
-    /// Returns the segments with this transaction and later ones.
+    /// Returns the segment that contains transaction `since`, and all later segments.
     pub async fn manifest(
         &self,
         since: u64,
@@ -180,7 +181,7 @@ impl JournalNodeClient {
         }
     }
 
-    /// Returns the time at which the namespace was made or upgraded.
+    /// Returns the time at which the namespace was formatted or upgraded.
     pub async fn c_time(&self) -> Result<i64, ClientError> {
         let request = GetJournalCTimeRequestProto {
             jid: self.journal.clone(),
@@ -190,7 +191,7 @@ impl JournalNodeClient {
         Ok(answer.result_c_time)
     }
 
-    /// Returns the figures that only its web server shows. `web` is its address.
+    /// Returns the metrics that are available only from the node's web server at the URL `web`.
     pub async fn beans(&self, http: &HttpClient, web: &str) -> Result<JournalBeans, String> {
         self.poll_beans(http, web).await.map_err(|error| error.to_string())
     }
@@ -204,8 +205,9 @@ impl JournalNodeClient {
         })
     }
 
-    /// Returns the address of its web server: scheme and port as it reports them, with the configured
-    /// host. A node often reports only 0.0.0.0 (`QuorumJournalManager`, `IPCLoggerChannel`).
+    /// Returns the URL of the node's web server, with the reported scheme and port and the
+    /// configured host. A node often reports only 0.0.0.0 as its host (`QuorumJournalManager`,
+    /// `IPCLoggerChannel`).
     pub fn web_address(&self, from_url: Option<&str>, http_port: u32) -> String {
         let own = from_url.and_then(|text| url::Url::parse(text).ok());
         let scheme = own.as_ref().map_or("http", url::Url::scheme);
@@ -236,8 +238,8 @@ impl JournalNodeClient {
     }
 }
 
-/// Whether a JournalNode does not know `InterQJournalProtocol`: it refuses a call, or, with
-/// service authorization, the connection.
+/// Whether the error shows that a JournalNode lacks `InterQJournalProtocol`. Such a node rejects
+/// the call or, with service-level authorization, the connection.
 fn is_of_hadoop_2(error: &ClientError) -> bool {
     let ClientError::Remote(error) = error else { return false };
     let exception = &error.exception;
@@ -245,8 +247,8 @@ fn is_of_hadoop_2(error: &ClientError) -> bool {
         || exception.class == AUTHORIZATION && exception.message.starts_with("Unknown protocol")
 }
 
-/// Explains a refusal. With Kerberos and service authorization no JournalNode may ask one of Hadoop
-/// 2.
+/// Adds an explanation to an authorization error. With Kerberos and service-level authorization, a
+/// Hadoop 2 JournalNode rejects calls from other JournalNodes.
 fn explained(mut error: ClientError) -> ClientError {
     if let ClientError::Remote(error) = &mut error
         && error.exception.class == AUTHORIZATION

@@ -11,9 +11,9 @@ use tokio::io::AsyncReadExt;
 use super::locked;
 use crate::JAVA_LASTS;
 
-/// Hadoop's daemons log each call of a method that they do not know, so such a call is not repeated. An
-/// idle connection shows when the daemon exits, and its successor is then asked at once. The TTL covers a
-/// host that has lost power, which closes no connection.
+/// Hadoop's daemons log each call of an unknown method, so such a call is not repeated. An idle
+/// connection detects when the daemon exits, and the next process is then called immediately. The
+/// TTL covers a host that has lost power, because that closes no connection.
 #[derive(Default)]
 pub struct HadoopDaemonCache(Mutex<Option<(TcpStream, Instant)>>);
 

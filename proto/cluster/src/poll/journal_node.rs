@@ -28,8 +28,8 @@ const METRICS_TTL: Duration = Duration::from_secs(13);
 const NO_CLUSTER_ID: &str =
     "Put it back there from the VERSION of a NameNode: journalnode set-cluster-id DIR VERSION";
 
-/// The amount that a poll reads. Hadoop's node scans its in-progress segment for each manifest, so pages
-/// request one only if the cached metrics leave doubt.
+/// How much detail a poll reads. Hadoop's JournalNode scans its in-progress segment for each
+/// manifest, so web pages request a manifest only if the cached metrics are inconclusive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Detail {
     Summary,
@@ -114,7 +114,8 @@ impl JournalNodePoller {
             };
         }
         let node = self.read_like_hadoop(detail, sources).await?;
-        // If the beans show that the node is Hadoop's, it is spared a call that it would log.
+        // If the beans identify Hadoop's JournalNode, skip the report call, which that node would
+        // log as unknown.
         let has_beans = node.details.as_ref().is_some_and(|details| details.beans_error.is_none());
         if has_beans && node.implementation == Some(Implementation::Hadoop) {
             return Ok(node);
@@ -217,7 +218,7 @@ fn add_manifest(node: &mut JournalNodeInfo, response: &GetEditLogManifestRespons
     if has_written && node.implementation == Some(Implementation::Hadoop) {
         (node.accepts_edits, node.standing) = (Some(true), None);
     }
-    // A node without edits lacks all committed ones.
+    // A node without edits lags by all committed transactions.
     node.last_txid =
         logs.iter().map(|log| known(log.end_tx_id)).fold(cached_txid, Option::max).or(Some(0));
     node.committed_txid =

@@ -36,7 +36,7 @@ pub const HA_PROTOCOL: &str = "org.apache.hadoop.ha.HAServiceProtocol";
 /// The kind of program that reads a poller's results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reader {
-    /// Pages and metrics. They poll all the time, and wait 5 s for all responses together.
+    /// Web pages and metrics. They poll continuously, and wait 5 s in total for all responses.
     Page,
     /// A command-line tool. It waits longer and reads every detail, and controllers test fencing for it.
     Tool,

@@ -148,7 +148,7 @@ impl NameNodePoller {
                 .ok_or(error)
         });
         let is_up = info.role.is_ok();
-        // The web server of a NameNode that is down is no news.
+        // If the NameNode is down, do not report its web server as a separate failure.
         let web = if is_up { web } else { Err(PollError::not_polled()) };
         record_poll(
             sources,
@@ -240,7 +240,7 @@ impl NameNodePoller {
         report: Option<&FullControllerReport>,
     ) -> Polled<ServiceCheck> {
         if !info.is_active() {
-            // The call of a NameNode that is merely silent may still occupy a handler.
+            // If the NameNode is only unresponsive, the pending call may still occupy a handler.
             if !info.is_silent() {
                 self.probe.reset();
             }

@@ -141,7 +141,8 @@ impl NameservicePoller {
             stall
         };
         active.unsynced_edits = observe(&nameservice.journal);
-        // A page reads cached metrics from Hadoop's JournalNodes, which are no ground for an alarm.
+        // A page reads cached metrics from Hadoop's JournalNodes, so confirm the stall with exact
+        // IDs before raising an alarm.
         if let (Some(true), Reader::Page, Ok(journal)) =
             (active.unsynced_edits.map(Stall::is_confirmed), self.reader, &self.journal)
         {
@@ -152,8 +153,9 @@ impl NameservicePoller {
             self.has_hold_files(&self.namenodes[index], active).await;
     }
 
-    /// Every candidate is a time at which nothing served writes. A later write shows that HDFS has been up
-    /// since, so the result is a lower bound of the outage.
+    /// Estimates when the outage began. Each candidate is a time at which no NameNode served
+    /// writes. A later write shows that HDFS has been up since then, so the result is a lower bound
+    /// for the duration of the outage.
     fn add_down_since(&self, nameservice: &mut NameserviceInfo, polled: &[PolledNameNode]) {
         let (now_ms, mut history) = (now_ms(), locked(&self.history));
         if now_ms.saturating_sub(std::mem::replace(&mut history.last_poll_ms, now_ms))
@@ -201,7 +203,7 @@ impl NameservicePoller {
     }
 }
 
-/// Adds to a NameNode what follows from the responses of the others.
+/// Completes a NameNode's information with values derived from the other NameNodes' responses.
 fn combine(one: &PolledNameNode, all: &[PolledNameNode]) -> NameNodeInfo {
     let mut info = one.info.clone();
     let active_txid = all

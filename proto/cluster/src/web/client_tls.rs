@@ -17,7 +17,7 @@ use tokio_rustls::client::TlsStream;
 /// The options for TLS connections to peers (`ssl-client.xml`).
 #[derive(Clone, Debug, Default)]
 pub struct ClientTlsOptions {
-    /// The trusted certificates; `None` for the authorities of this machine.
+    /// The trusted certificates; `None` for the system's CAs.
     pub trust: Option<TrustSource>,
     /// This node's certificate, if a peer asks for one.
     pub identity: Option<IdentitySource>,
@@ -27,7 +27,7 @@ pub struct ClientTlsOptions {
     pub reload_interval: Option<Duration>,
 }
 
-/// The client's side of TLS. Reads its files when a connection first needs them.
+/// The client side of TLS. The files are read when a connection first needs them.
 #[derive(Clone, derive_more::Debug)]
 #[debug("ClientTls({:?})", _0.opened.get())]
 pub struct ClientTls(Arc<Source>);
@@ -38,14 +38,14 @@ struct Source {
 }
 
 impl ClientTls {
-    /// `options` is called when they are first needed.
+    /// Creates the TLS client. `options` is not called until the options are first needed.
     pub fn new(
         options: impl Fn() -> Result<ClientTlsOptions, TlsError> + Send + Sync + 'static,
     ) -> Self {
         Self::with_wildcard(move || Ok((options()?, Wildcard::AnyDepth)))
     }
 
-    /// The same with the rule that the released options have no field for.
+    /// Like `new`, but also takes the wildcard rule, for which the released options have no field.
     pub(super) fn with_wildcard(
         options: impl Fn() -> Result<(ClientTlsOptions, Wildcard), TlsError> + Send + Sync + 'static,
     ) -> Self {
@@ -57,7 +57,7 @@ impl ClientTls {
         self.config().await.map(drop)
     }
 
-    /// Secures a connection to this host.
+    /// Performs the TLS handshake with `host` on an open connection.
     pub async fn connect<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         host: &str,
@@ -95,7 +95,7 @@ fn renewed((options, wildcard): (ClientTlsOptions, Wildcard)) -> Arc<Renewed<Cli
     }))
 }
 
-/// Adds the remedy, if the peer's certificate is the reason.
+/// Adds a suggested fix to an error that the peer's certificate caused.
 fn explained(error: io::Error) -> io::Error {
     const TRUSTSTORE: &str = "the truststore of ssl-client.xml (or dfs.journalnode.https.tls.ca)";
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref());

@@ -13,7 +13,8 @@ use hadoop_ipc::kerberos::{Login, Mech};
 
 use super::{ClientTls, ClientTlsOptions};
 
-/// The credentials of this process towards web servers, and the rules by which it trusts them.
+/// The credentials that this process presents to web servers, and the rules for trusting those
+/// servers.
 #[derive(Clone, Debug, Default)]
 pub struct Credentials {
     /// The TLS options for `https` addresses.
@@ -31,7 +32,7 @@ impl Credentials {
         Self { tls: ClientTls::with_wildcard(options), introduction: None }
     }
 
-    /// Returns the same with a login that proves the identity of this process.
+    /// Adds a login that authenticates this process.
     #[must_use]
     pub fn logged_in(self, login: impl ClientLogin + 'static) -> Self {
         Self { introduction: Some(Arc::new(login)), ..self }
@@ -40,14 +41,15 @@ impl Credentials {
 
 /// The login that this process presents to web servers, on a cluster with Kerberos.
 pub trait ClientLogin: fmt::Debug + Send + Sync {
-    /// Returns its short name, for servers that accept a name without proof.
+    /// Returns the short user name, for servers that accept a name without authentication.
     fn user(&self) -> &str;
 
-    /// Returns a SPNEGO token for the web server of this host. May block: it may take a new ticket.
+    /// Returns a SPNEGO token for the web server on `host`. May block while it obtains a new
+    /// ticket.
     fn token(&self, host: &str) -> Result<Vec<u8>, String>;
 }
 
-/// This process's own principal, shown to web servers by SPNEGO.
+/// This process's Kerberos principal, presented to web servers through SPNEGO.
 #[derive(Debug)]
 pub struct KerberosLogin {
     login: Login,
@@ -61,8 +63,9 @@ impl KerberosLogin {
         Self { login, user: user.to_owned(), names: SystemHostNames::new() }
     }
 
-    /// Returns the same with the short name by `hadoop.security.auth_to_local`. A principal for which
-    /// there is no rule goes by its first part: servers that ask for proof ignore the name.
+    /// Like `new`, but derives the short name from `hadoop.security.auth_to_local`. If no rule
+    /// matches, the first component of the principal is used; servers that require authentication
+    /// ignore the name.
     pub fn from_conf(conf: &Configuration, login: Login) -> Result<Self, SecurityError> {
         let realm = default_realm(conf.environment());
         let rules = AuthToLocal::from_configuration(conf, realm.as_deref())?;
@@ -79,8 +82,8 @@ impl ClientLogin for KerberosLogin {
     }
 
     fn token(&self, host: &str) -> Result<Vec<u8>, String> {
-        // Principals have names, also where the configuration has addresses. Java:
-        // `InetSocketAddress`.
+        // A principal contains a host name, even if the configuration has an IP address. Compare
+        // Java's `InetSocketAddress`.
         let host = match host.trim_matches(['[', ']']).parse() {
             Ok(address) => self.names.name_of(address),
             Err(_) => host.to_lowercase(),
@@ -95,7 +98,8 @@ const HOST_CHECK: &str = "hadoop.ssl.hostname.verifier";
 const RESOURCE: &str = "hadoop.ssl.client.conf";
 const PREFIX: &str = "ssl.client";
 
-/// Returns the keys for TLS. Without a TLS connection the rest is not kept.
+/// Extracts the TLS keys, so that the rest of the configuration need not be kept until a TLS
+/// connection is opened.
 fn excerpt(conf: &Configuration) -> Configuration {
     let mut excerpt = Configuration::empty(conf.environment().clone());
     if let Some(directory) = conf.conf_dir() {
@@ -110,7 +114,7 @@ fn excerpt(conf: &Configuration) -> Configuration {
     excerpt
 }
 
-/// Returns the options for connections to others: our own PEM keys, or else the contents of
+/// Returns the options for outgoing connections, from this project's PEM settings or else from
 /// `ssl-client.xml`.
 fn options(conf: &Configuration) -> Result<(ClientTlsOptions, Wildcard), ConfError> {
     let resource = match SslResource::read(conf, RESOURCE, PREFIX)? {

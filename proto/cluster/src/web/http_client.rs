@@ -23,7 +23,7 @@ use tracing::debug;
 
 use super::{ClientLogin, ClientTls, Credentials};
 
-/// A client for other nodes, over HTTP or HTTPS. Each request has a connection of its own.
+/// An HTTP and HTTPS client for other nodes. Each request uses a new connection.
 #[derive(Debug)]
 pub struct HttpClient {
     client: Client<Connector, Empty<Bytes>>,
@@ -32,11 +32,11 @@ pub struct HttpClient {
     patience: Duration,
 }
 
-/// Longest page, in bytes.
+/// The maximum size of a page, in bytes.
 const PAGE_LIMIT_BYTES: usize = 16 << 20;
 
 impl HttpClient {
-    /// Creates a client that waits this long for a connection.
+    /// Creates a client with this connect timeout.
     pub fn new(patience: Duration, credentials: &Credentials) -> Self {
         let Credentials { tls, introduction } = credentials.clone();
         let client = Client::builder(TokioExecutor::new())
@@ -45,12 +45,13 @@ impl HttpClient {
         Self { client, tls, introduction, patience }
     }
 
-    /// Sends a request and returns the answer, whatever its status.
+    /// Sends a GET request and returns the response, whatever its status.
     pub async fn get(&self, url: Uri) -> io::Result<Response<Incoming>> {
         self.get_from(url, 0).await
     }
 
-    /// Asks for the content from this byte on. A server that has no ranges answers 200 with all of it.
+    /// Requests the content starting at `first_byte`. A server without support for ranges responds
+    /// with 200 and the whole content.
     pub async fn get_from(&self, url: Uri, first_byte: u64) -> io::Result<Response<Incoming>> {
         let request = match &self.introduction {
             Some(introduction) => authenticated(url, Arc::clone(introduction)).await,
@@ -65,10 +66,11 @@ impl HttpClient {
         answer.map_err(|error| io::Error::other(causes(&error)))
     }
 
-    /// Returns a page that is small and complete, all within the time for a connection.
+    /// Downloads a small page. The client's timeout applies to the whole request.
     pub async fn page(&self, url: &str) -> io::Result<Bytes> {
         if url.starts_with("https:") {
-            // Reading the own keystores is no fault of the server.
+            // Load the local keystores first, so that this does not count against the server's
+            // timeout.
             self.tls.check().await.map_err(io::Error::other)?;
         }
         let page = async {
@@ -93,8 +95,8 @@ impl HttpClient {
     }
 }
 
-/// Sends both kinds of credentials with the first request. Java negotiates first and needs two
-/// requests.
+/// Sends both the user name and a SPNEGO token with the first request. Hadoop's client negotiates
+/// first, and therefore needs two requests.
 async fn authenticated(
     url: Uri,
     introduction: Arc<dyn ClientLogin>,
@@ -105,7 +107,8 @@ async fn authenticated(
     let request = match token.unwrap_or_else(|panic| Err(panic.to_string())) {
         Ok(token) => request.header(AUTHORIZATION, format!("Negotiate {}", STANDARD.encode(token))),
         Err(reason) => {
-            // Normal where servers accept a plain user name: the realm may not know them.
+            // This is normal if servers accept a plain user name, because the realm may have no
+            // principals for them.
             debug!("no ticket for the web server of {url}: {reason}");
             request
         }
@@ -140,14 +143,14 @@ const HTTP_PORT: u16 = 80;
 
 const HTTPS_PORT: u16 = 443;
 
-/// Connects to the host of a URL, over the same sockets as everything else here.
+/// Connects to the host of a URL, using the same socket layer as RPC.
 #[derive(Clone, Debug)]
 struct Connector {
     patience: Duration,
     tls: ClientTls,
 }
 
-/// A connection for HTTP, with TLS or without.
+/// An HTTP connection, with or without TLS.
 trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
@@ -174,14 +177,14 @@ impl Service<Uri> for Connector {
 }
 
 async fn open(uri: &Uri, tls: &ClientTls, patience: Duration) -> io::Result<Box<dyn Stream>> {
-    // An IPv6 address is in brackets in a URL only.
+    // Only the URL encloses an IPv6 address in brackets.
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
     if uri.scheme() != Some(&Scheme::HTTPS) {
         let port = uri.port_u16().unwrap_or(HTTP_PORT);
         return Ok(Box::new(connect_within(patience, host, port).await?));
     }
     let stream = connect_within(patience, host, uri.port_u16().unwrap_or(HTTPS_PORT)).await?;
-    // Reading the own keystores does not count.
+    // Loading the local keystores does not count against the timeout.
     tls.check().await.map_err(io::Error::other)?;
     let stream = timeout(patience, tls.connect(host, stream)).await;
     Ok(Box::new(stream.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))?))

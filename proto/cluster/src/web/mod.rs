@@ -1,4 +1,5 @@
-//! Pages of other daemons, over HTTP or HTTPS, with SPNEGO where the cluster has Kerberos.
+//! An HTTP and HTTPS client for the web servers of other daemons. It uses SPNEGO if the cluster has
+//! Kerberos.
 
 mod client_tls;
 mod credentials;

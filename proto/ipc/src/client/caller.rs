@@ -30,10 +30,10 @@ pub struct Client {
     link: Mutex<Option<Arc<Link>>>,
 }
 
-/// The end of a connection that no call was waiting on, or that some were.
+/// The end of a connection, whether or not calls were in flight.
 #[derive(Debug, Clone)]
 pub struct Disconnected {
-    /// The address it led to.
+    /// The address of the server.
     pub peer: SocketAddr,
     /// The reason why it ended.
     pub error: ClientError,
@@ -57,8 +57,8 @@ impl Client {
         &self.target
     }
 
-    /// Sends one call and waits for its reply. Calls may be made side by side; dropping the
-    /// future gives the call up.
+    /// Sends one call and waits for its reply. Calls may run concurrently. Dropping the future
+    /// cancels the wait.
     pub async fn call<Req: Message, Resp: Required>(
         &self,
         method: &str,
@@ -67,8 +67,8 @@ impl Client {
         self.call_within(self.options.call_timeout, method, request).await
     }
 
-    /// As [`call`](Self::call), with a limit of its own for this call. It begins once the name of
-    /// the server is looked up: a slow name server says nothing about the server.
+    /// Like [`call`](Self::call), with a separate timeout. The timeout starts once the server's
+    /// name is resolved, because slow DNS says nothing about the server.
     pub async fn call_within<Req: Message, Resp: Required>(
         &self,
         limit: Duration,
@@ -120,12 +120,13 @@ impl Client {
         request: &impl Message,
         mut there: Option<Destination>,
     ) -> Result<PendingCall, ClientError> {
-        // Negative ids mean something else: wrap to zero.
+        // Negative IDs are reserved, so wrap around to zero.
         let call_id = CallId(self.next_call_id.fetch_add(1, Relaxed) & i32::MAX);
         let packet = call(self.client_id, call_id, &self.options, method, request);
         loop {
             let link = self.link(there.take()).await?;
-            // An unused connection may close just now; the next one is fresh.
+            // An idle connection may be closing at this moment. The next attempt opens a new
+            // connection.
             if let Some(waiting) = link.begin(call_id, packet.clone()).await {
                 return Ok(waiting);
             }

@@ -21,7 +21,7 @@ pub struct RemoteException {
 /// A failed call. Unless stated otherwise, the server may have executed it.
 #[derive(Debug, Clone, Error)]
 pub enum ClientError {
-    /// The server refused.
+    /// The server replied with an exception.
     #[error(transparent)]
     Remote(RemoteException),
     /// There was no connection: the server did not see the call.
@@ -39,21 +39,21 @@ pub enum ClientError {
     /// No ticket was available: the server did not see the call.
     #[error(transparent)]
     Kerberos(#[from] KerberosError),
-    /// No answer in time.
+    /// The call timed out.
     #[error("no answer from {target} within {after:?}")]
     Timeout {
         /// The server that did not answer.
         target: Target,
-        /// The limit.
+        /// The timeout.
         after: Duration,
     },
-    /// The connection broke while the call was on it.
+    /// The connection was closed while the call was in flight.
     #[error("connection closed: {0}")]
     Closed(Closed),
     /// A reply is longer than allowed.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// A reply is not what it should be.
+    /// A reply is malformed.
     #[error("malformed response: {0}")]
     Malformed(Arc<str>),
 }
@@ -86,15 +86,15 @@ impl From<io::Error> for ClientError {
 pub struct Closed {
     /// The way in which it ended.
     pub how: HowClosed,
-    /// The same as text.
+    /// A description of how the connection ended.
     pub reason: Arc<str>,
 }
 
 /// The way in which a connection ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum HowClosed {
-    /// The server's system reported the end of the stream: its process closed the socket, or is
-    /// gone. No middlebox does so by itself.
+    /// The server's operating system sent EOF, so the server process has closed the socket or has
+    /// exited. A middlebox does not do that on its own.
     HungUp,
     /// A reset. The server's process may be gone, or a middlebox cut the connection.
     Reset,
@@ -116,7 +116,7 @@ impl Closed {
 
 impl From<io::Error> for Closed {
     fn from(error: io::Error) -> Self {
-        // A write after the reset was read is answered with EPIPE.
+        // After a reset has been read, a write fails with EPIPE.
         let how = match error.kind() {
             io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => HowClosed::Reset,
             _ => HowClosed::Broken,

@@ -29,12 +29,12 @@ use crate::{
     sasl::{Established, Wrapper},
 };
 
-/// Requests handed to the sending task and not yet taken by it.
+/// The maximum number of requests that are queued for the sending task.
 const QUEUED_REQUESTS: usize = 4;
 
 /// One connection to the server. Dropping it closes the socket.
 pub(super) struct Link {
-    /// The address that answered the connect.
+    /// The address that accepted the connection.
     pub(super) peer: SocketAddr,
     requests: mpsc::Sender<Bytes>,
     pub(super) pending: Arc<Pending>,
@@ -51,7 +51,7 @@ pub(super) struct PendingCall {
 }
 
 impl Link {
-    /// Connects, and starts the task that moves the bytes.
+    /// Connects, and starts the task that performs the I/O.
     pub(super) async fn open(
         target: &Target,
         there: &Destination,
@@ -204,7 +204,7 @@ struct LinkIo {
 }
 
 impl LinkIo {
-    /// Moves requests and replies until the connection ends, then fails what still waits.
+    /// Transfers requests and replies until the connection ends, and then fails all pending calls.
     async fn run(
         self,
         (reader, writer): (OwnedReadHalf, OwnedWriteHalf),
@@ -266,7 +266,7 @@ impl LinkIo {
                 None if last_sent.elapsed() >= ping_interval => ping(self.client_id),
                 None => continue,
             };
-            // Preamble, context and first call leave in one write.
+            // The preamble, the context and the first call are sent in one write.
             let opening = std::mem::take(&mut opening);
             match &self.wrapper {
                 None => writer.write_all_buf(&mut opening.chain(packet)).await?,

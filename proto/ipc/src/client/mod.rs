@@ -1,8 +1,7 @@
-//! The client: one connection to one server, any number of calls on it at a time.
+//! The RPC client, which multiplexes concurrent calls over one connection to one server.
 //!
-//! [`Client`] opens the connection when there is a call, closes it when there was none for a
-//! while, and opens another after a failure. It never repeats a call: whether that is safe is
-//! for the caller to know.
+//! [`Client`] connects on demand, closes the connection when it is idle, and reconnects after a
+//! failure. It never retries a call, because only the caller knows whether a retry is safe.
 
 mod caller;
 mod error;

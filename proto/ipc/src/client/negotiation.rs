@@ -19,7 +19,7 @@ use crate::{
     sasl::{Established, Offer, SaslClient, SaslError, SaslProgress},
 };
 
-/// Longest message of a negotiation, in bytes: a ticket with the groups of its owner may have 64
+/// The maximum size of a SASL message, in bytes. A ticket that lists its owner's groups can be 64
 /// KiB.
 const MAX_MESSAGE_BYTES: usize = 1024 * 1024;
 
@@ -62,7 +62,7 @@ async fn initiate(
     server: SocketAddr,
 ) -> Result<StartedContext, ClientError> {
     let secure = secure.clone();
-    // Asks for names of hosts, and the KDC.
+    // This blocks on DNS and on the KDC.
     let initiated = spawn_blocking(move || {
         let advertised = format!("{}/{}", offer.protocol, offer.server_id);
         let target = secure.server.check(&advertised, server.ip(), secure.names.as_ref());

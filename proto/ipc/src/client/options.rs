@@ -26,31 +26,32 @@ pub struct Target {
 pub struct ClientOptions {
     /// `declaringClassProtocolName` of every call.
     pub protocol: String,
-    /// The protocol of the connection. Servers authorize by this one, not by that of a call.
+    /// The protocol of the connection. Servers authorize this protocol, not the protocol of each
+    /// call.
     pub connection_protocol: String,
     /// `clientProtocolVersion` of every call.
     pub version: u64,
     /// The identity of the client.
     pub identity: Identity,
-    /// Longest wait for a connection (`ipc.client.connect.timeout`), and again for authentication.
-    /// Looking the name up does not count.
+    /// The timeout for connecting (`ipc.client.connect.timeout`), and separately for
+    /// authenticating. It does not include the DNS lookup.
     pub connect_timeout: Duration,
-    /// Longest a call may take, connecting and queueing included (`ipc.client.rpc-timeout.ms`), from
-    /// when the name of the server is known.
+    /// The timeout for a call, including connecting and queueing (`ipc.client.rpc-timeout.ms`). It
+    /// starts once the server's name is resolved.
     pub call_timeout: Duration,
-    /// Silence after which a waiting client sends a ping (`ipc.ping.interval`).
+    /// The interval at which a client sends pings while it waits for a reply (`ipc.ping.interval`).
     pub ping_interval: Duration,
     /// A connection without calls for this long is closed
     /// (`ipc.client.connection.maxidletime`).
     pub max_idle: Duration,
-    /// Calls waiting for their reply at a time; more wait their turn.
+    /// The maximum number of calls in flight. Further calls are queued.
     pub max_calls_in_flight: usize,
-    /// Longest reply, in bytes (`ipc.maximum.response.length`).
+    /// The maximum size of a reply, in bytes (`ipc.maximum.response.length`).
     pub max_response_length_bytes: usize,
 }
 
 impl ClientOptions {
-    /// Hadoop's limits for a user of a protocol.
+    /// Creates options with Hadoop's defaults.
     pub fn new(protocol: impl Into<String>, version: u64, identity: impl Into<Identity>) -> Self {
         let protocol = protocol.into();
         Self {
@@ -86,8 +87,9 @@ pub enum Identity {
 }
 
 impl Identity {
-    /// The user that runs this process: by the tickets of `kinit` in a secure cluster, by name in
-    /// any other. The key is that of the servers' principal.
+    /// Returns the identity of the user that runs this process: the tickets from `kinit` in a
+    /// secure cluster, and the user name otherwise. `server_key` is the configuration key of the
+    /// servers' principal.
     pub fn of_user(conf: &Configuration, server_key: &str) -> Result<Self, SecurityError> {
         let login = match Authentication::from_configuration(conf)?.is_secure() {
             true => Some(Login::from_ticket_cache()?),
@@ -117,11 +119,12 @@ pub struct SecureClient {
     pub(super) login: Login,
     pub(super) server: ServerPrincipal,
     pub(super) protections: QopMask,
-    /// Whether a server may do without all that (`ipc.client.fallback-to-simple-auth-allowed`).
+    /// Whether the client may fall back to SIMPLE authentication
+    /// (`ipc.client.fallback-to-simple-auth-allowed`).
     pub(super) falls_back: bool,
     pub(super) names: Arc<dyn HostNames>,
-    /// The host in this process's principal, unless `ipc.client.bind.wildcard.addr` lets a
-    /// connection leave from any address.
+    /// The host in this process's principal, which selects the source address of connections.
+    /// `None` if `ipc.client.bind.wildcard.addr` allows any source address.
     pub(super) own_host: Option<String>,
 }
 

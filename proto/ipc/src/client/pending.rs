@@ -49,7 +49,7 @@ impl Pending {
         Some(receiver)
     }
 
-    /// Answers a call. A call that was given up is ignored.
+    /// Completes a call. A cancelled call is ignored.
     pub(super) fn complete(&self, call_id: CallId, answer: Answer) {
         let mut state = self.lock();
         state.last_used = Instant::now();
@@ -58,7 +58,7 @@ impl Pending {
         }
     }
 
-    /// Forgets a call its caller gave up.
+    /// Removes a call that its caller has cancelled.
     pub(super) fn forget(&self, call_id: CallId) {
         self.lock().calls.remove(&call_id);
     }

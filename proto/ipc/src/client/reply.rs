@@ -13,7 +13,7 @@ use crate::{
     sasl::{Unwrapper, Wrapper},
 };
 
-/// The begin of the stack trace, behind the message of a Java exception.
+/// The start of the stack trace that follows the message of a Java exception.
 const STACK_TRACE: &str = "\n\tat ";
 
 /// One frame from a server.
@@ -26,8 +26,8 @@ pub(super) struct Reply {
 }
 
 impl Reply {
-    /// Reads a frame. An error is the end of the connection: what follows cannot be trusted,
-    /// or the server sent FATAL. Source: `Client.Connection.receiveRpcResponse`.
+    /// Parses a frame. An error closes the connection, because either the rest of the stream cannot
+    /// be trusted or the server sent FATAL. Source: `Client.Connection.receiveRpcResponse`.
     pub(super) fn parse(mut frame: Bytes, client_id: ClientId) -> Result<Self, ClientError> {
         let header = split_delimited(&mut frame)
             .ok_or_else(|| ClientError::malformed("the frame ends inside the header"))?;

@@ -17,8 +17,7 @@ use crate::{
 /// The id of a client, by which servers recognize a repeated call.
 pub(super) type ClientId = [u8; 16];
 
-/// The bytes that open a connection to a server that wants no proof: preamble and connection
-/// context.
+/// Encodes the preamble and the connection context for a server that uses SIMPLE authentication.
 pub(super) fn opening(client_id: ClientId, protocol: &str, user: Option<&str>) -> Bytes {
     let context = context(client_id, protocol, user);
     [&Preamble::simple_client()[..], &context].concat().into()
@@ -84,7 +83,7 @@ pub(super) fn call(
     out.freeze()
 }
 
-/// A sign of life that wants no reply.
+/// Encodes a ping, which gets no reply.
 pub(super) fn ping(client_id: ClientId) -> Bytes {
     begin_packet(&header(CallId::PING, client_id, NO_RETRY_COUNT), 0).freeze()
 }

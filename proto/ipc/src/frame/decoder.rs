@@ -3,7 +3,7 @@ use std::io::{self, Read};
 use bytes::{Buf, BufMut, Bytes, BytesMut, buf::Limit};
 use thiserror::Error;
 
-/// Room for small packets: several requests can arrive with one read.
+/// The size of the buffer for small packets. One read can return several requests.
 pub const INBOX_BYTES: usize = 16 * 1024;
 
 /// The size up to which a large frame's buffer is allocated ahead of its bytes. Beyond it the
@@ -12,8 +12,8 @@ pub const INBOX_BYTES: usize = 16 * 1024;
 pub const FIRST_RESERVE_BYTES: usize = 1024 * 1024 + 4 * 1024;
 
 const LENGTH_BYTES: usize = 4;
-/// The most that is read at a time from a source that blocks: it is cleared first, and stays in the
-/// processor's cache for that.
+/// The maximum size of one read from a blocking source. The buffer is zeroed first, and at this
+/// size it is still in the CPU cache for the read.
 const READ_BYTES: usize = 128 * 1024;
 
 /// An invalid frame length, after which no frame can follow. Hadoop closes such a connection
@@ -36,11 +36,11 @@ pub enum FrameError {
     },
 }
 
-/// Cuts a byte stream into length-prefixed frames.
+/// Splits a byte stream into length-prefixed frames.
 ///
-/// The caller reads into [`room`](Self::room) and then takes frames until there are none.
-/// A small frame is copied out of the shared inbox, a large one is read straight into its own
-/// buffer: either way a frame is one allocation that lives no longer than its own slices.
+/// The caller reads into [`room`](Self::room) and then takes frames until there are none. A small
+/// frame is copied out of the shared inbox, and a large frame is read directly into its own buffer.
+/// In both cases a frame is a single allocation that is freed with its last slice.
 #[derive(Debug)]
 pub struct FrameDecoder {
     limit_bytes: usize,
@@ -65,7 +65,7 @@ impl FrameDecoder {
         Self { limit_bytes, inbox: BytesMut::from(undecoded), large: None }
     }
 
-    /// The bytes of the stream that arrived and were not taken, as they came.
+    /// Returns the received bytes that have not been decoded yet, in their wire format.
     pub fn undecoded(&self) -> Vec<u8> {
         match &self.large {
             None => self.inbox.to_vec(),
@@ -76,7 +76,7 @@ impl FrameDecoder {
         }
     }
 
-    /// Room for the next bytes of the stream; never empty.
+    /// Returns buffer space for the next bytes of the stream. The space is never empty.
     pub fn room(&mut self) -> Limit<&mut BytesMut> {
         match &mut self.large {
             Some(large) => large.room(),
@@ -89,7 +89,7 @@ impl FrameDecoder {
         }
     }
 
-    /// Reads once from a source that blocks; returns how many bytes came.
+    /// Reads once from a blocking source, and returns the number of bytes read.
     pub fn read_from(&mut self, source: &mut impl Read) -> io::Result<usize> {
         let mut room = self.room();
         let most = room.remaining_mut().min(READ_BYTES);
@@ -177,7 +177,8 @@ impl LargeFrame {
         (&mut self.arrived).limit(room)
     }
 
-    /// Exact, unlike `reserve`: a finished frame may be kept for long and has no slack.
+    /// Grows the buffer by an exact amount, unlike `reserve`. A complete frame may be kept for a
+    /// long time, so it should have no spare capacity.
     fn grow(&mut self, additional: usize) {
         let mut larger = BytesMut::with_capacity(self.arrived.len() + additional);
         larger.put_slice(&self.arrived);

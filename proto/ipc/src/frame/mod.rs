@@ -1,5 +1,5 @@
-//! Bytes to packets and back: the connection preamble, length-prefixed frames, and the
-//! delimited messages inside a frame. Pure: no sockets, no clock.
+//! Framing: the connection preamble, length-prefixed frames, and the delimited messages inside a
+//! frame. This module uses no sockets and no clock.
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 

@@ -17,27 +17,27 @@ const AUTH_SASL: i8 = -33;
 /// The authentication that a client requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AuthProtocol {
-    /// It claims a user name in its connection context.
+    /// The client claims a user name in its connection context.
     None,
-    /// It negotiates with SASL first.
+    /// The client negotiates with SASL first.
     Sasl,
 }
 
 /// The meaning of a connection's first seven bytes. Source: `Server.Connection.readAndProcess`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Preamble {
-    /// Version 9 with a known way to authenticate.
+    /// Version 9 with a known authentication protocol.
     Accepted(AuthProtocol),
     /// An HTTP request, as from a web browser.
     HttpGet,
     /// Not Hadoop RPC, or another version of it: byte 4 taken as the client's version.
     BadVersion(i8),
-    /// Version 9, but an unknown way to authenticate.
+    /// Version 9 with an unknown authentication protocol.
     UnknownAuth(i8),
 }
 
 impl Preamble {
-    /// Judges seven bytes in Hadoop's order: HTTP, magic, version, auth protocol.
+    /// Checks the seven bytes in Hadoop's order: HTTP, magic, version, auth protocol.
     pub fn parse(bytes: [u8; PREAMBLE_BYTES]) -> Self {
         let [m0, m1, m2, m3, version, _service_class, auth] = bytes;
         let magic = [m0, m1, m2, m3];
@@ -59,7 +59,7 @@ impl Preamble {
         Self::client(AUTH_NONE)
     }
 
-    /// The preamble of a client that proves its name.
+    /// The preamble of a client that authenticates with SASL.
     pub fn sasl_client() -> [u8; PREAMBLE_BYTES] {
         Self::client(AUTH_SASL)
     }

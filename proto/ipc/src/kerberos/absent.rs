@@ -1,4 +1,4 @@
-//! Stand-ins for builds without Kerberos. These types have no values.
+//! Stubs for builds without Kerberos. These types are uninhabited.
 
 use std::{convert::Infallible, path::Path, sync::Arc};
 
@@ -29,7 +29,7 @@ impl Login {
         match self.0 {}
     }
 
-    /// Whether tickets are to be had.
+    /// Checks that tickets can be obtained.
     pub fn check(&self) -> Result<(), KerberosError> {
         match self.0 {}
     }

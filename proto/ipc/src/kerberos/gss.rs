@@ -30,7 +30,7 @@ use tracing::debug;
 use super::{KerberosCause, KerberosError, Mech, StartedContext};
 use crate::sasl::{GssContext, GssStep, SaslError};
 
-/// A server's principal, with its key. Never asks the KDC.
+/// A server's principal and its key. An acceptor never contacts the KDC.
 #[derive(Debug)]
 pub struct Acceptor {
     keys: Arc<ServerKeys>,
@@ -62,7 +62,7 @@ impl Acceptor {
     }
 }
 
-/// A context of the library. It takes one thread at a time.
+/// A GSSAPI context. Only one thread may use it at a time.
 enum Context {
     Accepting(ServerContext),
     Initiating(ClientCtx),
@@ -108,7 +108,7 @@ impl GssContext for Mutex<Context> {
     fn step(&self, token: &[u8]) -> Result<GssStep, SaslError> {
         let mut context = lock(self);
         let token = context.step(token).map_err(|error| {
-            // The peer gets no more details than from Java.
+            // The peer gets no more detail than it would get from Hadoop.
             debug!(reason = reason(&error), "a Kerberos token was refused");
             SaslError::gss_initiate_failed()
         })?;
@@ -164,7 +164,7 @@ fn server_keys(
     keytab: &Path,
     mech: Mech,
 ) -> Result<ServerKeys, KerberosError> {
-    // The library's errors about files have less detail.
+    // Open the file first, because the library's file errors are less specific.
     File::open(keytab).map_err(|error| KerberosError::Keytab {
         path: keytab.to_owned(),
         source: Arc::new(files::explain(keytab, error)),
@@ -182,7 +182,7 @@ fn server_keys(
     })
 }
 
-/// MIT's name of a keytab.
+/// Returns the name of a file in MIT's `FILE:` notation.
 fn name(keytab: &Path) -> String {
     format!("FILE:{}", keytab.display())
 }
@@ -196,10 +196,10 @@ fn replay_cache(mech: Mech) -> &'static str {
     }
 }
 
-/// KRB5_CC_NOTFOUND: the ticket cache lacks the ticket that all others come from.
+/// KRB5_CC_NOTFOUND: the ticket cache has no ticket-granting ticket.
 const NO_TICKET_IN_CACHE: i32 = -1_765_328_243;
 
-/// Logins of this process: each has a ticket cache of its own in memory.
+/// Numbers the logins of this process. Each login has its own in-memory ticket cache.
 static LOGINS: AtomicU64 = AtomicU64::new(0);
 
 /// The principal of this process as a client, with its tickets.
@@ -225,7 +225,7 @@ impl Login {
         Ok(Self { principal: principal.to_owned(), keytab })
     }
 
-    /// A user's: the tickets that `kinit` got.
+    /// A user's login, with the tickets that `kinit` obtained.
     pub fn from_ticket_cache() -> Result<Self, KerberosError> {
         let no_ticket = |error: Error| KerberosError::NoTicket { reason: reason(&error) };
         let user = || Cred::acquire(None, None, CredUsage::Initiate, None)?.name()?.display_name();
@@ -238,22 +238,23 @@ impl Login {
         &self.principal
     }
 
-    /// Whether tickets are to be had. Waits for the KDC: never on an async worker.
+    /// Checks that tickets can be obtained. Blocks on the KDC, so it must not run on an async
+    /// worker.
     pub fn check(&self) -> Result<(), KerberosError> {
         self.credentials(Mech::Krb5).map(drop).map_err(|error| self.failed(&error))
     }
 
-    /// The remaining lifetime of the tickets; `None` if there are none. They are renewed here if it
-    /// is time. Waits for the KDC: never on an async worker.
+    /// Returns the remaining lifetime of the tickets, or `None` if there are none. Renews the
+    /// tickets if they are due. Blocks on the KDC, so it must not run on an async worker.
     pub fn lifetime(&self) -> Option<Duration> {
         self.credentials(Mech::Krb5).ok()?.lifetime().ok()
     }
 
-    /// Whether a KDC answers now, whatever tickets this process still has. Waits for it: never on
-    /// an async worker.
+    /// Whether a KDC responds now, regardless of cached tickets. Blocks on the KDC, so it must not
+    /// run on an async worker.
     pub fn reaches_kdc(&self) -> bool {
         let Some(Keytab { file: keytab, .. }) = &self.keytab else { return self.check().is_ok() };
-        // A cache in memory would stay there.
+        // Use a file, because an in-memory cache would never be freed.
         let number = LOGINS.fetch_add(1, Relaxed);
         let file = env::temp_dir().join(format!("hadoop-{}-{number}.tickets", process::id()));
         let source = Source::Initiate { keytab, ticket_cache: &name(&file) };
@@ -263,8 +264,8 @@ impl Login {
         !asked.is_err_and(|error| error.may_pass())
     }
 
-    /// Begins a context with a server: `service/host@REALM`, or `service/host` if krb5.conf knows
-    /// the realm. May wait for the KDC: never on an async worker.
+    /// Initiates a context with a server: `service/host@REALM`, or `service/host` if krb5.conf
+    /// knows the realm. May block on the KDC, so it must not run on an async worker.
     pub fn initiate(&self, target: &str, mech: Mech) -> Result<StartedContext, KerberosError> {
         let credentials = self.credentials(mech).map_err(|error| self.failed(&error))?;
         let first = begin(credentials, target, mech);
@@ -339,9 +340,9 @@ fn oid(mech: Mech) -> libgssapi::oid::Oid<'static> {
     }
 }
 
-/// The cause behind the library's code, for codes that an operator can act on.
+/// Maps the library's error code to a cause that an operator can act on.
 fn cause_of(error: &Error) -> KerberosCause {
-    // krb5.h has them as negative numbers of 32 bits.
+    // krb5.h defines the codes as negative 32-bit numbers.
     match error.minor as i32 {
         // KRB5_KDC_UNREACH, KRB5_REALM_CANT_RESOLVE
         -1_765_328_228 | -1_765_328_164 => KerberosCause::KdcUnreachable,
@@ -359,7 +360,7 @@ fn cause_of(error: &Error) -> KerberosCause {
     }
 }
 
-/// The library's own words, without its general remark about "unspecified failure".
+/// Returns the library's specific message, without the generic "unspecified failure" text.
 fn reason(error: &Error) -> String {
     let text = error.to_string();
     let own = text.split_once(" (").map(|(_, own)| own.strip_suffix(')').unwrap_or(own).trim());

@@ -33,7 +33,7 @@ pub use service::{KerberosMechanism, KerberosOptions, Service};
 #[derive(derive_more::Debug)]
 #[debug("StartedContext {{ token: {} bytes, complete: {complete} }}", token.len())]
 pub struct StartedContext {
-    /// Takes the server's answers, if any are to come. No step waits for the KDC.
+    /// The context, which processes the server's tokens, if any. No step blocks on the KDC.
     pub context: Arc<dyn GssContext>,
     /// The first token for the server.
     pub token: Bytes,
@@ -44,22 +44,22 @@ pub struct StartedContext {
 /// The encoding of Kerberos tokens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Mech {
-    /// As they are: RPC, and ZooKeeper.
+    /// Plain Kerberos tokens, as used by RPC and ZooKeeper.
     Krb5,
-    /// In SPNEGO: the `Negotiate` headers of HTTP.
+    /// Tokens wrapped in SPNEGO, as used in HTTP `Negotiate` headers.
     Spnego,
 }
 
 pub use crate::compat::kerberos::{Initiated, Trouble};
 
-/// A KDC that does not answer must not hold up those that ask for metrics.
+/// An unresponsive KDC must not delay a request for metrics for longer than this.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// When the tickets of a login end, as Unix time; 0 without a login. For metrics.
+/// Returns the expiry of a login's tickets as Unix time, for metrics; 0 without a login.
 pub async fn ticket_end_seconds(login: Option<&Login>) -> f64 {
     let Some(login) = login.cloned() else { return 0.0 };
     let lifetime = timeout(PATIENCE, spawn_blocking(move || login.lifetime())).await;
-    // Without an answer nothing is known to be left.
+    // If the lifetime is unknown, report the tickets as expiring now.
     let left = lifetime.ok().and_then(Result::ok).flatten().unwrap_or_default();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     (now + left).as_secs_f64().round()

@@ -17,13 +17,13 @@ use crate::sasl::{
     SaslError, Wrapper,
 };
 
-/// The longest time that a start waits for the KDC.
+/// How long startup waits for the KDC.
 const KDC_PATIENCE: Duration = Duration::from_secs(5);
 
 /// The Kerberos settings of a daemon.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KerberosOptions {
-    /// With the name of its host in it.
+    /// The principal, with the host name filled in.
     pub principal: String,
     /// The file with the principal's key.
     pub keytab: PathBuf,
@@ -39,9 +39,9 @@ pub struct Service {
 }
 
 impl Service {
-    /// Looks for the key, then for tickets. A wrong key or principal fails. A KDC that is away does
-    /// not, as it does in Java: clients are let in without one, and others are called once it
-    /// answers.
+    /// Checks the keytab, and then obtains tickets. A wrong key or principal is an error. Unlike in
+    /// Hadoop, an unreachable KDC is not: incoming clients can be authenticated without the KDC,
+    /// and outgoing calls work once the KDC responds.
     pub async fn log_in(options: KerberosOptions) -> Result<Self, KerberosError> {
         let KerberosOptions { principal, keytab, protections } = options;
         let mechanism = KerberosMechanism::new(&principal, &keytab, protections)?;

@@ -10,21 +10,22 @@ use super::{
     resolver::SYSTEM,
 };
 
-/// A server whose name has been looked up.
+/// A server whose host name has been resolved.
 #[derive(Clone, Debug)]
 pub struct Destination {
     host: String,
-    /// In the order in which they are tried.
+    /// The addresses, in the order in which they are tried.
     addresses: Vec<SocketAddr>,
-    /// The one that last took a connection, if it is still among them.
+    /// The address that last accepted a connection, if the name still resolves to it.
     reached: Option<SocketAddr>,
-    /// The addresses from which connections may leave; empty for any.
+    /// The allowed source addresses; empty for any.
     own: Vec<IpAddr>,
 }
 
 impl Destination {
-    /// Looks a name up. The last known address counts while name servers are slow or down, but not
-    /// after they report that the name does not exist. A name without an address is an error of kind `NotFound`.
+    /// Resolves a host name. The last known address is used while DNS is slow or down, but not
+    /// after DNS reports that the name does not exist. A name without an address is an error of
+    /// kind `NotFound`.
     pub async fn look_up(host: &str, port: u16) -> io::Result<Self> {
         let (addresses, reached) = match host.parse::<IpAddr>() {
             Ok(address) => (vec![(address, port).into()], None),
@@ -34,19 +35,20 @@ impl Destination {
         Ok(Self { host: host.to_owned(), addresses, reached, own: Vec::new() })
     }
 
-    /// The same for connections that leave from an address of `own_name`, if this host has one.
+    /// Like `look_up`, but connections use an address of `own_name` as their source, if this host
+    /// has such an address.
     pub async fn look_up_as(own_name: &str, host: &str, port: u16) -> io::Result<Self> {
         let (own, there) = tokio::join!(Self::look_up(own_name, 0), Self::look_up(host, port));
         let own = own.map(|own| own.addresses.iter().map(SocketAddr::ip).collect());
         Ok(Self { own: own.unwrap_or_default(), ..there? })
     }
 
-    /// Returns its addresses, at least one.
+    /// Returns the addresses. There is always at least one.
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.addresses
     }
 
-    /// Connects to the first address that answers. They are tried side by side (RFC 8305).
+    /// Connects to the first address that responds. The addresses are tried in parallel (RFC 8305).
     pub async fn connect(&self, limit: Duration) -> io::Result<TcpStream> {
         let connect = |address| async move { Ok((address, open(address, &self.own).await?)) };
         let Race { winner, failures } = race(&self.addresses, self.reached, limit, connect).await;
@@ -57,7 +59,8 @@ impl Destination {
         Ok(stream)
     }
 
-    /// Returns one error for all addresses. A refusal counts most: the host is up.
+    /// Combines the errors of all addresses. A refused connection takes precedence, because it
+    /// shows that the host is up.
     fn unreachable(&self, mut failures: Vec<(SocketAddr, io::Error)>) -> io::Error {
         let is_literal = self.host.parse::<IpAddr>().is_ok();
         if let Some((_, error)) = failures.pop_if(|_| is_literal) {
@@ -78,7 +81,7 @@ impl Destination {
     }
 }
 
-/// Connects to one address, from one of these if it can be reached from there.
+/// Connects to `peer`, using a source address from `own` if one of them can reach the peer.
 pub(super) async fn open(peer: SocketAddr, own: &[IpAddr]) -> io::Result<TcpStream> {
     // Only this host is reachable from loopback.
     let reaches = |own: &&IpAddr| {

@@ -1,8 +1,9 @@
-//! The one place that looks names up, connects, and names a socket type: tokio's, or with the
-//! feature `simulation` one that is turmoil's inside of a simulation and tokio's outside.
+//! The only module that resolves host names, opens connections and names a socket type. The sockets
+//! are tokio's. With the feature `simulation`, they are turmoil's inside a simulation and tokio's
+//! outside.
 //!
-//! A [`Destination`] is a server whose name has been looked up. A time limit covers connecting to it
-//! and not the lookup, as in Java: name servers may be slow while the server is well.
+//! A [`Destination`] is a server whose name has been resolved. As in Hadoop, a connect timeout does
+//! not include the DNS lookup, because DNS may be slow while the server is healthy.
 
 mod destination;
 mod race;
@@ -29,16 +30,17 @@ pub use system::{
     leave, listen, prepare,
 };
 
-/// Longer than the system tries to connect.
+/// A timeout that is longer than the operating system's own connect timeout.
 const NO_LIMIT: Duration = Duration::from_secs(3600);
 
-/// Connects to the first address of `host` that answers. The name is looked up each time, so that a
-/// peer that moved is found again. A name without an address is an error of kind `NotFound`.
+/// Connects to the first address of `host` that responds. The name is resolved each time, so that a
+/// peer is found again after its address changes. A name without an address is an error of kind
+/// `NotFound`.
 pub async fn connect(host: &str, port: u16) -> io::Result<TcpStream> {
     connect_within(NO_LIMIT, host, port).await
 }
 
-/// The same with a limit, which begins once the name is known.
+/// Like [`connect`], with a timeout that starts once the name is resolved.
 pub async fn connect_within(limit: Duration, host: &str, port: u16) -> io::Result<TcpStream> {
     Destination::look_up(host, port).await?.connect(limit).await
 }
@@ -54,8 +56,8 @@ pub async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     Ok(Destination::look_up(host, port).await?.addresses().to_vec())
 }
 
-/// Connects to several servers side by side, until one answers: the next one is tried after a quarter
-/// of a second, or as soon as one has failed.
+/// Connects to several servers in parallel until one responds. The next server is tried after 250
+/// ms, or as soon as an attempt fails.
 pub async fn connect_any(
     addresses: &[SocketAddr],
     limit: Duration,

@@ -8,24 +8,26 @@ use futures_util::{FutureExt, StreamExt, stream::FuturesUnordered};
 use itertools::Itertools;
 use tokio::time::{Instant, sleep_until};
 
-/// The time after which the next address is tried beside those before it (RFC 8305, section 5).
+/// The delay before the next address is tried in parallel with the earlier attempts (RFC 8305,
+/// section 5).
 pub(super) const DELAY: Duration = Duration::from_millis(250);
 
-/// The result of connecting to several addresses side by side.
+/// The result of connecting to several addresses in parallel.
 #[derive(Debug)]
 pub struct Race<T> {
     /// The first connection.
     pub winner: Option<T>,
-    /// The addresses that failed, with the reasons. Without a winner also those that did not answer
-    /// in time.
+    /// The addresses that failed, with their errors. If there is no winner, this includes the
+    /// addresses that timed out.
     pub failures: Vec<(SocketAddr, io::Error)>,
 }
 
 /// Connects to the first address, to the next one after [`DELAY`] or as soon as one has failed, and
 /// so on, until there is a connection (RFC 8305).
 ///
-/// If a server was `served` at one of them before, but that refuses now, its process has ended. The
-/// others are then given only a short time: a host may have an address that never answers.
+/// `served` is the address at which the server was last reached. If that address now refuses the
+/// connection, the server process has exited. The other addresses then get only a short timeout,
+/// because a host may have an address that never responds.
 pub(super) async fn race<T, F: Future<Output = io::Result<T>>>(
     addresses: &[SocketAddr],
     served: Option<SocketAddr>,
@@ -93,7 +95,8 @@ mod tests {
         (1..=count).map(|last| ([10, 0, 0, last], 1).into()).collect()
     }
 
-    /// Races against hosts that connect after this time; `Err` refuses, and `None` never answers.
+    /// Races against simulated hosts. `Ok` connects after that many milliseconds, `Err` fails, and
+    /// `None` never responds.
     async fn run(
         hosts: &[Option<Result<u64, ErrorKind>>],
         served: Option<SocketAddr>,
@@ -153,7 +156,7 @@ mod tests {
         let hosts = [Some(Err(ErrorKind::ConnectionRefused)), None];
         let (_, took, _) = run(&hosts, Some(addresses(1)[0])).await;
         assert_eq!(took, DELAY);
-        // Unless the server may be at the other one.
+        // Without a known address, the server may be at the other address.
         assert_eq!(run(&hosts, None).await.1, LIMIT);
     }
 

@@ -18,17 +18,17 @@ use tracing::{info, warn};
 
 use LookupFailure::{NoSuchName, TryAgain};
 
-/// The wait for a lookup if an earlier answer is known.
+/// The timeout for a DNS lookup if an earlier result is cached.
 const PATIENCE: Duration = Duration::from_millis(250);
 
-/// The wait for a first answer. The system's resolver gives up sooner: after 30 s with three dead
-/// name servers.
+/// The timeout for a DNS lookup if no result is cached. The system resolver gives up sooner: after
+/// 30 s if three DNS servers are down.
 const LONGEST_LOOKUP: Duration = Duration::from_secs(60);
 
-/// Names remembered at a time.
+/// The maximum number of cached names.
 const MAX_NAMES: usize = 1024;
 
-/// Ports of one name whose last good address is remembered.
+/// The maximum number of ports per name for which the last working address is cached.
 const MAX_PORTS: usize = 16;
 
 /// The addresses of a name with port 0, or the reason why there are none.
@@ -44,23 +44,24 @@ pub(super) enum LookupFailure {
     TryAgain(String),
 }
 
-/// Begins a lookup, which reports to the [`Resolution`] from any thread.
+/// Starts a lookup, which reports its result to the [`Resolution`] from any thread.
 type Ask = Box<dyn Fn(Resolution) + Send + Sync>;
 
-/// Looks names up, and remembers the last good answer of each.
+/// Resolves host names, and caches the last successful result for each name.
 ///
-/// Each use of a name begins a lookup, unless one runs: a host may have moved. The known answer is
-/// used if that fails or takes long, and while name servers are known to be slow, at once. A name
-/// that no longer exists loses its known answer.
+/// Each use of a name starts a lookup unless one is running, because the host's address may have
+/// changed. The cached result is used if the lookup fails or is slow, and is used immediately while
+/// DNS is known to be slow. If a name no longer exists, its cached result is discarded.
 pub(super) struct Resolver {
     ask: Ask,
     names: Mutex<HashMap<String, Name>>,
 }
 
 struct Name {
-    /// Empty before the first good answer, and after the name was deleted.
+    /// The cached addresses. Empty before the first successful lookup, and after the name was
+    /// deleted.
     known: Vec<SocketAddr>,
-    /// Those that last took a connection, one for each port.
+    /// The address that last accepted a connection, for each port.
     reached: Vec<SocketAddr>,
     lookup: Option<Lookup>,
     /// Whether the last lookup failed temporarily or took longer than [`PATIENCE`].
@@ -68,7 +69,7 @@ struct Name {
     used: Instant,
 }
 
-/// A lookup that runs.
+/// A running lookup.
 #[derive(Clone)]
 struct Lookup {
     begun: Instant,
@@ -88,7 +89,8 @@ pub(super) struct Resolution {
 pub(super) static SYSTEM: LazyLock<Arc<Resolver>> =
     LazyLock::new(|| Resolver::new(Box::new(ask_system)));
 
-/// Asks the system on a thread of its own: a process can end while it waits for a name server.
+/// Runs the system resolver on a dedicated thread, so that the process can exit while it waits for
+/// DNS.
 fn ask_system(answer: Resolution) {
     let ask = move || {
         let found = look_up(&answer.name, answer.has_known);
@@ -122,8 +124,8 @@ impl Resolver {
         Arc::new(Self { ask, names: Mutex::default() })
     }
 
-    /// Returns the addresses of a name, at least one. The one that last took a connection at this
-    /// port comes first, and is returned a second time.
+    /// Returns the addresses of a name; there is at least one. The address that last accepted a
+    /// connection on this port comes first, and is also returned separately.
     pub(super) async fn resolve(
         self: &Arc<Self>,
         name: &str,
@@ -156,7 +158,7 @@ impl Resolver {
         Ok((addresses, first))
     }
 
-    /// Remembers that a server took a connection at this address.
+    /// Records that a server accepted a connection at this address.
     pub(super) fn remember(&self, name: &str, address: SocketAddr) {
         if let Some(name) = self.names().get_mut(name) {
             name.reached.retain(|other| other.port() != address.port());
@@ -170,8 +172,8 @@ impl Resolver {
         names.get(name)?.reached.iter().find(|reached| reached.port() == port).copied()
     }
 
-    /// Returns the lookup that runs or begins one, what was known before, and whether lookups of
-    /// this name are slow.
+    /// Joins the running lookup or starts a new one. Also returns the cached addresses, and whether
+    /// lookups of this name are slow.
     fn join_lookup(self: &Arc<Self>, name: &str) -> (Lookup, Vec<SocketAddr>, bool) {
         let now = Instant::now();
         let mut names = self.names();
@@ -181,7 +183,7 @@ impl Resolver {
         let entry = names.entry(name.to_owned()).or_insert_with(|| Name::new(now));
         entry.used = now;
         let (known, is_slow) = (entry.known.clone(), entry.is_slow);
-        // One that could not start has no sender.
+        // A lookup that failed to start has no sender.
         let running = entry.lookup.as_ref().filter(|lookup| lookup.found.has_changed().is_ok());
         if let Some(running) = running {
             return (running.clone(), known, is_slow);
@@ -255,7 +257,7 @@ impl Name {
 }
 
 impl Resolution {
-    /// Ends the lookup.
+    /// Completes the lookup with its result.
     pub(super) fn give(self, found: Found) {
         let found = match found {
             Ok(addresses) if addresses.is_empty() => Err(NoSuchName("the name has none".into())),

@@ -1,8 +1,7 @@
-//! Sockets that belong to a simulated network if there is one where they are made.
+//! Sockets that use the simulated network if they are created inside a simulation.
 //!
-//! Only real sockets go from one process to another one: a simulation has one process.
-//!
-//! A simulated network has no kernel that could take anything from a file.
+//! Only real sockets can be handed over, because a simulation has a single process. Only real
+//! sockets support `sendfile`, because a simulated network has no kernel.
 
 use std::{
     fmt,
@@ -26,16 +25,16 @@ use super::{
     system::{self, Passed},
 };
 
-/// A listening socket, of tokio or of the simulation that it was made in.
+/// A listening socket, either tokio's or simulated.
 pub struct TcpListener(Either<system::TcpListener, simulated::TcpListener>);
 
 /// Opens a listening socket with room for `backlog` connections not yet accepted. A simulated
-/// one has room for as many as its network says.
+/// socket uses the backlog of its network instead.
 pub fn listen(address: SocketAddr, backlog: u32, reuse_address: bool) -> io::Result<TcpListener> {
     if !turmoil::in_simulation() {
         return Ok(TcpListener(Either::Left(system::listen(address, backlog, reuse_address)?)));
     }
-    // It waits for nothing.
+    // A simulated bind completes immediately.
     let bound = simulated::TcpListener::bind(address).now_or_never();
     let bound = bound.unwrap_or_else(|| Err(io::ErrorKind::WouldBlock.into()));
     Ok(TcpListener(Either::Right(bound?)))
@@ -86,20 +85,20 @@ impl<R: Passed, S> Passed for Either<R, S> {
     }
 }
 
-/// A listening socket that another process opened.
+/// Adopts a listening socket that another process opened.
 pub fn adopt_listener(listener: std::net::TcpListener) -> io::Result<TcpListener> {
     Ok(TcpListener(Either::Left(system::adopt_listener(listener)?)))
 }
 
-/// A connection that another process accepted, and the address of its peer. Fails if the peer is
-/// gone.
+/// Adopts a connection that another process accepted, and returns it with the peer's address. Fails
+/// if the peer has disconnected.
 pub fn adopt(socket: OwnedFd) -> io::Result<(TcpStream, SocketAddr)> {
     let (stream, peer) = system::adopt(socket)?;
     Ok((TcpStream(Either::Left(stream)), peer))
 }
 
-/// Drops a connection that another process has too. Dropped as usual it would shut the socket
-/// down for both.
+/// Releases a connection that is shared with another process. A normal drop would shut the socket
+/// down for both processes.
 pub fn leave(half: OwnedWriteHalf) {
     if let Either::Left(half) = half {
         system::leave(half);
@@ -133,11 +132,11 @@ pub type OwnedReadHalf = Either<system::OwnedReadHalf, tcp::OwnedReadHalf>;
 /// The sending direction of a connection; dropping it ends the stream.
 pub type OwnedWriteHalf = Either<system::OwnedWriteHalf, tcp::OwnedWriteHalf>;
 
-/// A connection, of tokio or of the simulation that it was made in.
+/// A connection, either tokio's or simulated.
 #[derive(Debug)]
 pub struct TcpStream(Either<system::TcpStream, simulated::TcpStream>);
 
-/// Does nothing: a simulated socket has none of the options that Hadoop sets.
+/// Sets Hadoop's socket options on a real socket. A simulated socket has no such options.
 pub fn prepare(stream: &TcpStream) -> io::Result<()> {
     match &stream.0 {
         Either::Left(stream) => system::prepare(stream),
@@ -145,7 +144,7 @@ pub fn prepare(stream: &TcpStream) -> io::Result<()> {
     }
 }
 
-/// Connects from that address. A simulated host has one.
+/// Connects with `own` as the source address. A simulated host has only one address.
 pub async fn connect_from(own: IpAddr, peer: SocketAddr) -> io::Result<TcpStream> {
     if turmoil::in_simulation() {
         return TcpStream::connect(peer).await;
@@ -169,7 +168,7 @@ impl TcpStream {
         Err(failure)
     }
 
-    /// The other end.
+    /// Returns the address of the peer.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
         match &self.0 {
             Either::Left(stream) => stream.peer_addr(),
@@ -177,7 +176,7 @@ impl TcpStream {
         }
     }
 
-    /// Whether small packets leave at once.
+    /// Sets `TCP_NODELAY`.
     pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
         match &self.0 {
             Either::Left(stream) => stream.set_nodelay(nodelay),
@@ -185,7 +184,7 @@ impl TcpStream {
         }
     }
 
-    /// The two directions, for two tasks.
+    /// Splits the connection into a read half and a write half.
     pub fn into_split(self) -> (OwnedReadHalf, OwnedWriteHalf) {
         match self.0 {
             Either::Left(stream) => {

@@ -1,4 +1,4 @@
-//! Sockets that go from one process to another one.
+//! Operating system sockets, which can be handed over to another process.
 
 use std::{
     io,
@@ -22,7 +22,7 @@ pub fn listen(address: SocketAddr, backlog: u32, reuse_address: bool) -> io::Res
     socket.listen(backlog)
 }
 
-/// Connects from that address, or from any if it is not this host's.
+/// Connects with `own` as the source address, or with any source address if `own` is not local.
 pub async fn connect_from(own: IpAddr, peer: SocketAddr) -> io::Result<TcpStream> {
     let socket = if own.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     socket.set_reuseaddr(true)?;
@@ -37,17 +37,16 @@ pub async fn connect_from(own: IpAddr, peer: SocketAddr) -> io::Result<TcpStream
     }
 }
 
-/// Sets the options that Hadoop sets on every RPC socket: small packets leave at once, dead peers
-/// are noticed.
+/// Sets the options that Hadoop sets on every RPC socket: `TCP_NODELAY` and `SO_KEEPALIVE`.
 pub fn prepare(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     rustix::net::sockopt::set_socket_keepalive(stream, true)?;
     Ok(())
 }
 
-/// A socket that another process can have too.
+/// A socket that can be shared with another process.
 pub trait Passed {
-    /// A second descriptor of it, for the other process.
+    /// Duplicates the socket's descriptor for the other process.
     fn duplicate(&self) -> io::Result<OwnedFd>;
 }
 
@@ -63,14 +62,14 @@ impl Passed for OwnedReadHalf {
     }
 }
 
-/// A listening socket that another process opened.
+/// Adopts a listening socket that another process opened.
 pub fn adopt_listener(listener: std::net::TcpListener) -> io::Result<TcpListener> {
     listener.set_nonblocking(true)?;
     TcpListener::from_std(listener)
 }
 
-/// A connection that another process accepted, and the address of its peer. Fails if the peer is
-/// gone.
+/// Adopts a connection that another process accepted, and returns it with the peer's address. Fails
+/// if the peer has disconnected.
 pub fn adopt(socket: OwnedFd) -> io::Result<(TcpStream, SocketAddr)> {
     let stream = std::net::TcpStream::from(socket);
     stream.set_nonblocking(true)?;
@@ -79,18 +78,18 @@ pub fn adopt(socket: OwnedFd) -> io::Result<(TcpStream, SocketAddr)> {
     Ok((stream, peer))
 }
 
-/// Drops a connection that another process has too. Dropped as usual it would shut the socket
-/// down for both.
+/// Releases a connection that is shared with another process. A normal drop would shut the socket
+/// down for both processes.
 pub fn leave(half: OwnedWriteHalf) {
     half.forget();
 }
 
-/// A socket that takes bytes from a file without this process touching them.
+/// A socket that supports zero-copy transfers from a file (`sendfile`).
 pub trait SendFile {
-    /// Waits until there is room for some.
+    /// Waits until the socket is writable.
     fn poll_room(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>>;
-    /// Sends as many as there is room for and moves the offset on; 0 at the end of the file. May
-    /// wait for the disk, never for the client.
+    /// Sends as many bytes as the socket accepts, and advances the offset. Returns 0 at the end of
+    /// the file. May block on the disk, but never on the client.
     fn try_send_file(
         &self,
         file: BorrowedFd<'_>,

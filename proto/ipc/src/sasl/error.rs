@@ -8,10 +8,10 @@ use crate::class_name;
 /// A failed negotiation. The client gets the error, and its connection is closed.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum SaslError {
-    /// Java's `SaslException`: bad tokens, messages out of turn.
+    /// Java's `SaslException`: an invalid token or an unexpected message.
     #[error("{0}")]
     Sasl(String),
-    /// Java's `AccessControlException`: a way to authenticate that is not offered.
+    /// Java's `AccessControlException`: the authentication method is not offered.
     #[error("{0}")]
     AccessControl(String),
 }

@@ -12,7 +12,7 @@ use super::{
 pub trait GssContext: Send + Sync {
     /// Takes one token of the peer; a server's first is the AP-REQ.
     fn step(&self, token: &[u8]) -> Result<GssStep, SaslError>;
-    /// Full principal of the peer; asked once the context is complete.
+    /// Returns the full principal of the peer. It is called once the context is complete.
     fn peer(&self) -> Result<String, SaslError>;
     /// Protects bytes: signed, and encrypted too if `confidential`.
     fn wrap(&self, plain: &[u8], confidential: bool) -> Result<Bytes, SaslError>;
@@ -137,7 +137,7 @@ enum ClientStage {
 }
 
 impl GssClient {
-    /// For a context whose first token is on its way.
+    /// Creates the client for a context whose first token has already been generated.
     pub(super) fn new(context: Arc<dyn GssContext>) -> Self {
         Self { context, stage: ClientStage::Initiating }
     }

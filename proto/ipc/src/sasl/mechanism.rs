@@ -7,7 +7,7 @@ use super::Qop;
 use super::error::SaslError;
 use crate::frame::{FrameDecoder, FrameError};
 
-/// The one way to authenticate a server advertises.
+/// The single authentication method that a server advertises.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Offer {
     /// Hadoop's name, `KERBEROS`.
@@ -32,7 +32,7 @@ pub trait MechanismFactory: Send + Sync {
     }
 }
 
-/// One client's negotiation, from its first token to its name.
+/// One client's negotiation, from its first token until it is authenticated.
 pub trait Mechanism: Send {
     /// Takes the client's token and returns the answer.
     fn step(&mut self, token: &[u8]) -> Result<Step, SaslError>;
@@ -40,7 +40,7 @@ pub trait Mechanism: Send {
 
 /// The result of processing a token.
 pub enum Step {
-    /// Not there yet: the client must answer this token.
+    /// The negotiation continues: the client must respond to this token.
     Challenge(Bytes),
     /// The client is authenticated.
     Complete(Established),
@@ -63,9 +63,9 @@ pub struct Established {
 pub trait Wrapper: Send + Sync {
     /// Protects bytes that are sent.
     fn wrap(&self, plain: &[u8]) -> Result<Bytes, SaslError>;
-    /// Checks and recovers bytes that came.
+    /// Verifies and unwraps received bytes.
     fn unwrap(&self, token: &[u8]) -> Result<Bytes, SaslError>;
-    /// The state that another process needs to do the same.
+    /// Exports the state that another process needs to continue wrapping and unwrapping.
     fn export(&self) -> Result<ExportedContext, SaslError> {
         Err(SaslError::sasl("these keys stay in their process"))
     }
@@ -74,7 +74,7 @@ pub trait Wrapper: Send + Sync {
 /// The protection of a connection's packets, exported for another process.
 #[derive(Clone, PartialEq, Eq, derive_more::Debug)]
 pub struct ExportedContext {
-    /// The library's own form, with the keys.
+    /// The library's serialized context, including the keys.
     #[debug(skip)]
     pub token: Bytes,
     /// Whether packets are encrypted too.
@@ -120,7 +120,7 @@ impl Unwrapper {
         Ok((self.wrapper.export()?, undecoded))
     }
 
-    /// Takes a token. Only when [`next_packet`](Self::next_packet) has nothing left.
+    /// Unwraps a token. Call this only when [`next_packet`](Self::next_packet) has nothing left.
     pub fn unwrap(&mut self, token: &[u8]) -> Result<(), SaslError> {
         debug_assert!(self.plain.is_empty(), "the packets of the last token come first");
         self.plain = self.wrapper.unwrap(token)?;
@@ -147,7 +147,7 @@ impl Unwrapper {
 pub enum Auth {
     /// Clients claim a name without proof.
     Simple,
-    /// With SASL; claiming a name is refused.
+    /// Clients must authenticate with SASL. A merely claimed name is rejected.
     Sasl(Arc<dyn MechanismFactory>),
 }
 

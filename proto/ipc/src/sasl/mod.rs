@@ -1,6 +1,6 @@
-//! SASL as Hadoop RPC speaks it, as pure machines: tokens in, tokens out. [`SaslServer`] and
-//! [`SaslClient`] are the two ends. The cryptography sits behind [`Mechanism`] (or, for Kerberos,
-//! behind [`GssContext`]).
+//! SASL for Hadoop RPC, as state machines that exchange tokens and do no I/O. [`SaslServer`] and
+//! [`SaslClient`] are the two ends. The cryptography is provided by [`Mechanism`] or, for Kerberos,
+//! by [`GssContext`].
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 

@@ -11,7 +11,7 @@ use super::{
     gssapi::GssClient,
 };
 
-/// Hadoop's name of the method that needs no proof.
+/// Hadoop's name for the method without authentication.
 const SIMPLE: &str = "SIMPLE";
 /// Hadoop's and SASL's name of Kerberos.
 const KERBEROS: (&str, &str) = ("KERBEROS", "GSSAPI");
@@ -36,9 +36,9 @@ pub enum SaslProgress {
     /// Check the principal of this server, begin a context with it, and continue with
     /// [`SaslClient::initiate`].
     Initiate(Offer),
-    /// Send it and wait for the server.
+    /// Send this message and wait for the server.
     Respond(RpcSaslProto),
-    /// The server wants no proof; send this first, if it is there.
+    /// The server does not require authentication. Send the message first, if there is one.
     SwitchToSimple(Option<RpcSaslProto>),
     /// Both sides are authenticated; wrapping, if any, begins.
     Established(Established),
@@ -55,7 +55,7 @@ impl SaslClient {
         reply(SaslState::Negotiate, None)
     }
 
-    /// Takes any message but WRAP. An error ends the connection.
+    /// Processes any message except WRAP. An error closes the connection.
     pub fn process(&mut self, message: RpcSaslProto) -> Result<SaslProgress, SaslError> {
         match (SaslState::try_from(message.state), &mut self.stage) {
             (Ok(SaslState::Negotiate), Stage::Asking) => self.choose(&message.auths),
@@ -120,21 +120,22 @@ pub struct SaslServer {
 
 /// The next step after a message.
 pub enum SaslReply {
-    /// Send it and wait for the client.
+    /// Send this message and wait for the client.
     Continue(RpcSaslProto),
-    /// Send it; the client continues without SASL.
+    /// Send this message. The client continues without SASL.
     SwitchToSimple(RpcSaslProto),
-    /// Send it; the client is authenticated and wrapping, if any, begins after it.
+    /// Send this message. The client is authenticated, and any wrapping starts after the message.
     Established(RpcSaslProto, Established),
 }
 
 impl SaslServer {
-    /// Without a factory the server is SIMPLE and sends every client back to that.
+    /// Creates the server side. Without a factory, the server tells every client to switch to
+    /// SIMPLE.
     pub fn new(factory: Option<Arc<dyn MechanismFactory>>) -> Self {
         Self { factory, sent_negotiate: false, mechanism: None }
     }
 
-    /// Answers any message but WRAP. An error ends the connection.
+    /// Processes any message except WRAP. An error closes the connection.
     pub fn process(&mut self, message: RpcSaslProto) -> Result<SaslReply, SaslError> {
         match SaslState::try_from(message.state) {
             Ok(SaslState::Negotiate) if self.sent_negotiate => {
@@ -181,7 +182,7 @@ impl SaslServer {
 
     fn process_token(&mut self, token: Option<Bytes>) -> Result<SaslReply, SaslError> {
         let token = token.ok_or_else(|| SaslError::sasl("Client did not send a token"))?;
-        // Java fails with a null pointer here and closes without a word.
+        // Hadoop throws a NullPointerException here, and closes the connection without a reply.
         let mechanism =
             self.mechanism.as_mut().ok_or_else(|| SaslError::sasl("Client did not initiate"))?;
         Ok(match mechanism.step(&token)? {

@@ -16,7 +16,7 @@ pub enum Qop {
     AuthConf = 4,
 }
 
-/// The protections that one side is ready for.
+/// The protection levels that one side accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct QopMask {
     /// In the configured order, which is a client's order of preference.
@@ -24,14 +24,14 @@ pub struct QopMask {
 }
 
 impl Qop {
-    /// False if packets travel as they are.
+    /// Whether packets are signed or encrypted.
     pub fn wraps(self) -> bool {
         self != Self::Auth
     }
 }
 
 impl QopMask {
-    /// Those of `hadoop.rpc.protection`.
+    /// Reads the protection levels from `hadoop.rpc.protection`.
     pub fn from_configuration(conf: &Configuration) -> Result<Self, SecurityError> {
         let protection = conf.string("hadoop.rpc.protection")?;
         Ok(Self::parse(protection.as_deref().unwrap_or_default())?)
@@ -56,14 +56,14 @@ impl QopMask {
     }
 
     fn add(&mut self, qop: Qop) {
-        // There are three, so there is a place for each.
+        // The array has one slot for each of the three levels.
         let is_known = |known: &&mut Option<Qop>| known.is_none_or(|known| known == qop);
         if let Some(place) = self.in_order.iter_mut().find(is_known) {
             *place = Some(qop);
         }
     }
 
-    /// The mask as the wire has it.
+    /// Returns the bit mask in its wire format.
     pub fn bits(self) -> u8 {
         self.in_order.into_iter().flatten().fold(0, |bits, qop| bits | qop as u8)
     }
@@ -79,7 +79,7 @@ impl QopMask {
     }
 }
 
-/// Largest buffer the server claims to take, as Java's: 64 KiB. Clients ignore it.
+/// The maximum buffer size that the server advertises: 64 KiB, as in Java. Clients ignore it.
 const MAX_BUFFER_BYTES: u32 = 0x01_00_00;
 
 /// The last challenge of RFC 4752, before it is wrapped: mask and 24-bit buffer size.
@@ -95,7 +95,7 @@ pub struct SecurityLayerChoice {
     pub qop: Qop,
     /// Largest wrapped token the client takes, in bytes.
     pub max_buffer_bytes: u32,
-    /// The user that the client wants to act as; must be itself.
+    /// The user that the client wants to act as, which must be the client's own principal.
     pub authorization_id: Option<String>,
 }
 

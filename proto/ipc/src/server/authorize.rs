@@ -6,11 +6,11 @@ use hadoop_common::{
 };
 use tracing::{info, warn};
 
-/// Decides once per connection, when its context arrives. May block: the server calls it off
-/// its event loop.
+/// Authorizes each connection once, when its connection context arrives. The check may block,
+/// because the server runs it outside the event loop.
 pub trait Authorize: Send + Sync {
-    /// May this user, from this host, speak the protocol named in its connection context? The
-    /// error is the message of the `AuthorizationException` the client reads.
+    /// Checks whether this user, from this host, may use the protocol in the connection context.
+    /// The error becomes the message of the `AuthorizationException` that the client receives.
     fn authorize(
         &self,
         user: Option<&str>,
@@ -19,7 +19,7 @@ pub trait Authorize: Send + Sync {
     ) -> Result<(), String>;
 }
 
-/// `hadoop-policy.xml` for the RPC port. Each verdict is logged, as Hadoop's audit wants.
+/// Applies `hadoop-policy.xml` to the RPC port. Each decision is logged, as in Hadoop's audit log.
 pub struct ServiceLevel(ServiceAuthorization);
 
 impl ServiceLevel {

@@ -89,7 +89,7 @@ impl CallThreads {
         self.change(|state| drop(state.connections.remove(&id)));
     }
 
-    /// Starts another thread in place of one that is stuck. That one exits when it is done.
+    /// Starts a thread to replace a stuck thread. The stuck thread exits when its call finishes.
     pub(super) fn replace_thread(self: &Arc<Self>) {
         self.change(|state| state.threads -= 1);
     }

@@ -31,7 +31,7 @@ pub(super) struct Executor {
     pub(super) max_response_size_bytes: usize,
 }
 
-/// A call on its way to its handler, with the times it passed.
+/// A call that is waiting for its handler, with the timestamps of its stages.
 pub(super) struct QueuedCall {
     pub(super) call: IncomingCall,
     pub(super) permits: Permits,
@@ -65,7 +65,7 @@ struct Outcome {
 }
 
 impl Executor {
-    /// Runs one call to its reply. Runs on if the connection dies.
+    /// Executes a call and writes its reply. The call keeps running if the connection is lost.
     pub(super) async fn execute(&self, queued: QueuedCall, writer: Arc<Writer>) {
         let answered = self.answer(queued).await;
         self.reply(answered, &writer).await;
@@ -114,7 +114,7 @@ impl Executor {
         self.finish(answered, sent);
     }
 
-    /// Counts a call whose reply was written, or was not.
+    /// Records a call's metrics, whether or not its reply could be written.
     pub(super) fn finish(&self, answered: Answered<'_>, sent: io::Result<()>) {
         let Answered { to, caller, counted_as, succeeded, times, handled, .. } = &answered;
         if let Err(error) = sent {
@@ -130,7 +130,7 @@ impl Executor {
             Err(failure) => return Outcome::failed(failure),
         };
         let method = call.method.clone();
-        // The handler is entered inside the future: a panic on the way there counts too.
+        // Call the handler inside the future, so that a panic before its first await is caught too.
         let handler = async move { protocol.call(call).await };
         match AssertUnwindSafe(handler).catch_unwind().await {
             Ok(Ok(body)) => Outcome { counted_as: method, result: Ok(body) },
@@ -152,7 +152,7 @@ impl Outcome {
     }
 }
 
-/// One more while it lives.
+/// Increments a gauge, and decrements it again when dropped.
 pub(super) struct Gauge<'a>(&'a AtomicU64);
 
 impl<'a> Gauge<'a> {
@@ -176,7 +176,7 @@ fn panic_text(panic: &(dyn std::any::Any + Send)) -> &str {
         .unwrap_or("not a text")
 }
 
-/// Room for calls over all connections, and for one connection's own.
+/// The server-wide limits on queued calls and their size.
 #[derive(Clone)]
 pub(super) struct Limits {
     calls: Arc<Semaphore>,
@@ -185,7 +185,7 @@ pub(super) struct Limits {
     max_queued_bytes: u32,
 }
 
-/// A call's share of the limits; dropping a part gives it back.
+/// A call's permits. Dropping a permit releases it.
 pub(super) struct Permits {
     /// Held until the handler is done. A client that does not read its replies holds none.
     pub(super) handling: (OwnedSemaphorePermit, OwnedSemaphorePermit),
@@ -205,10 +205,10 @@ impl Limits {
         }
     }
 
-    /// Waits for room for a call of `request_bytes`. The connection's own limit comes first, so
-    /// that a connection waiting for it holds nothing others wait for.
+    /// Acquires the permits for a call of `request_bytes`. The per-connection permit is acquired
+    /// first, so that a connection at its own limit holds no permit that other connections need.
     ///
-    /// `None` cannot happen: no semaphore here is ever closed.
+    /// The result is never `None`, because these semaphores are never closed.
     pub(super) async fn acquire(
         &self,
         connection: &Arc<Semaphore>,
@@ -221,7 +221,7 @@ impl Limits {
         Some(Permits { handling: (call, bytes), replying })
     }
 
-    /// Whether no call is with its handler.
+    /// Whether no handler is running.
     pub(super) fn is_unused(&self) -> bool {
         self.calls.available_permits() == self.max_queued_calls
     }

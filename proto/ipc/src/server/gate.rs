@@ -1,5 +1,5 @@
-//! The gate at which sessions wait while their server is halted. It is all that they know of a
-//! hand-over.
+//! The gate at which sessions wait while their server is halted. It is the only part of a hand-over
+//! that sessions interact with.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -11,13 +11,13 @@ use tokio::sync::{Notify, watch};
 
 use super::{CarriedProtection, ConnectionState};
 
-/// The id of the server itself among its sessions: it stops accepting.
+/// The session ID under which the accept loop parks.
 pub(super) const ACCEPTING: u64 = 0;
 
-/// A connection on its way to another process.
+/// A connection that is being handed over to another process.
 #[derive(Debug)]
 pub struct ExportedConnection {
-    /// A descriptor of its socket.
+    /// A duplicate of the socket's descriptor.
     pub stream: OwnedFd,
     /// The state of the connection.
     pub carried: ConnectionState,
@@ -26,19 +26,20 @@ pub struct ExportedConnection {
 /// The mode of a server: it reads requests, or has stopped for a hand-over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mode {
-    /// It does.
+    /// The server reads requests.
     Serving,
-    /// It does not for a moment; each session parks once all its calls are answered. Numbered:
-    /// one that is late for an earlier time is not there for this one.
+    /// The server has paused reading, and each session parks once all its calls have been replied
+    /// to. Halts are numbered, so that a session that parks late for one halt does not count for
+    /// the next.
     Halted(u64),
-    /// Never again: another process does.
+    /// The server has stopped for good, because another process has taken over.
     Left,
 }
 
 /// The connection of a parked session, if it can be handed over.
 pub(super) type Parked = io::Result<Option<PassedWhole>>;
 
-/// With what protects its packets, if something does.
+/// An exported connection and its SASL protection, if any.
 pub(super) type PassedWhole = (ExportedConnection, Option<CarriedProtection>);
 
 /// Stops all sessions so that another process can take over their connections.
@@ -86,11 +87,11 @@ impl HandOverGate {
     pub(super) async fn leaves(&self, mode: Mode) -> Mode {
         let mut modes = self.mode.subscribe();
         let left = modes.wait_for(|now| *now != mode).await.map(|now| *now);
-        // The sender is a field of this.
+        // This cannot fail, because `self` owns the sender.
         left.unwrap_or(Mode::Left)
     }
 
-    /// Parks a session until the mode changes, unless it already has.
+    /// Records a session as parked, unless the mode has already changed.
     pub(super) fn park(&self, id: u64, mode: Mode, parked: Parked) {
         let mut stopped = self.stopped();
         if *self.mode.borrow() == mode {
@@ -99,13 +100,13 @@ impl HandOverGate {
         }
     }
 
-    /// A session reads no more, whatever comes.
+    /// Records that a session will never read again.
     pub(super) fn end(&self, id: u64) {
         self.stopped().ending.insert(id);
         self.changed.notify_waiters();
     }
 
-    /// A session is over.
+    /// Removes a session that has ended.
     pub(super) fn forget(&self, id: u64) {
         let mut stopped = self.stopped();
         stopped.parked.remove(&id);
@@ -119,7 +120,7 @@ impl HandOverGate {
         loop {
             let mut changed = pin!(self.changed.notified());
             changed.as_mut().enable();
-            // In this order: a session that is accepted last is still among them.
+            // Check the accept loop first, so that the list includes the last accepted session.
             let stopped = self.is_parked(ACCEPTING);
             if stopped && sessions().iter().all(|id| self.is_parked(*id)) {
                 return;
@@ -133,7 +134,7 @@ impl HandOverGate {
         stopped.parked.contains_key(&id) || stopped.ending.contains(&id)
     }
 
-    /// The connections of all that are parked, or what kept one from being passed on.
+    /// Takes the connections of all parked sessions. Fails if a connection could not be exported.
     pub(super) fn take_connections(&self) -> io::Result<Vec<PassedWhole>> {
         let parked = std::mem::take(&mut self.stopped().parked);
         parked.into_values().filter_map(Parked::transpose).collect()

@@ -13,10 +13,10 @@ use super::session::Shared;
 /// The reason why a server did not halt. It continues to serve.
 #[derive(Debug, Error)]
 pub enum HaltError {
-    /// A call did not end in time.
+    /// A call did not finish before the timeout.
     #[error("a call did not end in time")]
     Busy,
-    /// A connection cannot be passed on.
+    /// A connection could not be exported.
     #[error("no second descriptor of a connection: {0}")]
     Socket(io::Error),
 }
@@ -28,18 +28,18 @@ pub struct HandOverControl {
 }
 
 impl HandOverControl {
-    /// Stops accepting and reading, and waits until every call is answered. Returns all connections
-    /// that can be handed over. If a call is still running after `patience`, the server continues
-    /// to serve.
+    /// Stops accepting and reading, and waits until every call has been replied to. Returns all
+    /// connections that can be handed over. If a call is still running after the timeout, the
+    /// server resumes serving.
     ///
-    /// A client that does not read its replies by then has its connection closed.
+    /// If a client has not read its replies by the timeout, its connection is closed.
     pub async fn halt(&self, patience: Duration) -> Result<Vec<ExportedConnection>, HaltError> {
         let all = self.halt_all(patience).await?;
         let plain = |(passed, protection): PassedWhole| protection.is_none().then_some(passed);
         Ok(all.into_iter().filter_map(plain).collect())
     }
 
-    /// The same with the connections whose packets are protected, and what protects them.
+    /// Like `halt`, but also returns SASL-protected connections, each with its protection.
     pub async fn halt_all(
         &self,
         patience: Duration,
@@ -65,7 +65,7 @@ impl HandOverControl {
         self.shared.gate.serve();
     }
 
-    /// Ends the server without a word to its clients: another process has them.
+    /// Stops the server without notifying its clients, because another process now serves them.
     pub fn leave(&self) {
         self.shared.gate.leave();
     }

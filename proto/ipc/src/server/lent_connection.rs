@@ -71,7 +71,8 @@ enum Owner {
     Parked(Box<BlockingConnection>),
     /// The slot, until the session takes the connection.
     Returned(Box<BlockingConnection>),
-    /// The session. A thread writes its reply here; nowhere if the client is gone.
+    /// The session. A thread sends its reply through this writer, which is `None` if the client has
+    /// disconnected.
     Session(Option<Arc<Writer>>),
 }
 
@@ -130,7 +131,7 @@ impl BusyConnection for LentConnection {
     }
 }
 
-/// The side of the threads.
+/// The methods that the call threads use.
 impl LentConnection {
     fn take_from_queue(&self) -> Option<Box<BlockingConnection>> {
         let mut slot = self.slot();
@@ -168,7 +169,7 @@ impl LentConnection {
                 Err(error) if is_timeout(&error) && SOCKET_TIMEOUT * timeouts < RETURN_TIMEOUT => {
                     timeouts += 1;
                 }
-                // The session finds an end or a failure again.
+                // The session will encounter the same EOF or error when it reads.
                 _ => return Step::Return,
             }
         }
@@ -188,7 +189,8 @@ impl LentConnection {
     /// thread is to continue.
     fn release(&self, blocking: Box<BlockingConnection>, threads: Option<&CallThreads>) -> bool {
         let mut slot = self.slot();
-        // Checked under the lock: the session looks only once after it has noticed an interruption.
+        // Checked under the lock, because the session checks the slot only once after an
+        // interruption.
         let threads = threads.filter(|_| !self.shared.interrupts(&self.state));
         if threads.is_some_and(|threads| threads.watch_again(self.id, &blocking.socket).is_ok()) {
             slot.pass_to(Owner::Queue(blocking));
@@ -204,7 +206,7 @@ impl LentConnection {
     }
 }
 
-/// The side of the session.
+/// The methods that the session uses.
 impl LentConnection {
     async fn await_return(&self, threads: &Arc<CallThreads>) -> io::Result<Session> {
         loop {
@@ -255,7 +257,8 @@ impl LentConnection {
             }
         };
         let session = self.resume(*blocking, threads);
-        // Before the thread can read the slot again: it must find where its reply goes.
+        // Set the writer before the lock is released, so that the thread knows where to send its
+        // reply.
         slot.owner = Owner::Session(session.as_ref().ok().map(|session| session.writer.clone()));
         Some(session)
     }
@@ -302,7 +305,7 @@ impl Session {
     /// Lets the call threads serve the connection for as long as it is busy.
     pub(super) async fn lend(self, Loan { socket, permit }: Loan) -> io::Result<Self> {
         let Self { id, shared, state, reader, writer, connection, user, .. } = self;
-        // The socket stays open by its other descriptor.
+        // The duplicated descriptor keeps the socket open.
         writer.leave().await;
         drop(reader);
         let blocking = BlockingConnection::new(socket, connection)?;

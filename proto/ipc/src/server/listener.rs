@@ -26,7 +26,8 @@ use super::{
 };
 use crate::net::{Passed, TcpListener, TcpStream, adopt, listen, prepare};
 
-/// The longest time after an accepted connection that those closed for it may hold up the next one.
+/// After a connection is accepted, the next accept waits at most this long for the evicted
+/// connections to close.
 const LONGEST_END: Duration = Duration::from_secs(1);
 
 /// A Hadoop RPC server on one port.
@@ -38,11 +39,11 @@ pub struct Server {
     tasks: TaskTracker,
     last_id: AtomicU64,
     heartbeat: Option<Heartbeat>,
-    /// Logs that there are too many connections.
+    /// Limits how often the warning about too many connections is logged.
     crowded: Mutex<Episode>,
-    /// Notified of each connection that has ended.
+    /// Notified whenever a connection ends.
     ended: Arc<Notify>,
-    /// Ends every session at once.
+    /// Aborts all sessions immediately.
     kill: CancellationToken,
 }
 
@@ -59,7 +60,7 @@ impl Server {
         Self::on(listener, options, protocols)
     }
 
-    /// Serves on a socket that listens already.
+    /// Creates a server on a socket that is already listening.
     ///
     /// Fails if a protocol is given twice.
     pub fn on(
@@ -84,7 +85,7 @@ impl Server {
         })
     }
 
-    /// The address bound, with the port the system chose if 0 was asked for.
+    /// Returns the bound address. If port 0 was requested, it has the port that the system chose.
     pub fn local_addr(&self) -> SocketAddr {
         self.local_addr
     }
@@ -94,7 +95,7 @@ impl Server {
         self.shared.executor.metrics.clone()
     }
 
-    /// A second descriptor of the listening socket.
+    /// Duplicates the descriptor of the listening socket.
     pub fn listener(&self) -> io::Result<OwnedFd> {
         self.listener.duplicate()
     }
@@ -104,8 +105,9 @@ impl Server {
         HandOverControl { shared: self.shared.clone() }
     }
 
-    /// Continues a connection of another process, once this one serves. The client's authentication
-    /// by that process is trusted: the caller must ensure that it is one of its own.
+    /// Takes over a connection from another process. The connection is served once this server is
+    /// serving. The other process's authentication of the client is trusted, so the caller must
+    /// verify that the process is its own predecessor.
     pub fn resume_connection(&self, passed: ExportedConnection) -> io::Result<()> {
         let (stream, peer) = adopt(passed.stream)?;
         let settings = self.shared.settings.clone();
@@ -113,7 +115,7 @@ impl Server {
         Ok(())
     }
 
-    /// The same with what protects its packets.
+    /// Like `resume_connection`, for a connection with SASL integrity or privacy protection.
     pub fn resume_protected(
         &self,
         passed: ExportedConnection,
@@ -126,8 +128,8 @@ impl Server {
         Ok(())
     }
 
-    /// Calls `turned` at least this often from the loop that accepts connections, but not while
-    /// that is stuck. Long calls, as on a hanging disk, have no influence.
+    /// Calls `turned` from the accept loop at least once per `every`, unless that loop is stuck.
+    /// Slow RPC calls, for example on a hung disk, do not delay the heartbeat.
     pub fn with_heartbeat(
         mut self,
         every: Duration,
@@ -137,10 +139,10 @@ impl Server {
         self
     }
 
-    /// Serves until `shutdown`, or until it is [left](HandOverControl::leave). Then accepts and
-    /// reads nothing more, lets calls in flight finish and be answered within the grace period, and
-    /// closes every connection. A handler that takes longer runs on, its reply lost. Dropping the
-    /// future closes every connection.
+    /// Serves until `shutdown` completes or the server [leaves](HandOverControl::leave). The server
+    /// then stops accepting and reading, gives calls in flight the grace period to finish and
+    /// reply, and closes every connection. A handler that takes longer keeps running, but its reply
+    /// is lost. Dropping the future closes every connection.
     pub async fn serve(mut self, shutdown: impl Future<Output = ()>) {
         let _closes_all = self.kill.clone().drop_guard();
         let heartbeat = self.heartbeat.take();
@@ -161,11 +163,11 @@ impl Server {
         }
     }
 
-    /// Ends when another process has taken over.
+    /// Accepts connections until another process has taken over.
     async fn accept(&self, mut heartbeat: Option<Heartbeat>) {
         let gate = &self.shared.gate;
         let mut failures = AcceptFailures::new("RPC server");
-        // Outside the loop, as a heartbeat starts that anew.
+        // Kept outside the loop, because each heartbeat starts a new iteration.
         let mut latest_end = Instant::now();
         loop {
             let accepted = tokio::select! {
@@ -226,8 +228,8 @@ impl Server {
         });
     }
 
-    /// Waits for connections that were closed to make room: each has a descriptor until it ends, and
-    /// many clients may come at a time.
+    /// Waits for evicted connections to finish closing. Each of them holds a file descriptor until
+    /// then, and many clients may connect at once.
     async fn closed_ones_have_ended(&self) {
         loop {
             let mut ended = pin!(self.ended.notified());
@@ -246,17 +248,18 @@ impl Server {
 
     fn max_connections(&self) -> usize {
         let configured = Some(self.options.max_connections).filter(|limit| *limit > 0);
-        // The rest of the descriptors is for files.
+        // The remaining file descriptors are reserved for files.
         connections_in(RPC_PART).min(configured.unwrap_or(usize::MAX))
     }
 
-    /// Whether there is room for another connection, perhaps because an unused one is closed for it.
+    /// Evicts an unused connection if the limit is reached, and returns whether a new connection
+    /// fits.
     fn make_room(&self) -> bool {
         let limit = self.max_connections();
         let sessions = self.shared.sessions();
         let open = sessions.iter().filter(|(_, state)| !state.closed.is_cancelled());
         if sessions.len() < limit || open.clone().count() < limit {
-            // Those that were closed for others may not have ended yet.
+            // Evicted connections may not have finished closing yet.
             return sessions.len() < limit.saturating_mul(2);
         }
         if self.crowded.lock().unwrap_or_else(PoisonError::into_inner).begins() {

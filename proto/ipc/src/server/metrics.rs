@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-/// A user's connection, counted while it lives.
+/// Counts a connection for its user until this value is dropped.
 pub(super) struct CountedUser {
     metrics: Arc<RpcMetrics>,
     user: String,
@@ -45,27 +45,27 @@ pub struct Rate {
 /// A [`Rate`] at one moment.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RateSnapshot {
-    /// Times it happened.
+    /// The number of events.
     pub count: u64,
-    /// Nanoseconds it took altogether.
+    /// The total duration, in nanoseconds.
     pub total_ns: u64,
 }
 
 impl Rate {
-    /// Counts one more.
+    /// Records one event.
     pub fn add(&self, took: Duration) {
         self.count.fetch_add(1, Relaxed);
         self.total_ns.fetch_add(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX), Relaxed);
     }
 
-    /// The values now.
+    /// Returns the current values.
     pub fn snapshot(&self) -> RateSnapshot {
         RateSnapshot { count: self.count.load(Relaxed), total_ns: self.total_ns.load(Relaxed) }
     }
 }
 
-/// Names never seen before are dropped beyond this many: handlers choose them, not clients, so
-/// reaching it means a bug.
+/// The maximum number of names. Further names are dropped. Handlers choose the names, not clients,
+/// so reaching the limit indicates a bug.
 const MAX_NAMES: usize = 512;
 
 /// Rates by method name or exception class.
@@ -89,7 +89,7 @@ impl RateMap {
         }
     }
 
-    /// The values now, by name.
+    /// Returns the current values, by name.
     pub fn snapshot(&self) -> BTreeMap<String, DetailedRate> {
         let rates = self.rates.read().unwrap_or_else(PoisonError::into_inner);
         let values = |pair: &Pair| DetailedRate {
@@ -150,7 +150,7 @@ pub struct CallTimes {
 }
 
 impl RpcMetrics {
-    /// The values now.
+    /// Returns the current values.
     pub fn snapshot(&self) -> MetricsSnapshot {
         MetricsSnapshot {
             received_bytes: self.received_bytes.load(Relaxed),
@@ -174,7 +174,8 @@ impl RpcMetrics {
         }
     }
 
-    /// Counts a finished call: under its method, or `failure`'s simple class name.
+    /// Records a finished call. `name` is the method, or the simple class name of the exception if
+    /// the call failed.
     pub(super) fn finish_call(&self, name: &str, succeeded: bool, times: CallTimes) {
         self.total_requests.fetch_add(1, Relaxed);
         self.call_successes.fetch_add(u64::from(succeeded), Relaxed);
@@ -191,7 +192,7 @@ impl RpcMetrics {
     }
 }
 
-/// Everything a server counted, at one moment. Field names follow the bean's attributes.
+/// A snapshot of all counters of a server. The field names follow the bean's attributes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MetricsSnapshot {
     /// `ReceivedBytes`.
@@ -200,8 +201,8 @@ pub struct MetricsSnapshot {
     pub sent_bytes: u64,
     /// `NumOpenConnections`.
     pub open_connections: u64,
-    /// `NumOpenConnectionsPerUser`, established connections only. Java shortens the names; these
-    /// are as claimed or proved.
+    /// `NumOpenConnectionsPerUser`, for established connections only. Hadoop uses short names,
+    /// whereas these are the full claimed or authenticated names.
     pub open_connections_per_user: BTreeMap<String, u64>,
     /// `NumDroppedConnections`: refused because there were too many.
     pub dropped_connections: u64,
@@ -229,12 +230,12 @@ pub struct MetricsSnapshot {
     pub call_successes: u64,
     /// `TotalRequests`.
     pub total_requests: u64,
-    /// By method name if the call went well, by the exception's simple name if not, as in
-    /// `RpcDetailedActivityForPort`.
+    /// The rates by method name for successful calls, and by the exception's simple name for failed
+    /// calls, as in `RpcDetailedActivityForPort`.
     pub detailed: BTreeMap<String, DetailedRate>,
 }
 
-/// Two times of the same calls.
+/// The processing time and the overall time of one kind of call.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DetailedRate {
     /// In the handler.

@@ -1,4 +1,4 @@
-//! The server: [`Connection`] holds every rule of a connection and is pure; the rest gives it
+//! The RPC server. [`Connection`] implements the protocol without I/O, and the other modules add
 //! sockets, tasks and limits.
 
 mod authorize;

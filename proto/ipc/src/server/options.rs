@@ -3,33 +3,33 @@ use std::{sync::Arc, time::Duration};
 use super::Authorize;
 use crate::sasl::Auth;
 
-/// Every limit of a server. The defaults are Hadoop's.
+/// The limits and settings of a server. The defaults are Hadoop's.
 #[derive(Clone)]
 pub struct ServerOptions {
-    /// Longest request, in bytes (`ipc.maximum.data.length`).
+    /// The maximum size of a request, in bytes (`ipc.maximum.data.length`).
     pub max_data_length_bytes: usize,
-    /// Calls accepted and not yet handled, over all connections; readers wait beyond it
-    /// (handler count times `ipc.server.handler.queue.size`).
+    /// The maximum number of accepted but unfinished calls across all connections (the handler
+    /// count times `ipc.server.handler.queue.size`). At the limit, the server stops reading.
     pub max_queued_calls: usize,
-    /// Calls of one connection whose reply is not yet written. Beyond this its requests are not
-    /// read, which delays only this client.
+    /// The maximum number of calls per connection whose reply is not yet written. At the limit, the
+    /// server stops reading from that connection only.
     pub max_calls_per_connection: usize,
-    /// Bytes of requests accepted and not yet handled, over all connections. A request larger
-    /// than this counts as this much.
+    /// The maximum total size of accepted but unfinished requests across all connections. A larger
+    /// request is counted as exactly this size.
     pub max_queued_bytes: usize,
-    /// Connections at a time; 0 for no limit (`ipc.server.max.connections`). More are accepted
-    /// and closed.
+    /// The maximum number of connections; 0 for no limit (`ipc.server.max.connections`). At the
+    /// limit, a new connection replaces an unused connection, or else is accepted and closed.
     pub max_connections: usize,
     /// Connections waiting to be accepted (`ipc.server.listen.queue.size`).
     pub listen_backlog: u32,
-    /// The time that a reply may take to leave before its connection is closed
+    /// The timeout for writing a reply, after which the connection is closed
     /// (`ipc.server.purge.interval`).
     pub purge_interval: Duration,
-    /// When unused connections are closed.
+    /// The rules for closing idle connections.
     pub idle: IdleRules,
     /// SO_REUSEADDR on the listening socket (`ipc.server.reuseaddr`).
     pub reuse_addr: bool,
-    /// Larger replies, in bytes, are logged (`ipc.server.max.response.size`).
+    /// Replies larger than this many bytes are logged (`ipc.server.max.response.size`).
     pub max_response_size_bytes: usize,
     /// The time that calls in flight may take to finish during a shutdown.
     pub shutdown_grace: Duration,
@@ -42,9 +42,11 @@ pub struct ServerOptions {
 /// The rules for closing unused connections, which apply only once there are many.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IdleRules {
-    /// Fewer connections than this are left alone (`ipc.client.idlethreshold`).
+    /// Idle connections are closed only if at least this many connections are open
+    /// (`ipc.client.idlethreshold`).
     pub threshold_connections: usize,
-    /// Unused for longer counts as idle (twice `ipc.client.connection.maxidletime`).
+    /// A connection is idle if it is unused for longer than this (twice
+    /// `ipc.client.connection.maxidletime`).
     pub max_idle: Duration,
     /// Time between two scans (`ipc.client.connection.idle-scan-interval.ms`).
     pub scan_interval: Duration,
@@ -88,9 +90,9 @@ impl Default for IdleRules {
 pub(super) struct Usage {
     /// The id of the connection.
     pub(super) id: u64,
-    /// Whether its client has ever sent anything.
+    /// Whether the client has ever sent anything.
     pub(super) has_spoken: bool,
-    /// Time since it last sent anything.
+    /// The time since the client last sent anything.
     pub(super) unused: Duration,
     /// Calls whose reply is not yet written.
     pub(super) calls: usize,
@@ -109,8 +111,9 @@ pub(super) fn connections_to_close(
         .collect()
 }
 
-/// Returns the connection to close for a new one when no more fit: the longest unused of those whose
-/// clients never sent anything, else of those that are idle.
+/// Returns the connection to evict when the limit is reached. Connections whose clients never sent
+/// anything go first, then idle connections. Within each group, the longest unused connection is
+/// chosen.
 pub(super) fn connection_to_replace(
     connections: impl Iterator<Item = Usage>,
     rules: &IdleRules,

@@ -17,10 +17,10 @@ use crate::{
     frame::split_delimited,
 };
 
-/// Finds the protocol a call is for, and words the replies to calls that lead nowhere.
+/// Routes each call to its protocol, and builds the error replies for calls that cannot be routed.
 /// Source: `ProtobufRpcEngine2.Server.ProtoBufRpcInvoker`.
 pub struct Router {
-    /// By name and version, `ProtocolMetaInfoPB` among them.
+    /// The protocols by name and version, including `ProtocolMetaInfoPB`.
     protocols: BTreeMap<&'static str, BTreeMap<u64, Arc<dyn Protocol>>>,
 }
 
@@ -47,7 +47,7 @@ impl Router {
         mut body: Bytes,
         caller: Arc<Caller>,
     ) -> Result<(Arc<dyn Protocol>, Call), Failure> {
-        // Java never answers a call with a broken method header.
+        // Hadoop's server never replies to a call with a malformed method header.
         let header = split_delimited(&mut body)
             .ok_or_else(|| invalid("RequestHeaderProto is missing or cut off"))?;
         let header: RequestHeaderProto =
@@ -65,14 +65,14 @@ impl Router {
     }
 }
 
-/// The reply to a call its handler failed.
+/// Builds the reply to a call whose handler returned an error.
 pub(super) fn call_failure(error: CallError, method: &str, caller: &Caller) -> Failure {
     match error {
         CallError::Exception(exception) => {
             Failure { code: RpcErrorCodeProto::ErrorApplication, exception }
         }
         CallError::NoSuchMethod => {
-            // Java prints the protocol of the connection, not of the call.
+            // Hadoop prints the protocol of the connection, not the protocol of the call.
             let protocol = caller.protocol.as_deref().unwrap_or("null");
             let text = format!("Unknown method {method} called on {protocol} protocol.");
             Failure::new(RpcErrorCodeProto::ErrorNoSuchMethod, class_name::RPC_NO_SUCH_METHOD, text)
@@ -117,7 +117,7 @@ impl MetaInfo {
         }
     }
 
-    /// Java's own answer always fails: it leaves out the required rpcKind.
+    /// Hadoop's own implementation always fails, because it omits the required rpcKind.
     fn versions(&self, request: GetProtocolVersionsRequestProto) -> Result<Bytes, CallError> {
         let versions = self.versions_of(&request.protocol)?;
         let response = GetProtocolVersionsResponseProto {
@@ -162,35 +162,35 @@ impl Protocol for MetaInfo {
     }
 }
 
-/// A protocol as clients name it.
+/// The identifiers by which clients refer to a protocol.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProtocolDescriptor {
     /// The value of `declaringClassProtocolName` in calls.
     pub name: &'static str,
     /// The value of `clientProtocolVersion` in calls.
     pub version: u64,
-    /// Java class of the protobuf interface, as asked for in `ProtocolMetaInfoPB`.
+    /// The Java class of the protobuf interface, which `ProtocolMetaInfoPB` requests refer to.
     pub pb_class: &'static str,
-    /// Java's fingerprints of the methods, in the order Java lists them.
+    /// Hadoop's fingerprints of the methods, in the order in which Hadoop lists them.
     pub method_hashes: &'static [u32],
 }
 
-/// A protocol this server answers.
+/// A protocol that this server implements.
 pub trait Protocol: Send + Sync + 'static {
-    /// Name, version, fingerprints.
+    /// Returns the protocol's name, version and method fingerprints.
     fn descriptor(&self) -> &ProtocolDescriptor;
 
-    /// Runs a call. The answer is the encoded response message, without a delimiter.
+    /// Executes a call, and returns the encoded response message without a delimiter.
     ///
-    /// Calls of one connection run side by side and are answered as they finish. A call whose
-    /// connection dies runs on.
+    /// The calls of one connection run concurrently, and each reply is sent when its call finishes.
+    /// A call keeps running if its connection is lost.
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>>;
 }
 
 /// One call of a method.
 #[derive(Debug, Clone)]
 pub struct Call {
-    /// The method as the wire names it, such as `newEpoch`.
+    /// The method name on the wire, such as `newEpoch`.
     pub method: String,
     /// The encoded request message, without its delimiter; a slice of the packet.
     pub request: Bytes,
@@ -201,7 +201,8 @@ pub struct Call {
 /// The client of a connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caller {
-    /// Claimed (SIMPLE) or proved (Kerberos: the full principal); `None` for anonymous.
+    /// The claimed user name (SIMPLE) or the authenticated principal (Kerberos); `None` for an
+    /// anonymous client.
     pub user: Option<String>,
     /// The client's address.
     pub address: SocketAddr,

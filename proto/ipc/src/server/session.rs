@@ -25,7 +25,7 @@ use super::writer::{Writer, linger};
 use super::{Action, Authorize, Caller, CloseReason, Connection, ConnectionSettings, IncomingCall};
 use crate::net::{OwnedReadHalf, Passed, TcpStream};
 
-/// One connection: reads, lets [`Connection`] judge, and runs its actions.
+/// Drives one connection: reads from the socket, feeds [`Connection`], and performs its actions.
 pub(super) struct Session {
     pub(super) id: u64,
     pub(super) shared: Arc<Shared>,
@@ -47,15 +47,15 @@ pub(super) struct Loan {
 
 /// The reason why a session ends, or continues elsewhere.
 enum End {
-    /// Its client asks one call after the other: the call threads are to serve it.
+    /// The client sends calls back to back, so the call threads take over the connection.
     Steady(Loan),
-    /// The server refused the client, and the last reply should arrive.
+    /// The server rejected the client, which should still receive the last reply.
     Refused(CloseReason),
-    /// The client hung up, or is to be hung up on.
+    /// The client disconnected, or the server is closing the connection.
     Gone,
-    /// The server stops.
+    /// The server is shutting down.
     Stopping,
-    /// Another process continues with it.
+    /// Another process has taken over the connection.
     Left,
 }
 
@@ -138,11 +138,11 @@ impl Session {
         }
     }
 
-    /// Waits, once every call is answered, until the server reads again or another process
-    /// does.
+    /// Waits until every call has been replied to, and then until this server resumes or another
+    /// process takes over.
     async fn park(&mut self, mode: Mode) -> Option<End> {
         if mode == Mode::Left {
-            // It was not passed on.
+            // The connection was not handed over.
             return Some(End::Gone);
         }
         let shared = self.shared.clone();
@@ -158,7 +158,7 @@ impl Session {
         tokio::select! {
             biased;
             now = shared.gate.leaves(mode) => (now == Mode::Left).then_some(End::Left),
-            // The successor may have it: only this end of it is over.
+            // The successor may own the connection, so release it without shutting it down.
             () = self.state.closed.cancelled() => Some(End::Left),
         }
     }
@@ -215,7 +215,7 @@ impl Session {
         self.connection.authorized(verdict);
     }
 
-    /// Hands a call to its own task, once there is room for it.
+    /// Runs a call in its own task, once the limits allow it.
     async fn dispatch(&mut self, call: IncomingCall) -> Option<End> {
         let Some(queued) = self.shared.admit(&self.state, call).await else {
             return Some(End::Gone);
@@ -225,7 +225,7 @@ impl Session {
         None
     }
 
-    /// Waits until every call is answered; the server limits how long.
+    /// Waits until every call has been replied to. The server enforces the timeout.
     async fn finish_calls(&mut self) {
         let all = self.shared.max_calls_per_connection;
         tokio::select! {
@@ -254,7 +254,7 @@ pub(super) struct Shared {
     /// The open connections, by id.
     pub(super) sessions: Mutex<BTreeMap<u64, Arc<SessionState>>>,
     pub(super) calls: TaskTracker,
-    /// No more requests are read; calls in flight are finished.
+    /// Cancelled at shutdown. No more requests are read, but calls in flight are completed.
     pub(super) stopping: CancellationToken,
     /// Stops the sessions so that another process can take over.
     pub(super) gate: HandOverGate,
@@ -270,9 +270,9 @@ pub(super) struct SessionState {
     pub(super) last_contact_ms: AtomicU64,
     /// Whether the client has ever sent anything.
     pub(super) has_spoken: AtomicBool,
-    /// Free places for calls; all of them when no reply is owed.
+    /// Permits for calls. All permits are available when no reply is outstanding.
     pub(super) free_calls: Arc<Semaphore>,
-    /// Cancelled to hang up, or when a write failed.
+    /// Cancelled to close the connection, or when a write fails.
     pub(super) closed: CancellationToken,
 }
 
@@ -294,7 +294,7 @@ impl Shared {
         Some(QueuedCall { call, permits, arrived, queued: Instant::now() })
     }
 
-    /// Notes that a client has sent something. Returns how long it had not.
+    /// Records that the client has sent data, and returns the time since its previous data.
     pub(super) fn touch(&self, state: &SessionState, read: usize) -> Duration {
         self.executor.metrics.received_bytes.fetch_add(read as u64, Relaxed);
         let now_ms = self.now_ms();
@@ -303,7 +303,7 @@ impl Shared {
         Duration::from_millis(now_ms.saturating_sub(before_ms))
     }
 
-    /// Whether a connection is to read no more for now.
+    /// Whether a connection must stop reading for now.
     pub(super) fn interrupts(&self, state: &SessionState) -> bool {
         state.closed.is_cancelled() || self.stopping.is_cancelled() || !self.gate.is_serving()
     }

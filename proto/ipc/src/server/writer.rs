@@ -20,12 +20,12 @@ use crate::{
     sasl::Wrapper,
 };
 
-/// The time that a client may take to see that its connection was closed, and to send more
-/// meanwhile. Closing at once would reset the connection under an unread last reply.
+/// How long the server keeps reading after it has closed its side of a connection. Closing the
+/// socket immediately would reset the connection, and the client could lose the last reply.
 const LINGER: Duration = Duration::from_millis(500);
 const LINGER_BYTES: usize = 1024 * 1024;
 
-/// The sending side of a connection. The task that has a reply writes it, one at a time.
+/// The sending side of a connection. Each task writes its own reply, one task at a time.
 pub(super) struct Writer {
     side: Mutex<Side>,
     closed: CancellationToken,
@@ -51,7 +51,7 @@ impl Writer {
         Self { side, closed, purge_interval, metrics }
     }
 
-    /// Wraps all that is written from now on.
+    /// Wraps all later replies with SASL protection.
     pub(super) async fn wrap_with(&self, wrapper: Arc<dyn Wrapper>) {
         self.side.lock().await.wrapper = Some(wrapper);
     }
@@ -71,7 +71,7 @@ impl Writer {
                 self.metrics.sent_bytes.fetch_add(bytes as u64, Relaxed);
                 Ok(())
             }
-            // The stream may end inside a reply: nothing may follow it.
+            // The reply may be partly written, so nothing may be sent after it.
             Err(error) => {
                 self.closed.cancel();
                 Err(error)
@@ -79,7 +79,7 @@ impl Writer {
         }
     }
 
-    /// Ends the stream after what was written.
+    /// Shuts down the sending side after the data that was written.
     pub(super) async fn finish(&self) {
         self.closed.cancel();
         let mut side = self.side.lock().await;
@@ -89,7 +89,7 @@ impl Writer {
         }
     }
 
-    /// Leaves the stream as it is to another process.
+    /// Releases the stream without shutting it down, because another process continues to use it.
     pub(super) async fn leave(&self) {
         if let Some(stream) = self.side.lock().await.stream.take() {
             leave(stream);
@@ -101,7 +101,8 @@ impl Side {
     async fn write(&mut self, response: Response) -> io::Result<usize> {
         let response = match &self.wrapper {
             None => response,
-            // Under the lock: tokens must leave in the order of their sequence numbers.
+            // Wrap under the lock, because tokens must be sent in the order of their sequence
+            // numbers.
             Some(wrapper) => {
                 let token = wrapper.wrap(&response.to_bytes()).map_err(io::Error::other)?;
                 Response::wrap(token)
@@ -114,7 +115,7 @@ impl Side {
     }
 }
 
-/// Writes a whole reply to a socket whose writes time out now and then, or fails the connection.
+/// Writes a whole reply to a blocking socket with a short write timeout, or fails the connection.
 pub(super) fn write_blocking(
     socket: &mut TcpStream,
     response: &Response,
@@ -141,12 +142,13 @@ pub(super) fn write_blocking(
     Ok(())
 }
 
-/// Whether a socket only gave its thread the chance to check for other events.
+/// Whether the error is only a socket timeout or an interruption, which lets the thread check for
+/// other events.
 pub(super) fn is_timeout(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted)
 }
 
-/// Reads and forgets until the client hangs up, within limits.
+/// Discards incoming data until the client disconnects, or a time or size limit is reached.
 pub(super) async fn linger(mut stream: OwnedReadHalf) {
     let discard = async {
         let mut scratch = BytesMut::with_capacity(8 * 1024);

@@ -18,7 +18,7 @@ pub struct ConnectionState {
     pub proved: Option<String>,
     /// The caller, once the connection context has arrived.
     pub caller: Option<CallerState>,
-    /// Bytes that arrived and are not a whole packet yet.
+    /// Received bytes that do not form a complete packet yet.
     pub undecoded: Vec<u8>,
 }
 
@@ -34,20 +34,20 @@ pub struct CallerState {
 /// The protection of a connection's packets, if any.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CarriedProtection {
-    /// The keys, and how they are used.
+    /// The exported security context, including its keys.
     pub context: ExportedContext,
-    /// Bytes that were unwrapped and are not a whole packet yet.
+    /// Unwrapped bytes that do not form a complete packet yet.
     pub undecoded: Vec<u8>,
 }
 
 impl Connection {
-    /// The state that a successor needs; `None` if the connection cannot change hands: it is
-    /// closing, or in the middle of a negotiation, or its packets are [wrapped](Self::carry_all).
+    /// Returns the state that a successor process needs. Returns `None` if the connection is
+    /// closing, is in the middle of a negotiation, or has [wrapped](Self::carry_all) packets.
     pub fn carry(&self) -> Option<ConnectionState> {
         self.carry_plain().filter(|_| self.unwrapper.is_none())
     }
 
-    /// The same with what protects its packets, if something does.
+    /// Like `carry`, but also exports the SASL protection of the connection, if any.
     pub fn carry_all(&self) -> Option<(ConnectionState, Option<CarriedProtection>)> {
         let carried = self.carry_plain()?;
         let Some(unwrapper) = &self.unwrapper else { return Some((carried, None)) };
@@ -81,8 +81,8 @@ impl Connection {
         self.actions.is_empty().then_some(ConnectionState { greeted, proved, caller, undecoded })
     }
 
-    /// Continues where another process stopped. An admitted caller is authorized again: the rules
-    /// may have changed.
+    /// Continues a connection from another process. The caller is authorized again, because the
+    /// rules may have changed.
     pub fn resume(
         settings: ConnectionSettings,
         peer: SocketAddr,
@@ -109,7 +109,7 @@ impl Connection {
         connection
     }
 
-    /// The same with what protects its packets.
+    /// Like `resume`, for a connection with SASL protection.
     pub fn resume_protected(
         settings: ConnectionSettings,
         peer: SocketAddr,
@@ -125,7 +125,7 @@ impl Connection {
                 let undecoded = &protection.undecoded;
                 let unwrapper = Unwrapper::resume(Arc::clone(&wrapper), limit_bytes, undecoded);
                 connection.unwrapper = Some(unwrapper);
-                // Before anything is answered.
+                // Wrapping must be enabled before any reply is sent.
                 connection.actions.push_front(Action::Wrap(wrapper));
             }
             Err(error) => connection.close(CloseReason::Unwrap(error)),

@@ -1,5 +1,5 @@
-//! Every rule of a connection, without its socket: bytes in, [`Action`]s out. One file per
-//! kind of packet.
+//! The protocol state machine of a connection. It does no I/O: it consumes bytes and produces
+//! [`Action`]s. Each kind of packet has its own file.
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
@@ -29,15 +29,15 @@ pub use hand_over::{CallerState, CarriedProtection, ConnectionState};
 /// The server's settings that a connection needs.
 #[derive(Clone)]
 pub struct ConnectionSettings {
-    /// Longest request, in bytes.
+    /// The maximum size of a request, in bytes.
     pub max_data_length_bytes: usize,
     /// The mechanism of authentication; `None` for SIMPLE.
     pub mechanism: Option<Arc<dyn MechanismFactory>>,
-    /// Whether [`Action::Authorize`] is to be asked.
+    /// Whether the connection emits [`Action::Authorize`].
     pub authorize: bool,
 }
 
-/// Every rule of a connection, without its socket: bytes in, [`Action`]s out.
+/// The protocol state machine of a connection. It consumes bytes and produces [`Action`]s.
 ///
 /// Read into [`room`](Self::room), then take actions until there are none.
 /// Source: `Server.Connection`.
@@ -67,7 +67,7 @@ enum AuthState {
 }
 
 impl Connection {
-    /// A connection nothing was read from yet.
+    /// Creates the state of a new connection.
     pub fn new(settings: ConnectionSettings, peer: SocketAddr) -> Self {
         let packets = FrameDecoder::new(settings.max_data_length_bytes);
         Self {
@@ -87,12 +87,12 @@ impl Connection {
         self.peer
     }
 
-    /// Room for the next bytes from the client; never empty.
+    /// Returns buffer space for the next bytes from the client. The space is never empty.
     pub fn room(&mut self) -> Limit<&mut BytesMut> {
         self.packets.room()
     }
 
-    /// Reads once from a source that blocks; returns how many bytes came.
+    /// Reads once from a blocking source, and returns the number of bytes read.
     pub fn read_from(&mut self, source: &mut impl Read) -> io::Result<usize> {
         self.packets.read_from(source)
     }
@@ -102,7 +102,7 @@ impl Connection {
         self.packets.push(bytes)
     }
 
-    /// The next thing to do, or `None` until more bytes (or the verdict asked for) arrive.
+    /// Returns the next action, or `None` until more bytes or the authorization result arrive.
     pub fn next_action(&mut self) -> Option<Action> {
         loop {
             if let Some(action) = self.actions.pop_front() {
@@ -123,7 +123,7 @@ impl Connection {
         }
     }
 
-    /// The next call, if nothing else is to be done before it.
+    /// Returns the next call, unless another action must be performed first.
     pub fn next_call(&mut self) -> Option<IncomingCall> {
         match self.next_action()? {
             Action::Dispatch(call) => Some(call),
@@ -134,17 +134,17 @@ impl Connection {
         }
     }
 
-    /// Whether there is something to do that is known already.
+    /// Whether any actions are queued.
     pub fn has_actions(&self) -> bool {
         !self.actions.is_empty()
     }
 
-    /// Whether packets may be wrapped, so that replies must be.
+    /// Whether the connection has SASL protection, so that replies must be wrapped.
     pub fn is_wrapped(&self) -> bool {
         self.unwrapper.is_some()
     }
 
-    /// The verdict [`Action::Authorize`] asked for; ignored if it did not.
+    /// Supplies the result of [`Action::Authorize`]. It is ignored if no authorization is pending.
     pub fn authorized(&mut self, verdict: Result<(), String>) {
         if self.phase != Phase::Authorizing {
             return;
@@ -157,7 +157,7 @@ impl Connection {
         }
     }
 
-    /// Bytes of memory held for what arrived.
+    /// Returns the memory allocated for received data, in bytes.
     pub fn allocated_bytes(&self) -> usize {
         self.packets.allocated_bytes()
     }
@@ -169,24 +169,24 @@ pub enum Action {
     Reply(Response),
     /// Wrap everything written after this.
     Wrap(Arc<dyn Wrapper>),
-    /// Ask whether the caller may speak its protocol, and report back with
-    /// [`Connection::authorized`](super::Connection::authorized). Nothing follows until then.
+    /// Check whether the caller may use its protocol, and report the result with
+    /// [`Connection::authorized`](super::Connection::authorized). No action follows until then.
     Authorize(Arc<Caller>),
     /// Run a call and write its reply whenever it is done.
     Dispatch(IncomingCall),
     /// The connection's user is known and allowed.
     Established(Arc<Caller>),
-    /// A negotiation ended well.
+    /// SASL authentication succeeded.
     Authenticated,
-    /// A negotiation ended badly; `Reply` and `Close` are next.
+    /// SASL authentication failed; `Reply` and `Close` follow.
     AuthenticationFailed,
-    /// The user may not do this; `Reply` and `Close` are next.
+    /// Authorization failed; `Reply` and `Close` follow.
     AuthorizationFailed,
-    /// Close the connection. What was written before leaves first. Nothing follows.
+    /// Close the connection after sending the earlier replies. This is the last action.
     Close(CloseReason),
 }
 
-/// A call as it came in, its body not yet decoded.
+/// A received call whose body is not yet decoded.
 pub struct IncomingCall {
     /// The fields that the reply echoes.
     pub to: ResponseTo,
@@ -205,13 +205,13 @@ pub enum CloseReason {
     /// A web browser used the wrong port.
     #[error("HTTP request on the RPC port")]
     Http,
-    /// The client speaks something else.
+    /// The client uses another protocol or RPC version.
     #[error("client speaks RPC version {0}")]
     BadVersion(i8),
-    /// The length field makes no sense, or the frame is too long.
+    /// The length field is invalid, or the frame is too long.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// A wrapped packet is not what the client wrapped.
+    /// A SASL-wrapped packet failed verification.
     #[error("cannot unwrap a packet: {0}")]
     Unwrap(SaslError),
     /// Another process admitted the client under a different authentication setting.
@@ -223,8 +223,8 @@ pub enum CloseReason {
 }
 
 impl CloseReason {
-    /// The remedy by which an operator gets a well-meaning client served. A NameNode sends the same
-    /// edits to all JournalNodes: none takes them, and it ends itself.
+    /// Returns advice for the operator if a legitimate request was too large. A NameNode sends the
+    /// same edits to all JournalNodes, so all of them reject the request and the NameNode aborts.
     pub(super) fn remedy(&self) -> Option<String> {
         let Self::Frame(FrameError::TooLong { length, .. }) = self else { return None };
         let enough = length.unsigned_abs().next_power_of_two().min(i32::MAX.unsigned_abs());

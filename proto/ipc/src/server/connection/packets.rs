@@ -23,7 +23,7 @@ use crate::{
 };
 
 impl Connection {
-    /// The next packet, and whether it came wrapped.
+    /// Returns the next packet, and whether it was SASL-wrapped.
     pub(super) fn next_packet(&mut self) -> Result<Option<(Bytes, bool)>, FrameError> {
         if let Some(unwrapper) = &mut self.unwrapper
             && let Some(packet) = unwrapper.next_packet()?
@@ -45,7 +45,7 @@ impl Connection {
             return self.protocol_violation(&header, error.to_string());
         }
         if self.unwrapper.is_some() && !wrapped && header.call_id != CallId::SASL {
-            // Java would take it, and with it anything injected into a protected connection.
+            // Hadoop accepts such a packet, which allows injection into a protected connection.
             return self.protocol_violation(&header, "Packet is not wrapped");
         }
         match header.call_id {
@@ -161,7 +161,7 @@ enum ContextError {
     /// A daemon without proxy users allows no user to act for another one.
     #[error("User: {real} is not allowed to impersonate {effective}")]
     Impersonation { real: String, effective: String },
-    /// Java fails on an empty name and closes without a reply.
+    /// Hadoop fails on an empty name, and closes the connection without a reply.
     #[error("empty user name")]
     EmptyUser,
 }
@@ -183,7 +183,7 @@ fn connection_user(
     match (authenticated, real_user) {
         (Some(user), _) if user == effective => Ok(Some(effective)),
         (Some(user), _) => Err(ContextError::Impersonation { real: user.to_owned(), effective }),
-        // Java makes a proxy user of any real user, one equal to the effective user too.
+        // Hadoop treats any real user as impersonation, even if it equals the effective user.
         (None, Some(real)) => Err(ContextError::Impersonation { real, effective }),
         (None, None) => Ok(Some(effective)),
     }

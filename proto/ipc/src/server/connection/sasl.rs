@@ -51,7 +51,7 @@ impl Connection {
             }
             Ok(SaslReply::Established(message, established)) => {
                 self.actions.push_back(Action::Authenticated);
-                // The last answer still travels in the clear.
+                // The last SASL reply is still sent unwrapped.
                 self.reply_sasl(&message);
                 self.authenticate(established);
             }
