@@ -76,7 +76,11 @@ impl Cluster {
             Ok(ClusterNameNode { name, configured, servers, identity: to_namenodes.clone() })
         });
         let namenodes = namenodes.collect::<Result<Vec<_>>>()?;
-        ensure!(!namenodes.is_empty(), "the configuration has no NameNode (--config DIR?)");
+        ensure!(
+            !namenodes.is_empty(),
+            "the configuration has no NameNode; use --config DIR to \
+            select the Hadoop configuration"
+        );
         Ok(Self {
             nameservice: nameservice.map(str::to_owned),
             journal: journal.clone(),
@@ -115,7 +119,7 @@ impl Cluster {
         let calls = self.namenodes.iter().map(async |namenode| {
             namenode.namespace().await.map_err(|error| format!("{}: {error}", namenode.name))
         });
-        first_success(calls, "no NameNode answers").await
+        first_success(calls, "no NameNode responds").await
     }
 }
 
@@ -184,7 +188,8 @@ fn login(conf: &Configuration) -> Result<Option<Login>> {
     };
     let login = of_namenode().map_or_else(Login::from_ticket_cache, Ok);
     let login = login.map_err(SecurityError::from);
-    login
-        .map(Some)
-        .context("run this on a NameNode's host as its user, or after kinit as that user")
+    login.map(Some).context(
+        "no Kerberos login: run this command on a NameNode host as the NameNode's user, \
+            or run kinit as that user first",
+    )
 }

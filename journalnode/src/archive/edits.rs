@@ -44,7 +44,7 @@ pub(super) async fn next_part(
     patience: Duration,
 ) -> Result<Option<Bytes>> {
     let frame = timeout(patience, answer.frame()).await;
-    let frame = frame.ok().with_context(|| format!("no more within {patience:?}"))?;
+    let frame = frame.ok().with_context(|| format!("no data received for {patience:?}"))?;
     Ok(frame.transpose()?.map(|frame| frame.into_data().unwrap_or_default()))
 }
 
@@ -85,7 +85,7 @@ impl OpStream {
             begin.extend(part.with_context(|| format!("{name} is empty"))?);
         }
         let Header::Intact { layout_version, .. } = read_header(&begin) else {
-            bail!("{name} does not begin like an edits file");
+            bail!("{name} has no valid edit log header");
         };
         let mut decoder = OpDecoder::default();
         decoder.feed(&begin);
@@ -105,7 +105,11 @@ impl OpStream {
         loop {
             if let Some(op) = self.decoder.next_op().with_context(|| self.name.clone())? {
                 let (found, expected) = (op.txid, self.next);
-                ensure!(found == expected, "{}: {found} where {expected} belongs", self.name);
+                ensure!(
+                    found == expected,
+                    "{}: expected txid {expected}, found {found}",
+                    self.name
+                );
                 self.next = self.next.next();
                 return Ok(Some(op));
             }

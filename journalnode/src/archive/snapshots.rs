@@ -61,7 +61,10 @@ impl SnapshotPolicy {
         // Another archiver may have created or deleted the same snapshot meanwhile.
         let snapshots = list().await?.unwrap_or_default();
         if !has(&snapshots) {
-            return Err(created.err().map_or_else(|| anyhow!("it does not exist"), explain));
+            return Err(created.err().map_or_else(
+                || anyhow!("the directory or its new snapshot does not exist"),
+                explain,
+            ));
         }
         for old in expired(&snapshots, name, self.keep) {
             if let Err(error) = hdfs.delete_snapshot(directory, &old.name).await

@@ -214,7 +214,7 @@ fn remove_abandoned_uploads(directory: &LocalPath) -> io::Result<()> {
             && entry.metadata()?.modified()?.elapsed().is_ok_and(|age| age > ABANDONED_UPLOAD_AGE)
         {
             fs::remove_file(entry.path())?;
-            info!("deleted {}, which an interrupted upload has left", entry.path().display());
+            info!("deleted {}, a leftover of an interrupted upload", entry.path().display());
         }
     }
     Ok(())
@@ -349,7 +349,9 @@ mod tests {
         let error = Store::open("/no/such/place").unwrap_err();
         assert!(format!("{error:#}").contains("mount its disk"), "{error:#}");
         for place in ["ftp://x/y", "memory:///", "s4://x"] {
-            assert!(Store::open(place).unwrap_err().to_string().contains("not a valid place"));
+            assert!(
+                Store::open(place).unwrap_err().to_string().contains("not a valid backup location")
+            );
         }
     }
 

@@ -53,7 +53,10 @@ impl Timeline {
     }
 
     pub(crate) fn newest_image(&self) -> Result<&Image> {
-        self.catalog.images.last().with_context(|| format!("{} has no whole image", self.store))
+        self.catalog
+            .images
+            .last()
+            .with_context(|| format!("{} has no complete fsimage", self.store))
     }
 
     /// Returns the namespace at the time of an image.
@@ -66,7 +69,7 @@ impl Timeline {
     /// Adds an uploaded fsimage to the timeline by storing its description.
     pub(crate) async fn add_image(&mut self, image: Image, namespace: &Namespace) -> Result<()> {
         self.store.put(&image.description(), serde_json::to_vec_pretty(namespace)?).await?;
-        info!("archived the image of transaction {}", image.txid);
+        info!("archived the fsimage of transaction {}", image.txid);
         let at = self.catalog.images.partition_point(|one| one.txid <= image.txid);
         self.catalog.images.insert(at, image);
         Ok(())
@@ -123,7 +126,7 @@ impl Timeline {
             let store = self.parent.folder(&timeline_name(number));
             let objects = store.objects().await?;
             if objects.iter().all(|object| object.written_ms < oldest_ms) {
-                info!("deleting {store}, which is too old");
+                info!("deleting {store}, which is older than the retention period");
                 for object in objects {
                     store.delete(&object.name).await?;
                 }

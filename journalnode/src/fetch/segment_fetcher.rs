@@ -299,9 +299,9 @@ pub enum FetchError {
     },
     /// The download would use up the reserved disk space.
     #[error(
-        "{url} has {needed_bytes} bytes, {free_bytes} are free here, of which \
-         dfs.journalnode.free-space.reserve.bytes keeps {reserve_bytes} back; free some space, \
-         then it is fetched"
+        "not enough disk space to fetch {url}: the segment has {needed_bytes} bytes, {free_bytes} \
+         bytes are free, and dfs.journalnode.free-space.reserve.bytes reserves {reserve_bytes}; \
+         free some space so that the segment can be fetched"
     )]
     NoSpace {
         /// The requested URL.

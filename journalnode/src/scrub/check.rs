@@ -76,7 +76,7 @@ fn compare(
     record: Option<&SegmentRecord>,
 ) -> ScrubVerdict {
     let Some(digest) = file.digest() else {
-        return ScrubVerdict::Unknown("it was not read in one go".to_owned());
+        return ScrubVerdict::Unknown("the segment was not read in one sequential pass".to_owned());
     };
     let len_bytes = file.bytes_read();
     let found = SegmentRecord { first, last, len_bytes, digest, checked_at: SystemTime::now() };
@@ -95,8 +95,8 @@ fn compare(
         return ScrubVerdict::Sound(found);
     }
     let what = format!(
-        "every checksum is good, but it has {len_bytes} bytes with MD5 {digest}, and had {} with \
-         MD5 {}",
+        "every checksum is good, but the segment has {len_bytes} bytes with MD5 {digest}, and \
+         previously had {} bytes with MD5 {}",
         record.len_bytes, record.digest
     );
     damaged(what, false, Some(content))

@@ -14,7 +14,7 @@ use crate::{editlog, engine};
 const ALONE: &str =
     "no other JournalNode to ask (dfs.namenode.shared.edits.dir, dfs.journalnode.enable.sync)";
 
-const DISAGREEMENT: &str = "the copies of the peers differ and no majority has the same: compare \
+const DISAGREEMENT: &str = "the peers' copies differ and no version has a majority: compare \
     them with `journalnode verify` and `md5sum`";
 
 /// Replaces a damaged segment with a peer's copy, if it is clear which copy is correct.
@@ -72,10 +72,10 @@ impl Repair<'_> {
             log.start == self.segment.first && log.end == self.segment.last && !log.in_progress
         };
         if !manifest.logs.iter().any(has) {
-            return Err("does not have it".to_owned());
+            return Err("does not have the segment".to_owned());
         }
         let url = from_url.and_then(|from| peer.segment_url(&from, self.segment.first, info));
-        let url = url.ok_or("does not say where it serves segments")?;
+        let url = url.ok_or("does not report a valid HTTP address")?;
         let blocking = self.journal.blocking();
         let fetched = fetcher.fetch_copy(self.files(), self.segment, index, &url, blocking).await;
         fetched.map_err(|error| error.to_string())?;

@@ -202,8 +202,8 @@ impl Scrubber {
             ScrubVerdict::Damaged(damage, _) => {
                 let second = self.check(journal, segment, record, pace).await;
                 if matches!(second.verdict, ScrubVerdict::Sound(_)) {
-                    warn!(journal = %journal.id(), "{segment} was read wrong once ({}): suspect \
-                        this machine's memory, cables or controller", damage.what);
+                    warn!(journal = %journal.id(), "{segment} was read wrong once ({}): check \
+                        this machine's memory, cables and disk controller", damage.what);
                 }
                 second
             }
@@ -223,7 +223,7 @@ impl Scrubber {
         let checked = spawn_blocking(move || check(&files, segment, record.as_ref(), &pace)).await;
         checked.unwrap_or_else(|panic| Checked {
             bytes: 0,
-            verdict: ScrubVerdict::Unknown(format!("the check ended badly: {panic}")),
+            verdict: ScrubVerdict::Unknown(format!("the check failed unexpectedly: {panic}")),
         })
     }
 
@@ -234,7 +234,7 @@ impl Scrubber {
             Ok(true) => {}
             Ok(false) => return Finding::Gone,
             Err(failure) => {
-                error!(journal = %journal.id(), "damaged {segment} was not marked: {failure}");
+                error!(journal = %journal.id(), "cannot mark {segment} as damaged: {failure}");
                 return damaged(Some(failure.to_string()));
             }
         }
@@ -250,16 +250,16 @@ impl Scrubber {
             }
             Some(Err(why)) => {
                 error!(journal = %journal.id(), segment = segment.first.0,
-                    "damaged {segment} stays: {why}; it is tried again");
+                    "damaged {segment} was not repaired: {why}; the repair will be retried");
                 damaged(Some(why))
             }
-            None => damaged(Some("the process is ending".to_owned())),
+            None => damaged(Some("the process is shutting down".to_owned())),
         }
     }
 
     async fn note_sound(&self, journal: &Arc<Journal>, segment: SegmentFile) {
         if let Err(failure) = journal.change(|state, _| engine::note_sound(state, segment)).await {
-            warn!(journal = %journal.id(), "{segment} is good, but stays marked: {failure}");
+            warn!(journal = %journal.id(), "{segment} is intact, but is still marked as damaged: {failure}");
         }
     }
 }

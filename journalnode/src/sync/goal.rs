@@ -33,7 +33,10 @@ pub struct Goal {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RejoinBlocked {
     /// The formatted peers that agree are not a majority of all nodes.
-    #[error("{agreeing} of {nodes} nodes agree on a namespace, {needed} others must")]
+    #[error(
+        "{agreeing} of {nodes} nodes agree on a namespace, but rejoining needs a majority of \
+        {needed} without this node"
+    )]
     NoMajority {
         /// The number of nodes that agree.
         agreeing: usize,
@@ -43,7 +46,7 @@ pub enum RejoinBlocked {
         needed: usize,
     },
     /// The peers have just been formatted, and this node may be formatted at any moment too.
-    #[error("the other nodes were never written to: format this one with them")]
+    #[error("the other nodes were never written to: format this node together with them")]
     FreshlyFormatted,
     /// Two peers finalized the same segment differently, or segments overlap.
     #[error("peers contradict each other about segments {one} and {other}: verify their files")]
@@ -54,10 +57,10 @@ pub enum RejoinBlocked {
         other: SegmentFile,
     },
     /// No peer has the next transaction.
-    #[error("no peer that answers has the segment that starts at txid {0}")]
+    #[error("no responding peer has the segment that starts at txid {0}")]
     Gap(TxId),
     /// The segment that this node may have written to is not finalized yet.
-    #[error("the segment that starts at txid {0} is not finished yet; the next roll does that")]
+    #[error("the segment that starts at txid {0} is still in progress; the next roll finalizes it")]
     InProgress(TxId),
 }
 

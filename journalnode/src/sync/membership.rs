@@ -40,9 +40,13 @@ impl Membership {
                     return Some(found);
                 }
                 _ if is_logged => {}
-                Ok(_) => info!(journal = %self.id, "no other JournalNode of it is configured \
-                    (dfs.namenode.shared.edits.dir); missing segments will not be fetched"),
-                Err(error) => warn!(journal = %self.id, "no syncing: {error}"),
+                Ok(_) => {
+                    info!(journal = %self.id, "no other JournalNode is configured for this journal \
+                    (dfs.namenode.shared.edits.dir); missing segments will not be fetched")
+                }
+                Err(error) => {
+                    warn!(journal = %self.id, "cannot find the peers to sync with: {error}")
+                }
             }
             if !self.can_change() {
                 return None;

@@ -58,8 +58,8 @@ impl Peer {
         let mut is_failing = self.is_failing.lock().unwrap_or_else(PoisonError::into_inner);
         let (journal, peer) = (&self.journal, self.target());
         match fault {
-            Some(error) if !*is_failing => warn!(%journal, %peer, "cannot sync with it: {error}"),
-            None if *is_failing => info!(%journal, %peer, "can sync with it again"),
+            Some(error) if !*is_failing => warn!(%journal, %peer, "sync with peer failed: {error}"),
+            None if *is_failing => info!(%journal, %peer, "sync with peer works again"),
             _ => {}
         }
         *is_failing = fault.is_some();

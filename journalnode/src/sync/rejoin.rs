@@ -72,7 +72,7 @@ impl Rejoining {
             if self.fetched.contains(segment) {
                 continue;
             }
-            info!(journal = %id, "back-filling {segment}, {done} of {total} segments are here");
+            info!(journal = %id, "back-filling {segment}, segments fetched: {done} of {total}");
             journal.note_rejoin(format!("back-filling {segment}"));
             if !fetch_from_any(peers, journal, agreement, reports, *segment).await {
                 journal.note_rejoin(format!("no peer could send {segment}, see the log"));

@@ -89,7 +89,7 @@ impl Syncer<'_> {
         let ours = match ours {
             Ok(manifest) => manifest.logs,
             Err(failure) => {
-                error!(journal = %journal.id(), "cannot list the segments here: {failure}");
+                error!(journal = %journal.id(), "cannot list the local segments: {failure}");
                 return;
             }
         };
@@ -125,7 +125,7 @@ impl Syncer<'_> {
         }
         let id = journal.id();
         let Some(url) = peer.segment_url(from_url, first, info) else {
-            warn!(journal = %id, peer = %peer.target(), "serves segments at {from_url:?}");
+            warn!(journal = %id, peer = %peer.target(), "the peer reports an invalid URL: {from_url:?}");
             return false;
         };
         info!(journal = %id, "fetching missing {segment} from {url}");
@@ -276,7 +276,7 @@ impl Syncers {
         while let Some(members) = membership.find().await {
             synced.trigger.started();
             let (journal, others) = (&membership.id, members.others.len());
-            info!(%journal, "syncing with {others} other JournalNodes");
+            info!(%journal, "syncing with the other JournalNodes (peers: {others})");
             let peers = Arc::new(self.peers_of(&membership, members));
             *synced.peers.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&peers));
             Syncer { peers: &peers, options: &self.options }.run(&membership).await;

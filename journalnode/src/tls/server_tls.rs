@@ -110,8 +110,8 @@ impl CipherRules {
         if provider.cipher_suites.is_empty() {
             return Err(TlsError::Unusable(
                 "ssl.server.include.cipher.list and ssl.server.exclude.cipher.list leave no cipher \
-                 that this JournalNode has; it has those of TLS 1.2 with ECDHE and GCM or \
-                 ChaCha20, and those of TLS 1.3"
+                 that this JournalNode supports; it supports the TLS 1.2 ciphers with ECDHE and \
+                 GCM or ChaCha20, and the TLS 1.3 ciphers"
                     .to_owned(),
             ));
         }

@@ -27,7 +27,7 @@ const SEARCHED_PIECES: usize = 16;
 /// NameNode rolls the edit log after about sixty parts.
 const SEARCHED_PARTS: usize = 256;
 
-const CHANGED: &str = "the journal does not continue what was archived";
+const DIVERGED: &str = "the journal does not continue the archived edits";
 
 /// A timeline and its position in the journal. After an error, the follower must be opened and
 /// checked again.
@@ -168,7 +168,7 @@ impl Follower {
         let reading = self.copy_open(journal, &listing, first).await?;
         // A journal that ends before the archive does must not be mistaken for an idle journal.
         let has_end = self.position.is_some() || listing.segments().next().is_some();
-        ensure!(has_end || self.last.is_none(), CHANGED);
+        ensure!(has_end || self.last.is_none(), "{DIVERGED}: the journal ends before the archive");
         Ok(reading)
     }
 
@@ -176,20 +176,30 @@ impl Follower {
     /// unmounted, so writes alone would not reveal that.
     async fn ensure_in_place(&self) -> Result<()> {
         let name = self.timeline.newest_image()?.description();
-        ensure!(self.timeline.store.has(&name).await?, "{}/{name} is gone", self.timeline.store);
+        ensure!(
+            self.timeline.store.has(&name).await?,
+            "{}/{name} no longer exists",
+            self.timeline.store
+        );
         Ok(())
     }
 
     async fn ensure_follows(&self, journal: &JournalSource, segment: &Segment) -> Result<()> {
         let has_all_parts = segment.last >= self.last.as_ref().map(|op| op.txid);
-        ensure!(Some(segment.first) == self.segment && has_all_parts, CHANGED);
-        ensure!(!self.is_of_restore(journal, segment).await?, CHANGED);
-        ensure!(!self.timeline.has_successor().await?, CHANGED);
+        ensure!(
+            Some(segment.first) == self.segment && has_all_parts,
+            "{DIVERGED}: the segment boundaries differ"
+        );
+        ensure!(
+            !self.is_of_restore(journal, segment).await?,
+            "{DIVERGED}: the namespace was restored"
+        );
+        ensure!(!self.timeline.has_successor().await?, "{DIVERGED}: a newer timeline exists");
         self.ensure_not_upgraded(journal).await
     }
 
     async fn ensure_not_upgraded(&self, journal: &JournalSource) -> Result<()> {
-        ensure!(journal.c_time().await? == self.c_time, CHANGED);
+        ensure!(journal.c_time().await? == self.c_time, "{DIVERGED}: its cTime has changed");
         Ok(())
     }
 
@@ -235,7 +245,10 @@ impl Follower {
             self.ensure_not_upgraded(journal).await?;
         }
         while let Some(Part { mut ops, position }) = open.next_part().await {
-            ensure!(known.take().is_none_or(|known| known == ops.remove(0)), CHANGED);
+            if let Some(archived) = known.take() {
+                let reread = ops.remove(0);
+                ensure!(reread == archived, "{DIVERGED}: the last archived operation differs");
+            }
             if let Some((first, last)) = ops.first().zip(ops.last()) {
                 let (first, last) = (first.txid, last.txid);
                 let piece =
@@ -253,7 +266,7 @@ impl Follower {
             }
             self.position = Some(position);
         }
-        ensure!(known.is_none(), CHANGED);
+        ensure!(known.is_none(), "{DIVERGED}: the journal lacks the last archived operation");
         Ok(reading)
     }
 
@@ -261,7 +274,10 @@ impl Follower {
         let next = self.last.as_ref().map_or_else(|| self.next_finished(), |op| op.txid.next());
         if piece.first > next {
             let last = piece.first.previous();
-            warn!("transactions {next} to {last} are purged: they are missing in the archive");
+            warn!(
+                "transactions {next} to {last} are purged from the JournalNodes, so the archive \
+                has a gap"
+            );
         }
         if self.last.is_none() || piece.last >= next {
             self.last = end;

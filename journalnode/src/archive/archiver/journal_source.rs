@@ -186,7 +186,8 @@ impl JournalSource {
     pub(crate) async fn open(&self, copy: &SegmentCopy, namespace: &Namespace) -> Result<OpStream> {
         let name = format!("segment {} of {}", copy.first, copy.server);
         let answer = self.fetch(&copy.server, namespace, copy.first, 0).await?;
-        let (answer, last) = answer.zip(copy.last).with_context(|| format!("{name} is gone"))?;
+        let (answer, last) =
+            answer.zip(copy.last).with_context(|| format!("{name} no longer exists"))?;
         OpStream::of_answer(answer, PATIENCE, (copy.first, last), &name).await
     }
 
@@ -201,13 +202,14 @@ impl JournalSource {
     ) -> Result<Option<Response<Incoming>>> {
         let url = segment_url(server, &self.journal, Some(&namespace.storage_info()), first, true);
         let answer = timeout(PATIENCE, self.http.get_from(url.parse()?, offset)).await;
-        let answer = answer.ok().with_context(|| format!("{server}: no answer"))?;
+        let answer = answer.ok().with_context(|| format!("{server}: the request timed out"))?;
         let answer = answer.with_context(|| server.to_owned())?;
         match answer.status() {
             StatusCode::OK | StatusCode::PARTIAL_CONTENT => Ok(Some(answer)),
             StatusCode::NOT_FOUND => Ok(None),
             StatusCode::FORBIDDEN => bail!(
-                "{server} has another namespace than {}, or does not take this user for a NameNode",
+                "{server} denied access: its namespace is not {}, or it does not accept this user \
+                 as a NameNode",
                 namespace.folder()
             ),
             status => bail!("{server}: {status}"),

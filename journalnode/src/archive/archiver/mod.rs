@@ -206,7 +206,7 @@ impl Archiver {
         if timeline.catalog.newest().is_some_and(|newest| newest.last > last) {
             self.asked_for_image = None;
             bail!(
-                "edits are missing after transaction {last}: what came later can be restored once \
+                "edits are missing after transaction {last}: point-in-time restore resumes once \
                  the next checkpoint of a NameNode is archived"
             );
         }
@@ -238,7 +238,8 @@ impl Archiver {
         folders.retain(|name| Namespace::is_folder(name));
         ensure!(
             self.followed.as_ref().is_none_or(|(folder, _)| folders.contains(folder)),
-            "{} has lost what was archived: mount its disk, or restart the archiver to begin anew",
+            "{} no longer contains the archive: mount its disk, or restart the archiver to start \
+             a new archive",
             self.archive
         );
         let c_time = self.journal.c_time().await?;
@@ -248,7 +249,7 @@ impl Archiver {
                 let follower = self.open_without_namenodes(&folders, c_time).await?;
                 return follower
                     .ok_or(silence)
-                    .context("the journal continues nothing in the archive");
+                    .context("the journal does not continue any archived timeline");
             }
         };
         self.journal.ensure_serves(&namespace).await?;
@@ -266,16 +267,17 @@ impl Archiver {
                 Err(error) if error.is::<StoreError>() => return Err(error),
                 Err(damage) => format!("{damage:#}"),
             };
-            warn!("{why}: beginning timeline {number}; the old one stays");
+            warn!("{why}: beginning timeline {number}; the old timeline is kept");
         } else if !folders.is_empty() && !folders.contains(&namespace.folder()) {
             warn!(
-                "{} is a new namespace here, as after -format; the others stay",
+                "namespace {} is new to this archive, as after -format; the other namespaces are \
+                 kept",
                 namespace.folder()
             );
         }
         let mut timeline = Timeline::read(&parent, number).await?;
         let image = self.namenodes.copy_newest(&timeline.store, &namespace, None).await?;
-        let (image, namespace) = image.context("no NameNode has an image yet")?;
+        let (image, namespace) = image.context("no NameNode has an fsimage yet")?;
         timeline.add_image(image, &namespace).await?;
         self.asked_for_image = Some(Instant::now());
         Follower::open(timeline, c_time).await
@@ -333,7 +335,7 @@ impl Archiver {
             // another NameNode.
             Err(error) => {
                 self.archive.reconnect(&error);
-                warn!("no newer image: {error:#}");
+                warn!("cannot archive a newer fsimage: {error:#}");
             }
         }
         Ok(())

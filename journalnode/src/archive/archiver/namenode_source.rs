@@ -49,7 +49,11 @@ impl NameNodeSource {
                 Err(error) => failures.push(format!("{}: {error:#}", namenode.name)),
             }
         }
-        if has_answered { Ok(None) } else { bail!("no image: {}", failures.join("; ")) }
+        if has_answered {
+            Ok(None)
+        } else {
+            bail!("cannot download an fsimage: {}", failures.join("; "))
+        }
     }
 
     async fn copy_from(
@@ -66,7 +70,7 @@ impl NameNodeSource {
             None => {
                 let txid = namenode.checkpoint_txid().await?.to_string();
                 let answer = self.request(namenode, &txid).await?;
-                answer.context("it has no finished image just now")?
+                answer.context("the NameNode has no complete fsimage yet")?
             }
         };
         let head = Head::of(&answer)?;
@@ -74,7 +78,10 @@ impl NameNodeSource {
             return Ok(None);
         }
         let namespace = namenode.namespace().await?;
-        ensure!(namespace.is_same(expected), "it has another namespace, or was upgraded");
+        ensure!(
+            namespace.is_same(expected),
+            "the NameNode has a different namespace or was upgraded"
+        );
         let written_ms = hadoop_common::tools::time::now_ms();
         let image = Image { txid: head.txid, md5: head.md5.clone(), bytes: head.bytes, written_ms };
         let mut upload = timeline.upload(&image.name())?;
@@ -85,9 +92,9 @@ impl NameNodeSource {
                 bytes += part.len() as u64;
                 upload.write(&part).await?;
             }
-            ensure!(bytes == head.bytes, "the image ended after {bytes} of {} bytes", head.bytes);
+            ensure!(bytes == head.bytes, "the fsimage ended after {bytes} of {} bytes", head.bytes);
             let found = hex::encode(hasher.finalize());
-            ensure!(found == head.md5, "the image arrived with MD5 {found}, not {}", head.md5);
+            ensure!(found == head.md5, "the fsimage has MD5 {found}, expected {}", head.md5);
             anyhow::Ok(())
         };
         if let Err(error) = copied.await {
@@ -110,9 +117,9 @@ impl NameNodeSource {
             match timeout(PATIENCE, self.http.get(url.parse()?)).await {
                 Ok(Ok(answer)) if answer.status() == StatusCode::OK => return Ok(Some(answer)),
                 Ok(Ok(answer)) if answer.status() == StatusCode::GONE => return Ok(None),
-                Ok(Ok(answer)) => bail!("{server} answers {}", answer.status()),
+                Ok(Ok(answer)) => bail!("{server} responded with {}", answer.status()),
                 Ok(Err(error)) => drop(failure.get_or_insert(format!("{server}: {error}"))),
-                Err(_) => drop(failure.get_or_insert(format!("{server}: no answer"))),
+                Err(_) => drop(failure.get_or_insert(format!("{server}: the request timed out"))),
             }
         }
         bail!(failure.unwrap_or_default())
@@ -131,7 +138,7 @@ impl Head {
     fn of(answer: &Response<Incoming>) -> Result<Self> {
         let header = |name: &str| -> Result<&str> {
             let value = answer.headers().get(name);
-            let value = value.with_context(|| format!("its answer has no {name}"))?;
+            let value = value.with_context(|| format!("the response has no {name} header"))?;
             Ok(value.to_str()?.trim())
         };
         let name = header("X-Image-Edits-Name")?;
@@ -140,7 +147,7 @@ impl Head {
         let md5 = header("X-MD5-Digest")?.to_ascii_lowercase();
         ensure!(md5.len() == 32 && md5.bytes().all(|b| b.is_ascii_hexdigit()), "bad MD5 {md5:?}");
         Ok(Self {
-            txid: TxId(txid.with_context(|| format!("an image with the name {name:?}"))?),
+            txid: TxId(txid.with_context(|| format!("unexpected fsimage name {name:?}"))?),
             md5,
             bytes: header("Content-Length")?.parse()?,
             is_rollback_image: of_rollback.is_some(),

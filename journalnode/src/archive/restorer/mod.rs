@@ -84,7 +84,7 @@ impl Restorer {
         }
         ensure!(
             !all.is_empty(),
-            "{archive} has no archive; see what --to of `journalnode archive` is"
+            "{archive} has no archive; use the location that `journalnode archive --to` writes to"
         );
         Ok(all)
     }
@@ -198,7 +198,7 @@ impl Restorer {
                 if let Some(end) = newest.catalog.newest().filter(|piece| piece.last > last) {
                     bail!(
                         "{}. `journalnode archive --repair` copies them again if the JournalNodes \
-                         still have them. To give them up, use --to-txid {last}",
+                         still have them. To restore without them, use --to-txid {last}",
                         gap_text(&newest.store, (last.next(), end.last))
                     );
                 }

@@ -120,7 +120,7 @@ impl NameDirectory {
             let replacement = match &undone[index] {
                 UndoneDeletion { is_renamed: true, restored_path, .. } => {
                     NewOp::rename_instead_of(&op, restored_path)
-                        .context("an unreadable deletion")?
+                        .context("cannot decode the deletion that is to be undone")?
                 }
                 _ => NewOp::nothing(),
             };

@@ -143,7 +143,7 @@ impl<'a> RestorePlan<'a> {
             let before = image.txid.previous();
             match written.await {
                 Err(error) if is_damage(&error) && catalog.route_to(self.last, before).is_ok() => {
-                    self.warnings.push(format!("{error:#}; an older image was taken"));
+                    self.warnings.push(format!("{error:#}; using an older fsimage instead"));
                     self.route = Route::read(self.timeline, self.last, before, |_, _| {}).await?;
                 }
                 written => return written,
@@ -213,7 +213,10 @@ impl<'a> Route<'a> {
                 anyhow::Ok(())
             };
             read.await.map_err(|error| match is_damage(&error) {
-                true => anyhow!("{error:#}; --to-txid {} needs none of it", next.previous()),
+                true => anyhow!(
+                    "{error:#}; --to-txid {} stops before the damaged segment",
+                    next.previous()
+                ),
                 false => error,
             })?;
             next = piece.last.next();

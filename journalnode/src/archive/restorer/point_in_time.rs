@@ -43,11 +43,12 @@ pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timelin
         }
     }
     let Some((timeline, Candidate { last, seen_ms })) = best else {
-        bail!("the archive begins after {at}; --list shows what it has");
+        bail!("the archive begins after {at}; --list shows the available restore points");
     };
     ensure!(
         seen_ms == at_ms || !timeline.catalog.gaps().iter().any(|(first, _)| *first == last.next()),
-        "the edits of {at} are missing; --to-txid {last} restores the last moment before them, of {}",
+        "the edits for {at} are missing; --to-txid {last} selects the last restore point before \
+         the gap, at {}",
         utc(seen_ms)
     );
     Ok((timeline, last))

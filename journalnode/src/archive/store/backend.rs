@@ -34,7 +34,10 @@ impl Backend {
             return Ok(Self { client, root, directory: None, sends_checksums });
         }
         let found = fs::metadata(path).with_context(|| {
-            format!("{path}: create it, or mount its disk; nothing is archived until then")
+            format!(
+                "cannot access {path}: create it, or mount its disk; nothing is archived \
+                until then"
+            )
         })?;
         ensure!(found.is_dir(), "{path} is not a directory");
         let client = LocalFileSystem::new_with_prefix(path);
@@ -49,11 +52,12 @@ fn open_bucket(target: &str, sends_checksums: bool) -> Result<(Arc<dyn ObjectSto
     let authority = target.split_once("://").and_then(|(_, rest)| rest.split_once('@'));
     ensure!(
         !target.contains('?') && authority.is_none_or(|(user, _)| !user.contains(':')),
-        "the place must not contain credentials, which logs and process lists would show: \
-         docs/restore.md says where they go"
+        "the backup location must not contain credentials, because logs and process lists would \
+         show them; see docs/restore.md for how to supply credentials"
     );
-    let invalid =
-        || format!("{target} is not a valid place: use a directory, s3://, gs:// or az://");
+    let invalid = || {
+        format!("{target} is not a valid backup location: use a directory, s3://, gs:// or az://")
+    };
     let url = Url::parse(target).with_context(invalid)?;
     let (scheme, root) = ObjectStoreScheme::parse(&url).ok().with_context(invalid)?;
     let options = cloud::options(&scheme)?.with_context(invalid)?;

@@ -123,7 +123,7 @@ impl ControllerPoller {
     /// Returns the controller's report; `None` if it is Hadoop's ZKFC.
     async fn report(&self, address: &HostPort) -> Polled<Option<FullControllerReport>> {
         if address.port == 0 {
-            let why = "dfs.ha.zkfc.port is 0 and it holds no lock that shows the port";
+            let why = "dfs.ha.zkfc.port is 0, and the controller holds no lock that shows its port";
             return Err(PollError::new(PollErrorKind::Failed, why));
         }
         let wants_test = self.reader == Reader::Tool && locked(&self.last_report).is_none();

@@ -26,7 +26,7 @@ const METRICS_TTL: Duration = Duration::from_secs(13);
 
 /// Hadoop's node does not say how to repair a VERSION file that an upgrade has damaged.
 const NO_CLUSTER_ID: &str =
-    "Put it back there from the VERSION of a NameNode: journalnode set-cluster-id DIR VERSION";
+    "Restore the cluster ID from a NameNode's VERSION file: journalnode set-cluster-id DIR VERSION";
 
 /// How much detail a poll reads. Hadoop's JournalNode scans its in-progress segment for each
 /// manifest, so web pages request a manifest only if the cached metrics are inconclusive.

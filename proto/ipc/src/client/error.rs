@@ -1,5 +1,6 @@
 use std::{io, sync::Arc, time::Duration};
 
+use hadoop_common::overview::without_code;
 use hadoop_proto::{DecodeError, common::rpc_response_header_proto::RpcErrorCodeProto};
 use thiserror::Error;
 
@@ -110,7 +111,7 @@ impl Closed {
     }
 
     pub(super) fn hung_up() -> Self {
-        Self { how: HowClosed::HungUp, reason: "the server hung up".into() }
+        Self { how: HowClosed::HungUp, reason: "the server disconnected".into() }
     }
 }
 
@@ -121,6 +122,6 @@ impl From<io::Error> for Closed {
             io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => HowClosed::Reset,
             _ => HowClosed::Broken,
         };
-        Self { how, reason: error.to_string().into() }
+        Self { how, reason: without_code(&error.to_string()).into() }
     }
 }

@@ -143,7 +143,7 @@ async fn authenticate(
     let negotiated = negotiate(secure, client_id, peer, (reader, writer));
     let negotiated = timeout(options.connect_timeout, negotiated).await;
     let negotiated = negotiated.unwrap_or_else(|_| {
-        let source = io::Error::new(io::ErrorKind::TimedOut, "authenticating took too long");
+        let source = io::Error::new(io::ErrorKind::TimedOut, "authentication timed out");
         Err(unconnected(target, source))
     })?;
     Ok(match negotiated {
@@ -165,7 +165,7 @@ impl PendingCall {
     pub(super) async fn answer(mut self, deadline: Instant) -> Option<Result<Bytes, ClientError>> {
         match timeout_at(deadline, &mut self.answer).await {
             Ok(answer) => {
-                Some(answer.unwrap_or_else(|_| Err(ClientError::closed("the client is gone"))))
+                Some(answer.unwrap_or_else(|_| Err(ClientError::closed("the client was dropped"))))
             }
             Err(_) => {
                 self.close_if_silent();
@@ -178,7 +178,7 @@ impl PendingCall {
     /// connection, so that the next call resolves the name and connects again.
     fn close_if_silent(&self) {
         if self.link.received.load(Relaxed) == self.received_before {
-            self.link.close("the server is silent");
+            self.link.close("the server does not respond");
         }
     }
 }

@@ -118,7 +118,7 @@ fn token(reply: Reply) -> Result<Bytes, ClientError> {
     let message: RpcSaslProto = hadoop_proto::decode(reply.outcome.map_err(ClientError::Remote)?)?;
     match message.token {
         Some(token) if message.state == SaslState::Wrap as i32 => Ok(token),
-        _ => Err(ClientError::malformed("a SASL message that wraps nothing")),
+        _ => Err(ClientError::malformed("a SASL message has no wrapped token")),
     }
 }
 

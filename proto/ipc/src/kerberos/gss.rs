@@ -139,9 +139,7 @@ impl GssContext for Mutex<Context> {
     fn export(&self) -> Result<Bytes, SaslError> {
         match &mut *lock(self) {
             Context::Accepting(context) => context.export().map(Bytes::from).map_err(sasl),
-            Context::Initiating(_) => {
-                Err(SaslError::sasl("a client's context stays in its process"))
-            }
+            Context::Initiating(_) => Err(SaslError::sasl("a client's context cannot be exported")),
         }
     }
 }

@@ -68,11 +68,15 @@ impl Destination {
         }
         let has = |kind| failures.iter().any(|(_, error)| error.kind() == kind);
         let (kind, remedy) = if has(ErrorKind::ConnectionRefused) {
-            (ErrorKind::ConnectionRefused, "start the server, or correct its address")
+            (ErrorKind::ConnectionRefused, "the server is not running, or its address is wrong")
         } else {
             let first = failures.first().map_or(ErrorKind::NotFound, |(_, error)| error.kind());
             let kind = if has(ErrorKind::TimedOut) { ErrorKind::TimedOut } else { first };
-            (kind, "check that the host is up, its addresses, and the firewalls on the way")
+            (
+                kind,
+                "check that the host is up, that its addresses are correct, and that no \
+                firewall blocks the port",
+            )
         };
         let causes =
             failures.iter().map(|(address, error)| format!("at {}: {error}", address.ip()));

@@ -97,7 +97,7 @@ fn ask_system(answer: Resolution) {
         answer.give(found);
     };
     if let Err(error) = thread::Builder::new().name("lookup".to_owned()).spawn(ask) {
-        warn!("cannot start a thread that looks a name up: {error}");
+        warn!("cannot start a thread for a DNS lookup: {error}");
     }
 }
 
@@ -113,7 +113,7 @@ fn look_up(name: &str, has_known: bool) -> Found {
             Err(TryAgain(error.to_string()))
         }
         Err(_) if has_known && !is_name_absent(name) => {
-            Err(TryAgain("no name server gave a usable reply".into()))
+            Err(TryAgain("no DNS server gave a usable reply".into()))
         }
         Err(error) => Err(NoSuchName(error.to_string())),
     }
@@ -140,8 +140,8 @@ impl Resolver {
         let ended = timeout_at(lookup.begun + patience, lookup.found.wait_for(Option::is_some));
         let found = match ended.await {
             Ok(Ok(found)) => found.clone().unwrap_or_else(|| Err(TryAgain("no answer".into()))),
-            Ok(Err(_)) => Err(TryAgain("the lookup was given up".into())),
-            Err(_) => Err(TryAgain(format!("no name server answered within {patience:?}"))),
+            Ok(Err(_)) => Err(TryAgain("the DNS lookup was aborted".into())),
+            Err(_) => Err(TryAgain(format!("no DNS server responded within {patience:?}"))),
         };
         let mut addresses = match found {
             Err(TryAgain(_)) if !known.is_empty() => known,
@@ -243,13 +243,14 @@ impl Name {
             }
         }
         match (was_slow, found) {
-            (true, Ok(_)) if !self.is_slow => info!("{name} is looked up quickly again"),
+            (true, Ok(_)) if !self.is_slow => info!("DNS lookups of {name} are fast again"),
             (false, Err(why)) => warn!(
                 "cannot look up {name}, so its last known address is used: {why}; check the name \
                  servers in /etc/resolv.conf"
             ),
             (false, Ok(_)) if self.is_slow => warn!(
-                "looking up {name} took {took:.1?}; check the name servers in /etc/resolv.conf"
+                "the DNS lookup of {name} took {took:.1?}; check the name servers in \
+                 /etc/resolv.conf"
             ),
             _ => {}
         }
@@ -260,7 +261,11 @@ impl Resolution {
     /// Completes the lookup with its result.
     pub(super) fn give(self, found: Found) {
         let found = match found {
-            Ok(addresses) if addresses.is_empty() => Err(NoSuchName("the name has none".into())),
+            Ok(addresses) if addresses.is_empty() => Err(NoSuchName(
+                "the DNS lookup returned no \
+                records"
+                    .into(),
+            )),
             // `/etc/hosts` may have an address twice.
             Ok(addresses) => Ok(addresses.into_iter().unique().collect()),
             Err(failure) => Err(failure),
@@ -393,12 +398,12 @@ mod tests {
         });
         let error = lost.await.unwrap().unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::NotFound);
-        assert!(error.to_string().starts_with("nn1 has no address: no name server"), "{error}");
+        assert!(error.to_string().starts_with("nn1 has no address: no DNS server"), "{error}");
         lookups.recv().unwrap().give(Ok(Vec::new()));
         let empty = tokio::join!(resolver.resolve("nn1", 1), async {
             lookups.recv().unwrap().give(Ok(Vec::new()));
         });
-        assert!(empty.0.unwrap_err().to_string().contains("the name has none"));
+        assert!(empty.0.unwrap_err().to_string().contains("the DNS lookup returned no records"));
     }
 
     #[tokio::test(start_paused = true)]

@@ -20,7 +20,7 @@ pub trait GssContext: Send + Sync {
     fn unwrap(&self, token: &[u8]) -> Result<Bytes, SaslError>;
     /// Exports a server's context, keys included, for another process. It stays usable here too.
     fn export(&self) -> Result<Bytes, SaslError> {
-        Err(SaslError::sasl("this context stays in its process"))
+        Err(SaslError::sasl("this context cannot be exported"))
     }
 }
 
@@ -163,7 +163,7 @@ impl GssClient {
                 self.context.wrap(&choice.to_bytes(), false)
             }
             ClientStage::Chosen(_) => {
-                Err(SaslError::sasl("the server continues after the last answer"))
+                Err(SaslError::sasl("the server sent a challenge after the final response"))
             }
         }
     }

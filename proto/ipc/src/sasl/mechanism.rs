@@ -28,7 +28,7 @@ pub trait MechanismFactory: Send + Sync {
     fn start(&self) -> Result<Box<dyn Mechanism>, SaslError>;
     /// Resumes the protection of a client's packets from another process.
     fn resume(&self, _exported: &ExportedContext) -> Result<Arc<dyn Wrapper>, SaslError> {
-        Err(SaslError::sasl("this mechanism knows no context of another process"))
+        Err(SaslError::sasl("this mechanism cannot import a context from another process"))
     }
 }
 
@@ -67,7 +67,7 @@ pub trait Wrapper: Send + Sync {
     fn unwrap(&self, token: &[u8]) -> Result<Bytes, SaslError>;
     /// Exports the state that another process needs to continue wrapping and unwrapping.
     fn export(&self) -> Result<ExportedContext, SaslError> {
-        Err(SaslError::sasl("these keys stay in their process"))
+        Err(SaslError::sasl("these keys cannot be exported"))
     }
 }
 

@@ -107,7 +107,7 @@ impl SecurityLayerChoice {
         };
         let qop = protections.choose(offered).ok_or_else(|| {
             let own = protections.bits();
-            let bits = format!("it offers {offered:#05b}, this side takes {own:#05b}");
+            let bits = format!("the server offers {offered:#05b}, this client accepts {own:#05b}");
             SaslError::sasl(format!(
                 "no common protection with the server ({bits}): \
                 hadoop.rpc.protection must be the same on both sides"

@@ -173,7 +173,7 @@ fn panic_text(panic: &(dyn std::any::Any + Send)) -> &str {
         .downcast_ref::<String>()
         .map(String::as_str)
         .or_else(|| panic.downcast_ref::<&str>().copied())
-        .unwrap_or("not a text")
+        .unwrap_or("non-string panic payload")
 }
 
 /// The server-wide limits on queued calls and their size.

@@ -14,10 +14,10 @@ use super::session::Shared;
 #[derive(Debug, Error)]
 pub enum HaltError {
     /// A call did not finish before the timeout.
-    #[error("a call did not end in time")]
+    #[error("a call did not finish in time")]
     Busy,
     /// A connection could not be exported.
-    #[error("no second descriptor of a connection: {0}")]
+    #[error("cannot duplicate the descriptor of a connection: {0}")]
     Socket(io::Error),
 }
 
@@ -74,7 +74,7 @@ impl HandOverControl {
         let sessions = self.shared.sessions();
         let unparked = sessions.iter().filter(|(id, _)| !self.shared.gate.is_parked(**id));
         for (_, state) in unparked {
-            warn!("a client does not read its replies: its connection is closed");
+            warn!("closing the connection of a client that does not read its replies");
             state.closed.cancel();
         }
     }

@@ -265,7 +265,8 @@ impl Server {
         if self.crowded.lock().unwrap_or_else(PoisonError::into_inner).begins() {
             warn!(
                 "{limit} clients are connected, the most that ipc.server.max.connections and the \
-                 limit of open files (LimitNOFILE) allow: closing unused connections for new ones"
+                 open file limit (LimitNOFILE) allow: closing unused connections to accept new \
+                 clients"
             );
         }
         let usages = open.map(|(id, state)| self.usage(*id, state));

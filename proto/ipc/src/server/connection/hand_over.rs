@@ -56,7 +56,7 @@ impl Connection {
                 Some((carried, Some(CarriedProtection { context, undecoded })))
             }
             Err(error) => {
-                debug!(peer = %self.peer, %error, "a connection stays in this process");
+                debug!(peer = %self.peer, %error, "cannot hand over a connection");
                 None
             }
         }

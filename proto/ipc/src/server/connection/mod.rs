@@ -206,7 +206,7 @@ pub enum CloseReason {
     #[error("HTTP request on the RPC port")]
     Http,
     /// The client uses another protocol or RPC version.
-    #[error("client speaks RPC version {0}")]
+    #[error("client uses unsupported RPC version {0}")]
     BadVersion(i8),
     /// The length field is invalid, or the frame is too long.
     #[error(transparent)]
@@ -215,7 +215,7 @@ pub enum CloseReason {
     #[error("cannot unwrap a packet: {0}")]
     Unwrap(SaslError),
     /// Another process admitted the client under a different authentication setting.
-    #[error("the way to authenticate has changed")]
+    #[error("the authentication method has changed")]
     OtherRules,
     /// The connection context names a user without a name.
     #[error("empty user name in the connection context")]
@@ -229,8 +229,8 @@ impl CloseReason {
         let Self::Frame(FrameError::TooLong { length, .. }) = self else { return None };
         let enough = length.unsigned_abs().next_power_of_two().min(i32::MAX.unsigned_abs());
         Some(format!(
-            "A NameNode whose edits are refused ends itself: set ipc.maximum.data.length to \
-             {enough} on this node and its peers, and restart them one after the other"
+            "A NameNode aborts if its edits are refused: set ipc.maximum.data.length to \
+             {enough} on this node and its peers, and restart them one at a time"
         ))
     }
 }
