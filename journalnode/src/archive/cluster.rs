@@ -78,8 +78,8 @@ impl Cluster {
         let namenodes = namenodes.collect::<Result<Vec<_>>>()?;
         ensure!(
             !namenodes.is_empty(),
-            "the configuration has no NameNode; use --config DIR to \
-            select the Hadoop configuration"
+            "the configuration has no NameNode; use --config DIR to select the Hadoop \
+             configuration"
         );
         Ok(Self {
             nameservice: nameservice.map(str::to_owned),
@@ -189,7 +189,7 @@ fn login(conf: &Configuration) -> Result<Option<Login>> {
     let login = of_namenode().map_or_else(Login::from_ticket_cache, Ok);
     let login = login.map_err(SecurityError::from);
     login.map(Some).context(
-        "no Kerberos login: run this command on a NameNode host as the NameNode's user, \
-            or run kinit as that user first",
+        "no Kerberos login: run this command on a NameNode host as the NameNode's user, or run \
+         kinit as that user first",
     )
 }

@@ -259,7 +259,8 @@ impl Scrubber {
 
     async fn note_sound(&self, journal: &Arc<Journal>, segment: SegmentFile) {
         if let Err(failure) = journal.change(|state, _| engine::note_sound(state, segment)).await {
-            warn!(journal = %journal.id(), "{segment} is intact, but is still marked as damaged: {failure}");
+            warn!(journal = %journal.id(),
+                "{segment} is intact, but is still marked as damaged: {failure}");
         }
     }
 }

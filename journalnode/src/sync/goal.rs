@@ -60,7 +60,7 @@ pub enum RejoinBlocked {
     #[error("no responding peer has the segment that starts at txid {0}")]
     Gap(TxId),
     /// The segment that this node may have written to is not finalized yet.
-    #[error("the segment that starts at txid {0} is still in progress; the next roll finalizes it")]
+    #[error("the segment that starts at txid {0} is not finished yet; the next roll finalizes it")]
     InProgress(TxId),
 }
 

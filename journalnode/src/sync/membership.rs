@@ -42,10 +42,10 @@ impl Membership {
                 _ if is_logged => {}
                 Ok(_) => {
                     info!(journal = %self.id, "no other JournalNode is configured for this journal \
-                    (dfs.namenode.shared.edits.dir); missing segments will not be fetched")
+                        (dfs.namenode.shared.edits.dir); missing segments will not be fetched");
                 }
                 Err(error) => {
-                    warn!(journal = %self.id, "cannot find the peers to sync with: {error}")
+                    warn!(journal = %self.id, "cannot find the peers to sync with: {error}");
                 }
             }
             if !self.can_change() {

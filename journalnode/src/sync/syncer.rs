@@ -125,7 +125,8 @@ impl Syncer<'_> {
         }
         let id = journal.id();
         let Some(url) = peer.segment_url(from_url, first, info) else {
-            warn!(journal = %id, peer = %peer.target(), "the peer reports an invalid URL: {from_url:?}");
+            warn!(journal = %id, peer = %peer.target(),
+                "the peer reports an invalid URL: {from_url:?}");
             return false;
         };
         info!(journal = %id, "fetching missing {segment} from {url}");

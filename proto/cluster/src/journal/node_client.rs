@@ -255,8 +255,7 @@ fn explained(mut error: ClientError) -> ClientError {
     {
         error.exception.message += "; if hadoop.security.authorization is on, a Hadoop 2 \
             JournalNode lists its segments only for NameNodes, so nothing can be fetched from it \
-            before \
-            it is upgraded";
+            before it is upgraded";
     }
     error
 }

@@ -261,11 +261,9 @@ impl Resolution {
     /// Completes the lookup with its result.
     pub(super) fn give(self, found: Found) {
         let found = match found {
-            Ok(addresses) if addresses.is_empty() => Err(NoSuchName(
-                "the DNS lookup returned no \
-                records"
-                    .into(),
-            )),
+            Ok(addresses) if addresses.is_empty() => {
+                Err(NoSuchName("the DNS lookup returned no records".into()))
+            }
             // `/etc/hosts` may have an address twice.
             Ok(addresses) => Ok(addresses.into_iter().unique().collect()),
             Err(failure) => Err(failure),
