@@ -198,8 +198,8 @@ impl Catalog {
     /// Returns the newest fsimage from which `txid` can be reached, and the pieces up to `txid`.
     /// The fsimage contains no transaction after `before`.
     pub(crate) fn route_to(&self, txid: TxId, before: TxId) -> Result<(&Image, Vec<&Piece>)> {
-        let is_meant = |image: &&Image| image.txid <= txid && image.txid <= before;
-        for image in self.images.iter().rev().filter(is_meant) {
+        let is_candidate = |image: &&Image| image.txid <= txid && image.txid <= before;
+        for image in self.images.iter().rev().filter(is_candidate) {
             let pieces = self.pieces_after(image.txid, Some(txid));
             if image.txid == txid || pieces.last().is_some_and(|piece| piece.last >= txid) {
                 return Ok((image, pieces));

@@ -153,13 +153,13 @@ fn rename(variables: &mut Variables, alias: &str, name: &str) {
 
 /// Returns the settings of a profile in an AWS `credentials` or `config` file.
 fn of_profile(text: &str, profile: &str) -> Vec<(String, String)> {
-    let mut is_meant = false;
+    let mut is_in_profile = false;
     let mut found = Vec::new();
     for line in text.trim_start_matches('\u{feff}').split(['\r', '\n']).map(str::trim) {
         if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-            is_meant = name.trim().trim_start_matches("profile ").trim() == profile;
+            is_in_profile = name.trim().trim_start_matches("profile ").trim() == profile;
         } else if let Some((key, value)) = line.split_once('=')
-            && is_meant
+            && is_in_profile
             && !line.starts_with(['#', ';'])
         {
             found.push((key.trim().to_owned(), value.trim().to_owned()));

@@ -33,7 +33,7 @@ impl Source {
     async fn next(&mut self) -> Result<Option<Bytes>> {
         match self {
             Self::Object(download) => Ok(download.next().await?.map(Bytes::from)),
-            Self::Answer(answer, patience) => next_part(answer, *patience).await,
+            Self::Answer(answer, read_timeout) => next_part(answer, *read_timeout).await,
         }
     }
 }
@@ -41,10 +41,10 @@ impl Source {
 /// Returns the next chunk of a response body; `None` at the end.
 pub(super) async fn next_part(
     answer: &mut Response<Incoming>,
-    patience: Duration,
+    read_timeout: Duration,
 ) -> Result<Option<Bytes>> {
-    let frame = timeout(patience, answer.frame()).await;
-    let frame = frame.ok().with_context(|| format!("no data received for {patience:?}"))?;
+    let frame = timeout(read_timeout, answer.frame()).await;
+    let frame = frame.ok().with_context(|| format!("no data received for {read_timeout:?}"))?;
     Ok(frame.transpose()?.map(|frame| frame.into_data().unwrap_or_default()))
 }
 
@@ -71,11 +71,11 @@ impl OpStream {
     /// Opens a segment that a JournalNode sends.
     pub(crate) async fn of_answer(
         answer: Response<Incoming>,
-        patience: Duration,
+        read_timeout: Duration,
         (first, last): (TxId, TxId),
         url: &str,
     ) -> Result<Self> {
-        Self::open(Source::Answer(answer, patience), first, last, url.to_owned()).await
+        Self::open(Source::Answer(answer, read_timeout), first, last, url.to_owned()).await
     }
 
     async fn open(mut source: Source, first: TxId, last: TxId, name: String) -> Result<Self> {

@@ -29,7 +29,7 @@ const MD5_HEADER: &str = "x-md5-digest";
 #[derive(Debug)]
 pub struct SegmentFetcher {
     client: HttpClient,
-    patience: Duration,
+    io_timeout: Duration,
     throttle: Option<Mutex<Throttle>>,
     reserve_bytes: u64,
     stopping: CancellationToken,
@@ -38,23 +38,23 @@ pub struct SegmentFetcher {
 impl SegmentFetcher {
     /// Creates a fetcher with this timeout for connecting and for each chunk of a file
     /// (`dfs.image.transfer.timeout`).
-    pub fn new(patience: Duration) -> Self {
-        Self::throttled(patience, None)
+    pub fn new(io_timeout: Duration) -> Self {
+        Self::throttled(io_timeout, None)
     }
 
     /// Like [`new`](Self::new), but limits the total bandwidth of all transfers
     /// (`dfs.edit.log.transfer.timeout` and `.bandwidthPerSec`).
-    pub fn throttled(patience: Duration, bytes_per_second: Option<u64>) -> Self {
-        let client = HttpClient::new(patience, &Credentials::default());
+    pub fn throttled(io_timeout: Duration, bytes_per_second: Option<u64>) -> Self {
+        let client = HttpClient::new(io_timeout, &Credentials::default());
         let throttle = bytes_per_second.map(|rate| Mutex::new(Throttle::new(rate, Instant::now())));
         let stopping = CancellationToken::new();
-        Self { client, patience, throttle, reserve_bytes: 0, stopping }
+        Self { client, io_timeout, throttle, reserve_bytes: 0, stopping }
     }
 
     /// Uses these credentials.
     #[must_use]
     pub fn with_credentials(self, credentials: &Credentials) -> Self {
-        Self { client: HttpClient::new(self.patience, credentials), ..self }
+        Self { client: HttpClient::new(self.io_timeout, credentials), ..self }
     }
 
     /// Refuses any download that would leave less than `reserve_bytes` of free disk space.
@@ -130,7 +130,7 @@ impl SegmentFetcher {
             let page = body.map_err(|error| refused(error.as_ref()))?.to_bytes();
             Ok(String::from_utf8_lossy(&page).into_owned())
         };
-        timeout(self.patience, read).await.map_err(|_| self.timed_out(url))?
+        timeout(self.io_timeout, read).await.map_err(|_| self.timed_out(url))?
     }
 
     /// Fetches into a new file, which is synced and kept only if it passes `verify`.
@@ -180,7 +180,7 @@ impl SegmentFetcher {
         if !matches!(uri.scheme_str(), Some("http" | "https")) {
             return Err(unsupported());
         }
-        let answer = timeout(self.patience, self.client.get(uri)).await;
+        let answer = timeout(self.io_timeout, self.client.get(uri)).await;
         let response = answer.map_err(|_| self.timed_out(url))?.map_err(|error| {
             FetchError::Connect { url: url.to_owned(), reason: error.to_string() }
         })?;
@@ -208,7 +208,7 @@ impl SegmentFetcher {
         let mut digests = response.headers().get(MD5_HEADER).map(|sent| (sent.clone(), Md5::new()));
         let mut body = response.into_body();
         loop {
-            let piece = timeout(self.patience, body.frame()).await;
+            let piece = timeout(self.io_timeout, body.frame()).await;
             // A broken connection ends the body; the length check detects it.
             let Some(Ok(frame)) = piece.map_err(|_| self.timed_out(url))? else { break };
             let Ok(data) = frame.into_data() else { continue };
@@ -243,7 +243,7 @@ impl SegmentFetcher {
     }
 
     fn timed_out(&self, url: &str) -> FetchError {
-        FetchError::Timeout { url: url.to_owned(), after: self.patience }
+        FetchError::Timeout { url: url.to_owned(), after: self.io_timeout }
     }
 }
 

@@ -11,7 +11,7 @@ use crate::sync::{Peer, Peers};
 use crate::types::{SegmentFile, StorageInfo};
 use crate::{editlog, engine};
 
-const ALONE: &str =
+const NO_PEERS: &str =
     "no other JournalNode to ask (dfs.namenode.shared.edits.dir, dfs.journalnode.enable.sync)";
 
 const DISAGREEMENT: &str = "the peers' copies differ and no version has a majority: compare \
@@ -32,7 +32,7 @@ pub(super) struct Repair<'a> {
 impl Repair<'_> {
     /// Attempts the repair. The error explains why the segment cannot be repaired now.
     pub(super) async fn run(&self) -> Result<Repaired, String> {
-        let peers = self.peers.ok_or(ALONE)?;
+        let peers = self.peers.ok_or(NO_PEERS)?;
         let info = self.journal.namespace().ok_or("the journal is not formatted")?;
         self.files().create_sync_dir().map_err(|error| error.to_string())?;
         let repaired = self.with_copies(peers, &info).await;

@@ -27,10 +27,10 @@ use crate::types::{JournalId, SegmentFile};
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The delay before a failed check or repair is retried, if no syncer provides an interval.
-const RETRY: Duration = Duration::from_secs(120);
+const DEFAULT_RETRY_INTERVAL: Duration = Duration::from_secs(120);
 
 /// How long the scrub waits for the index before it starts without the index.
-const INDEX_PATIENCE: Duration = Duration::from_secs(30);
+const INDEX_OPEN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Periodically verifies the finalized segments of every loaded journal, one segment at a time.
 ///
@@ -69,7 +69,7 @@ impl Scrubber {
     /// Checks segments when they are due, until [`stop`](Self::stop).
     pub async fn run(&self) {
         let Some(interval) = self.options.interval else { return };
-        self.node.index().opened(INDEX_PATIENCE).await;
+        self.node.index().opened(INDEX_OPEN_TIMEOUT).await;
         loop {
             let journals = self.node.loaded();
             let is_loaded = |id: &JournalId| journals.iter().any(|journal| journal.id() == id);
@@ -266,11 +266,11 @@ impl Scrubber {
 }
 
 fn pause(peers: Option<&Peers>) -> Duration {
-    peers.map_or(RETRY, |peers| peers.interval)
+    peers.map_or(DEFAULT_RETRY_INTERVAL, |peers| peers.interval)
 }
 
 /// The longest pause between two searches for due segments, if nothing changes.
-const LONGEST_REST: Duration = Duration::from_secs(120);
+const MAX_IDLE_INTERVAL: Duration = Duration::from_secs(120);
 
 /// The results for one journal's segments.
 #[derive(Debug, Default)]
@@ -295,8 +295,8 @@ impl ScrubState {
         self.rest.is_some_and(|(same, until)| same == version && Instant::now() < until)
     }
 
-    /// Pauses for [`LONGEST_REST`] at most, because the age of a check depends on a clock that can
-    /// be set. Does not pause if a segment was replaced and must be checked again.
+    /// Pauses for [`MAX_IDLE_INTERVAL`] at most, because the age of a check depends on a clock
+    /// that can be set. Does not pause if a segment was replaced and must be checked again.
     fn rest(&mut self, version: u64, segments: &[SegmentFile], interval: Duration) {
         let known = |one: &SegmentFile| self.good.contains_key(one) || self.later.contains_key(one);
         if !segments.iter().all(known) {
@@ -308,8 +308,8 @@ impl ScrubState {
         let left = oldest.map_or(interval, |oldest| {
             interval.saturating_sub(SystemTime::now().duration_since(oldest).unwrap_or_default())
         });
-        let retry = self.later.values().min().copied().unwrap_or(now + LONGEST_REST);
-        self.rest = Some((version, retry.min(now + left.min(LONGEST_REST))));
+        let retry = self.later.values().min().copied().unwrap_or(now + MAX_IDLE_INTERVAL);
+        self.rest = Some((version, retry.min(now + left.min(MAX_IDLE_INTERVAL))));
     }
 
     fn is_due(&self, segment: SegmentFile, interval: Duration) -> bool {

@@ -14,7 +14,7 @@ use crate::types::JournalId;
 
 /// The interval between two DNS lookups of a name that resolves to all JournalNodes, until the name
 /// includes a peer.
-const LOOKUP_PAUSE: Duration = Duration::from_secs(10);
+const LOOKUP_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Finds the nodes that keep a journal. The set can change if one DNS name resolves to all of them.
 pub(super) struct Membership {
@@ -52,7 +52,7 @@ impl Membership {
                 return None;
             }
             is_logged = true;
-            sleep(LOOKUP_PAUSE).await;
+            sleep(LOOKUP_INTERVAL).await;
         }
         None
     }

@@ -17,7 +17,7 @@ use crate::types::{Epoch, JournalId, StorageInfo, TxId};
 use crate::wire;
 
 /// The timeout for a peer's response. Only the syncer waits for it.
-const PATIENCE: Duration = Duration::from_secs(30);
+const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The client of another JournalNode, for one journal.
 pub(crate) struct Peer {
@@ -35,7 +35,7 @@ impl Peer {
     ) -> Self {
         let caller = (Caller::JournalNode, identity);
         let client =
-            JournalNodeClient::new(target, journal.as_str(), nameservice, caller, PATIENCE);
+            JournalNodeClient::new(target, journal.as_str(), nameservice, caller, CALL_TIMEOUT);
         Self { journal, client, is_failing: Mutex::new(false) }
     }
 

@@ -34,7 +34,7 @@ impl Rejoining {
 
     pub(super) async fn attempt(&mut self, peers: &Peers, journal: &Arc<Journal>) {
         let answers = peers.all.iter().enumerate().map(|(index, peer)| async move {
-            let answer = ask_report(index, peer, &peers.fetcher).await;
+            let answer = request_report(index, peer, &peers.fetcher).await;
             peer.note(answer.as_ref().err());
             answer.ok().flatten()
         });
@@ -144,14 +144,14 @@ async fn fetch_from_any(
 }
 
 /// Requests a peer's report. Returns `None` if the peer is not formatted.
-async fn ask_report(
+async fn request_report(
     index: usize,
     peer: &Peer,
     fetcher: &SegmentFetcher,
 ) -> Result<Option<PeerReport>, ClientError> {
     let (manifest, url) = peer.manifest(true).await?;
     let Some(url) = url else { return Ok(None) };
-    let namespace = ask_namespace(peer, fetcher, &url).await?;
+    let namespace = request_namespace(peer, fetcher, &url).await?;
     let promised = peer.promised().await?;
     Ok(namespace.map(|namespace| PeerReport {
         peer: index,
@@ -163,7 +163,7 @@ async fn ask_report(
     }))
 }
 
-async fn ask_namespace(
+async fn request_namespace(
     peer: &Peer,
     fetcher: &SegmentFetcher,
     url: &str,
@@ -194,7 +194,7 @@ async fn probe(
 }
 
 /// The timeout for the error page that names a node's namespace.
-const PATIENCE: Duration = Duration::from_secs(10);
+const ERROR_PAGE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns the namespace of a journal as reported by one node, which may be `journalnode` or
 /// Hadoop's JournalNode. Returns `None` if the journal is not formatted there.
@@ -207,8 +207,8 @@ pub async fn namespace_of_node(
 ) -> Result<Option<StorageInfo>, ClientError> {
     let peer = Peer::new(node, journal.clone(), nameservice, identity);
     let (_, Some(url)) = peer.manifest(true).await? else { return Ok(None) };
-    let fetcher = SegmentFetcher::new(PATIENCE).with_credentials(credentials);
-    ask_namespace(&peer, &fetcher, &url).await
+    let fetcher = SegmentFetcher::new(ERROR_PAGE_TIMEOUT).with_credentials(credentials);
+    request_namespace(&peer, &fetcher, &url).await
 }
 
 /// The refusal that a JournalNode sends to a caller from another namespace, as HTML or as text

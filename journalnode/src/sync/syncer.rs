@@ -25,7 +25,7 @@ use crate::types::{JournalId, SegmentFile, StorageInfo, TxId};
 
 /// The maximum interval between two rejoin attempts of an unformatted node. No writer can use the
 /// node until it has rejoined.
-const REJOIN_POLL: Duration = Duration::from_secs(10);
+const MAX_REJOIN_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Keeps one journal in sync with its peers.
 struct Syncer<'a> {
@@ -79,7 +79,7 @@ impl Syncer<'_> {
 
     fn pause(&self, formatted: bool) -> Duration {
         let interval = self.options.interval;
-        if formatted || !self.options.rejoin { interval } else { interval.min(REJOIN_POLL) }
+        if formatted || !self.options.rejoin { interval } else { interval.min(MAX_REJOIN_INTERVAL) }
     }
 
     /// Runs one round with one peer (`JournalNodeSyncer.syncWithJournalAtIndex`).

@@ -44,8 +44,8 @@ pub(crate) struct NameNodeIdentity {
 
 impl NameNodePages {
     /// Creates a client with this overall timeout for reading the metrics.
-    pub fn new(servers: Vec<String>, patience: Duration, credentials: &Credentials) -> Self {
-        Self { servers, http: HttpClient::new(patience / 2, credentials) }
+    pub fn new(servers: Vec<String>, total_timeout: Duration, credentials: &Credentials) -> Self {
+        Self { servers, http: HttpClient::new(total_timeout / 2, credentials) }
     }
 
     /// Reads the metrics. Fails if no web server responds.
@@ -103,7 +103,7 @@ impl NameNodePages {
         for server in &self.servers {
             let page = format!("{server}/jmx?get=Hadoop:service=NameNode,name={name}");
             match self.http.page(&page).await {
-                Ok(page) => return Ok(figure_in(&page, name)),
+                Ok(page) => return Ok(attribute_in(&page, name)),
                 Err(error) if error.kind() == ErrorKind::PermissionDenied => {
                     return Err(of_page(server, &error));
                 }
@@ -116,7 +116,7 @@ impl NameNodePages {
 
 /// Extracts an attribute from the response to a request for that attribute. A NameNode that is
 /// starting has no beans yet.
-fn figure_in(answer: &[u8], name: &str) -> Option<Value> {
+fn attribute_in(answer: &[u8], name: &str) -> Option<Value> {
     let answer: Value = serde_json::from_slice(answer).ok()?;
     let (_, figure) = name.split_once("::")?;
     answer.get("beans")?.get(0)?.get(figure).cloned()
@@ -129,9 +129,9 @@ mod tests {
     #[test]
     fn a_page_without_the_figure_is_no_figure() {
         let page = r#"{"beans":[{"name":"x","LastCheckpointTime":7}]}"#;
-        assert_eq!(figure_in(page.as_bytes(), LAST_CHECKPOINT), Some(Value::from(7)));
+        assert_eq!(attribute_in(page.as_bytes(), LAST_CHECKPOINT), Some(Value::from(7)));
         for page in ["", "7", "{}", r#"{"beans":[]}"#, r#"{"beans":{}}"#, r#"{"beans":[{}]}"#] {
-            assert_eq!(figure_in(page.as_bytes(), LAST_CHECKPOINT), None, "{page}");
+            assert_eq!(attribute_in(page.as_bytes(), LAST_CHECKPOINT), None, "{page}");
         }
     }
 }

@@ -91,7 +91,7 @@ impl Follower {
             }
         }
         match listing.segments().find(|segment| segment.first == last.txid.next()) {
-            Some(next) => Ok(!self.is_of_restore(journal, &next).await?),
+            Some(next) => Ok(!self.was_written_by_restore(journal, &next).await?),
             None => Ok(true),
         }
     }
@@ -119,7 +119,11 @@ impl Follower {
 
     /// Whether a restore wrote this segment. After a restore that undid a deletion, the journal
     /// ends with the same operations as the archive, and only this segment reveals the restore.
-    async fn is_of_restore(&self, journal: &JournalSource, segment: &Segment) -> Result<bool> {
+    async fn was_written_by_restore(
+        &self,
+        journal: &JournalSource,
+        segment: &Segment,
+    ) -> Result<bool> {
         let txns = segment.last.map_or(0, |last| last.0 - segment.first.0 + 1);
         if txns == 1 {
             let only = self.read_op(journal, segment, segment.first).await?;
@@ -191,7 +195,7 @@ impl Follower {
             "{DIVERGED}: the segment boundaries differ"
         );
         ensure!(
-            !self.is_of_restore(journal, segment).await?,
+            !self.was_written_by_restore(journal, segment).await?,
             "{DIVERGED}: the namespace was restored"
         );
         ensure!(!self.timeline.has_successor().await?, "{DIVERGED}: a newer timeline exists");

@@ -24,10 +24,10 @@ use crate::types::TxId;
 use crate::wire::manifest_entry;
 
 /// The timeout for a response, and for each chunk of a segment.
-pub(super) const PATIENCE: Duration = Duration::from_secs(20);
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// How long to wait for each remaining JournalNode after enough nodes have responded.
-const GRACE: Duration = Duration::from_millis(300);
+const STRAGGLER_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The JournalNodes of the namespace.
 pub(crate) struct JournalSource {
@@ -101,7 +101,7 @@ impl Segment {
 impl JournalSource {
     pub(crate) fn new(cluster: &Cluster) -> Self {
         Self {
-            nodes: cluster.journalnodes(PATIENCE),
+            nodes: cluster.journalnodes(RESPONSE_TIMEOUT),
             hadoop: cluster
                 .journal
                 .journal_nodes
@@ -109,7 +109,7 @@ impl JournalSource {
                 .map(|_| HadoopDaemonCache::default())
                 .collect(),
             journal: cluster.journal.journal_id.clone(),
-            http: HttpClient::new(PATIENCE, &cluster.credentials),
+            http: HttpClient::new(RESPONSE_TIMEOUT, &cluster.credentials),
         }
     }
 
@@ -121,10 +121,11 @@ impl JournalSource {
     pub(crate) async fn announce(&self, archive: &Archive) {
         let reports = self.nodes.iter().zip(&self.hadoop).map(async |(node, hadoop)| {
             if !hadoop.is_hadoop()
-                && let Ok(Err(error)) = timeout(GRACE, node.report_archive(archive)).await
+                && let Ok(Err(error)) =
+                    timeout(STRAGGLER_TIMEOUT, node.report_archive(archive)).await
                 && is_unknown_method(&error)
             {
-                hadoop.remember(node.target(), GRACE).await;
+                hadoop.remember(node.target(), STRAGGLER_TIMEOUT).await;
             }
         });
         join_all(reports).await;
@@ -149,7 +150,7 @@ impl JournalSource {
     }
 
     async fn manifests(&self, since: TxId, with_open: bool) -> Result<Listing> {
-        let answers = self.ask_majority(async |node| {
+        let answers = self.call_majority(async |node| {
             let answer = node.manifest(since.0.cast_unsigned(), with_open).await?;
             Ok((
                 node.web_address(answer.from_url.as_deref(), answer.http_port),
@@ -169,7 +170,7 @@ impl JournalSource {
 
     /// Returns the time at which the journal was formatted or upgraded.
     pub(crate) async fn c_time(&self) -> Result<i64> {
-        let times = self.ask_majority(async |node| node.c_time().await).await?;
+        let times = self.call_majority(async |node| node.c_time().await).await?;
         Ok(times.into_iter().max().unwrap_or_default())
     }
 
@@ -188,7 +189,7 @@ impl JournalSource {
         let answer = self.fetch(&copy.server, namespace, copy.first, 0).await?;
         let (answer, last) =
             answer.zip(copy.last).with_context(|| format!("{name} no longer exists"))?;
-        OpStream::of_answer(answer, PATIENCE, (copy.first, last), &name).await
+        OpStream::of_answer(answer, RESPONSE_TIMEOUT, (copy.first, last), &name).await
     }
 
     /// Requests a segment, starting at a byte offset. Returns `None` if the node has no such
@@ -201,7 +202,7 @@ impl JournalSource {
         offset: u64,
     ) -> Result<Option<Response<Incoming>>> {
         let url = segment_url(server, &self.journal, Some(&namespace.storage_info()), first, true);
-        let answer = timeout(PATIENCE, self.http.get_from(url.parse()?, offset)).await;
+        let answer = timeout(RESPONSE_TIMEOUT, self.http.get_from(url.parse()?, offset)).await;
         let answer = answer.ok().with_context(|| format!("{server}: the request timed out"))?;
         let answer = answer.with_context(|| server.to_owned())?;
         match answer.status() {
@@ -225,7 +226,7 @@ impl JournalSource {
         Ok(())
     }
 
-    async fn ask_majority<T>(
+    async fn call_majority<T>(
         &self,
         ask: impl AsyncFn(&JournalNodeClient) -> Result<T, ClientError>,
     ) -> Result<Vec<T>> {
@@ -247,7 +248,7 @@ pub(super) async fn gather<T>(
     let mut calls: FuturesUnordered<_> = calls.collect();
     let (mut answers, mut failures) = (Vec::new(), Vec::new());
     loop {
-        let limit = if is_enough(&answers) { GRACE } else { Duration::MAX };
+        let limit = if is_enough(&answers) { STRAGGLER_TIMEOUT } else { Duration::MAX };
         match timeout(limit, calls.next()).await {
             Ok(Some(Ok(answer))) => answers.push(answer),
             Ok(Some(Err(error))) => failures.push(format!("{error:#}")),

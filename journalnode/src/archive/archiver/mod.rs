@@ -35,7 +35,7 @@ const ANNOUNCEMENT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The maximum number of superseded parts that a continuously running archiver deletes in one pass.
 /// The limit keeps the cleanup after a roll from delaying new edits.
-const REMOVALS: usize = 8;
+const MAX_REMOVALS_PER_PASS: usize = 8;
 
 /// The interval between two deletions of expired backups.
 const CLEAN_UP_INTERVAL: Duration = Duration::from_secs(600);
@@ -65,7 +65,7 @@ pub(crate) struct Archiver {
     /// The running upload of an fsimage to that timeline. The upload may take minutes, and does not
     /// delay the edits.
     image: Option<ImageUpload>,
-    asked_for_image: Option<Instant>,
+    image_requested_at: Option<Instant>,
     /// The folder of the namespace that the cluster was last seen to have.
     folder: Option<String>,
     cleaned_up: Option<Instant>,
@@ -98,7 +98,7 @@ impl Archiver {
             follower: None,
             followed: None,
             image: None,
-            asked_for_image: None,
+            image_requested_at: None,
             folder: None,
             cleaned_up: None,
             repair: Repair::default(),
@@ -117,7 +117,7 @@ impl Archiver {
     ) {
         let error = done.as_ref().err().map(|error| format!("{error:#}"));
         let error = error.or(snapshot_failure).map(Into::into);
-        let is_news = error != self.shown.error;
+        let has_changed = error != self.shown.error;
         self.shown.error = error;
         if let Ok(progress) = done {
             self.shown.at_ms = begun_ms;
@@ -125,7 +125,7 @@ impl Archiver {
         }
         let is_due = self.announced.is_none_or(|at| at.elapsed() >= ANNOUNCEMENT_INTERVAL);
         // The age of the archive is unknown until the first pass succeeds.
-        if self.shown.at_ms > 0 && (is_news || is_due) {
+        if self.shown.at_ms > 0 && (has_changed || is_due) {
             self.announced = Some(Instant::now());
             self.journal.announce(&self.shown).await;
         }
@@ -133,7 +133,7 @@ impl Archiver {
 
     /// Copies new edits and fsimages, and deletes expired backups.
     pub(crate) async fn copy(&mut self) -> Result<Progress> {
-        let mut copied = self.copy_news().await;
+        let mut copied = self.copy_new_data().await;
         let store_failure = copied.as_ref().err().filter(|error| error.is::<StoreError>());
         let mut is_worth_retrying =
             store_failure.is_some_and(|error| self.archive.reconnect(error));
@@ -150,7 +150,7 @@ impl Archiver {
             }
         }
         if is_worth_retrying {
-            copied = self.copy_news().await;
+            copied = self.copy_new_data().await;
         }
         copied
     }
@@ -172,7 +172,7 @@ impl Archiver {
         timeline.thin_out_images(now_ms()).await
     }
 
-    async fn copy_news(&mut self) -> Result<Progress> {
+    async fn copy_new_data(&mut self) -> Result<Progress> {
         // An uploaded fsimage is added only after a later pass has confirmed that the journal still
         // continues this timeline.
         let is_image_ready = self.image.as_ref().is_some_and(ImageUpload::is_finished);
@@ -197,14 +197,14 @@ impl Archiver {
             warn!("cannot check the archived segments: {error:#}");
         }
         let timeline = &mut follower.timeline;
-        let most = if self.options.is_once { usize::MAX } else { REMOVALS };
+        let most = if self.options.is_once { usize::MAX } else { MAX_REMOVALS_PER_PASS };
         // A bucket may forbid deletions. The backup is still valid then.
         if let Err(error) = timeline.remove_replaced(most).await {
             warn!("{error:#}");
         }
         let last = timeline.catalog.range_after(timeline.newest_image()?).last;
         if timeline.catalog.newest().is_some_and(|newest| newest.last > last) {
-            self.asked_for_image = None;
+            self.image_requested_at = None;
             bail!(
                 "edits are missing after transaction {last}: point-in-time restore resumes once \
                  the next checkpoint of a NameNode is archived"
@@ -245,10 +245,10 @@ impl Archiver {
         let c_time = self.journal.c_time().await?;
         let namespace = match self.cluster.namespace().await {
             Ok(namespace) => namespace,
-            Err(silence) => {
+            Err(namenode_error) => {
                 let follower = self.open_without_namenodes(&folders, c_time).await?;
                 return follower
-                    .ok_or(silence)
+                    .ok_or(namenode_error)
                     .context("the journal does not continue any archived timeline");
             }
         };
@@ -279,7 +279,7 @@ impl Archiver {
         let image = self.namenodes.copy_newest(&timeline.store, &namespace, None).await?;
         let (image, namespace) = image.context("no NameNode has an fsimage yet")?;
         timeline.add_image(image, &namespace).await?;
-        self.asked_for_image = Some(Instant::now());
+        self.image_requested_at = Some(Instant::now());
         Follower::open(timeline, c_time).await
     }
 
@@ -314,11 +314,11 @@ impl Archiver {
 
     fn begin_image(&mut self, Follower { timeline, namespace, .. }: &Follower) -> Result<()> {
         if self.image.is_some()
-            || self.asked_for_image.is_some_and(|at| at.elapsed() < IMAGE_INTERVAL)
+            || self.image_requested_at.is_some_and(|at| at.elapsed() < IMAGE_INTERVAL)
         {
             return Ok(());
         }
-        self.asked_for_image = Some(Instant::now());
+        self.image_requested_at = Some(Instant::now());
         let (namenodes, known) = (Arc::clone(&self.namenodes), timeline.newest_image()?.txid);
         let (store, namespace) = (timeline.store.clone(), namespace.clone());
         let upload = async move { namenodes.copy_newest(&store, &namespace, Some(known)).await };

@@ -16,7 +16,7 @@ use crate::types::TxId;
 
 /// The timeout for a response, and for each chunk of an fsimage. A NameNode that has just saved its
 /// namespace may still hold its lock.
-const PATIENCE: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Downloads fsimages from the NameNodes.
 pub(crate) struct NameNodeSource {
@@ -26,7 +26,7 @@ pub(crate) struct NameNodeSource {
 
 impl NameNodeSource {
     pub(crate) fn new(cluster: &Cluster) -> Self {
-        let http = HttpClient::new(PATIENCE, &cluster.credentials);
+        let http = HttpClient::new(RESPONSE_TIMEOUT, &cluster.credentials);
         Self { namenodes: cluster.namenodes.clone(), http }
     }
 
@@ -73,7 +73,7 @@ impl NameNodeSource {
                 answer.context("the NameNode has no complete fsimage yet")?
             }
         };
-        let head = Head::of(&answer)?;
+        let head = ImageHeaders::of(&answer)?;
         if known.is_some_and(|known| head.txid <= known) {
             return Ok(None);
         }
@@ -87,7 +87,7 @@ impl NameNodeSource {
         let mut upload = timeline.upload(&image.name())?;
         let copied = async {
             let (mut hasher, mut bytes) = (Md5::new(), 0);
-            while let Some(part) = next_part(&mut answer, PATIENCE).await? {
+            while let Some(part) = next_part(&mut answer, RESPONSE_TIMEOUT).await? {
                 hasher.update(&part);
                 bytes += part.len() as u64;
                 upload.write(&part).await?;
@@ -114,7 +114,7 @@ impl NameNodeSource {
         let mut failure = None;
         for server in &namenode.servers {
             let url = format!("{server}/imagetransfer?getimage=1&txid={txid}");
-            match timeout(PATIENCE, self.http.get(url.parse()?)).await {
+            match timeout(RESPONSE_TIMEOUT, self.http.get(url.parse()?)).await {
                 Ok(Ok(answer)) if answer.status() == StatusCode::OK => return Ok(Some(answer)),
                 Ok(Ok(answer)) if answer.status() == StatusCode::GONE => return Ok(None),
                 Ok(Ok(answer)) => bail!("{server} responded with {}", answer.status()),
@@ -127,14 +127,14 @@ impl NameNodeSource {
 }
 
 /// The HTTP headers with which a NameNode describes an fsimage.
-struct Head {
+struct ImageHeaders {
     txid: TxId,
     md5: String,
     bytes: u64,
     is_rollback_image: bool,
 }
 
-impl Head {
+impl ImageHeaders {
     fn of(answer: &Response<Incoming>) -> Result<Self> {
         let header = |name: &str| -> Result<&str> {
             let value = answer.headers().get(name);

@@ -10,7 +10,7 @@ use anyhow::Result;
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
 
-use super::journal_source::{JournalSource, PATIENCE, gather};
+use super::journal_source::{JournalSource, RESPONSE_TIMEOUT, gather};
 use crate::archive::edits::next_part;
 use crate::archive::namespace::Namespace;
 use crate::editlog::{HEADER_BYTES, Header, encode_header, read_header};
@@ -172,7 +172,7 @@ impl CopyReader {
                         self.ops.push(op);
                     }
                 }
-                Ok(None) => match next_part(answer, PATIENCE).await? {
+                Ok(None) => match next_part(answer, RESPONSE_TIMEOUT).await? {
                     Some(part) => self.feed(&part),
                     None => self.answer = None,
                 },

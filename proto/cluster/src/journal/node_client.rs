@@ -57,12 +57,12 @@ impl JournalNodeClient {
         journal: &str,
         nameservice: Option<String>,
         (caller, identity): (Caller, Identity),
-        patience: Duration,
+        rpc_timeout: Duration,
     ) -> Self {
         let client = |protocol: &str, connection_protocol: &str| {
             let options = ClientOptions {
-                connect_timeout: patience,
-                call_timeout: patience,
+                connect_timeout: rpc_timeout,
+                call_timeout: rpc_timeout,
                 connection_protocol: connection_protocol.to_owned(),
                 ..ClientOptions::new(protocol, 1, identity.clone())
             };
@@ -115,7 +115,7 @@ impl JournalNodeClient {
         };
         match answer {
             Ok(JsonProto { json }) => Ok(Some(json)),
-            Err(error) if is_unknown_method(&error) || is_of_hadoop_2(&error) => Ok(None),
+            Err(error) if is_unknown_method(&error) || is_hadoop_2_error(&error) => Ok(None),
             Err(error) => Err(error),
         }
     }
@@ -160,7 +160,7 @@ impl JournalNodeClient {
         };
         if let Some(PeerClients { inter, .. }) = &self.peers {
             match inter.call("getEditLogManifestFromJournal", &request).await {
-                Err(error) if is_of_hadoop_2(&error) => {}
+                Err(error) if is_hadoop_2_error(&error) => {}
                 answer => return answer,
             }
         }
@@ -176,7 +176,7 @@ impl JournalNodeClient {
             name_service_id: self.nameservice.clone(),
         };
         match inter.call("getStorageInfo", &request).await {
-            Err(error) if is_unknown_method(&error) || is_of_hadoop_2(&error) => Ok(None),
+            Err(error) if is_unknown_method(&error) || is_hadoop_2_error(&error) => Ok(None),
             answer => answer.map(Some),
         }
     }
@@ -230,7 +230,7 @@ impl JournalNodeClient {
         request: &impl Message,
     ) -> Result<Answer, ClientError> {
         match (self.writers.call(method, request).await, &self.peers) {
-            (Err(error), Some(PeerClients { hadoop_2, .. })) if is_of_hadoop_2(&error) => {
+            (Err(error), Some(PeerClients { hadoop_2, .. })) if is_hadoop_2_error(&error) => {
                 hadoop_2.call(method, request).await.map_err(explained)
             }
             (answer, _) => answer,
@@ -240,7 +240,7 @@ impl JournalNodeClient {
 
 /// Whether the error shows that a JournalNode lacks `InterQJournalProtocol`. Such a node rejects
 /// the call or, with service-level authorization, the connection.
-fn is_of_hadoop_2(error: &ClientError) -> bool {
+fn is_hadoop_2_error(error: &ClientError) -> bool {
     let ClientError::Remote(error) = error else { return false };
     let exception = &error.exception;
     exception.class == RPC_NO_SUCH_PROTOCOL

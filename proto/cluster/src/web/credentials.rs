@@ -105,10 +105,10 @@ fn excerpt(conf: &Configuration) -> Configuration {
     if let Some(directory) = conf.conf_dir() {
         excerpt.set_conf_dir(directory);
     }
-    let is_meant = |key: &str| {
+    let is_tls_key = |key: &str| {
         is_own_key(key) || [HOST_CHECK, RESOURCE].contains(&key) || key.starts_with(PREFIX)
     };
-    for property in conf.properties().filter(|property| is_meant(&property.key)) {
+    for property in conf.properties().filter(|property| is_tls_key(&property.key)) {
         excerpt.set(&property.key, &property.value, &property.resource);
     }
     excerpt

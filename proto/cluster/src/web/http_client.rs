@@ -29,7 +29,7 @@ pub struct HttpClient {
     client: Client<Connector, Empty<Bytes>>,
     tls: ClientTls,
     introduction: Option<Arc<dyn ClientLogin>>,
-    patience: Duration,
+    io_timeout: Duration,
 }
 
 /// The maximum size of a page, in bytes.
@@ -37,12 +37,12 @@ const PAGE_LIMIT_BYTES: usize = 16 << 20;
 
 impl HttpClient {
     /// Creates a client with this connect timeout.
-    pub fn new(patience: Duration, credentials: &Credentials) -> Self {
+    pub fn new(io_timeout: Duration, credentials: &Credentials) -> Self {
         let Credentials { tls, introduction } = credentials.clone();
         let client = Client::builder(TokioExecutor::new())
             .pool_max_idle_per_host(0)
-            .build(Connector { patience, tls: tls.clone() });
-        Self { client, tls, introduction, patience }
+            .build(Connector { io_timeout, tls: tls.clone() });
+        Self { client, tls, introduction, io_timeout }
     }
 
     /// Sends a GET request and returns the response, whatever its status.
@@ -88,10 +88,10 @@ impl HttpClient {
             Ok(body.map_err(io::Error::other)?.to_bytes())
         };
         let late = |_| {
-            let why = format!("no answer within {:?}", self.patience);
+            let why = format!("no answer within {:?}", self.io_timeout);
             io::Error::new(io::ErrorKind::TimedOut, why)
         };
-        timeout(self.patience, page).await.map_err(late).flatten()
+        timeout(self.io_timeout, page).await.map_err(late).flatten()
     }
 }
 
@@ -146,7 +146,7 @@ const HTTPS_PORT: u16 = 443;
 /// Connects to the host of a URL, using the same socket layer as RPC.
 #[derive(Clone, Debug)]
 struct Connector {
-    patience: Duration,
+    io_timeout: Duration,
     tls: ClientTls,
 }
 
@@ -171,22 +171,22 @@ impl Service<Uri> for Connector {
     }
 
     fn call(&mut self, uri: Uri) -> Self::Future {
-        let Self { patience, tls } = self.clone();
-        Box::pin(async move { open(&uri, &tls, patience).await.map(TokioIo::new) })
+        let Self { io_timeout, tls } = self.clone();
+        Box::pin(async move { open(&uri, &tls, io_timeout).await.map(TokioIo::new) })
     }
 }
 
-async fn open(uri: &Uri, tls: &ClientTls, patience: Duration) -> io::Result<Box<dyn Stream>> {
+async fn open(uri: &Uri, tls: &ClientTls, io_timeout: Duration) -> io::Result<Box<dyn Stream>> {
     // Only the URL encloses an IPv6 address in brackets.
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
     if uri.scheme() != Some(&Scheme::HTTPS) {
         let port = uri.port_u16().unwrap_or(HTTP_PORT);
-        return Ok(Box::new(connect_within(patience, host, port).await?));
+        return Ok(Box::new(connect_within(io_timeout, host, port).await?));
     }
-    let stream = connect_within(patience, host, uri.port_u16().unwrap_or(HTTPS_PORT)).await?;
+    let stream = connect_within(io_timeout, host, uri.port_u16().unwrap_or(HTTPS_PORT)).await?;
     // Loading the local keystores does not count against the timeout.
     tls.check().await.map_err(io::Error::other)?;
-    let stream = timeout(patience, tls.connect(host, stream)).await;
+    let stream = timeout(io_timeout, tls.connect(host, stream)).await;
     Ok(Box::new(stream.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))?))
 }
 

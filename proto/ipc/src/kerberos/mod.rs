@@ -53,12 +53,12 @@ pub enum Mech {
 pub use crate::compat::kerberos::{Initiated, Trouble};
 
 /// An unresponsive KDC must not delay a request for metrics for longer than this.
-const PATIENCE: Duration = Duration::from_secs(2);
+const METRICS_KDC_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns the expiry of a login's tickets as Unix time, for metrics; 0 without a login.
 pub async fn ticket_end_seconds(login: Option<&Login>) -> f64 {
     let Some(login) = login.cloned() else { return 0.0 };
-    let lifetime = timeout(PATIENCE, spawn_blocking(move || login.lifetime())).await;
+    let lifetime = timeout(METRICS_KDC_TIMEOUT, spawn_blocking(move || login.lifetime())).await;
     // If the lifetime is unknown, report the tickets as expiring now.
     let left = lifetime.ok().and_then(Result::ok).flatten().unwrap_or_default();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();

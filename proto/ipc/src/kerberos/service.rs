@@ -18,7 +18,7 @@ use crate::sasl::{
 };
 
 /// How long startup waits for the KDC.
-const KDC_PATIENCE: Duration = Duration::from_secs(5);
+const STARTUP_KDC_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The Kerberos settings of a daemon.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,10 +48,13 @@ impl Service {
         let login = Login::from_keytab(&principal, &keytab)?;
         let asking = login.clone();
         let mut asked = spawn_blocking(move || asking.check());
-        match timeout(KDC_PATIENCE, &mut asked).await {
+        match timeout(STARTUP_KDC_TIMEOUT, &mut asked).await {
             Ok(answer) => judge(&principal, answer)?,
             Err(_) => {
-                warn!(principal, "no answer from the KDC within {KDC_PATIENCE:?}; starting anyway");
+                warn!(
+                    principal,
+                    "no answer from the KDC within {STARTUP_KDC_TIMEOUT:?}; starting anyway"
+                );
                 // The answer may still arrive, and is then logged.
                 tokio::spawn(async move {
                     if let Err(error) = judge(&principal, asked.await) {

@@ -31,13 +31,13 @@ pub use system::{
 };
 
 /// A timeout that is longer than the operating system's own connect timeout.
-const NO_LIMIT: Duration = Duration::from_secs(3600);
+const NO_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// Connects to the first address of `host` that responds. The name is resolved each time, so that a
 /// peer is found again after its address changes. A name without an address is an error of kind
 /// `NotFound`.
 pub async fn connect(host: &str, port: u16) -> io::Result<TcpStream> {
-    connect_within(NO_LIMIT, host, port).await
+    connect_within(NO_TIMEOUT, host, port).await
 }
 
 /// Like [`connect`], with a timeout that starts once the name is resolved.
@@ -48,7 +48,7 @@ pub async fn connect_within(limit: Duration, host: &str, port: u16) -> io::Resul
 /// As [`connect`], from an address of `own_name`, if this host has one. Servers of a secure cluster
 /// compare the address of a client with the host in its principal. Java: `Client.setupConnection`.
 pub async fn connect_as(own_name: &str, host: &str, port: u16) -> io::Result<TcpStream> {
-    Destination::look_up_as(own_name, host, port).await?.connect(NO_LIMIT).await
+    Destination::look_up_as(own_name, host, port).await?.connect(NO_TIMEOUT).await
 }
 
 /// Returns the addresses of `host`, at least one.

@@ -19,11 +19,11 @@ use tracing::{info, warn};
 use LookupFailure::{NoSuchName, TryAgain};
 
 /// The timeout for a DNS lookup if an earlier result is cached.
-const PATIENCE: Duration = Duration::from_millis(250);
+const REFRESH_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The timeout for a DNS lookup if no result is cached. The system resolver gives up sooner: after
 /// 30 s if three DNS servers are down.
-const LONGEST_LOOKUP: Duration = Duration::from_secs(60);
+const FIRST_LOOKUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The maximum number of cached names.
 const MAX_NAMES: usize = 1024;
@@ -64,7 +64,7 @@ struct Name {
     /// The address that last accepted a connection, for each port.
     reached: Vec<SocketAddr>,
     lookup: Option<Lookup>,
-    /// Whether the last lookup failed temporarily or took longer than [`PATIENCE`].
+    /// Whether the last lookup failed temporarily or took longer than [`REFRESH_TIMEOUT`].
     is_slow: bool,
     used: Instant,
 }
@@ -87,11 +87,11 @@ pub(super) struct Resolution {
 
 /// The resolver of this process.
 pub(super) static SYSTEM: LazyLock<Arc<Resolver>> =
-    LazyLock::new(|| Resolver::new(Box::new(ask_system)));
+    LazyLock::new(|| Resolver::new(Box::new(start_system_lookup)));
 
 /// Runs the system resolver on a dedicated thread, so that the process can exit while it waits for
 /// DNS.
-fn ask_system(answer: Resolution) {
+fn start_system_lookup(answer: Resolution) {
     let ask = move || {
         let found = look_up(&answer.name, answer.has_known);
         answer.give(found);
@@ -132,16 +132,17 @@ impl Resolver {
         port: u16,
     ) -> io::Result<(Vec<SocketAddr>, Option<SocketAddr>)> {
         let (mut lookup, known, is_slow) = self.join_lookup(name);
-        let patience = match known.is_empty() {
-            true => LONGEST_LOOKUP,
+        let lookup_timeout = match known.is_empty() {
+            true => FIRST_LOOKUP_TIMEOUT,
             false if is_slow => Duration::ZERO,
-            false => PATIENCE,
+            false => REFRESH_TIMEOUT,
         };
-        let ended = timeout_at(lookup.begun + patience, lookup.found.wait_for(Option::is_some));
+        let ended =
+            timeout_at(lookup.begun + lookup_timeout, lookup.found.wait_for(Option::is_some));
         let found = match ended.await {
             Ok(Ok(found)) => found.clone().unwrap_or_else(|| Err(TryAgain("no answer".into()))),
             Ok(Err(_)) => Err(TryAgain("the DNS lookup was aborted".into())),
-            Err(_) => Err(TryAgain(format!("no DNS server responded within {patience:?}"))),
+            Err(_) => Err(TryAgain(format!("no DNS server responded within {lookup_timeout:?}"))),
         };
         let mut addresses = match found {
             Err(TryAgain(_)) if !known.is_empty() => known,
@@ -225,7 +226,7 @@ impl Name {
     /// Takes the result of the lookup. Logs when lookups become slow, and when they are fast again.
     fn note(&mut self, name: &str, found: &Found) {
         let took = self.lookup.take().map_or(Duration::ZERO, |lookup| lookup.begun.elapsed());
-        let is_slow = matches!(found, Err(TryAgain(_))) || took > PATIENCE;
+        let is_slow = matches!(found, Err(TryAgain(_))) || took > REFRESH_TIMEOUT;
         let was_slow = std::mem::replace(&mut self.is_slow, is_slow);
         match found {
             Ok(addresses) => self.known.clone_from(addresses),
@@ -339,7 +340,7 @@ mod tests {
         *found.lock().unwrap() = Ok(2);
         let begun = Instant::now();
         assert_eq!(last(&resolver).await, 1);
-        assert!(begun.elapsed() <= PATIENCE, "{:?}", begun.elapsed());
+        assert!(begun.elapsed() <= REFRESH_TIMEOUT, "{:?}", begun.elapsed());
         // The lookup went on.
         sleep(Duration::from_secs(6)).await;
         assert_eq!(last(&resolver).await, 2);

@@ -37,10 +37,10 @@ pub(super) enum Mode {
 }
 
 /// The connection of a parked session, if it can be handed over.
-pub(super) type Parked = io::Result<Option<PassedWhole>>;
+pub(super) type Parked = io::Result<Option<ExportedWithProtection>>;
 
 /// An exported connection and its SASL protection, if any.
-pub(super) type PassedWhole = (ExportedConnection, Option<CarriedProtection>);
+pub(super) type ExportedWithProtection = (ExportedConnection, Option<CarriedProtection>);
 
 /// Stops all sessions so that another process can take over their connections.
 #[derive(Debug)]
@@ -135,7 +135,7 @@ impl HandOverGate {
     }
 
     /// Takes the connections of all parked sessions. Fails if a connection could not be exported.
-    pub(super) fn take_connections(&self) -> io::Result<Vec<PassedWhole>> {
+    pub(super) fn take_connections(&self) -> io::Result<Vec<ExportedWithProtection>> {
         let parked = std::mem::take(&mut self.stopped().parked);
         parked.into_values().filter_map(Parked::transpose).collect()
     }

@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use tracing::warn;
 
 use super::CarriedProtection;
-use super::gate::{ExportedConnection, PassedWhole};
+use super::gate::{ExportedConnection, ExportedWithProtection};
 use super::session::Shared;
 
 /// The reason why a server did not halt. It continues to serve.
@@ -33,21 +33,25 @@ impl HandOverControl {
     /// server resumes serving.
     ///
     /// If a client has not read its replies by the timeout, its connection is closed.
-    pub async fn halt(&self, patience: Duration) -> Result<Vec<ExportedConnection>, HaltError> {
-        let all = self.halt_all(patience).await?;
-        let plain = |(passed, protection): PassedWhole| protection.is_none().then_some(passed);
+    pub async fn halt(
+        &self,
+        drain_timeout: Duration,
+    ) -> Result<Vec<ExportedConnection>, HaltError> {
+        let all = self.halt_all(drain_timeout).await?;
+        let plain =
+            |(passed, protection): ExportedWithProtection| protection.is_none().then_some(passed);
         Ok(all.into_iter().filter_map(plain).collect())
     }
 
     /// Like `halt`, but also returns SASL-protected connections, each with its protection.
     pub async fn halt_all(
         &self,
-        patience: Duration,
+        drain_timeout: Duration,
     ) -> Result<Vec<(ExportedConnection, Option<CarriedProtection>)>, HaltError> {
         let gate = &self.shared.gate;
         gate.halt();
         let sessions = || self.shared.sessions().keys().copied().collect();
-        if timeout(patience, gate.all_parked(sessions)).await.is_err() {
+        if timeout(drain_timeout, gate.all_parked(sessions)).await.is_err() {
             if !self.shared.limits.is_unused() {
                 self.resume();
                 return Err(HaltError::Busy);

@@ -28,7 +28,7 @@ use crate::net::{Passed, TcpListener, TcpStream, adopt, listen, prepare};
 
 /// After a connection is accepted, the next accept waits at most this long for the evicted
 /// connections to close.
-const LONGEST_END: Duration = Duration::from_secs(1);
+const EVICTION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A Hadoop RPC server on one port.
 pub struct Server {
@@ -182,7 +182,7 @@ impl Server {
                     continue;
                 }
                 accepted = async {
-                    let _ = timeout_at(latest_end, self.closed_ones_have_ended()).await;
+                    let _ = timeout_at(latest_end, self.wait_for_evicted_connections()).await;
                     self.listener.accept().await
                 } => accepted,
             };
@@ -190,7 +190,7 @@ impl Server {
                 Ok((stream, peer)) => {
                     let settings = self.shared.settings.clone();
                     self.start_session(stream, Connection::new(settings, peer), false);
-                    latest_end = Instant::now() + LONGEST_END;
+                    latest_end = Instant::now() + EVICTION_TIMEOUT;
                 }
                 Err(error) => failures.pause(&error).await,
             }
@@ -230,7 +230,7 @@ impl Server {
 
     /// Waits for evicted connections to finish closing. Each of them holds a file descriptor until
     /// then, and many clients may connect at once.
-    async fn closed_ones_have_ended(&self) {
+    async fn wait_for_evicted_connections(&self) {
         loop {
             let mut ended = pin!(self.ended.notified());
             ended.as_mut().enable();
