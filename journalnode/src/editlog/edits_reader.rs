@@ -31,7 +31,7 @@ pub enum EditsError<E> {
     #[error(transparent)]
     Header(HeaderFault),
     /// The operation is not there, or not whole.
-    #[error("txid {missing} is not at byte {offset}")]
+    #[error("txid {missing} is missing or damaged at byte {offset}")]
     Missing {
         /// The transaction.
         missing: TxId,

@@ -13,7 +13,7 @@ pub enum SegmentError<E> {
     #[error(transparent)]
     Header(HeaderFault),
     /// An operation with a wrong length or checksum, or bytes that are none.
-    #[error("damaged at byte {offset}, behind txid {behind}")]
+    #[error("damaged at byte {offset}, after txid {behind}")]
     Damaged {
         /// The offset of the bad operation.
         offset: u64,
@@ -21,7 +21,7 @@ pub enum SegmentError<E> {
         behind: TxId,
     },
     /// A transaction is missing, doubled or out of order.
-    #[error("txid {found} at byte {offset} where {expected} belongs")]
+    #[error("found txid {found} at byte {offset}, expected txid {expected}")]
     OutOfOrder {
         /// The offset of the operation.
         offset: u64,

@@ -137,8 +137,8 @@ impl Query {
             Self::Scan(_) => "scanning a segment",
             Self::Edits(_) => "reading edits",
             Self::Paxos(_) => "reading a recovery record",
-            Self::FreeSpace => "asking for free space",
-            Self::Download { .. } => "looking for a download",
+            Self::FreeSpace => "checking free space",
+            Self::Download { .. } => "checking for a downloaded segment",
             Self::PreviousVersion | Self::CurrentVersion => "reading VERSION",
             Self::Fetch(_) => return None,
         })

@@ -165,8 +165,8 @@ impl Effect {
     /// Returns a description of the effect for log lines.
     pub fn name(&self) -> &'static str {
         match self {
-            Self::NoteIpcSerial(_) | Self::NoteHighestWritten(_) => "taking note",
-            Self::NoteDamaged { .. } | Self::NoteSound(_) => "taking note of a segment",
+            Self::NoteIpcSerial(_) | Self::NoteHighestWritten(_) => "updating in-memory state",
+            Self::NoteDamaged { .. } | Self::NoteSound(_) => "recording the status of a segment",
             Self::PromiseEpoch(_) => "promising an epoch",
             Self::SetWriterEpoch(_) => "setting the writer epoch",
             Self::SetCommittedTxId(_) => "setting the committed txid",
@@ -179,7 +179,7 @@ impl Effect {
             Self::DeletePaxos(_) => "deleting a paxos record",
             Self::WritePaxos(_) => "accepting a recovery",
             Self::InstallDownload { .. } => "installing a downloaded segment",
-            Self::InstallSynced { .. } => "installing a segment of a peer",
+            Self::InstallSynced { .. } => "installing a segment from a peer",
             Self::ReplaceDamaged { .. } => "replacing a damaged segment",
             Self::Rejoin(_) => "rejoining the quorum",
             Self::Purge { .. } => "purging old edits",

@@ -74,8 +74,8 @@ impl Journal {
             Ok(files) => {
                 let files = files.join(", ");
                 warn!(journal = %self.id, "another program deleted or replaced files in \
-                    {directory}/current; wrote them again: {files}. If a cleaner of temporary files \
-                    did it, set dfs.journalnode.edits.dir to a directory that it leaves alone");
+                    {directory}/current; recreated them: {files}. If a cleaner of temporary files \
+                    did this, set dfs.journalnode.edits.dir to a directory that is not cleaned");
                 Ok(())
             }
             Err(error) => {
@@ -84,7 +84,7 @@ impl Journal {
                     self.waiting.not_restored.report(std::time::Instant::now())
                 {
                     error!(journal = %self.id, untold = unreported,
-                        "cannot write again what another program \
+                        "cannot recreate the files that another program \
                         deleted in {directory}/current: {error}");
                 }
                 Err(fault(&error).into())
@@ -107,7 +107,7 @@ impl Journal {
         let (info, segments) = match found {
             Ok(found) => found,
             Err(error) => {
-                warn!(journal = %self.id, "{error}. Continuing with the previous content");
+                warn!(journal = %self.id, "cannot reread the journal directory: {error}. Continuing with the contents that were read earlier");
                 return Ok(());
             }
         };
@@ -119,7 +119,7 @@ impl Journal {
             (state.info.clone(), state.last_promised_epoch, state.open)
         };
         let (count, directory) = (segments.len(), self.files.root().display());
-        warn!(journal = %self.id, "{directory} was changed by hand: it has {count} edits files now");
+        warn!(journal = %self.id, "{directory} was changed by an operator or another program (edits files now: {count})");
         let writes_on =
             open.is_none_or(|open| segments.contains(&SegmentFile::in_progress(open.first)));
         if info == before && writes_on {
@@ -127,7 +127,7 @@ impl Journal {
             return Ok(());
         }
         if info.is_none() {
-            warn!(journal = %self.id, "its VERSION is gone: it is not formatted any more");
+            warn!(journal = %self.id, "the VERSION file is missing, so the journal is no longer formatted");
         }
         // The lock goes first: it is taken again.
         *owner = Owner::Unread;

@@ -63,7 +63,7 @@ impl Journal {
             self.positions.remember(next);
         }
         if let Some(flaw) = read.flaw {
-            warn!(journal = %self.id, txid = query.since.0, "reading edits for a standby: {flaw}");
+            warn!(journal = %self.id, txid = query.since.0, "cannot read all requested edits from disk: {flaw}");
         }
         Answer::Edits(read.edits)
     }

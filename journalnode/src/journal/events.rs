@@ -24,7 +24,7 @@ impl Journal {
         self.metrics.batch_written(txns, records.len() as u64, !sync, *took);
         if *took > SLOW_SYNC {
             warn!(journal = %self.id, txid = first.0, took_ms = took.as_millis() as u64,
-                "slow disk: writing and syncing {txns} transactions took {took:?}");
+                "slow disk: writing and syncing a batch took {took:?} (transactions: {txns})");
         }
     }
 
@@ -44,23 +44,23 @@ impl Journal {
             Effect::WritePaxos(record) => info!(%journal, segment = record.segment.start.0,
                 epoch = record.accepted_in.0, peer, "recovery accepted: {}", record.segment),
             Effect::MoveAsideEmpty(file) => {
-                warn!(%journal, "{file} has no transactions, moved aside");
+                warn!(%journal, "{file} contains no transactions; renamed it to *.empty");
             }
             Effect::MoveAsideStale(file) => warn!(%journal, "{file} was left in progress by an \
-                older writer and is finished elsewhere, moved aside"),
+                older writer and was finalized on other nodes; renamed it to *.stale"),
             Effect::InstallDownload { first, .. } => {
-                info!(%journal, segment = first.0, "downloaded segment put in place");
+                info!(%journal, segment = first.0, "installed the segment downloaded for recovery");
             }
             Effect::InstallSynced { first, last } => {
-                info!(%journal, segment = first.0, txid = last.0, "segment of a peer installed");
+                info!(%journal, segment = first.0, txid = last.0, "installed a segment from a peer");
             }
             Effect::NoteDamaged { file, damage } => self.note_damage(*file, damage),
-            Effect::NoteSound(file) => info!(%journal, "{file} is as it should be after all"),
+            Effect::NoteSound(file) => info!(%journal, "{file} is no longer marked as damaged"),
             Effect::ReplaceDamaged { first, last, from } => info!(%journal, segment = first.0,
-                txid = last.0, peer = %from, "damaged segment replaced by the copy of {from}; \
-                the bad file is kept as edits_…-….corrupt beside it"),
+                txid = last.0, peer = %from, "damaged segment replaced by the copy from {from}; \
+                the damaged file is kept as edits_…-….corrupt in the same directory"),
             Effect::Rejoin(rejoin) => info!(%journal, epoch = rejoin.promised.0,
-                "rejoined cluster {} with {} segments", rejoin.namespace.cluster_id,
+                "rejoined cluster {} (segments: {})", rejoin.namespace.cluster_id,
                 rejoin.segments.len()),
             Effect::Purge { min_to_keep, .. } => {
                 info!(%journal, txid = min_to_keep.0, "purged older edits");
@@ -69,7 +69,7 @@ impl Journal {
                 info!(%journal, "formatted for cluster {}", info.cluster_id);
             }
             Effect::Discard { from } => {
-                warn!(%journal, txid = from.0, "discarded segments from here on");
+                warn!(%journal, txid = from.0, "discarded the segments from this txid onward");
             }
             Effect::PreUpgrade
             | Effect::Upgrade(_)

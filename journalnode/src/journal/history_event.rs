@@ -89,7 +89,7 @@ pub enum HistoryKind {
         what: String,
     },
     /// A damaged segment was replaced.
-    #[display("segment {first}-{last} replaced by the copy of {from}")]
+    #[display("segment {first}-{last} replaced by the copy from {from}")]
     SegmentReplaced {
         /// Its first transaction.
         first: TxId,

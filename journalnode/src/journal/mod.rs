@@ -465,7 +465,7 @@ struct OutOfServiceOnPanic<'a>(&'a Journal);
 impl Drop for OutOfServiceOnPanic<'_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            let reason = "a bug of this JournalNode, see its log".to_owned();
+            let reason = "internal error in this JournalNode; see its log".to_owned();
             self.0.state_mut().out_of_service.get_or_insert(reason);
         }
     }

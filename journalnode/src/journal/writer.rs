@@ -167,8 +167,8 @@ impl Journal {
             && let Some(unreported) = self.waiting.slow_turns.report(Instant::now())
         {
             warn!(journal = %self.id, peer = %by, "this node was slow, not the writer: a request \
-                waited {waited:.1?} for its turn behind other work of this journal, and was \
-                answered after {:.1?} ({unreported} more since the last such line)", asked.elapsed());
+                waited {waited:.1?} for other work on this journal to finish, and was answered \
+                after {:.1?} (similar messages suppressed: {unreported})", asked.elapsed());
         }
     }
 
@@ -304,7 +304,7 @@ impl Journal {
         self.catch_up.roll_wanted.notify_one();
         if !was_out_of_step {
             warn!(journal = %self.id, "out of step: the writer continues without this node until the \
-                next roll of the edit log, unless the line above names another cause");
+                next roll of the edit log, unless the previous log line reports another cause");
             self.record_event(HistoryKind::OutOfStep, None);
         }
     }

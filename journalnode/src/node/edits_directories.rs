@@ -28,9 +28,9 @@ pub enum DirectoryError {
     NotAbsolute(PathBuf),
     /// Java's default directory is in `/tmp`.
     #[error(
-        "Edits directory {0} is in the private /tmp of this service, which systemd deletes with \
-         every edit when the service stops; set dfs.journalnode.edits.dir to a directory that \
-         lasts, such as /var/hadoop/journal"
+        "Edits directory {0} is in the private /tmp of this service, which systemd deletes, with \
+         all edits, when the service stops; set dfs.journalnode.edits.dir to a persistent \
+         directory, such as /var/hadoop/journal"
     )]
     Vanishing(PathBuf),
     /// It could not be created or used.

@@ -80,7 +80,7 @@ pub enum NodeError {
     #[error(transparent)]
     Directory(#[from] DirectoryError),
     /// Too many names were asked for.
-    #[error("{MAX_JOURNALS} journals are loaded, no further one can be")]
+    #[error("cannot load another journal: the maximum of {MAX_JOURNALS} is already loaded")]
     TooMany,
     /// Another process has the journals.
     #[error("this JournalNode is being replaced by its successor")]
@@ -229,7 +229,7 @@ impl JournalNode {
             if self.syncers.as_ref().is_some_and(|syncers| syncers.is_running(&journal))
                 && let Err(error) = journal.files().remove_sync_dir()
             {
-                warn!(journal = %journal.id(), "edits.sync was not removed: {error}");
+                warn!(journal = %journal.id(), "cannot remove edits.sync: {error}");
             }
             journal.close().await;
         }
@@ -359,7 +359,7 @@ impl Place {
         match &failure {
             _ if *last == failure => {}
             Some(failure) => error!(journal = %id, "the journal cannot be loaded: {failure}"),
-            None => info!(journal = %id, "the journal was loaded at last"),
+            None => info!(journal = %id, "the journal was loaded after an earlier failure"),
         }
         *last = failure;
     }

@@ -173,7 +173,7 @@ pub(super) fn replace(
 ) -> Result<(), StorageError> {
     let good = layout.good_copy(file);
     if disk.kind(&good)?.is_none() {
-        return Err(StorageError::IllegalState(format!("no good copy of {file} is at hand")));
+        return Err(StorageError::IllegalState(format!("no intact copy of {file} is available")));
     }
     let bad = layout::path_of(disk, layout, file)?;
     keep_aside(disk, layout, &bad)?;
@@ -209,7 +209,7 @@ pub(super) fn cut(disk: &dyn Disk, path: &Path, last: TxId) -> Result<(), Storag
         return Ok(());
     }
     tracing::warn!(path = %path.display(), bytes = scan.valid_bytes,
-        "cutting off what is left of a batch that was never acknowledged");
+        "truncating the remains of a batch that was never acknowledged");
     file.set_len(scan.valid_bytes)?;
     Ok(file.sync_all()?)
 }

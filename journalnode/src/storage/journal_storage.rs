@@ -482,7 +482,7 @@ fn read_version(
         return read;
     };
     let (cluster_id, directory) = (&info.cluster_id, layout.root.display());
-    tracing::warn!(%directory, "VERSION had no clusterID; put {cluster_id} back from previous");
+    tracing::warn!(%directory, "VERSION had no clusterID; restored {cluster_id} from previous/VERSION");
     Ok(info)
 }
 

@@ -30,7 +30,7 @@ struct Seen {
 pub(crate) enum PacedReadError {
     #[error(transparent)]
     Disk(DiskError),
-    #[error("the process is ending")]
+    #[error("the process is shutting down")]
     Stopped,
 }
 

@@ -300,12 +300,12 @@ impl ExportedSegment {
             && self.offset <= self.len
             && (self.last_batch == self.offset) == self.last.is_none();
         if !possible {
-            return Err(differs(path, "the place of its last batch is impossible"));
+            return Err(differs(path, "the reported offset of its last batch is invalid"));
         }
         let records = Records::open(file)?.map_err(|fault| differs(path, fault.to_string()))?;
         let mut records = records.until_damage();
         if records.layout_version() != self.layout_version {
-            return Err(differs(path, "its header has another version"));
+            return Err(differs(path, "its header has a different layout version"));
         }
         records.seek(self.last_batch);
         self.check_end(&mut records, path)

@@ -192,7 +192,10 @@ pub(super) fn is_formatted(disk: &dyn Disk, layout: &Layout) -> Result<bool, Sto
     match analyse(disk, layout)? {
         Step::Normal => Ok(true),
         Step::NotFormatted => Ok(false),
-        _ => Err(StorageError::inconsistent(&layout.root, "something was interrupted here")),
+        _ => Err(StorageError::inconsistent(
+            &layout.root,
+            "an upgrade, rollback, finalization or checkpoint was interrupted",
+        )),
     }
 }
 

@@ -51,7 +51,10 @@ pub(super) fn restore_cluster_id(
     let refused = |reason: String| Err(StorageError::corrupt(from, reason));
     let namespace_id: i32 = there.number("namespaceID")?;
     if namespace_id != info.namespace_id {
-        return refused(format!("of namespace {namespace_id}, not {}", info.namespace_id));
+        return refused(format!(
+            "it is part of namespace {namespace_id}, not {}",
+            info.namespace_id
+        ));
     }
     let cluster_id = there.text("clusterID").unwrap_or_default().to_owned();
     if cluster_id.is_empty() {
@@ -61,7 +64,7 @@ pub(super) fn restore_cluster_id(
         return Ok(info);
     }
     if !info.cluster_id.is_empty() {
-        return refused(format!("of cluster {cluster_id}, not {}", info.cluster_id));
+        return refused(format!("it is part of cluster {cluster_id}, not {}", info.cluster_id));
     }
     let info = StorageInfo { cluster_id, ..info };
     write(disk, &path, &info, now)?;

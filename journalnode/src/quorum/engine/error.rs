@@ -60,13 +60,13 @@ pub enum QuorumError {
         next: TxId,
     },
     /// The records are not the transactions that the caller named.
-    #[error("{operation} is not possible: the records are not those transactions")]
+    #[error("{operation} is not possible: the records do not match this transaction range")]
     BadRecords {
         /// The operation.
         operation: Operation,
     },
     /// The client is shutting down.
-    #[error("the writer is gone")]
+    #[error("the writer has shut down")]
     Gone,
 }
 

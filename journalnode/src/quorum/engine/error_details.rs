@@ -59,7 +59,7 @@ pub enum RecoveryContradiction {
         committed: TxId,
     },
     /// A node answered for another segment.
-    #[error("asked for segment {asked}, got segment {told}")]
+    #[error("requested segment {asked}, but a JournalNode returned segment {told}")]
     OtherSegment {
         /// First transaction of the segment to recover.
         asked: TxId,

@@ -22,10 +22,10 @@ pub struct OpDecoder {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum BadOp {
     /// It begins with no header, or with one we cannot read.
-    #[error("the edit log has no header of a layout we know")]
+    #[error("the edit log header is missing or has an unsupported layout version")]
     Header,
     /// A length that no operation has.
-    #[error("an operation of {0} bytes")]
+    #[error("invalid operation length in bytes: {0}")]
     Length(i64),
     /// The bytes are not those that were written.
     #[error("transaction {0} has a bad checksum")]

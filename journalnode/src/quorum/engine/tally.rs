@@ -141,7 +141,7 @@ pub enum NodeFailure {
     #[error("out of sync: not written to until the next segment")]
     OutOfSync,
     /// It was not asked: too much waits for it (`LoggerTooFarBehindException`).
-    #[error("too far behind: {queued_bytes} bytes of edits wait for it")]
+    #[error("too far behind: {queued_bytes} bytes of edits are queued for this node")]
     TooFarBehind {
         /// Edits that wait, in bytes.
         queued_bytes: usize,

@@ -131,7 +131,7 @@ pub enum ReadError {
     #[error(transparent)]
     Quorum(#[from] QuorumError),
     /// No node has that transaction any more.
-    #[error("txid {since} is gone: the log begins with {oldest}")]
+    #[error("txid {since} is no longer available: the log begins with {oldest}")]
     Gone {
         /// The requested transaction.
         since: TxId,
@@ -158,13 +158,13 @@ pub enum SegmentReadError {
     #[error("HTTP status {0}")]
     Status(u16),
     /// Without a length, a truncated transfer looks like a complete one.
-    #[error("no Content-Length, or 0")]
+    #[error("the Content-Length header is missing or 0")]
     NoContentLength,
     /// The bytes are damaged.
     #[error(transparent)]
     BadOp(#[from] BadOp),
     /// A gap, or something else than the segment that was asked for.
-    #[error("transaction {found} where {expected} should be")]
+    #[error("expected transaction {expected}, but received {found}")]
     OutOfOrder {
         /// The transaction that must come next.
         expected: TxId,
@@ -172,7 +172,7 @@ pub enum SegmentReadError {
         found: TxId,
     },
     /// It ended too early.
-    #[error("it ended before transaction {0}")]
+    #[error("the segment ended before transaction {0}")]
     Short(TxId),
 }
 

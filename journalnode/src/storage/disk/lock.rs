@@ -57,8 +57,8 @@ struct RealLock {
 impl HeldLock for RealLock {
     fn share(&self) -> io::Result<OwnedFd> {
         if self.process_lock.is_some() {
-            let why = "this kernel is older than Linux 3.15, where no process can take over the lock \
-                of another: restart this one instead";
+            let why = "this kernel is older than Linux 3.15 and cannot pass a file lock to \
+                another process: restart this JournalNode instead";
             return Err(io::Error::new(io::ErrorKind::Unsupported, why));
         }
         let file = self.file.as_ref().ok_or(io::ErrorKind::NotFound)?;
@@ -159,7 +159,7 @@ fn request(file: &File, locks: &mut ProcessLocks) -> Result<(), Errno> {
             Err(Errno::EINVAL) => {
                 warn!(
                     "this kernel is older than Linux 3.15: a running JournalNode cannot be replaced \
-                    without a pause"
+                    without downtime"
                 );
                 locks.are_used = true;
             }
