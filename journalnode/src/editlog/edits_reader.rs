@@ -7,9 +7,9 @@ use crate::types::{LayoutVersion, TxId};
 
 /// Copies consecutive transactions out of edits files, one file after the other.
 ///
-/// Unlike [`scan`](super::scan()) it forgives nothing: an operation counts only if its checksum
-/// is good, over the very bytes that were copied, and if it is the next transaction. So
-/// whatever happens to a file while it is read, what comes out is what was written.
+/// Unlike [`scan`](super::scan()), the reader does not skip damage. It accepts an operation only if
+/// the checksum of the copied bytes is correct and the operation is the next transaction. The
+/// output therefore matches what was written, even if a file changes while it is being read.
 #[derive(Debug)]
 pub struct EditsReader {
     next: TxId,
@@ -24,23 +24,23 @@ pub struct EditsReader {
 /// The reason why a file yielded fewer transactions than requested.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum EditsError<E> {
-    /// It could not be read.
+    /// The file could not be read.
     #[error(transparent)]
     Read(E),
     /// The header is missing or unsupported.
     #[error(transparent)]
     Header(HeaderFault),
-    /// The operation is not there, or not whole.
+    /// The operation is missing or incomplete.
     #[error("txid {missing} is missing or damaged at byte {offset}")]
     Missing {
         /// The transaction.
         missing: TxId,
-        /// Its expected offset.
+        /// The offset at which the operation was expected.
         offset: u64,
     },
 }
 
-/// A file on the way to the first transaction that is wanted of it.
+/// A cursor that moves through a file, one operation at a time.
 struct Walk<'a, S: ReadAt + ?Sized> {
     window: Window<'a, S>,
     at: u64,
@@ -48,8 +48,8 @@ struct Walk<'a, S: ReadAt + ?Sized> {
 }
 
 impl EditsReader {
-    /// Wants at most `max` transactions from `since` on, and no more bytes than this unless a
-    /// single one has more.
+    /// Creates a reader for at most `max` transactions, starting at `since`. The result is limited
+    /// to `max_bytes`, unless a single transaction is larger.
     pub fn new(since: TxId, max: u32, max_bytes: usize) -> Self {
         let log = Vec::new();
         Self { next: since, max, max_bytes, layout_version: None, count: 0, log, full: false }
@@ -60,7 +60,7 @@ impl EditsReader {
         self.next
     }
 
-    /// Whether nothing more is wanted.
+    /// Whether the reader has reached a limit and accepts no more transactions.
     pub fn is_full(&self) -> bool {
         self.full || self.count >= self.max
     }
@@ -71,11 +71,12 @@ impl EditsReader {
         (self.count, self.log)
     }
 
-    /// Reads on in the segment that starts with `first`, up to the transaction `last` of it at
-    /// most, beginning at `hint` if that is right. Answers where the next transaction is, or
-    /// will be. What was read before a flaw stays.
+    /// Continues reading in the segment that starts with `first`, at most up to transaction `last`.
+    /// Reading starts at `hint` if the hint is valid. Returns the position at which the next
+    /// transaction is or will be. Transactions read before an error are kept.
     ///
-    /// A segment of another layout version ends the log: a log has one header.
+    /// Reading stops at a segment with a different layout version, because a log has only one
+    /// header.
     pub fn read<S: ReadAt + ?Sized>(
         &mut self,
         source: &S,
@@ -133,7 +134,8 @@ impl EditsReader {
 }
 
 impl<'a, S: ReadAt + ?Sized> Walk<'a, S> {
-    /// Begins at the hint if its transaction is there, else at the front.
+    /// Starts at the hint if the hinted transaction is at that offset, and otherwise at the first
+    /// operation.
     fn new(source: &'a S, first: TxId, first_op: u64, hint: Option<Position>) -> Self {
         let mut window = Window::new(source);
         let right = |hint: &Position| {
@@ -168,7 +170,7 @@ impl<'a, S: ReadAt + ?Sized> Walk<'a, S> {
         prefix.and_then(OpPrefix::size_bytes).ok_or_else(|| self.missing())
     }
 
-    /// Appends the next operation, or nothing.
+    /// Appends the next operation to `log`. On error, `log` is unchanged.
     fn append(&mut self, size: usize, log: &mut Vec<u8>) -> Result<(), EditsError<S::Error>> {
         let start = log.len();
         let copied = self.copy(size, log);
@@ -218,8 +220,8 @@ impl<'a, S: ReadAt + ?Sized> Walk<'a, S> {
     }
 }
 
-/// The position of a transaction in a segment. Only a hint: a reader checks that the transaction is
-/// there, and otherwise starts at the front.
+/// The position of a transaction in a segment. It is only a hint: a reader checks that the
+/// transaction is there, and otherwise starts at the beginning of the segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Position {
     /// First transaction of its segment.
@@ -362,7 +364,7 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever the damage and the hint: what comes out is what was written.
+        /// For any damage and any hint, the output matches what was written.
         #[test]
         fn no_damage_gets_through(
             noise in proptest::collection::vec((8..150_usize, any::<u8>()), 0..5),

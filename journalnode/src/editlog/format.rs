@@ -10,7 +10,7 @@ pub const HEADER_BYTES: usize = 8;
 /// The first bytes of a file that was preallocated and never written to.
 const NEVER_WRITTEN: i32 = -1;
 
-/// The begin of an edits file (`EditLogFileInputStream.init`).
+/// The header of an edits file (`EditLogFileInputStream.init`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Header {
     /// No header was written, or not all of it: the file has no transactions.
@@ -38,8 +38,8 @@ pub fn encode_header(layout_version: LayoutVersion) -> [u8; HEADER_BYTES] {
 
 /// Reads the first bytes of a file, as many of [`HEADER_BYTES`] as it has.
 ///
-/// A version of 0 or more is what a crash leaves where zeros were allocated and nothing was
-/// written; no Hadoop ever wrote one.
+/// No Hadoop release writes a version of 0 or more. A crash leaves such a value if zeros were
+/// allocated but nothing was written.
 pub fn read_header(begin: &[u8]) -> Header {
     let Some(version) = int(begin) else { return Header::Corrupt };
     let layout_version = LayoutVersion(version);
@@ -66,16 +66,16 @@ pub const OP_INVALID: u8 = 0xFF;
 /// The shortest operation: opcode, length, txid and checksum around an empty body.
 pub const MIN_OP_BYTES: usize = 17;
 
-/// The longest operation that a scan takes (`dfs.namenode.max.op.size`).
+/// The longest operation that a scan accepts (`dfs.namenode.max.op.size`).
 pub const MAX_OP_BYTES: usize = 52_428_800;
 
-/// Opcode and checksum, which the length field does not count.
+/// The length of the opcode and the checksum, which the length field does not count.
 pub(super) const UNCOUNTED_BYTES: usize = 5;
 
-/// Checksum behind an operation.
+/// The length of the checksum that ends an operation.
 pub(super) const CHECKSUM_BYTES: usize = 4;
 
-/// Opcode, length and txid.
+/// The length of the opcode, the length field and the txid.
 pub(super) const PREFIX_BYTES: usize = 13;
 
 /// The highest opcode of Hadoop 3.4 (`OP_REMOVE_ERASURE_CODING_POLICY`).
@@ -84,7 +84,7 @@ const HIGHEST_OPCODE: u8 = 52;
 /// Opcodes of Hadoop 0.x that cannot be decoded (`OP_DATANODE_ADD`, `OP_DATANODE_REMOVE`).
 const OBSOLETE_OPCODES: [u8; 2] = [5, 6];
 
-/// Whether Java would decode an operation with this opcode.
+/// Whether Hadoop would decode an operation with this opcode.
 pub(super) fn is_known(opcode: u8) -> bool {
     opcode <= HIGHEST_OPCODE && !OBSOLETE_OPCODES.contains(&opcode)
 }
@@ -93,7 +93,7 @@ pub(super) fn is_known(opcode: u8) -> bool {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct OpPrefix {
     pub(super) opcode: u8,
-    /// Length of the whole operation, not checked; wraps around as Java's does.
+    /// Length of the whole operation, not checked; wraps around as in Hadoop.
     pub(super) total_bytes: i32,
     pub(super) txid: i64,
 }
@@ -106,7 +106,7 @@ impl OpPrefix {
         Self { opcode, total_bytes, txid: i64::from_be_bytes(txid) }
     }
 
-    /// Returns the length, if an operation may have it.
+    /// Returns the length of the operation, or `None` if the length is invalid.
     pub(super) fn size_bytes(self) -> Option<usize> {
         let size = usize::try_from(self.total_bytes).ok()?;
         (MIN_OP_BYTES..=MAX_OP_BYTES).contains(&size).then_some(size)
@@ -125,7 +125,7 @@ pub fn encode_op(opcode: u8, txid: TxId, body: &[u8]) -> Vec<u8> {
     op
 }
 
-/// In the order of their numbers, from 0 (`FSEditLogOpCodes` of Hadoop 3.4).
+/// The names of the opcodes, indexed by number (`FSEditLogOpCodes` of Hadoop 3.4).
 const NAMES: [&str; 53] = [
     "OP_ADD",
     "OP_RENAME_OLD",
@@ -193,9 +193,9 @@ pub fn opcode_name(opcode: u8) -> Option<&'static str> {
 /// One operation of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpFrame {
-    /// Its transaction.
+    /// The transaction ID.
     pub txid: TxId,
-    /// Its place in the batch, in bytes.
+    /// The byte range of the operation within the batch.
     pub range: Range<usize>,
 }
 
@@ -214,7 +214,8 @@ pub struct Split<'a> {
     offset: usize,
 }
 
-/// Cuts a batch at its transaction boundaries, by the lengths alone: checksums are for files.
+/// Splits a batch at its transaction boundaries, using only the length fields. Checksums are
+/// verified only when files are read.
 pub fn split(records: &[u8]) -> Split<'_> {
     Split { records, offset: 0 }
 }

@@ -16,14 +16,14 @@ pub(super) enum Frame {
     Op {
         opcode: u8,
         txid: i64,
-        /// The offset behind it.
+        /// The offset just after the operation.
         end: u64,
     },
-    /// Something else.
+    /// Neither a valid operation nor the end of the log.
     Bad {
-        /// The position of Java's reader when it noticed.
+        /// The offset at which Hadoop's reader detects the damage.
         stopped_at: u64,
-        /// The offset at which Java continues to search for an operation.
+        /// The offset at which Hadoop continues to search for an operation.
         try_next: u64,
     },
 }
@@ -41,7 +41,8 @@ pub(super) fn read_frame<S: ReadAt + ?Sized>(
         Some(_) => {}
     }
     let seen = begin.len() as u64;
-    // The length is checked before the txid is: a wrong one stops the reader behind it.
+    // The length is checked before the txid, so an invalid length stops the reader just after the
+    // length field.
     if let Some(prefix) = partial_prefix(begin)
         && prefix.size_bytes().is_none()
     {
@@ -91,8 +92,8 @@ fn check<S: ReadAt + ?Sized>(
     Ok((good, at + expected.len() as u64))
 }
 
-/// Reads the padding behind a terminator. Nothing else may follow, or a stray byte would hide
-/// transactions (`Reader.verifyTerminator`).
+/// Reads the padding after a terminator. Nothing else may follow, since a stray terminator byte
+/// would otherwise hide transactions (`Reader.verifyTerminator`).
 fn read_padding<S: ReadAt + ?Sized>(
     window: &mut Window<'_, S>,
     terminator: u64,
@@ -111,8 +112,8 @@ fn read_padding<S: ReadAt + ?Sized>(
     }
 }
 
-/// Returns the index of the first byte that is not padding. Padding is nearly always of one kind,
-/// and compared as a block.
+/// Returns the index of the first byte that is not padding. Padding almost always consists of 0xFF,
+/// so that case is compared as a block first.
 fn first_garbage(bytes: &[u8]) -> Option<usize> {
     if bytes == &PADDING[..bytes.len()] {
         return None;
@@ -159,12 +160,12 @@ impl<'a, S: ReadAt + ?Sized> Window<'a, S> {
     }
 }
 
-/// Bytes at offsets: an edits file, or a slice that stands for one.
+/// Random access to bytes: an edits file, or a slice that represents a file.
 pub trait ReadAt {
     /// The error of a failed read.
     type Error;
 
-    /// Reads the bytes at `offset`: fewer than asked only at the end.
+    /// Reads the bytes at `offset`. A short read happens only at the end.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> Result<usize, Self::Error>;
 }
 

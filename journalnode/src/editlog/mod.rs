@@ -1,5 +1,5 @@
-//! Just enough of the edit-log format to frame, check and find the last transaction.
-//! Pure: files come in through [`ReadAt`].
+//! The part of the edit log format that is needed to frame operations, verify them, and find the
+//! last transaction. The module does no I/O of its own; it reads files through [`ReadAt`].
 
 mod edits_reader;
 mod format;

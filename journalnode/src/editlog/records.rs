@@ -5,23 +5,23 @@ use super::frame::{Frame, WINDOW_BYTES, Window, read_frame};
 use super::{HEADER_BYTES, Header, ReadAt, read_header};
 use crate::types::LayoutVersion;
 
-/// One stretch of an edits file. Offsets and lengths are in bytes.
+/// One region of an edits file. Offsets and lengths are in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Record {
     /// An operation with a good checksum.
     Op {
-        /// Its first byte.
+        /// The offset of the operation.
         offset: u64,
-        /// Its length, opcode and checksum included.
+        /// The length of the operation, including opcode and checksum.
         len_bytes: u64,
-        /// Its kind (`FSEditLogOpCodes`).
+        /// The opcode (`FSEditLogOpCodes`).
         opcode: u8,
-        /// Its number, as written.
+        /// The transaction ID, as written.
         txid: i64,
     },
-    /// Bytes that are not an operation, up to where Java's reader finds the next one.
+    /// Bytes that are not an operation, up to where Hadoop's reader finds the next one.
     Damage {
-        /// Its first byte.
+        /// The offset of the first damaged byte.
         offset: u64,
         /// The offset of the next operation; `None` if none follows, or [none is searched
         /// for](Records::until_damage).
@@ -29,13 +29,13 @@ pub enum Record {
         /// The kind of damage.
         reason: Damage,
     },
-    /// The bytes behind the last operation; the last record.
+    /// The bytes after the last operation. This is always the last record.
     Padding {
-        /// Its first byte.
+        /// The offset of the padding.
         offset: u64,
-        /// Its length.
+        /// The length of the padding.
         len_bytes: u64,
-        /// The first byte that is not 0xFF. Java reads zeros as padding too, but writes none.
+        /// The first byte that is not 0xFF. Hadoop reads zeros as padding too, but writes none.
         stray: Option<u64>,
     },
 }
@@ -46,16 +46,16 @@ pub enum Damage {
     /// The checksum does not match.
     #[error("the checksum is wrong")]
     Checksum,
-    /// No operation has this length.
+    /// The length field is invalid.
     #[error("a length of {len_bytes} bytes is impossible")]
     Length {
         /// Length of the whole operation, as written.
         len_bytes: i32,
     },
-    /// The file ends in the middle of it.
+    /// The file ends in the middle of the operation.
     #[error("the file ends in the middle of an operation")]
     CutOff,
-    /// Something follows the padding.
+    /// Other data follows the padding.
     #[error("something other than padding follows the end of the log, at byte {at}")]
     BehindTheEnd {
         /// The offset of the first such byte.
@@ -75,13 +75,13 @@ pub enum HeaderFault {
         /// Length of the flags, as written.
         len_bytes: i32,
     },
-    /// Operations without a length in front of them. No Hadoop since 2.3 writes such a file.
+    /// The operations have no length prefix. No Hadoop since 2.3 writes such a file.
     #[error("operations of layout version {0} have no length prefix")]
     NotFramed(LayoutVersion),
 }
 
-/// The records of an edits file in order: all of them, where [`scan`](super::scan) only searches
-/// for the last transaction.
+/// Reads all records of an edits file in order, whereas [`scan`](super::scan) only searches for the
+/// last transaction.
 pub struct Records<'a, S: ReadAt + ?Sized> {
     window: Window<'a, S>,
     layout_version: LayoutVersion,
@@ -113,9 +113,9 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
         }))
     }
 
-    /// Ends with the first damage. What a daemon reads by itself must not cost more the worse it
-    /// is: each byte behind the damage may claim an operation of 50 MB, whose checksum would have
-    /// to be computed.
+    /// Stops at the first damage. This bounds the cost of the reads that a daemon starts by itself:
+    /// every byte after the damage may look like the start of a 50 MB operation, whose checksum
+    /// would have to be computed.
     pub fn until_damage(mut self) -> Self {
         self.until_damage = true;
         self
@@ -136,7 +136,7 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
         (self.at, self.ended) = (offset, false);
     }
 
-    /// Returns the next record; `None` behind the padding.
+    /// Returns the next record; `None` after the padding.
     pub fn next_record(&mut self) -> Result<Option<Record>, S::Error> {
         if self.ended {
             return Ok(None);
@@ -176,7 +176,8 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
         })
     }
 
-    /// Returns the offset at which Java's reader continues when it skips damage (`Reader.readOp`).
+    /// Returns the offset at which Hadoop's reader continues when it skips damage
+    /// (`Reader.readOp`).
     fn resume(&mut self, from: u64) -> Result<Option<u64>, S::Error> {
         let mut at = from;
         loop {
@@ -284,7 +285,7 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever the bytes, reading ends, and finds the last transaction that a scan finds.
+        /// For any bytes, reading terminates and finds the same last transaction as a scan.
         #[test]
         fn any_damage_is_read_as_a_scan_reads_it(
             at in 8..100_usize,

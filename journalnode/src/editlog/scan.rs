@@ -8,22 +8,22 @@ use crate::types::{LayoutVersion, TxId};
 /// The result of scanning an edits file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Scan {
-    /// The version in its header; `None` if the header is corrupt, so the file empty.
+    /// The layout version; `None` if the header is corrupt, in which case the file counts as empty.
     pub header: Option<LayoutVersion>,
     /// The highest transaction, if any.
     pub last: Option<TxId>,
-    /// The last transaction before the first damaged stretch.
+    /// The last transaction before the first damaged region.
     pub whole: Option<TxId>,
-    /// The offset behind the last good operation.
+    /// The offset just after the last valid operation.
     pub valid_bytes: u64,
     /// The number of good operations.
     pub transactions: u64,
 }
 
-/// A failed scan of an edits file. Java throws `IOException`.
+/// A failed scan of an edits file. Hadoop throws `IOException`.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum ScanError<E> {
-    /// It could not be read.
+    /// The file could not be read.
     #[error(transparent)]
     Read(E),
     /// The header has feature flags.
@@ -38,16 +38,16 @@ pub enum ScanError<E> {
 }
 
 impl Scan {
-    /// Returns the part that the engine decides by.
+    /// Returns the part of the result that the engine uses.
     pub fn tail(&self) -> Tail {
         Tail { header: self.header, last: self.last }
     }
 
-    /// Returns the part of the file that can be read from its first transaction on.
+    /// Returns the end of the undamaged part at the start of the file.
     ///
-    /// Of a segment in progress nothing more may be vouched for: a batch that was not synced may
-    /// have lost any of its sectors in a power cut, and the content behind the hole was never
-    /// acknowledged. Java counts it, and finalizes a segment with a hole.
+    /// Only this part of an in-progress segment can be trusted. In a power loss, an unsynced batch
+    /// may lose any of its sectors, and the content after the hole was never acknowledged. Hadoop's
+    /// JournalNode counts that content, and finalizes a segment with a hole.
     pub fn whole_tail(&self) -> Tail {
         Tail { header: self.header, last: self.whole }
     }
@@ -55,8 +55,8 @@ impl Scan {
     const CORRUPT: Self =
         Self { header: None, last: None, whole: None, valid_bytes: 0, transactions: 0 };
 
-    /// Whether Java would refuse the version where it verifies it: a future one, or one too
-    /// old to be read. Java then calls the header corrupt.
+    /// Whether Hadoop accepts the layout version. Hadoop treats the header as corrupt if the
+    /// version is a future version or is too old to be read.
     pub fn is_version_readable(&self) -> bool {
         self.header.is_some_and(LayoutVersion::is_readable)
     }
@@ -68,9 +68,9 @@ impl Scan {
     }
 }
 
-/// Finds the last transaction of a file, skipping damaged stretches as Java does
-/// (`FSEditLogLoader.scanEditLog`). Stops early at a transaction of `limit` or more: what is
-/// behind it may be in the middle of being written.
+/// Finds the last transaction of a file, skipping damaged regions as Hadoop does
+/// (`FSEditLogLoader.scanEditLog`). Stops early at transaction `limit` or a later one, because the
+/// following data may be only partly written.
 pub fn scan<S: ReadAt + ?Sized>(
     source: &S,
     limit: Option<TxId>,
@@ -120,7 +120,7 @@ pub(super) fn scan_ops<S: ReadAt + ?Sized>(
             frame => frame,
         };
         let Frame::Op { txid, end, .. } = frame else { break };
-        // Java ignores an invalid txid behind a damaged stretch, and continues.
+        // Hadoop ignores an invalid txid after a damaged region, and continues.
         if TxId::from_java(txid).is_some() {
             scan.note(txid, end);
             if is_whole {
@@ -132,8 +132,8 @@ pub(super) fn scan_ops<S: ReadAt + ?Sized>(
     Ok(scan)
 }
 
-/// Returns the next operation that Java would decode, or the end (`Reader.readOp`, skipping). Of
-/// the body only the opcode is checked: a good checksum vouches for the rest.
+/// Skips to the next operation that Hadoop would decode, or to the end (`Reader.readOp`). The body
+/// is not decoded: a known opcode and a correct checksum are sufficient.
 fn resynchronise<S: ReadAt + ?Sized>(
     window: &mut Window<'_, S>,
     from: u64,
@@ -152,11 +152,11 @@ fn resynchronise<S: ReadAt + ?Sized>(
     }
 }
 
-/// The part of an edits file that was read and found good: every operation up to `offset` had a
-/// good checksum, and the last of them had the highest transaction.
+/// The verified part of an edits file: every operation up to `offset` had a correct checksum, and
+/// the last of them had the highest transaction ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Checkpoint {
-    /// The offset behind the last good operation, in bytes.
+    /// The offset just after the last verified operation, in bytes.
     pub offset: u64,
     /// The transaction of that operation.
     pub last: TxId,
@@ -168,20 +168,22 @@ pub struct Checkpoint {
 
 /// Returns what [`scan`](super::scan()) finds, without rereading the part before the checkpoint.
 ///
-/// The header and the last operation of the checkpoint are read again. If either has changed (the
-/// file was cut, replaced, or rotted there), the whole file is scanned.
+/// The header and the last operation of the checkpoint are read again. If either has changed,
+/// because the file was truncated, replaced or corrupted there, the whole file is scanned.
 ///
 /// # Guarantees
-/// - If the bytes before `checkpoint.offset` are unchanged: the result of a full scan, whatever
-///   follows.
-/// - If only the header and the last operation are unchanged: the result that a full scan would
-///   have had before that damage, never less than the checkpoint. A full scan now would end at the
-///   damage: nothing behind it is vouched for ([`Scan::whole_tail`]).
+/// - If the bytes before `checkpoint.offset` are unchanged, the result equals that of a full scan,
+///   whatever follows.
+/// - If other bytes before the checkpoint are damaged, but the header and the last operation are
+///   unchanged, the result is what a full scan would have found before that damage, and never less
+///   than the checkpoint. A full scan would now end at the damage, because it trusts nothing after
+///   it ([`Scan::whole_tail`]).
 ///
-/// The second is safe because the end of a segment is a vote in a recovery: what lies before the
-/// checkpoint was acknowledged, and less would be a vote against it; what lies behind is judged as
-/// on an undamaged disk. The result does not vouch for the content: readers, peers that fetch a
-/// segment, and the scrub check every operation.
+/// The second case is safe because the end of a segment acts as a vote in a recovery. The
+/// transactions before the checkpoint were acknowledged, and reporting fewer would be a vote
+/// against them. The transactions after the checkpoint are judged as on an undamaged disk. The
+/// result does not guarantee that the content is intact: readers, peers that fetch a segment, and
+/// the scrubber verify every operation.
 pub fn scan_from<S: ReadAt + ?Sized>(
     source: &S,
     checkpoint: Checkpoint,
@@ -225,7 +227,8 @@ mod tests {
     use super::*;
     use crate::editlog::{OP_INVALID, Record, Records, encode_header, encode_op};
 
-    /// Returns a log of operations of these body lengths, and the checkpoint behind each of them.
+    /// Returns a log of operations with these body lengths, and the checkpoint after each
+    /// operation.
     fn log(bodies: &[usize]) -> (Vec<u8>, Vec<Checkpoint>) {
         let header = LayoutVersion::CURRENT;
         let mut file = encode_header(header).to_vec();
@@ -247,7 +250,7 @@ mod tests {
         scan_from(file, checkpoint).unwrap()
     }
 
-    /// The same bytes, with a count of those read.
+    /// Wraps bytes and counts how many are read.
     struct Counted<'a>(&'a [u8], std::cell::Cell<u64>);
 
     impl ReadAt for Counted<'_> {
@@ -288,7 +291,7 @@ mod tests {
     #[test]
     fn damage_that_hides_the_rest_from_a_whole_scan_does_not_lower_the_end() {
         let (mut file, checkpoints) = log(&[4, 5, 6, 7]);
-        // The length of the second operation points behind the end of the file.
+        // The length of the second operation points past the end of the file.
         file[checkpoints[1].last_op_offset as usize + 2] = 1;
         assert_eq!(whole(&file).last, Some(TxId(1)));
         assert_eq!(resumed(&file, checkpoints[2]).last, Some(TxId(4)));
@@ -309,7 +312,7 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever lies behind the checkpoint: cuts, torn operations, padding, noise.
+        /// Allows anything after the checkpoint: truncation, torn operations, padding or noise.
         #[test]
         fn with_an_intact_prefix_the_result_is_that_of_a_whole_scan(
             bodies in proptest::collection::vec(0..40_usize, 1..30),
@@ -329,7 +332,7 @@ mod tests {
             prop_assert_eq!(resumed(&file, checkpoint), whole(&file));
         }
 
-        /// A checkpoint whose operation is gone counts for nothing.
+        /// A checkpoint is ignored if its operation is gone.
         #[test]
         fn without_the_operation_at_the_checkpoint_the_whole_file_is_scanned(
             bodies in proptest::collection::vec(0..40_usize, 1..30),
@@ -344,14 +347,14 @@ mod tests {
             let op = checkpoint.last_op_offset as usize..checkpoint.offset as usize;
             let bit = bit % (op.len() * 8);
             file[op.start + bit / 8] ^= 1 << (bit % 8);
-            // The noise may have flipped the same bit: then the operation is whole again.
+            // The noise may have flipped the same bit, which makes the operation intact again.
             let (intact, _) = log(&bodies);
             prop_assume!(file[op.clone()] != intact[op]);
             prop_assert_eq!(resumed(&file, checkpoint), whole(&file));
         }
 
-        /// Damage before the checkpoint, with damage behind it or without: what was validated
-        /// stays, and what follows counts as it does without the damage.
+        /// With damage before the checkpoint, and possibly after it, the verified part is kept, and
+        /// the rest is judged as if the earlier damage did not exist.
         #[test]
         fn damage_before_the_checkpoint_lowers_nothing(
             bodies in proptest::collection::vec(0..40_usize, 2..30),
@@ -373,8 +376,8 @@ mod tests {
             }
         }
 
-        /// Any bytes, any checkpoint: no panic, and a checkpoint that lies about the file is not
-        /// believed beyond the operation that it names.
+        /// For any bytes and any checkpoint, the scan does not panic, and a wrong checkpoint is not
+        /// trusted beyond the operation that it names.
         #[test]
         fn any_checkpoint_is_taken_on_any_file(
             file in proptest::collection::vec(any::<u8>(), 0..200),

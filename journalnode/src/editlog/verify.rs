@@ -3,24 +3,24 @@ use thiserror::Error;
 use super::{HeaderFault, ReadAt, Record, Records};
 use crate::types::TxId;
 
-/// A mismatch between a file and the finished segment that its name promises.
+/// A mismatch between the content of a file and the finalized segment that its name describes.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum SegmentError<E> {
-    /// It could not be read.
+    /// The file could not be read.
     #[error(transparent)]
     Read(E),
     /// The header is missing or unsupported.
     #[error(transparent)]
     Header(HeaderFault),
-    /// An operation with a wrong length or checksum, or bytes that are none.
+    /// An operation has a wrong length or checksum, or the bytes are not an operation.
     #[error("damaged at byte {offset}, after txid {behind}")]
     Damaged {
         /// The offset of the bad operation.
         offset: u64,
-        /// The last good transaction before it.
+        /// The last intact transaction before the damage.
         behind: TxId,
     },
-    /// A transaction is missing, doubled or out of order.
+    /// A transaction is missing, duplicated or out of order.
     #[error("found txid {found} at byte {offset}, expected txid {expected}")]
     OutOfOrder {
         /// The offset of the operation.
@@ -30,29 +30,30 @@ pub enum SegmentError<E> {
         /// The transaction expected there.
         expected: TxId,
     },
-    /// It ends too early or too late.
+    /// The file ends too early or too late.
     #[error("it ends with txid {found}, not {expected}")]
     OtherEnd {
-        /// The last transaction there is.
+        /// The last transaction in the file.
         found: TxId,
         /// The last transaction according to the file's name.
         expected: TxId,
     },
 }
 
-/// The end of a whole segment.
+/// The end of a complete segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Extent {
-    /// Length of header and operations in bytes. Padding may follow: a segment that a recovery
-    /// finished has it, one that its writer finished has not, and both are the same segment.
+    /// The length of the header and the operations, in bytes. Padding may follow. A segment
+    /// finalized by a recovery has padding, and a segment finalized by its writer has none, but
+    /// both are the same segment.
     pub content_bytes: u64,
-    /// The first byte behind that is not the padding that Java writes.
+    /// The offset of the first byte after the content that is not Hadoop's padding byte.
     pub stray: Option<u64>,
 }
 
-/// Insists that a file holds the transactions `first..=last`, each once and in order, each
-/// with a good checksum, and nothing else but padding. Unlike [`scan`](super::scan()) it
-/// forgives nothing: what a peer sends is to be as good as what was written here.
+/// Verifies that a file holds the transactions `first..=last`, each exactly once, in order and with
+/// a correct checksum, followed only by padding. Unlike [`scan`](super::scan()), it tolerates no
+/// damage, because a segment from a peer must be as reliable as a segment written here.
 pub fn verify<S: ReadAt + ?Sized>(
     source: &S,
     first: TxId,
@@ -90,7 +91,7 @@ mod tests {
     use crate::editlog::{HEADER_BYTES, encode_header, encode_op};
     use crate::types::LayoutVersion;
 
-    /// Behind the header each byte claims an operation of 16 MiB.
+    /// A file in which every byte after the header looks like the start of a 16 MiB operation.
     #[derive(Default)]
     struct Claims {
         read_bytes: Cell<usize>,
@@ -165,8 +166,8 @@ mod tests {
         for bit in 0..good.len() * 8 {
             let mut bytes = good.clone();
             bytes[bit / 8] ^= 1 << (bit % 8);
-            // Of the header only the version and the flags count; a version that can be
-            // framed as well is as good.
+            // The header holds only the version and the flags. Another version that also has framed
+            // operations is accepted.
             let header = bit / 8 < HEADER_BYTES;
             assert!(check(bytes).is_err() || header, "bit {bit}");
         }

@@ -11,8 +11,9 @@ pub(super) fn formatted<'a>(draft: &Draft<'a>) -> Result<&'a StorageInfo, Stop> 
     Ok(state.info.as_ref().ok_or_else(|| Refusal::NotFormatted { directory: directory() })?)
 }
 
-/// `Journal.checkRequest`. Each step stays done even if a later one refuses: any request with
-/// a higher epoch fences the lower ones, whatever else is wrong with it.
+/// `Journal.checkRequest`. The effects of each check remain even if a later check refuses the
+/// request. Any request with a higher epoch therefore fences the lower epochs, even if it is
+/// otherwise invalid.
 pub(super) fn request(draft: &mut Draft<'_>, info: &RequestInfo) -> Result<(), Stop> {
     let RequestInfo { epoch, ipc_serial, committed_txid } = *info;
     if epoch < draft.promised && !mutant::is("serve-a-fenced-writer") {
@@ -32,8 +33,8 @@ pub(super) fn request(draft: &mut Draft<'_>, info: &RequestInfo) -> Result<(), S
     in_service(draft)
 }
 
-/// Records the committed transaction, which never moves back. "Unknown" is a number in Java, and
-/// nothing may move back behind it either.
+/// Records the committed transaction, which never decreases. Hadoop represents "unknown" as a
+/// number, and a value below that number is refused as well.
 fn note_committed(draft: &mut Draft<'_>, to: TxId) -> Result<(), Stop> {
     let from = TxId(TxId::to_java(draft.committed));
     if to < from && !mutant::is("accept-a-lower-committed-txid") {
@@ -90,7 +91,8 @@ mod tests {
         decided(state, decision).fails(class, text).changes_nothing();
     }
 
-    /// Asserts that the state refuses every request that carries a writer's epoch, but `heartbeat`.
+    /// Asserts that the state refuses every request that carries a writer's epoch, except
+    /// `heartbeat`.
     fn refuses_every_writer(state: &State, info: RequestInfo, why: (&str, &str)) {
         let (facts, txid, layout_version) = (Facts::default(), TxId(1), LayoutVersion::CURRENT);
         is_refused(state, journal(state, &batch(info, 1, 1, 3)), why);

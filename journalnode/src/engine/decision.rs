@@ -5,12 +5,13 @@ use crate::types::{Epoch, PaxosRecord, SegmentFile, SegmentState, StorageInfo, T
 /// The next step that the engine requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision<R> {
-    /// Find this out and ask again, with the fact added.
+    /// The shell must run this query, add the result to the facts, and call the engine again.
     Ask(Query),
-    /// Do this in order, then answer.
+    /// The shell must apply these effects in order, and then respond.
     Act {
-        /// The changes that must become durable first. Kept even when the answer is a failure:
-        /// Java's checks change the state one by one, and a promise outlives the refusal after it.
+        /// The changes that must become durable first. They apply even if the answer is a failure,
+        /// because Hadoop's checks change the state one by one: a promise remains even if a later
+        /// check refuses the request.
         effects: Vec<Effect>,
         /// The answer if all effects succeed.
         answer: Result<R, Failure>,
@@ -119,8 +120,8 @@ pub enum Query {
         /// Epoch of the recovery that downloaded it.
         epoch: Epoch,
     },
-    /// Fetches a segment from a peer into `edits_inprogress_<first>.epoch=<epoch>` and syncs
-    /// it. The only query that takes more than a disk.
+    /// Fetches a segment from a peer into `edits_inprogress_<first>.epoch=<epoch>` and syncs it.
+    /// This is the only query that uses the network.
     Fetch(Fetch),
     /// Transactions that the cache does not have.
     Edits(EditsQuery),
@@ -166,7 +167,7 @@ pub struct Fetch {
     pub segment: SegmentState,
     /// Epoch of the recovery, part of the temporary file's name.
     pub epoch: Epoch,
-    /// The address of the file.
+    /// The URL of the file.
     pub url: String,
 }
 
@@ -187,21 +188,21 @@ pub enum Answer {
     FreeSpace(u64),
     /// The answer to [`Query::Download`].
     Download(bool),
-    /// The answer to [`Query::Fetch`]: the file is there, synced, and holds what it should.
+    /// The answer to [`Query::Fetch`]: the file exists, is synced, and holds the requested segment.
     Fetched,
-    /// The answer to [`Query::Edits`]: as many as could be read, perhaps none.
+    /// The answer to [`Query::Edits`]: the transactions that could be read, possibly none.
     Edits(CachedEdits),
     /// The answer to [`Query::PreviousVersion`] and [`Query::CurrentVersion`].
     Version(Option<StorageInfo>),
 }
 
 impl Facts {
-    /// Adds an answer of the shell.
+    /// Adds the shell's answer to a query.
     pub fn learn(&mut self, query: Query, answer: Result<Answer, Fault>) {
         self.known.push((query, answer));
     }
 
-    /// Returns the fact, or the question for it.
+    /// Returns the result of a query, or stops the decision to request it.
     fn ask(&self, query: Query) -> Result<Answer, Stop> {
         match self.known.iter().find(|(known, _)| *known == query) {
             Some((_, Ok(answer))) => Ok(answer.clone()),
@@ -245,8 +246,9 @@ impl Facts {
         }
     }
 
-    /// Returns the edits read from the files, with the query for them. A request reads the files
-    /// once: the log may have another end by the time the request is decided again.
+    /// Returns the edits read from the files, with the query that requested them. A request reads
+    /// the files only once, because the end of the log may have moved by the time the engine runs
+    /// again.
     pub(super) fn edits(&self) -> Result<Option<(&EditsQuery, CachedEdits)>, Stop> {
         let asked = self.known.iter().find_map(|(query, answer)| match query {
             Query::Edits(query) => Some((query, answer)),
@@ -268,7 +270,7 @@ impl Facts {
     }
 }
 
-/// Reports a bug of the shell, contained to the request that met it.
+/// Reports a bug in the shell. Only the current request fails.
 fn mismatch(answer: &Answer) -> Stop {
     let message = format!("internal error: {answer:?} does not answer the query");
     Stop::from(Fault { java_class: "java.io.IOException", message })
@@ -277,18 +279,18 @@ fn mismatch(answer: &Answer) -> Stop {
 /// Consecutive transactions to be read from the edits files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EditsQuery {
-    /// The files that have them, in order, without a gap.
+    /// The files that contain the transactions, in order and without gaps.
     pub segments: Vec<SegmentFile>,
     /// The first transaction, in the first of the files.
     pub since: TxId,
-    /// No later transaction may be read: it may be in the middle of being written.
+    /// The last transaction that may be read. A later transaction may be only partly written.
     pub up_to: TxId,
     /// The maximum number of transactions.
     pub max: u32,
-    /// The maximum length in bytes, the header included; the first transaction may have more.
+    /// The maximum length in bytes, including the header. The first transaction may exceed it.
     pub max_bytes: usize,
-    /// The promise when this was asked. Another writer may replace what the open segment
-    /// holds: then an answer is worth nothing.
+    /// The promised epoch at the time of the query. A newer writer may replace the content of the
+    /// open segment, which invalidates the result.
     pub promised: Epoch,
 }
 

@@ -7,27 +7,27 @@ use thiserror::Error;
 use super::{Refusal, Rejoin};
 use crate::types::{Epoch, LayoutVersion, PaxosRecord, SegmentFile, StorageInfo, TxId};
 
-/// One change to a journal, decided by the engine, made durable by the storage and only then
-/// committed to memory by the state.
+/// One change to a journal. The engine decides it, the storage makes it durable, and only then is
+/// it committed to the in-memory state.
 ///
-/// The effects of one request run in order. If one fails, those before it stay, the rest and
-/// the answer are dropped, and the caller gets the failure.
+/// The effects of one request run in order. If an effect fails, the earlier effects remain, the
+/// later effects and the response are dropped, and the caller gets the failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Memory only: the serial number of the writer's latest request.
     NoteIpcSerial(i64),
     /// Memory only: recovery moved the last transaction that readers may see.
     NoteHighestWritten(TxId),
-    /// Memory only: a finished segment is damaged.
+    /// Memory only: a finalized segment is damaged.
     NoteDamaged {
         /// The segment.
         file: SegmentFile,
-        /// Its damage.
+        /// The damage that was found.
         damage: SegmentDamage,
     },
-    /// Memory only: a segment that was marked as damaged is as it should be.
+    /// Memory only: a segment that was marked as damaged has turned out to be intact.
     NoteSound(SegmentFile),
-    /// Replaces `last-promised-epoch`. A higher epoch forgets the serial number.
+    /// Replaces `last-promised-epoch`. A higher epoch resets the serial number.
     PromiseEpoch(Epoch),
     /// Replaces `last-writer-epoch`.
     SetWriterEpoch(Epoch),
@@ -37,7 +37,7 @@ pub enum Effect {
     OpenSegment {
         /// The transaction that the segment will start with.
         first: TxId,
-        /// Goes into the header.
+        /// The layout version for the segment's header.
         layout_version: LayoutVersion,
     },
     /// Appends records to the open segment.
@@ -46,7 +46,7 @@ pub enum Effect {
         first: TxId,
         /// Last transaction of the batch.
         last: TxId,
-        /// Framed operations, written as they came.
+        /// The framed operations, which are written unchanged.
         records: Bytes,
         /// False for a batch that a quorum has already: it may stay unsynced until the
         /// segment is closed.
@@ -54,7 +54,7 @@ pub enum Effect {
     },
     /// Closes the open segment and leaves its padding. Syncs unsynced data.
     AbortSegment,
-    /// Closes the open segment and cuts its padding off. Syncs unsynced data.
+    /// Closes the open segment and truncates its padding. Syncs unsynced data.
     CloseSegment,
     /// Renames `edits_inprogress_<first>` to `edits_<first>-<last>`.
     FinalizeSegment {
@@ -65,7 +65,7 @@ pub enum Effect {
     },
     /// Renames an edits file without transactions to `<name>.empty`.
     MoveAsideEmpty(SegmentFile),
-    /// Renames a segment that was left in progress here and is finished elsewhere to
+    /// Renames a segment that was left in progress here and is finalized elsewhere to
     /// `<name>.stale`.
     MoveAsideStale(SegmentFile),
     /// Deletes `paxos/<first>`, if it exists.
@@ -79,16 +79,16 @@ pub enum Effect {
         /// Epoch of the recovery that downloaded it.
         epoch: Epoch,
     },
-    /// Renames `edits.sync/edits_<first>-<last>` into `current/`: a peer had it, this node
-    /// did not.
+    /// Moves `edits.sync/edits_<first>-<last>`, a missing segment that was fetched from a peer,
+    /// into `current/`.
     InstallSynced {
         /// First transaction of the segment.
         first: TxId,
         /// Last transaction of the segment.
         last: TxId,
     },
-    /// Keeps a damaged `edits_<first>-<last>` as `<name>.corrupt` and puts the copy of a peer,
-    /// which waits in `edits.sync/`, in its place. At no time there is neither.
+    /// Keeps a damaged `edits_<first>-<last>` as `<name>.corrupt`, and replaces it with the peer's
+    /// copy from `edits.sync/`. At least one of the two files exists at all times.
     ReplaceDamaged {
         /// First transaction of the segment.
         first: TxId,
@@ -97,27 +97,28 @@ pub enum Effect {
         /// The peer that has the copy, for the log and the history.
         from: String,
     },
-    /// Makes a blank directory a member again: empties `current/`, puts the promise, the
-    /// committed transaction and the segments from `edits.sync/` in place, and writes VERSION
-    /// last. Before that the journal is not formatted, and answers no writer.
+    /// Lets an empty directory rejoin the quorum: empties `current/`, installs the promise, the
+    /// committed transaction and the segments from `edits.sync/`, and writes VERSION last. Until
+    /// then, the journal is not formatted and serves no writer.
     Rejoin(Rejoin),
     /// Deletes the files that a checkpoint made superfluous, or marks them as stale.
     Purge {
-        /// The oldest transaction that must stay.
+        /// The oldest transaction that must be kept.
         min_to_keep: TxId,
-        /// The in-progress segment that is not stale: the last one this process opened.
+        /// The segment that this process opened last, which is the only in-progress segment that is
+        /// not stale.
         last_opened: Option<TxId>,
     },
     /// Renames every segment that starts at or after this to `<name>.trash`.
     Discard {
-        /// First transaction to throw away.
+        /// The first transaction to discard.
         from: TxId,
     },
     /// Empties `current/` and writes a new VERSION.
     Format {
-        /// The namespace to belong to.
+        /// The namespace that the journal will belong to.
         info: StorageInfo,
-        /// Whether `current/` may hold something.
+        /// Whether to format even if `current/` is not empty.
         force: bool,
     },
     /// `current` becomes `previous.tmp`; a new `current` gets hard links to the edits.
@@ -131,7 +132,7 @@ pub enum Effect {
 }
 
 impl Effect {
-    /// Whether it changes the disk.
+    /// Whether the effect changes the disk.
     pub fn is_durable(&self) -> bool {
         !matches!(
             self,
@@ -142,14 +143,14 @@ impl Effect {
         )
     }
 
-    /// Whether it may add, rename or remove a file. What each batch does is left out: the first of
-    /// them may create `committed-txid`, no other changes a name.
+    /// Whether the effect may add, rename or remove a file. The effects of a batch are excluded:
+    /// the first batch may create `committed-txid`, but no other batch changes a name.
     pub fn changes_names(&self) -> bool {
         self.is_durable() && !matches!(self, Self::Append { .. } | Self::SetCommittedTxId(_))
     }
 
-    /// Whether it changes the directory as a whole. If it fails half-way, the directory must be
-    /// read again.
+    /// Whether the effect changes the directory as a whole. If such an effect fails midway, the
+    /// directory must be read again.
     pub fn replaces_directory(&self) -> bool {
         matches!(
             self,
@@ -247,27 +248,28 @@ impl Failure {
 pub struct Fault {
     /// The Java exception class to answer with.
     pub java_class: &'static str,
-    /// The failure, the object that it concerns and the remedy.
+    /// A message that says what failed, which object it concerns, and what to do.
     pub message: String,
 }
 
-/// The damage of a finished segment.
+/// The damage of a finalized segment.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SegmentDamage {
-    /// A description of the damage and its place.
+    /// A description of the damage and its location.
     pub what: String,
-    /// Whether it is neither listed nor served, because it cannot be read to its end. A segment
-    /// that only differs from its record is served until a peer's copy shows which of the two is
-    /// wrong.
+    /// Whether the segment is neither listed nor served, because it cannot be read to its end. A
+    /// segment that only differs from its recorded digest is served until a peer's copy shows
+    /// whether the file or the record is wrong.
     pub withheld: bool,
 }
 
 /// The state of the open segment after a failed append or close.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SegmentFault {
-    /// Whether the file was durably cut back to its last synced batch. If not, its content is
+    /// Whether the file was durably truncated to its last synced batch. If not, its content is
     /// unknown.
     pub tail_restored: bool,
-    /// Whether it is still open, so that the batch may come again. Never after a failed sync.
+    /// Whether the segment is still open, so that the batch can be retried. Always false after a
+    /// failed sync.
     pub still_open: bool,
 }

@@ -1,5 +1,5 @@
-//! The acceptor, without I/O: from the state of a journal and a request, it decides what must
-//! become durable and what to answer.
+//! The Paxos acceptor, without I/O. Given the state of a journal and a request, it decides what
+//! must become durable and what to respond.
 //!
 //! Each request is a pure function `(&State, &Facts, &Request) -> Decision`. A decision either asks
 //! for a fact (a scan, a Paxos record, a download) or lists the [`Effect`]s that must become

@@ -4,8 +4,9 @@ use thiserror::Error;
 
 use crate::types::{Epoch, SegmentFile, SegmentState, TxId};
 
-/// A refusal of the protocol. Each maps to the one exception class that Java throws there, and
-/// keeps the parts of its text that Hadoop's tools and tests look for.
+/// A request that the protocol refuses. Each variant maps to the exception class that Hadoop's
+/// JournalNode throws in that case, and keeps the parts of the text that Hadoop's tools and tests
+/// match on.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum Refusal {
     /// `JNStorage.isFormatted` is false.
@@ -23,7 +24,7 @@ pub enum Refusal {
         /// The error reported by the disk.
         reason: String,
     },
-    /// Fenced: a newer writer was promised this journal.
+    /// The caller is fenced, because a higher epoch has been promised.
     #[error("IPC's epoch {epoch} is less than the last promised epoch {promised}")]
     OldEpoch {
         /// The caller's epoch.
@@ -44,7 +45,7 @@ pub enum Refusal {
     StaleSerial {
         /// The request's serial number.
         serial: i64,
-        /// The highest seen in this epoch.
+        /// The highest serial number seen in this epoch.
         highest: i64,
     },
     /// The committed transaction never moves back.
@@ -124,16 +125,16 @@ pub enum Refusal {
     /// `journal` with more transactions than Java's `int` counts.
     #[error("bad number of transactions: {0}")]
     BadTransactionCount(u32),
-    /// `startLogSegment` at a transaction that no file name can hold. Java makes a file that
-    /// it does not find again.
+    /// `startLogSegment` at a transaction that no file name can represent. Hadoop's JournalNode
+    /// creates a file that it cannot find again.
     #[error("a segment cannot start at txid {0}")]
     BadFirstTxId(TxId),
-    /// `startLogSegment` over a finished segment.
+    /// `startLogSegment` over a finalized segment.
     #[error("Already have a finalized segment {segment} beginning at {first}")]
     AlreadyFinalized {
         /// The file that exists.
         segment: SegmentFile,
-        /// The first transaction of both.
+        /// The first transaction of both the existing and the requested segment.
         first: TxId,
     },
     /// `startLogSegment` over a segment that holds more than its first transaction.
@@ -159,7 +160,8 @@ pub enum Refusal {
         /// The space that must stay free.
         reserve_bytes: u64,
     },
-    /// `finalizeLogSegment` of the open segment, to another end than was written.
+    /// `finalizeLogSegment` of the open segment, with an end that differs from the last transaction
+    /// written.
     #[error(
         "Trying to finalize in-progress log segment {first} to end at txid {end} but only written up to txid {written}"
     )]
@@ -171,7 +173,7 @@ pub enum Refusal {
         /// The last transaction written.
         written: TxId,
     },
-    /// `finalizeLogSegment` of a closed segment, to another end than it has.
+    /// `finalizeLogSegment` of a closed segment, with an end that differs from the file's end.
     #[error(
         "Trying to finalize in-progress log segment {first} to end at txid {end} but log {segment} \
          on disk only contains up to txid {on_disk}",
@@ -187,8 +189,8 @@ pub enum Refusal {
         /// The last transaction in it.
         on_disk: Option<TxId>,
     },
-    /// `finalizeLogSegment` after a recovery that this node missed, of a copy that may not be
-    /// the one that was recovered.
+    /// `finalizeLogSegment` after a recovery that this node missed. The local copy may differ from
+    /// the recovered segment.
     #[error(
         "Segment {first} is not finalized: the recovery of epoch {epoch} did not reach this node, \
          whose copy is of epoch {ours}"
@@ -204,7 +206,7 @@ pub enum Refusal {
     /// `finalizeLogSegment` of a segment that this node does not have.
     #[error("No log file to finalize at transaction ID {0}")]
     NothingToFinalize(TxId),
-    /// `finalizeLogSegment` again, with another end.
+    /// A repeated `finalizeLogSegment` with a different end.
     #[error("Trying to re-finalize already finalized log {segment} with different endTxId {end}")]
     OtherEnd {
         /// The file that exists.
@@ -212,14 +214,15 @@ pub enum Refusal {
         /// The end that the caller wants.
         end: TxId,
     },
-    /// `finalizeLogSegment` into the range of another finished segment, which Java does.
+    /// `finalizeLogSegment` that would overlap another finalized segment. Hadoop's JournalNode
+    /// allows this.
     #[error("Can't finalize {segment} to end at txid {end}: it would overlap {other}")]
     OverlapsFinalized {
         /// The file to finalize.
         segment: SegmentFile,
         /// The end that the caller wants.
         end: TxId,
-        /// The finished segment.
+        /// The finalized segment.
         other: SegmentFile,
     },
     /// A peer's segment that this node does not know to be committed: the peer may be wrong.
@@ -232,7 +235,7 @@ pub enum Refusal {
         first: TxId,
         /// Last transaction of the segment.
         last: TxId,
-        /// The last committed transaction as Java prints it, with -12345 for unknown.
+        /// The last committed transaction as Hadoop prints it, with -12345 for unknown.
         committed: i64,
     },
     /// A peer's segment that this node has already, in whole or in part, or is writing.
@@ -242,10 +245,10 @@ pub enum Refusal {
         first: TxId,
         /// Last transaction of the segment.
         last: TxId,
-        /// The segment that is here.
+        /// The local segment.
         ours: SegmentFile,
     },
-    /// Replacing a segment of which nothing bad is known.
+    /// An attempt to replace a segment that is not known to be damaged.
     #[error("{0} is not replaced: it is not known to be damaged")]
     NotDamaged(SegmentFile),
     /// Reading a segment that a scrub found damaged.
@@ -271,12 +274,12 @@ pub enum Refusal {
         /// The segment that the caller wants accepted.
         segment: SegmentState,
     },
-    /// `acceptRecovery` after a newer one was accepted. The epoch checks should have caught it.
+    /// `acceptRecovery` after a newer recovery was accepted. The epoch checks should prevent this.
     #[error("Bad paxos transition, out-of-order epochs. Old: {old} New: {new}")]
     OutOfOrderEpochs {
-        /// Epoch of the recovery accepted before.
+        /// Epoch of the previously accepted recovery.
         old: Epoch,
-        /// Epoch of this one.
+        /// Epoch of the requested recovery.
         new: Epoch,
     },
     /// `acceptRecovery` would lose a transaction that a quorum has acknowledged.
@@ -291,7 +294,7 @@ pub enum Refusal {
         /// The committed transaction.
         committed: TxId,
     },
-    /// `acceptRecovery` would change a finished segment.
+    /// `acceptRecovery` would change a finalized segment.
     #[error(
         "Should never be asked to synchronize a different log on top of an already-finalized segment"
     )]
@@ -320,25 +323,25 @@ pub enum Refusal {
         /// The first transaction that the caller wants.
         since: TxId,
     },
-    /// `getJournaledEdits` of something that the cache has not, with how far it missed.
+    /// `getJournaledEdits` of edits that are not in the cache, with the distance of the miss.
     #[error("{text}")]
     CacheMiss {
-        /// One of Java's three texts.
+        /// One of Hadoop's three texts.
         text: String,
         /// The number of transactions between the requested one and the start of the cache; 0 if
         /// the cache is empty.
         missed_by_txns: u64,
     },
-    /// `getJournaledEdits` of no transactions, which crashes Java's handler.
+    /// `getJournaledEdits` of no transactions, which crashes Hadoop's handler.
     #[error("maxTxns must be at least 1, got {0}")]
     BadMaxTxns(u32),
-    /// `discardSegments` would cut a segment in two. Java's exception has no message.
+    /// `discardSegments` would cut a segment in two. Hadoop's exception has no message.
     #[error("java.lang.IllegalStateException")]
     DiscardInsideSegment,
     /// `format` by a NameNode that was not formatted itself.
     #[error("can't format with uninitialized namespace info: namespaceID is 0")]
     UninitializedNamespace,
-    /// Rolling back, or being asked to, into another namespace.
+    /// A rollback, or `canRollBack`, into a different namespace.
     #[error("Directory {directory} is in an inconsistent state: {reason}", directory = directory.display())]
     Inconsistent {
         /// The journal's directory.
@@ -366,7 +369,7 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// Returns the class that Java throws there.
+    /// Returns the class that Hadoop's JournalNode throws in this case.
     #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     pub fn java_class(&self) -> &'static str {
         use Refusal::*;

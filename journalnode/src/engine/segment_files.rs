@@ -6,29 +6,29 @@ use std::ops::Deref;
 
 use crate::types::{SegmentFile, TxId};
 
-/// The edits files of `current/`, in order. Reads like the set it is, and also answers what a
-/// request asks of all segments without visiting each one: a directory may hold 100,000.
+/// The edits files of `current/`, in order. The type dereferences to a set, and also answers range
+/// queries without visiting every segment, since a directory may hold 100,000.
 ///
-/// Finished segments of a sound journal share no transaction, so the start of one also shows where
-/// the earlier ones end. Files of a damaged directory that break this rule are kept apart and
-/// checked one by one.
+/// In an intact journal, finalized segments do not overlap, so the start of a segment bounds the
+/// ends of all earlier segments. Files of a damaged directory that break this rule are kept
+/// separately and checked one by one.
 #[derive(Clone, Debug, Default)]
 pub struct SegmentFiles {
     all: BTreeSet<SegmentFile>,
-    /// Finished segments that share no transaction, first to last.
+    /// Finalized segments that do not overlap, as a map from first to last transaction.
     disjoint: BTreeMap<TxId, TxId>,
-    /// The rest: those in progress, and whatever overlaps or ends before it starts.
+    /// All other files: in-progress segments, and segments that overlap or end before they start.
     others: BTreeSet<SegmentFile>,
     version: u64,
 }
 
 impl SegmentFiles {
-    /// Grows with every change.
+    /// Returns a counter that increases with every change.
     pub fn version(&self) -> u64 {
         self.version
     }
 
-    /// Returns a finished segment that has a transaction of this range, the first of them.
+    /// Returns the first finalized segment that contains a transaction of this range.
     pub fn overlapping(&self, first: TxId, last: TxId) -> Option<SegmentFile> {
         let overlaps =
             |file: &SegmentFile| file.first <= last && file.last.is_some_and(|end| first <= end);
@@ -40,8 +40,8 @@ impl SegmentFiles {
         }
     }
 
-    /// Returns, in order, at least the segments that start or end at `txid` or later, and all in
-    /// progress: their names do not show where they end.
+    /// Returns, in order, at least the segments that start or end at `txid` or later. All
+    /// in-progress segments are included, because their names do not show where they end.
     pub fn not_before(&self, txid: TxId) -> impl Iterator<Item = SegmentFile> + '_ {
         let from = self.disjoint_from(txid).next().map_or(txid, |file| file.first.min(txid));
         let from = SegmentFile::in_progress(from);
@@ -62,7 +62,7 @@ impl SegmentFiles {
         }
     }
 
-    /// Removes a file; answers whether it was there.
+    /// Removes a file, and returns whether it was present.
     pub fn remove(&mut self, file: &SegmentFile) -> bool {
         let was_there = self.all.remove(file);
         if was_there {
@@ -74,7 +74,7 @@ impl SegmentFiles {
         was_there
     }
 
-    /// Puts other files in place of these.
+    /// Replaces all files, and increases the version.
     pub fn replace(&mut self, files: Self) {
         let version = self.version + 1;
         *self = Self { version, ..files };
@@ -100,7 +100,7 @@ impl Deref for SegmentFiles {
     }
 }
 
-/// The same files.
+/// Compares only the files, not the version.
 impl PartialEq for SegmentFiles {
     fn eq(&self, other: &Self) -> bool {
         self.all == other.all
@@ -121,8 +121,8 @@ impl FromIterator<SegmentFile> for SegmentFiles {
     }
 }
 
-/// All at once, as a start does with 100,000: the same as one [`insert`](SegmentFiles::insert)
-/// after the other, in order.
+/// Builds the set in bulk, which matters at startup with 100,000 files. The files are classified as
+/// if [`insert`](SegmentFiles::insert) were called for each file in order.
 impl From<BTreeSet<SegmentFile>> for SegmentFiles {
     fn from(all: BTreeSet<SegmentFile>) -> Self {
         let mut end = None;

@@ -4,10 +4,11 @@ use super::decision::{Draft, Stop};
 use super::{Effect, Facts, Refusal, ScanTarget, State, Tail};
 use crate::types::{SegmentFile, SegmentState, TxId};
 
-/// Returns the edits file that starts with this transaction. A finished one takes precedence over
-/// an idle twin in progress: the node missed the end of the segment, and its syncer fetched the
-/// finished one. Java refuses such a segment until the twin is purged, so that a writer that needs
-/// this node is never elected.
+/// Returns the edits file that starts with this transaction. A finalized file takes precedence over
+/// a closed in-progress file with the same start. Both exist if the node missed the end of the
+/// segment and its syncer fetched the finalized file. Hadoop's JournalNode refuses such a segment
+/// until the in-progress file is purged, so a writer that needs this node for its quorum is never
+/// elected.
 pub(super) fn starting_at(state: &State, first: TxId) -> Result<Option<SegmentFile>, Refusal> {
     let from = SegmentFile::in_progress(first);
     let mut found = state.segments.range(from..).take_while(|file| file.first == first);
@@ -22,8 +23,8 @@ pub(super) fn starting_at(state: &State, first: TxId) -> Result<Option<SegmentFi
     }
 }
 
-/// Whether a file in progress misses its end: a segment is finished on a majority before a later
-/// one starts. Only the newest can continue.
+/// Whether an in-progress file is stale. A segment is finalized on a majority before a later
+/// segment starts, so only the newest segment can still be written.
 pub(super) fn is_stale(state: &State, file: SegmentFile) -> bool {
     let open = state.open.map(|open| SegmentFile::in_progress(open.first));
     let newest = open.or(state.segments.last().copied());
@@ -52,7 +53,7 @@ pub(super) fn tail(state: &State, facts: &Facts, file: SegmentFile) -> Result<Ta
     }
 }
 
-/// Returns the newest segment with a transaction in it; empty ones newer than that are moved aside
+/// Returns the newest segment that contains a transaction. Newer empty segments are moved aside
 /// (`Journal.scanStorageForLatestEdits`).
 pub(super) fn latest(
     draft: &mut Draft<'_>,

@@ -5,8 +5,8 @@ use super::edits::cache::EditsCache;
 use super::{Contents, Effect, Outcome, SegmentDamage, SegmentFault, SegmentFiles, Tail};
 use crate::types::{Epoch, LayoutVersion, SegmentFile, StorageInfo, TxId};
 
-/// The durable state of a journal. Changes only by [`State::commit`], after the disk changed, so
-/// readers see nothing that a crash could take back.
+/// The durable state of a journal. It changes only through [`State::commit`], after the disk has
+/// changed, so readers never see anything that a crash could undo.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// The journal's directory, for messages.
@@ -15,9 +15,9 @@ pub struct State {
     pub reserve_bytes: u64,
     /// The namespace; `None` if the journal is not formatted.
     pub info: Option<StorageInfo>,
-    /// No request of a lower epoch is served, ever again.
+    /// The promised epoch. Requests with a lower epoch are never served again.
     pub last_promised_epoch: Epoch,
-    /// The epoch that last started a segment. Never above the promise.
+    /// The epoch that last started a segment. Never higher than the promised epoch.
     pub last_writer_epoch: Epoch,
     /// The last transaction that is known to be acknowledged by a quorum; later ones may be, too.
     pub committed_txid: Option<TxId>,
@@ -35,8 +35,8 @@ pub struct State {
     pub cache: Option<EditsCache>,
     /// Segments that were closed because the disk failed, with the error that it reported.
     pub failed_segments: BTreeMap<TxId, String>,
-    /// Damaged finalized segments. Not on disk: the next check finds out
-    /// again.
+    /// Damaged finalized segments. They are not recorded on disk; after a restart, the next check
+    /// detects the damage again.
     pub damaged_segments: BTreeMap<SegmentFile, SegmentDamage>,
     /// Set when a sync failed and the damage could not be confined to one segment: the journal
     /// serves no more changes until the process restarts.
@@ -47,13 +47,14 @@ pub struct State {
 /// The segment being written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct OpenSegment {
-    /// Its first transaction.
+    /// The first transaction of the segment.
     pub first: TxId,
     /// The version in its header.
     pub layout_version: LayoutVersion,
     /// The last transaction written.
     pub last: Option<TxId>,
-    /// The last transaction synced. Behind `last` only for transactions that a quorum has already.
+    /// The last transaction synced. It trails `last` only by transactions that a quorum already
+    /// has.
     pub last_synced: Option<TxId>,
 }
 
@@ -118,12 +119,12 @@ impl State {
         }
     }
 
-    /// Returns the damage because of which a segment is not served; `None` if it is served.
+    /// Returns the damage that keeps a segment from being served; `None` if the segment is served.
     pub fn withheld(&self, file: SegmentFile) -> Option<&SegmentDamage> {
         self.damaged_segments.get(&file).filter(|damage| damage.withheld)
     }
 
-    /// Returns the last transaction that this node knows to be committed and may serve. Finished
+    /// Returns the last transaction that this node knows to be committed and may serve. Finalized
     /// segments are committed: a quorum acknowledged them, or a recovery decided them. For the open
     /// segment, the writer reports what is committed.
     pub fn committed_and_served(&self) -> Option<TxId> {
@@ -221,8 +222,8 @@ impl State {
         }
     }
 
-    /// Takes over that the open segment could not be written. What was not synced is gone
-    /// from it: a quorum has that, and recovery brings it back.
+    /// Records that the open segment could not be written. Unsynced transactions are dropped from
+    /// the segment; a quorum has them, and recovery restores them.
     pub fn segment_failed(&mut self, reason: &str, fault: SegmentFault) {
         if let Some(open) = &mut self.open {
             open.last = open.last_synced;
@@ -237,8 +238,9 @@ impl State {
         }
     }
 
-    /// Replaces the list of edits files; what was known of files that are gone is forgotten,
-    /// and of files in progress: a segment that failed to start has truncated its file.
+    /// Replaces the list of edits files, and forgets what was known about removed files. The cached
+    /// ends of in-progress files are forgotten too, because a failed attempt to start a segment may
+    /// have truncated its file.
     pub fn relist(&mut self, segments: SegmentFiles) {
         self.segments.replace(segments);
         let Self { tails, segments, failed_segments, damaged_segments, .. } = self;
@@ -304,7 +306,8 @@ impl State {
         self.tails.remove(&file);
     }
 
-    /// Lowers the end of the log to before this transaction; readers must not get it any more.
+    /// Moves the end of the log back to before `txid`, so that readers no longer get that
+    /// transaction.
     fn cut_before(&mut self, txid: TxId) {
         self.highest_written = self.highest_written.min(txid.previous());
         self.forget_cached(txid);
@@ -316,8 +319,8 @@ impl State {
         }
     }
 
-    /// Lets readers have only finalized segments after a rollback; more shows with the next
-    /// recovery.
+    /// Restricts readers to finalized segments after a rollback. Later transactions become visible
+    /// with the next recovery.
     fn rewind(&mut self) {
         self.highest_written =
             self.segments.iter().filter_map(|file| file.last).max().unwrap_or(TxId(0));
@@ -331,14 +334,15 @@ impl State {
         self.replace_with(Self::new(directory, contents, self.reserve_bytes, cache));
     }
 
-    /// Becomes another state, whose segments count as a change of these.
+    /// Replaces this state with `fresh`. The version of the segment list keeps increasing.
     pub fn replace_with(&mut self, fresh: Self) {
         let mut segments = std::mem::take(&mut self.segments);
         segments.replace(fresh.segments);
         *self = Self { segments, ..fresh };
     }
 
-    /// Replaces the files after an upgrade or a rollback; the promises given meanwhile hold.
+    /// Replaces the files after an upgrade or a rollback. Promises made in the meantime remain
+    /// valid.
     fn exchange(&mut self, contents: Contents) {
         self.info = contents.info;
         self.last_promised_epoch = self.last_promised_epoch.max(contents.last_promised_epoch);

@@ -1,4 +1,5 @@
-//! What a journal keeps for backups and restores: the archiver's last report, and a copy of itself.
+//! Backup support in a journal: the archiver's last report, and the copy of the journal's files
+//! that is preserved before a restore.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -9,7 +10,8 @@ use tracing::{debug, warn};
 use super::Journal;
 use crate::storage::StorageError;
 
-/// After a restart without an archiver, the backup looks older than it is by at most this much.
+/// The minimum interval between two writes of the report. After a restart without an archiver, the
+/// backup appears older than it is by at most this interval.
 const STORE_INTERVAL_MS: u64 = 60_000;
 
 /// The archiver's last report. It is stored, so that a backup that has stopped is still reported after a
@@ -20,7 +22,7 @@ pub(super) struct BackupReports(Mutex<Reports>);
 #[derive(Debug, Default)]
 struct Reports {
     newest: Option<Archive>,
-    /// The time in the report that was stored last.
+    /// The timestamp of the report that was last written to disk.
     stored_ms: Option<u64>,
     was_file_read: bool,
 }
@@ -65,7 +67,7 @@ impl Journal {
         self.backup.lock().newest.clone()
     }
 
-    /// Keeps the present files beside `current`, and returns their directory.
+    /// Hard-links the files of `current` into a sibling directory, and returns that directory.
     pub(crate) async fn keep_copy(&self, restore_ms: u64) -> Result<PathBuf, StorageError> {
         let _turn = self.turn().await;
         let copy = self.options.blocking.run(|| self.files.keep_copy(restore_ms))?;

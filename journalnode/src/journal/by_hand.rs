@@ -11,7 +11,8 @@ use crate::engine::{self, Decision, Effect, Failure, Format};
 use crate::types::{Epoch, SegmentFile};
 
 /// Detects changes that an operator or another program makes in the directory of a running journal.
-/// Java reads the files for most requests; here the modification time shows whether that is needed.
+/// Hadoop's JournalNode reads the files for most requests. This implementation rereads them only if
+/// the directory's timestamp has changed.
 impl Journal {
     /// Whether `current/` or `paxos/` changed since this journal last read it.
     ///
@@ -24,8 +25,8 @@ impl Journal {
         if is_writing { self.files.changed_at() != known[0] } else { self.files.changes() != known }
     }
 
-    /// Takes over manual changes now, so that the status describes the directory as it is. A failure is
-    /// logged, and shows in the status.
+    /// Picks up external changes now, so that the status describes the current directory. A failure
+    /// is logged and appears in the status.
     pub(crate) async fn detect_changes(&self) {
         let _ = self.read(|_, _| Decision::nothing()).await;
     }
@@ -47,7 +48,8 @@ impl Journal {
         self.act(&mut owner, Some(by), |state, _| engine::format(state, &request)).await
     }
 
-    /// Marks the present content of `current/` as known.
+    /// Records the current timestamps of `current/` and `paxos/`, so that the changes made so far
+    /// are not mistaken for external changes.
     pub(super) fn note_change(&self) {
         self.note_changes(self.files.changes());
     }
@@ -56,8 +58,8 @@ impl Journal {
         *self.known_changes.lock().unwrap_or_else(PoisonError::into_inner) = changes;
     }
 
-    /// Writes files again that another program deleted, if nothing else happened to the directory.
-    /// A failure is logged, and the next request tries again.
+    /// Recreates files that another program deleted, provided that the directory was not changed in
+    /// any other way. A failure is logged, and the next request tries again.
     pub(super) fn restore_deleted(&self, owner: &mut Owner) -> Result<(), Failure> {
         let Owner::Serving(storage) = owner else { return Ok(()) };
         if !self.was_changed() {
@@ -92,8 +94,8 @@ impl Journal {
         }
     }
 
-    /// Takes over manual changes. A journal whose VERSION or open segment is gone is read again
-    /// from scratch.
+    /// Picks up external changes. If VERSION has changed or the open segment is missing, the
+    /// journal is reloaded from scratch.
     pub(super) async fn reread_if_changed(&self, owner: &mut Owner) -> Result<(), Failure> {
         if !matches!(owner, Owner::Serving(_)) || !self.was_changed() {
             return Ok(());
@@ -129,7 +131,7 @@ impl Journal {
         if info.is_none() {
             warn!(journal = %self.id, "the VERSION file is missing, so the journal is no longer formatted");
         }
-        // The lock goes first: it is taken again.
+        // Release the directory lock first, because reloading acquires it again.
         *owner = Owner::Unread;
         self.read_directory(owner).await?;
         if info.is_some() && info == before {
@@ -138,8 +140,8 @@ impl Journal {
         Ok(())
     }
 
-    /// Writes the promise again if it became lower: a backup must not let a fenced writer write
-    /// again.
+    /// Rewrites the promised epoch if the value on disk is now lower. Restoring a backup must not
+    /// allow a fenced writer to write again.
     async fn keep_promise(&self, owner: &mut Owner, promised: Epoch) -> Result<(), Failure> {
         self.act(owner, None, |state, _| {
             let is_lower = state.last_promised_epoch < promised;
@@ -150,20 +152,21 @@ impl Journal {
     }
 }
 
-/// Files that are deleted in one turn, for which edits may have to wait. The first may itself wait
-/// for a sync of edits to end, the others then cost next to nothing.
+/// The maximum number of files deleted while the owner lock is held, which may delay edits. The
+/// first deletion may have to wait for a sync of edits; the others then cost almost nothing.
 const FILES_PER_TURN: usize = 20;
 
 const LONGEST_TURN: Duration = Duration::from_millis(50);
 
-/// The ratio between the pause after a turn and the turn. The pause leaves the disk to the edits,
-/// which may be those of three nodes.
+/// The pause after a round of deletions, as a multiple of the round's duration. The pause leaves
+/// the disk free for edits, possibly those of three nodes that share the disk.
 const REST_PER_TURN: u32 = 10;
 
 const SHORTEST_REST: Duration = Duration::from_millis(10);
 
 impl Journal {
-    /// Deletes the leftovers of a purge in the background, unless a task does so already.
+    /// Starts a background task that deletes the segments left by a purge, unless that task is
+    /// already running.
     pub fn delete_purged(self: &Arc<Self>) {
         if !self.is_deleting.swap(true, Relaxed) {
             tokio::spawn(Arc::clone(self).delete_in_turns());
@@ -175,7 +178,8 @@ impl Journal {
             let mut owner = self.turn().await;
             let started = Instant::now();
             if !self.delete_some(&mut owner, started + LONGEST_TURN) {
-                // Still the owner: the next purge starts the next task.
+                // The owner lock is still held, so the next purge sees the cleared flag and starts
+                // a new task.
                 self.is_deleting.store(false, Relaxed);
                 return;
             }
@@ -184,7 +188,7 @@ impl Journal {
         }
     }
 
-    /// Deletes a few, until then at most; answers whether something may be left.
+    /// Deletes a few purged segments, stopping at `until`. Returns whether more may remain.
     fn delete_some(&self, owner: &mut Owner, until: Instant) -> bool {
         let Owner::Serving(storage) = owner else { return false };
         let _running = self.waiting.in_flight.begin("deleting a purged segment");

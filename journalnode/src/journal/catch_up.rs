@@ -47,7 +47,7 @@ impl Journal {
         self.catch_up.roll_wanted.notify_one();
     }
 
-    /// Records that this node has rejoined, and only lacks an open segment.
+    /// Records that this node has rejoined and now only needs a new in-progress segment.
     pub(crate) fn note_rejoined(&self) {
         self.catch_up.is_rejoin_awaiting_roll.store(false, Relaxed);
         self.catch_up.roll_wanted.notify_one();
@@ -74,7 +74,8 @@ impl Journal {
     pub(crate) async fn await_first_edit(&self) {
         // The owner may not have added the new segment to the state yet.
         drop(self.turn().await);
-        // Only committed segments are fetched, and the first edit of the new segment brings the news.
+        // Only committed segments are fetched, and the first edit of the new segment tells this
+        // node that the previous segment is committed.
         let Some(first) = self.state().open.map(|open| open.first) else { return };
         let mut progress = self.progress();
         let has_first_edit = progress.wait_for(|progress| progress.highest_written >= first);

@@ -15,10 +15,11 @@ use crate::engine::{
 use crate::storage::StorageError;
 use crate::types::{JournalId, SegmentFile, TxId};
 
-/// Reads the newest transactions, with hints that save reading.
+/// Reads the newest transactions, using position hints to reduce disk reads.
 impl Journal {
-    /// Returns at most `max_txns` transactions from exactly `since` on, for `getJournaledEdits`.
-    /// From the cache, else from the files.
+    /// Returns at most `max_txns` transactions, starting exactly at `since`, for
+    /// `getJournaledEdits`. The edits come from the cache if possible, and otherwise from the
+    /// files.
     pub async fn edits_from(&self, since: TxId, max_txns: u32) -> Result<CachedEdits, Failure> {
         let pace = TailPeriod(self.options.tail_period);
         let answer = self
@@ -28,8 +29,8 @@ impl Journal {
         answer.map(|(edits, _)| edits)
     }
 
-    /// Returns the same as far as this node knows it to be committed, without a limit to how far a
-    /// reader may be behind; also without a cache.
+    /// Like [`edits_from`](Self::edits_from), but returns only transactions that this node knows to
+    /// be committed. The reader may lag by any amount, and no cache is required.
     pub async fn committed_edits(
         &self,
         since: TxId,
@@ -55,8 +56,8 @@ impl Journal {
         }
     }
 
-    /// Reads the edits that the engine asks for. A file that fails is not the fault of the request:
-    /// the reader learns that the edits are not available here.
+    /// Reads the edits that the engine requests. A read error is logged instead of being returned,
+    /// so the reader only learns that the edits are not available on this node.
     pub(super) fn read_edits(&self, query: &EditsQuery) -> Answer {
         let read = self.files.read_edits(query, self.place(query));
         if let Some(next) = read.next {
@@ -68,7 +69,8 @@ impl Journal {
         Answer::Edits(read.edits)
     }
 
-    /// Returns the position to begin at: behind the last read, or the one in the hints.
+    /// Returns the position to start reading at: the end of an earlier read, or a position from the
+    /// hints, whichever is closer.
     fn place(&self, query: &EditsQuery) -> Option<Position> {
         let first = query.segments.first()?.first;
         let read = self.positions.nearest(first, query.since);
@@ -80,7 +82,7 @@ impl Journal {
         hint.into_iter().chain(read).max_by_key(|place| place.txid)
     }
 
-    /// Returns the end of a file, without reading again the known part of a segment in progress.
+    /// Finds the end of a file. The already verified part of an in-progress segment is not reread.
     pub(super) fn scan(&self, target: ScanTarget) -> Result<Tail, StorageError> {
         let checkpoint = match target {
             ScanTarget::Segment(SegmentFile { first, last: None }) => {
@@ -98,8 +100,8 @@ impl Journal {
 /// The number of remembered positions: one for each reader that follows the log from the files.
 const MAX_POSITIONS: usize = 32;
 
-/// Positions where answers from the files ended, newest last. A reader that continues there need
-/// not read the segment from its start.
+/// The positions at which recent reads from the files ended, newest last. A reader that continues
+/// from such a position does not have to read the segment from its start.
 #[derive(Debug, Default)]
 pub(super) struct Positions(Mutex<VecDeque<Position>>);
 
@@ -114,7 +116,7 @@ impl Positions {
         known.push_back(position);
     }
 
-    /// Returns the place nearest to a transaction, at or before it, in the segment that starts with
+    /// Returns the nearest known position at or before `txid` in the segment that starts with
     /// `first`.
     pub(super) fn nearest(&self, first: TxId, txid: TxId) -> Option<Position> {
         let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -123,23 +125,22 @@ impl Positions {
     }
 }
 
-/// The hints of a node, set once their source is available.
+/// The source of a node's hints, which is set once it is available.
 pub type HintsCell = OnceLock<Arc<dyn Hints>>;
 
-/// Remembered positions in segments, which reduce how much must be read. They are optional: a
-/// missing hint costs time, and a wrong one is detected where it is used.
+/// Cached positions in segments, which reduce how much must be read. Hints are optional: a missing
+/// hint costs time, and a wrong hint is detected when it is used.
 ///
-/// Called while requests are served, so it must answer from memory, or nearly so.
+/// The methods are called while requests are served, so they should return from memory.
 pub trait Hints: Debug + Send + Sync {
-    /// Returns the newest known place at or before a transaction from which its segment may be
-    /// read.
+    /// Returns the latest known position at or before `txid` from which the segment can be read.
     fn position(&self, journal: &JournalId, txid: TxId) -> Option<Position>;
 
-    /// Returns the point up to which the segment in progress that starts with `first` was read and
-    /// found good.
+    /// Returns the point up to which the in-progress segment that starts with `first` has been
+    /// verified.
     fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint>;
 
-    /// Adds to the history of a journal. Never waits.
+    /// Adds an event to the history of a journal. Never blocks.
     fn record(&self, _event: HistoryEvent) {}
 }
 

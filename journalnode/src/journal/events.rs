@@ -9,7 +9,7 @@ use super::history_event::{HistoryEvent, HistoryKind};
 use crate::engine::{Effect, Outcome, SegmentDamage};
 use crate::types::SegmentFile;
 
-/// A sync slower than this is logged: the writer gives up after 20 seconds.
+/// A sync that takes longer than this is logged. The writer times out after 20 seconds.
 const SLOW_SYNC: Duration = Duration::from_secs(1);
 
 /// Counts and logs effects that became durable.
@@ -28,7 +28,7 @@ impl Journal {
         }
     }
 
-    /// Logs a change that is rare. `by` is the address of the caller.
+    /// Logs an infrequent effect. `by` is the address of the caller.
     pub(super) fn note(&self, effect: &Effect, by: Option<SocketAddr>) {
         let (journal, peer) = (&self.id, by.map(display));
         match effect {

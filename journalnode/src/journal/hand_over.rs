@@ -17,7 +17,7 @@ use crate::storage::disk::Disk;
 use crate::storage::{ExportedSegment, JournalStorage, StorageError};
 use crate::types::JournalId;
 
-/// A journal that does not change while this value lives.
+/// A journal that cannot change until this value is dropped.
 #[derive(Debug)]
 pub struct FrozenJournal<'a> {
     journal: &'a Journal,
@@ -34,16 +34,16 @@ pub enum ExportError {
     /// Memory and directory disagree.
     #[error(transparent)]
     Mismatch(#[from] Mismatch),
-    /// No second descriptor of the lock.
+    /// The lock's file descriptor could not be duplicated.
     #[error("the lock cannot be shared: {0}")]
     Lock(#[from] io::Error),
-    /// Another directory is configured for it.
+    /// The configuration specifies a different directory for the journal.
     #[error("its directory {0} is not where the configuration says")]
     Elsewhere(std::path::PathBuf),
 }
 
 impl Journal {
-    /// Waits for the change that is under way, and lets no other one begin.
+    /// Waits for the current change to finish, and blocks further changes.
     pub async fn freeze(&self) -> FrozenJournal<'_> {
         FrozenJournal { journal: self, owner: self.owner.lock().await, passed: false }
     }
@@ -99,7 +99,8 @@ impl FrozenJournal<'_> {
     /// Syncs unsynced edits, and returns the state that another process needs to continue. `None`
     /// if there is nothing to hand over: the directory was not read, or its disk failed.
     pub fn pass(&mut self) -> Result<Option<ExportedJournal>, ExportError> {
-        // The successor compares the directory with the state. What failed was logged.
+        // The successor compares the directory with the state, so recreate deleted files first. Any
+        // failure has been logged.
         let _ = self.journal.restore_deleted(&mut self.owner);
         let Owner::Serving(storage) = &mut *self.owner else { return Ok(None) };
         let settled = self.journal.options.blocking.run(|| storage.settle());
@@ -127,8 +128,8 @@ impl FrozenJournal<'_> {
         }))
     }
 
-    /// Releases a journal that another process continues, without touching a file. One that was not
-    /// [passed](Self::pass) is closed.
+    /// Releases a journal that another process has taken over, without touching any file. A journal
+    /// that was not [passed](Self::pass) is closed instead.
     pub fn leave(mut self) {
         let owner = std::mem::replace(&mut *self.owner, Owner::Closed);
         if let Owner::Serving(storage) = owner {
@@ -155,21 +156,21 @@ fn passed_segment((open, place): (OpenSegment, (u64, u64, u64))) -> ExportedSegm
     ExportedSegment { first, layout_version, last, offset, len, last_batch }
 }
 
-/// A journal on its way to another process.
+/// The state of a journal that is being handed over to another process.
 #[derive(Debug)]
 pub struct ExportedJournal {
-    /// Its name.
+    /// The journal's name.
     pub id: JournalId,
-    /// Its directory.
+    /// The journal's directory.
     pub directory: PathBuf,
-    /// Its state.
+    /// The journal's in-memory state.
     pub memory: ResumeState,
     /// The segment being written.
     pub segment: Option<ExportedSegment>,
-    /// Whether its writer continues without this node.
+    /// Whether the writer has excluded this node.
     pub out_of_step: bool,
     /// Whether the last action of a writer was to finalize its segment.
     pub left_whole: bool,
-    /// A descriptor of the lock of its directory.
+    /// A file descriptor that holds the directory lock.
     pub lock: OwnedFd,
 }

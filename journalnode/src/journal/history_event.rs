@@ -7,28 +7,28 @@ use crate::types::{Epoch, JournalId, TxId};
 /// An event in the history of a journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HistoryEvent {
-    /// Its number in the history of its journal, given by the index; 0 before.
+    /// The sequence number in the journal's history. It is 0 until the index assigns the number.
     pub seq: u64,
     /// The time of the event.
     pub at: SystemTime,
-    /// Its journal.
+    /// The journal that the event belongs to.
     pub journal: JournalId,
-    /// Its kind.
+    /// The kind of the event.
     pub what: HistoryKind,
     /// Address and port of the caller, if a request caused it.
     pub peer: Option<String>,
 }
 
-/// The kind of an event, with its details. Its text is for operators.
+/// The kind of an event, with its details. The `Display` text is meant for operators.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum HistoryKind {
-    /// It was formatted.
+    /// The journal was formatted.
     #[display("formatted for cluster {cluster_id}")]
     Formatted {
         /// The id of the cluster.
         cluster_id: String,
     },
-    /// It promised to serve no lower epoch.
+    /// The journal promised to reject requests with a lower epoch.
     #[display("promised epoch {epoch}")]
     Promised {
         /// The epoch.
@@ -43,21 +43,21 @@ pub enum HistoryKind {
     /// A segment was started.
     #[display("segment {first} started")]
     SegmentStarted {
-        /// Its first transaction.
+        /// The first transaction of the segment.
         first: TxId,
     },
     /// A segment was left in progress.
     #[display("segment {first} left in progress")]
     SegmentLeft {
-        /// Its first transaction.
+        /// The first transaction of the segment.
         first: TxId,
     },
     /// A segment was finalized.
     #[display("segment {first}-{last} finalized")]
     SegmentFinalized {
-        /// Its first transaction.
+        /// The first transaction of the segment.
         first: TxId,
-        /// Its last transaction.
+        /// The last transaction of the segment.
         last: TxId,
     },
     /// A recovery was accepted.
@@ -73,17 +73,17 @@ pub enum HistoryKind {
     /// A missing segment was fetched from a peer.
     #[display("segment {first}-{last} fetched from a peer")]
     SegmentFetched {
-        /// Its first transaction.
+        /// The first transaction of the segment.
         first: TxId,
-        /// Its last transaction.
+        /// The last transaction of the segment.
         last: TxId,
     },
     /// A finalized segment was found damaged.
     #[display("segment {first}-{last} damaged: {what}")]
     SegmentDamaged {
-        /// Its first transaction.
+        /// The first transaction of the segment.
         first: TxId,
-        /// Its last transaction.
+        /// The last transaction of the segment.
         last: TxId,
         /// A description of the damage.
         what: String,
@@ -91,31 +91,31 @@ pub enum HistoryKind {
     /// A damaged segment was replaced.
     #[display("segment {first}-{last} replaced by the copy from {from}")]
     SegmentReplaced {
-        /// Its first transaction.
+        /// The first transaction of the segment.
         first: TxId,
-        /// Its last transaction.
+        /// The last transaction of the segment.
         last: TxId,
-        /// The peer that had the good copy.
+        /// The peer that supplied the intact copy.
         from: String,
     },
-    /// A wiped node came back.
+    /// This node rejoined the quorum after losing its directory.
     #[display("rejoined in epoch {epoch} with {segments} segments")]
     Rejoined {
         /// The promised epoch.
         epoch: Epoch,
-        /// The number of its segments.
+        /// The number of segments that the node rejoined with.
         segments: u64,
     },
     /// Old edits were purged.
     #[display("purged before txid {min_to_keep}")]
     Purged {
-        /// The oldest transaction that had to stay.
+        /// The oldest transaction that had to be kept.
         min_to_keep: TxId,
     },
-    /// Segments were thrown away.
+    /// Segments were discarded.
     #[display("discarded from txid {from} on")]
     Discarded {
-        /// The first transaction that was thrown away.
+        /// The first discarded transaction.
         from: TxId,
     },
     /// A step of an upgrade was taken.
@@ -124,16 +124,16 @@ pub enum HistoryKind {
         /// The step.
         step: String,
     },
-    /// A writer continues without this node.
+    /// The writer has excluded this node.
     #[display("out of step")]
     OutOfStep,
     /// A writer writes to this node again.
     #[display("in step again")]
     InStep,
-    /// The index was built from the files; earlier events were derived from their times.
+    /// The index was built from the files. Earlier events were derived from the files' timestamps.
     #[display("index built from {segments} segments")]
     IndexRebuilt {
-        /// The number of finished segments that it was built from.
+        /// The number of finalized segments that the index was built from.
         segments: u64,
     },
 }
@@ -141,7 +141,8 @@ pub enum HistoryKind {
 /// The part of a history to return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryQuery {
-    /// The events behind the one with this number, oldest first; `None` for the newest ones.
+    /// Selects the events after this sequence number, oldest first. `None` selects the newest
+    /// events.
     pub after: Option<u64>,
     /// The maximum number of events.
     pub limit: usize,

@@ -1,5 +1,6 @@
-//! The shell around the engine: one owner per journal runs decide, effects, commit, reply in
-//! that order.
+//! The I/O shell around the engine. Each journal has one owner at a time. For each request, the
+//! owner lets the engine decide, makes the effects durable, commits them to memory, and then
+//! replies.
 
 mod backup;
 mod by_hand;
@@ -61,12 +62,12 @@ pub struct Journal {
     disk: Arc<dyn Disk>,
     files: JournalFiles,
     state: RwLock<State>,
-    /// The times of the last changes of the directory that this journal knows about.
+    /// The last known change times of `current/` and `paxos/`.
     known_changes: std::sync::Mutex<[Option<SystemTime>; 2]>,
     owner: Mutex<Owner>,
     waiting: Waiting,
     writer_watch: std::sync::Mutex<WriterWatch>,
-    /// Whether the writer continues without this node.
+    /// Whether the writer has excluded this node.
     out_of_step: AtomicBool,
     catch_up: CatchUpSignals,
     backup: BackupReports,
@@ -74,9 +75,9 @@ pub struct Journal {
     fetcher: Arc<SegmentFetcher>,
     options: JournalOptions,
     scrub_metrics: ScrubMetrics,
-    /// Whether a task deletes the files that a purge has left.
+    /// Whether a task is deleting the files that a purge has left.
     is_deleting: AtomicBool,
-    /// The reason why a blank journal has to wait.
+    /// The reason why an empty journal cannot rejoin yet.
     rejoin: std::sync::Mutex<Option<String>>,
     hints: Arc<HintsCell>,
     positions: Positions,
@@ -86,34 +87,34 @@ pub struct Journal {
 /// The access of a journal's owner to its directory.
 #[derive(Debug)]
 enum Owner {
-    /// The directory, locked.
+    /// The directory is open for changes.
     Serving(Box<JournalStorage>),
-    /// Nothing: the directory must be read, for the first time or again.
+    /// The directory must be read, for the first time or again.
     Unread,
-    /// The journal is closed: the process is ending.
+    /// The journal is closed because the process is shutting down.
     Closed,
 }
 
 /// The options shared by all journals of a node.
 #[derive(Clone, Debug)]
 pub struct JournalOptions {
-    /// Options of the files.
+    /// The storage options.
     pub storage: StorageOptions,
     /// The space that must stay free for a new segment to start, in bytes.
     pub reserve_bytes: u64,
     /// Size of the edits cache in bytes; `None` for no cache.
     pub cache_bytes: Option<usize>,
-    /// The interval at which standbys ask for edits.
+    /// The interval at which standby NameNodes poll for edits.
     pub tail_period: Duration,
     /// Selects the thread that runs blocking disk calls.
     pub blocking: Blocking,
-    /// The silence of all writers after which a journal counts as idle.
+    /// The time without any writer request after which a journal counts as idle.
     pub idle_after: Duration,
 }
 
 impl Journal {
-    /// Reads a journal's directory, completes what a crash interrupted, and finds the end of its
-    /// log, with the help of `hints` once there are any. The directory need not exist.
+    /// Reads a journal's directory, completes any operation that a crash interrupted, and finds the
+    /// end of the log, using `hints` if they are available. The directory need not exist.
     pub async fn load(
         id: JournalId,
         directory: PathBuf,
@@ -165,23 +166,23 @@ impl Journal {
         &self.id
     }
 
-    /// Returns its counters and timers.
+    /// Returns the journal's metrics.
     pub fn metrics(&self) -> &JournalMetrics {
         &self.metrics
     }
 
-    /// Returns its files, to be read, with the place for the segments that the syncer fetches.
+    /// Returns read access to the journal's files, including the staging directory of the syncer.
     pub(crate) fn files(&self) -> &JournalFiles {
         &self.files
     }
 
-    /// Takes turns with the other journals on its disk from now on.
+    /// Makes this journal share write permits with the other journals on its disk.
     pub(crate) fn share_disk(&self, turns: DiskTurns) {
-        // A journal stays on its disk.
+        // A journal never moves to another disk, so a second call can be ignored.
         let _ = self.waiting.disk.set(turns);
     }
 
-    /// Returns the effect that the disk has not finished, if there is one.
+    /// Returns the disk operation that is in progress, if any.
     pub fn running(&self) -> Option<Running> {
         self.waiting.in_flight.now()
     }
@@ -207,7 +208,7 @@ impl Journal {
         }
     }
 
-    /// Makes a change that this node decided by itself; see [`change_for`](Self::change_for).
+    /// Makes a change that no client requested; see [`change_for`](Self::change_for).
     pub async fn change<R>(
         &self,
         decide: impl Fn(&State, &Facts) -> Decision<R>,
@@ -215,10 +216,10 @@ impl Journal {
         self.change_for(None, decide).await
     }
 
-    /// Answers a request that may change the journal: decide, make durable, commit, reply. `by` is
-    /// the address of the caller, for the log.
+    /// Handles a request that may change the journal: decides, makes the effects durable, commits
+    /// them, and returns the reply. `by` is the address of the caller, for the log.
     ///
-    /// If an effect fails, those before it stay and the caller gets the failure.
+    /// If an effect fails, the earlier effects remain and the caller gets the failure.
     pub async fn change_for<R>(
         &self,
         by: Option<SocketAddr>,
@@ -262,8 +263,9 @@ impl Journal {
         answer
     }
 
-    /// Lets the engine decide, and answers its questions. Only the owner knows that a file stays as
-    /// it was found, and only the owner's own waiting keeps others waiting.
+    /// Runs the engine and answers its queries until it reaches a decision. Scan results are cached
+    /// only for the owner, because no other caller knows that the file stays unchanged. Only the
+    /// owner's queries are tracked as in flight, because only they block other requests.
     async fn decide<R>(
         &self,
         decide: impl Fn(&State, &Facts) -> Decision<R>,
@@ -288,8 +290,8 @@ impl Journal {
         }
     }
 
-    /// Reads the directory, completes what a crash interrupted, and finds the end of the log. On
-    /// failure the next request tries again.
+    /// Reads the directory, completes any operation that a crash interrupted, and finds the end of
+    /// the log. After a failure, the next request tries again.
     async fn read_directory(&self, owner: &mut Owner) -> Result<(), Failure> {
         let JournalOptions { storage, reserve_bytes, cache_bytes, blocking, .. } =
             self.options.clone();
@@ -312,8 +314,9 @@ impl Journal {
         loaded
     }
 
-    /// Answers a request that changes nothing, without waiting for the owner. A change by hand is
-    /// detected first, unless there is an owner: its own change looks the same until it is done.
+    /// Handles a read-only request without waiting for the owner lock. External changes are picked
+    /// up first, unless the lock is held: the owner's unfinished change would look like an external
+    /// change.
     pub async fn read<R>(
         &self,
         decide: impl Fn(&State, &Facts) -> Decision<R>,
@@ -326,11 +329,11 @@ impl Journal {
         self.decide(decide, false).await.1
     }
 
-    /// Lets the change that is under way finish, then gives the directory back. The segment
-    /// that is open stays in progress, for the next writer to recover.
+    /// Waits for the current change to finish, then releases the directory. The open segment stays
+    /// in progress, for the next writer to recover.
     pub async fn close(&self) {
         let mut owner = self.owner.lock().await;
-        // The next process finds all of it. What failed was logged.
+        // Recreate deleted files so that the next process finds them. Any failure has been logged.
         let _ = self.restore_deleted(&mut owner);
         if let Owner::Serving(storage) = std::mem::replace(&mut *owner, Owner::Closed) {
             self.options.blocking.run(|| storage.close());
@@ -347,15 +350,15 @@ impl Journal {
         self.check_readable(file)?;
         let open = |file| self.options.blocking.run(|| self.files.open_segment(file));
         let opened = match (open(file), self.served(first, in_progress_ok)) {
-            // It was finalized in between.
+            // The segment was finalized, and therefore renamed, after the first lookup.
             (Err(_), Some(renamed)) if renamed != file => open(renamed),
             (opened, _) => opened,
         };
         opened.map(Some).map_err(|error| fault(&error).into())
     }
 
-    /// Returns the file that is served for a segment. A finalized file is more than its left-over
-    /// twin in progress, which sorts before it.
+    /// Returns the file that is served for a segment. A finalized file takes precedence over a
+    /// leftover in-progress file with the same first transaction, which sorts before it.
     fn served(&self, first: TxId, in_progress_ok: bool) -> Option<SegmentFile> {
         let from = SegmentFile::in_progress(first);
         let state = self.state();
@@ -363,7 +366,7 @@ impl Journal {
         same_start.filter(|file| in_progress_ok || !file.is_in_progress()).last().copied()
     }
 
-    /// Makes the effects durable one by one, each visible as soon as it is.
+    /// Makes the effects durable one by one. Each effect becomes visible as soon as it is durable.
     fn perform(
         &self,
         owner: &mut Owner,
@@ -406,7 +409,7 @@ impl Journal {
     fn commit(&self, effect: &Effect, by: Option<SocketAddr>, outcome: Outcome) {
         self.count(effect, &outcome);
         self.note(effect, by);
-        // Before the state changes: afterwards it no longer names a segment that was left.
+        // Record the history first: after the commit, the state no longer names an aborted segment.
         self.record_history(effect, by);
         self.note_step(effect);
         self.state_mut().commit(effect, outcome);
@@ -433,7 +436,7 @@ impl Journal {
                 if error.is_sync_failure() {
                     state.out_of_service = Some(reason.to_owned());
                 }
-                // The directory may have changed before the failure: use its present content.
+                // The directory may have changed before the failure, so list it again.
                 if let Ok(segments) = self.files.segments() {
                     state.relist(segments.into());
                 }
@@ -447,8 +450,8 @@ impl Journal {
         }
     }
 
-    /// Locks the state for reading. A panic while it was locked has taken the journal out of
-    /// service.
+    /// Locks the state for reading. Poisoning is ignored, because a panic under the lock has
+    /// already taken the journal out of service.
     fn state(&self) -> RwLockReadGuard<'_, State> {
         self.state.read().unwrap_or_else(PoisonError::into_inner)
     }

@@ -13,22 +13,22 @@ use crate::types::{Epoch, JournalId, SegmentFile, StorageInfo, TxId};
 /// The status of a journal at one moment, for operators and monitoring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JournalStatus {
-    /// Its name.
+    /// The journal's name.
     pub id: JournalId,
-    /// Its directory.
+    /// The journal's directory.
     pub directory: PathBuf,
-    /// Returns its namespace; `None` if it is not formatted.
+    /// The namespace; `None` if the journal is not formatted.
     pub info: Option<StorageInfo>,
-    /// No lower epoch is served.
+    /// The promised epoch. Requests with a lower epoch are rejected.
     pub last_promised_epoch: Epoch,
     /// The epoch that last started a segment.
     pub last_writer_epoch: Epoch,
-    /// The last transaction that it knows to be committed.
+    /// The last transaction that this node knows to be committed.
     pub committed_txid: Option<TxId>,
     /// The last transaction that readers may see.
     pub highest_written: TxId,
-    /// The number of transactions between the end of its log and the last one that it knows to be
-    /// committed.
+    /// The number of transactions by which the end of this node's log lags the last transaction
+    /// known to be committed.
     pub lag_txns: i64,
     /// First transaction of the segment being written.
     pub open_segment: Option<TxId>,
@@ -36,19 +36,19 @@ pub struct JournalStatus {
     pub segments: usize,
     /// Segments that were closed because the disk failed, with the error that it reported.
     pub failed_segments: Vec<(TxId, String)>,
-    /// Damaged finished segments, each with a description of the damage.
+    /// Damaged finalized segments, each with a description of the damage.
     pub damaged_segments: Vec<(SegmentFile, SegmentDamage)>,
-    /// The progress of a node that lost its directory and is rejoining; `None` for any other.
+    /// The progress of a node that lost its directory and is rejoining; otherwise `None`.
     pub rejoin: Option<RejoinProgress>,
-    /// The effect that the disk has not finished, if there is one.
+    /// The disk operation that is in progress, if any.
     pub running: Option<Running>,
     /// The time since which the oldest waiting request has been in the queue.
     pub queued_since: Option<Instant>,
-    /// Whether a writer continues without this node, until the next segment starts.
+    /// Whether the writer has excluded this node until the next segment starts.
     pub out_of_step: bool,
-    /// Its relation to its writer.
+    /// The journal's relation to its writer.
     pub standing: WriterRelation,
-    /// The last writer that asked for something since the process started.
+    /// The last writer that sent a request since the process started.
     pub writer: Option<Writer>,
     /// The time of the last batch since the process started.
     pub last_write: Option<SystemTime>,
@@ -56,7 +56,7 @@ pub struct JournalStatus {
     pub reserve_bytes: u64,
     /// The reason why the journal accepts no more changes; `None` if it accepts them.
     pub out_of_service: Option<String>,
-    /// Bytes of records in the edits cache; `None` without one.
+    /// The size of the records in the edits cache, in bytes; `None` if the cache is disabled.
     pub cache_bytes: Option<usize>,
 }
 
@@ -88,16 +88,15 @@ impl JournalStatus {
         }
     }
 
-    /// Returns the free space of its file system in bytes; `None` if unknown. Reads it from the
-    /// system.
+    /// Queries the free space of the journal's file system, in bytes; `None` if unknown.
     pub fn free_space_bytes(&self) -> Option<u64> {
         let here = self.directory.ancestors().find(|directory| directory.exists())?;
         let stat = rustix::fs::statvfs(here).ok()?;
         Some(stat.f_bavail.saturating_mul(stat.f_frsize))
     }
 
-    /// Returns what is wrong with its disk if that has no room for another segment. Reads the free
-    /// space from the system.
+    /// Queries the free space, and returns a description of the problem if the disk has no room for
+    /// another segment.
     pub fn full_disk(&self) -> Option<String> {
         let (free_bytes, reserve_bytes) = (self.free_space_bytes(), Some(self.reserve_bytes));
         let node = overview::JournalNode { free_bytes, reserve_bytes, ..Default::default() };
@@ -111,7 +110,7 @@ impl JournalStatus {
         since.min().map_or(Duration::ZERO, |since| now.saturating_duration_since(since))
     }
 
-    /// Whether it has been formatted.
+    /// Whether the journal is formatted.
     pub fn is_formatted(&self) -> bool {
         self.info.is_some()
     }
@@ -122,7 +121,7 @@ impl JournalStatus {
 pub struct Progress {
     /// The last transaction that readers may see. 0 in an empty journal.
     pub highest_written: TxId,
-    /// The last one of those that this node knows to be committed; `None` before the first.
+    /// The last readable transaction that this node knows to be committed, if any.
     pub committed: Option<TxId>,
 }
 
@@ -139,8 +138,8 @@ impl Default for Progress {
 }
 
 impl Journal {
-    /// Follows how far the journal has come. Changes show after they are durable; several in a
-    /// row may show as one.
+    /// Subscribes to the journal's progress. Changes are published once they are durable, and
+    /// consecutive changes may be merged.
     pub fn progress(&self) -> watch::Receiver<Progress> {
         // Subscribe first: a commit after this point then sends a notification itself.
         let listener = self.progress.subscribe();
@@ -154,7 +153,7 @@ impl Journal {
         if self.progress.receiver_count() == 0 {
             return;
         }
-        // Read the state in here, so that an older one never replaces a newer one.
+        // Read the state inside the closure, so that an older value never replaces a newer one.
         self.progress.send_if_modified(|published| {
             let now = Progress::from_state(&self.state());
             std::mem::replace(published, now) != now
@@ -165,7 +164,7 @@ impl Journal {
 /// A summary of a journal that is enough to detect changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct JournalSummary {
-    /// The edits files, as far as two lists of them ever differ.
+    /// The number of edits files, and the first and the last file: enough to detect a changed list.
     pub(crate) files: (usize, Option<SegmentFile>, Option<SegmentFile>),
     /// First transaction of the segment being written.
     pub(crate) open: Option<TxId>,
@@ -186,31 +185,31 @@ impl Journal {
         }
     }
 
-    /// Returns its edits files, oldest first.
+    /// Returns the edits files, oldest first.
     pub(crate) fn segments(&self) -> Vec<SegmentFile> {
         self.state().segments.iter().copied().collect()
     }
 
-    /// Its namespace; `None` if it is not formatted.
+    /// Returns the namespace; `None` if the journal is not formatted.
     pub(crate) fn namespace(&self) -> Option<StorageInfo> {
         self.state().info.clone()
     }
 }
 
-/// Provides the data that the scrub and the rejoin of a blank node need of a journal.
+/// Provides the data that the scrubber and the rejoin of an empty node need.
 impl Journal {
-    /// Returns its finished segments, oldest first.
+    /// Returns the finalized segments, oldest first.
     pub fn finished_segments(&self) -> Vec<SegmentFile> {
         let state = self.state();
         state.segments.iter().filter(|file| !file.is_in_progress()).copied().collect()
     }
 
-    /// Grows whenever a segment comes or goes.
+    /// Returns a counter that increases whenever a segment is added or removed.
     pub(crate) fn segments_version(&self) -> u64 {
         self.state().segments.version()
     }
 
-    /// Returns the counters of its scrub.
+    /// Returns the scrubber's metrics for this journal.
     pub fn scrub_metrics(&self) -> &ScrubMetrics {
         &self.scrub_metrics
     }
@@ -220,8 +219,8 @@ impl Journal {
         self.options.blocking
     }
 
-    /// Refuses a segment that cannot be read to its end. A reader gets it from another node, and a
-    /// peer that does not verify fetched segments must not get it at all.
+    /// Refuses to serve a segment that cannot be read to its end. A reader can get the segment from
+    /// another node, and a peer that does not verify fetched segments must not copy the damage.
     pub(super) fn check_readable(&self, file: SegmentFile) -> Result<(), Failure> {
         match self.state().withheld(file) {
             Some(damage) => {
@@ -231,7 +230,7 @@ impl Journal {
         }
     }
 
-    /// Sets the reason why a blank journal has to wait.
+    /// Sets the reason why an empty journal cannot rejoin yet.
     pub(crate) fn note_rejoin(&self, waiting_for: String) {
         *self.rejoin.lock().unwrap_or_else(PoisonError::into_inner) = Some(waiting_for);
     }
@@ -246,10 +245,10 @@ impl Journal {
 /// The progress of a node that lost its directory and is rejoining.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RejoinProgress {
-    /// The reason why it has to wait, as text.
+    /// The reason why the node cannot rejoin yet.
     pub waiting_for: String,
-    /// Segments that were fetched.
+    /// The number of segments fetched so far.
     pub segments: u64,
-    /// Segments that are known to be needed.
+    /// The number of segments that are known to be needed.
     pub needed: u64,
 }

@@ -4,7 +4,8 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// The effect that a journal's owner waits for, and the requests that wait for the owner.
+/// What a journal is waiting for: the owner's current disk operation, and the requests that are
+/// queued for the owner lock.
 #[derive(Debug, Default)]
 pub(super) struct Waiting {
     pub(super) in_flight: InFlight,
@@ -15,7 +16,8 @@ pub(super) struct Waiting {
 }
 
 impl Waiting {
-    /// Waits until the disk has room for another batch, if its journals share turns.
+    /// Waits for a permit to write a batch, if this journal shares permits with the other journals
+    /// on its disk.
     pub(super) async fn disk_turn(&self) -> Option<SemaphorePermit<'_>> {
         let DiskTurns(turns) = self.disk.get()?;
         if let Ok(turn) = turns.try_acquire() {
@@ -26,11 +28,12 @@ impl Waiting {
     }
 }
 
-/// The number of journals that write a batch at the same time. More compete for the processor, and
-/// some wait several times as long as others.
+/// The maximum number of journals that write a batch at the same time. With more, they compete for
+/// the CPU, and some wait several times as long as others.
 const WRITES_AT_ONCE: usize = 8;
 
-/// The turns of the journals in one edits directory to write a batch, in the order of their requests.
+/// The permits to write a batch, shared by the journals of one edits directory and granted in
+/// request order.
 #[derive(Clone, Debug)]
 pub(crate) struct DiskTurns(Arc<Semaphore>);
 
@@ -47,14 +50,15 @@ pub(super) struct InFlight(Mutex<Option<Running>>);
 /// An effect that is being made durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Running {
-    /// The time at which it began.
+    /// The time at which the effect started.
     pub since: Instant,
     /// A description for log lines.
     pub what: &'static str,
 }
 
 impl InFlight {
-    /// Notes that an effect begins; it ends when the answer is dropped.
+    /// Records that an effect has started. The record is cleared when the returned guard is
+    /// dropped.
     pub(super) fn begin(&self, what: &'static str) -> Ending<'_> {
         self.set(Some(Running { since: Instant::now(), what }));
         Ending(self)
@@ -69,7 +73,7 @@ impl InFlight {
     }
 }
 
-/// Ends what [`InFlight::begin`] began, a panic included.
+/// Clears the record made by [`InFlight::begin`] when dropped, even during a panic.
 pub(super) struct Ending<'a>(&'a InFlight);
 
 impl Drop for Ending<'_> {
@@ -89,7 +93,7 @@ struct Places {
 }
 
 impl Queue {
-    /// Waits from now on, until the result is dropped.
+    /// Adds a request to the queue until the returned guard is dropped.
     pub(super) fn join(&self) -> Place<'_> {
         let mut waiting = self.waiting();
         let number = waiting.next;
@@ -98,7 +102,7 @@ impl Queue {
         Place { queue: self, number }
     }
 
-    /// Returns the time since which the first request has waited.
+    /// Returns the time at which the oldest request joined the queue.
     pub(super) fn oldest(&self) -> Option<Instant> {
         self.waiting().since.first_key_value().map(|(_, since)| *since)
     }
@@ -108,7 +112,7 @@ impl Queue {
     }
 }
 
-/// A place in the queue.
+/// A request's entry in the queue, which is removed when dropped.
 #[derive(Debug)]
 pub(super) struct Place<'a> {
     queue: &'a Queue,
@@ -135,7 +139,8 @@ struct LastReport {
 }
 
 impl RateLimitedLog {
-    /// Whether to log the message now: if so, how often it was suppressed since the last time.
+    /// Returns `None` if the message must be suppressed now. Otherwise returns how often the
+    /// message was suppressed since it was last logged.
     pub(super) fn report(&self, now: Instant) -> Option<u64> {
         let mut last_report = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if last_report.last.is_some_and(|last| now.saturating_duration_since(last) < PAUSE) {

@@ -13,24 +13,25 @@ use crate::types::Epoch;
 /// The writer of a journal, with the time of its latest request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Writer {
-    /// The address that its latest request came from.
+    /// The address that the writer's latest request came from.
     pub address: SocketAddr,
-    /// Its epoch.
+    /// The writer's epoch.
     pub epoch: Epoch,
-    /// The time since which it is the writer, for this process.
+    /// The time at which this process first saw this writer.
     pub since: SystemTime,
-    /// The time of its latest request of any kind.
+    /// The time of the writer's latest request of any kind.
     pub last_request: SystemTime,
 }
 
-/// Follows the requests of the writers of one journal. A writer of lower epoch than another one
-/// was fenced, and is not followed.
+/// Tracks the requests of one journal's writers. A writer with a lower epoch than the current
+/// writer has been fenced and is ignored.
 #[derive(Debug)]
 pub(super) struct WriterWatch {
     writer: Option<Writer>,
-    /// The time of the last request of a writer; at first the time from which on one could come.
+    /// The time of the last request from a writer. Initially, the earliest time at which a request
+    /// could have arrived.
     last_contact: Instant,
-    /// The time of the last answer to the writer; `None` while it waits for one.
+    /// The time of the last response to the writer; `None` while a request is pending.
     answered: Option<Instant>,
     waiting: u32,
     left_whole: bool,
@@ -42,20 +43,20 @@ impl WriterWatch {
         Self { writer: None, last_contact: started, answered: None, waiting: 0, left_whole: false }
     }
 
-    /// Sets the time since which the process serves.
+    /// Sets the time at which the process started serving.
     pub(super) fn served_since(&mut self, started: Instant) {
         if self.writer.is_none() {
             self.last_contact = self.last_contact.min(started);
         }
     }
 
-    /// Continues for another process, whose writer is still connected.
+    /// Continues after a handover from another process, whose writer is still connected.
     pub(super) fn resume(&mut self, left_whole: bool, now: Instant) {
         (self.last_contact, self.left_whole) = (now, left_whole);
     }
 
-    /// Notes a request. Returns how long the writer had nothing to ask, if it is the one that was
-    /// answered last.
+    /// Records a request. If the previous response went to the same writer, returns the time
+    /// between that response and this request.
     pub(super) fn asked(
         &mut self,
         by: SocketAddr,
@@ -112,10 +113,10 @@ impl WriterWatch {
     }
 }
 
-/// A request that waits longer for its turn is worth a line in the log.
+/// A request that waits at least this long for the owner lock is logged.
 const SLOW_TURN: Duration = Duration::from_secs(1);
 
-/// A request of a writer that has no answer yet.
+/// A writer's request that has not been answered yet.
 #[derive(Debug)]
 pub(crate) struct TrackedRequest<'a>(Option<&'a Journal>);
 
@@ -134,8 +135,8 @@ impl Journal {
         TrackedRequest(Some(self))
     }
 
-    /// Sets when the process began to serve. No request can have come before, and any since then
-    /// has loaded the journal.
+    /// Sets the time at which the process started serving. No request can have arrived earlier, and
+    /// any later request would have loaded the journal.
     pub(crate) fn served_since(&self, started: Instant) {
         self.writer_watch().served_since(started);
     }
@@ -145,7 +146,7 @@ impl Journal {
         self.writer_watch().writer()
     }
 
-    /// Returns the relation to its writer.
+    /// Returns the journal's relation to its writer.
     pub fn writer_relation(&self) -> WriterRelation {
         let (had_writer, segment_open) = {
             let state = self.state();
@@ -158,8 +159,8 @@ impl Journal {
         WriterRelation::of(signs, self.options.idle_after)
     }
 
-    /// Notes the turn of a request, and how long it waited for it. A late batch means nothing: a
-    /// writer without edits sends none. A long wait in the queue does.
+    /// Records how long a request waited for the owner lock. A late batch does not indicate a
+    /// problem, because an idle writer sends no batches, but a long wait in the queue does.
     pub(super) fn note_turn(&self, by: Option<SocketAddr>, waited: Duration, asked: Instant) {
         let Some(by) = by else { return };
         self.metrics.times().waits.record(waited);
@@ -187,39 +188,42 @@ impl Drop for TrackedRequest<'_> {
 
 /// The relation of a journal to the NameNode that writes it, as far as this node knows.
 ///
-/// A NameNode with nothing to write is silent, and one that leaves this node out shows it only at
-/// its next flush, by a heartbeat. So a short silence means little. But where a standby runs, it
-/// has the writer start a new segment on all nodes every `dfs.ha.log-roll.period`: a node that gets
-/// no request for longer than that is left out, or is unreachable.
+/// A NameNode with nothing to write sends nothing. A NameNode that has excluded this node reveals
+/// that only at its next flush, by sending a heartbeat. A short silence therefore means little.
+/// However, a running standby makes the writer start a new segment on all nodes every
+/// `dfs.ha.log-roll.period`. A node that receives no request for longer than that is excluded or
+/// unreachable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WriterRelation {
     /// A segment is open here, and its writer is active.
     InStep,
-    /// There is no writer to be in step with: there never was one, or the last one finalized its
-    /// segment and started no other, or all have been silent for long.
+    /// There is no writer to be in sync with: there has never been a writer, the last writer
+    /// finalized its segment without starting another, or no writer has sent a request for a long
+    /// time.
     Idle,
-    /// A writer may be at work without this node: it was started, or a new writer came, and no
-    /// segment was started here since.
+    /// A writer may be writing without this node: no segment has been started here since this node
+    /// started or since a new writer appeared.
     AwaitingWriter {
-        /// Time until it counts as idle if no request comes.
+        /// The time until the journal counts as idle if no request arrives.
         idle_in: Duration,
     },
-    /// A writer continues without this node.
+    /// The writer has excluded this node.
     OutOfStep,
 }
 
-/// The signs from which the relation to the writer is derived.
+/// The observations from which the relation to the writer is derived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WriterSigns {
-    /// Whether it may ever have had a writer.
+    /// Whether the journal may ever have had a writer.
     pub had_writer: bool,
     /// Whether a segment is open.
     pub segment_open: bool,
     /// Whether the last action of a writer was to finalize its segment.
     pub left_whole: bool,
-    /// Whether a writer showed that it leaves this node out.
+    /// Whether a writer has shown that it excludes this node.
     pub left_out: bool,
-    /// The time for which no writer has sent a request; since the start of the process at most.
+    /// The time since the last request from a writer, or since the process started if that is
+    /// shorter.
     pub silent_for: Duration,
 }
 
@@ -242,15 +246,15 @@ impl WriterRelation {
         }
     }
 
-    /// All that [`word`](Self::word) can be.
+    /// All values that [`word`](Self::word) can return.
     pub const WORDS: [&str; 4] = ["in-step", "idle", "awaiting-writer", "out-of-step"];
 
-    /// Whether nothing is known that a writer would have to do first.
+    /// Whether the journal is ready, that is, not known to be waiting for an action of a writer.
     pub fn is_ready(self) -> bool {
         matches!(self, Self::InStep | Self::Idle)
     }
 
-    /// Returns a word for scripts, which does not change.
+    /// Returns the stable, machine-readable name of the relation.
     pub fn word(self) -> &'static str {
         let [in_step, idle, awaiting_writer, out_of_step] = Self::WORDS;
         match self {
@@ -264,20 +268,21 @@ impl WriterRelation {
 
 const OUT_OF_SYNC: &str = "org.apache.hadoop.hdfs.qjournal.protocol.JournalOutOfSyncException";
 
-/// Detects a writer that continues without this node. A NameNode leaves out a node that missed
-/// something until it starts the next segment (HDFS-15060). Only its requests show it: a batch that
-/// does not follow here, then heartbeats at its flushes.
+/// Detects that the writer has excluded this node. A NameNode excludes a node that missed a write
+/// until it starts the next segment (HDFS-15060). Only the NameNode's requests reveal this: first a
+/// batch that does not continue this node's log, then a heartbeat at its flushes.
 impl Journal {
-    /// Notes the refusal of a writer that is not fenced.
+    /// Records that a request from a writer that is not fenced was refused.
     pub(crate) fn refused_writer(&self, failure: &Failure) {
         if failure.java_class() == OUT_OF_SYNC {
             self.note_out_of_step();
         }
     }
 
-    /// Notes a sign of life of a writer that is not fenced: nodes that are in step get its edits
-    /// instead (`IPCLoggerChannel.throwIfOutOfSync`). Even with all its edits here it may have
-    /// missed our answer.
+    /// Records a heartbeat from a writer that is not fenced. A heartbeat means that this node is
+    /// excluded, because nodes that are in sync receive edits instead
+    /// (`IPCLoggerChannel.throwIfOutOfSync`). This can happen even if this node has all edits,
+    /// since the writer may have missed a response.
     pub(crate) fn heartbeat_received(&self) {
         self.note_out_of_step();
     }
@@ -326,7 +331,7 @@ mod tests {
             Self { watch: WriterWatch::new(start), start }
         }
 
-        /// Simulates a request that comes at the first millisecond and is answered at the second.
+        /// Simulates a request that arrives at `from` and is answered at `to`, in milliseconds.
         fn request(&mut self, by: &str, epoch: i64, [from, to]: [u64; 2]) -> Option<u128> {
             let gap = self.ask(by, epoch, from);
             self.watch.answered(self.start + Duration::from_millis(to));
@@ -351,10 +356,10 @@ mod tests {
         let mut followed = Followed::new();
         assert_eq!(followed.request("10.0.0.1:4000", 1, [5, 10]), None);
         assert_eq!(followed.request("10.0.0.1:4000", 1, [110, 3110]), Some(100));
-        // It reconnected.
+        // The same writer has reconnected.
         assert_eq!(followed.request("10.0.0.1:4001", 1, [3115, 3120]), Some(5));
         assert_eq!(followed.since_ms(), 5);
-        // Another writer was not slow before it came.
+        // The time before a new writer's first request does not count as a gap.
         assert_eq!(followed.request("10.0.0.2:4000", 2, [9000, 9001]), None);
         assert_eq!(followed.since_ms(), 9000);
     }

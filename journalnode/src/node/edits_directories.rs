@@ -23,23 +23,23 @@ pub struct EditsDirectories {
 /// An edits directory that cannot be used.
 #[derive(Debug, Error)]
 pub enum DirectoryError {
-    /// Java insists on it too.
+    /// The path is relative, which Hadoop's JournalNode also rejects.
     #[error("Journal dir '{0}' should be an absolute path; correct dfs.journalnode.edits.dir")]
     NotAbsolute(PathBuf),
-    /// Java's default directory is in `/tmp`.
+    /// The directory is in systemd's private `/tmp`. Hadoop's default directory is in `/tmp`.
     #[error(
         "Edits directory {0} is in the private /tmp of this service, which systemd deletes, with \
          all edits, when the service stops; set dfs.journalnode.edits.dir to a persistent \
          directory, such as /var/hadoop/journal"
     )]
     Vanishing(PathBuf),
-    /// It could not be created or used.
+    /// The directory could not be created or accessed.
     #[error(
         "Edits directory {directory} cannot be used: {source}. It must be a directory that this \
          user may read, write and enter; else change dfs.journalnode.edits.dir"
     )]
     Unusable {
-        /// Its path.
+        /// The path of the directory.
         directory: PathBuf,
         /// The error reported by the system.
         source: io::Error,
@@ -58,13 +58,13 @@ impl DirectoryError {
 }
 
 impl EditsDirectories {
-    /// Takes the directories as configured. None is touched yet.
+    /// Creates the set of configured directories, without accessing any of them.
     pub fn new(default: PathBuf, by_nameservice: BTreeMap<String, PathBuf>) -> Self {
         Self { default, by_nameservice, used: Mutex::default() }
     }
 
-    /// Returns the directory for journals of this nameservice, made and checked when first used. An
-    /// absent nameservice and the empty one are the same.
+    /// Returns the directory for the journals of this nameservice. The directory is created and
+    /// checked on first use. A missing nameservice and an empty nameservice are equivalent.
     pub fn base(&self, nameservice: Option<&str>) -> Result<&Path, DirectoryError> {
         let own = nameservice.and_then(|name| self.by_nameservice.get(name));
         let base = own.unwrap_or(&self.default);
@@ -81,14 +81,14 @@ impl EditsDirectories {
         self.used.lock().unwrap_or_else(PoisonError::into_inner).keys().cloned().collect()
     }
 
-    /// Returns the turns of the journals in an edits directory.
+    /// Returns the write permits that the journals of an edits directory share.
     pub(crate) fn turns(&self, base: &Path) -> DiskTurns {
         let mut used = self.used.lock().unwrap_or_else(PoisonError::into_inner);
         used.entry(base.to_owned()).or_default().clone()
     }
 
-    /// Whether this is where a request would find the journal. Its edits directory counts as
-    /// used from now on.
+    /// Whether a request for journal `id` would resolve to `directory`. If so, the edits directory
+    /// is marked as used.
     pub fn adopts(&self, directory: &Path, id: &JournalId) -> bool {
         let Some(base) = self.existing(id).filter(|base| base.join(id.as_str()) == directory)
         else {
@@ -110,8 +110,8 @@ impl EditsDirectories {
 
 fn check(directory: &Path) -> Result<(), DirectoryError> {
     check_place(directory)?;
-    // For a file in its place the system reports "exists"; the real fault is that it is not a
-    // directory.
+    // If a file has this path, the system reports "exists", but the real problem is that the path
+    // is not a directory.
     std::fs::create_dir_all(directory).map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => unusable(directory, Errno::NOTDIR.into()),
         _ => unusable(directory, error),
@@ -120,7 +120,7 @@ fn check(directory: &Path) -> Result<(), DirectoryError> {
     access(directory, Access::READ_OK | Access::WRITE_OK | Access::EXEC_OK).map_err(denied)
 }
 
-/// Whether this process could use an edits directory, or make it. Makes nothing.
+/// Checks whether this process could use or create an edits directory. Creates nothing.
 pub fn check_edits_directory(directory: &Path) -> Result<(), DirectoryError> {
     let needed = Access::WRITE_OK | Access::EXEC_OK;
     let (existing, needed) = match existing_parent(directory) {
@@ -135,7 +135,7 @@ pub fn check_edits_directory(directory: &Path) -> Result<(), DirectoryError> {
     found.map_err(|error| unusable(directory, error.into()))
 }
 
-/// Whether the path itself will do.
+/// Checks that the path is absolute and is not in a private `/tmp`.
 fn check_place(directory: &Path) -> Result<(), DirectoryError> {
     if !directory.is_absolute() {
         return Err(DirectoryError::NotAbsolute(directory.to_owned()));
@@ -151,19 +151,19 @@ fn unusable(directory: &Path, source: io::Error) -> DirectoryError {
     DirectoryError::Unusable { directory: directory.to_owned(), source }
 }
 
-/// A part of the name of the directory that systemd makes the `/tmp` of one service, if its unit
-/// sets `PrivateTmp`, and deletes when the service stops.
+/// Part of the name of the directory that systemd mounts as a service's `/tmp` if the unit sets
+/// `PrivateTmp`. systemd deletes that directory when the service stops.
 const PRIVATE: &str = "/systemd-private-";
 
-/// Whether a directory is gone once this process has ended.
+/// Whether a directory is in a private `/tmp`, and so is deleted when this service stops.
 pub(super) fn is_in_private_tmp(directory: &Path) -> bool {
-    // Without it nothing is known, and Java's default directory counts as any other.
+    // Without mount information, Hadoop's default directory is treated like any other.
     std::fs::read_to_string("/proc/self/mountinfo")
         .is_ok_and(|mounts| is_private(directory, &mounts))
 }
 
-/// Checks the innermost mount that holds the directory. The fourth word of a line is what is
-/// mounted, the fifth where.
+/// Checks the innermost mount that contains the directory. In a line of `mountinfo`, the fourth
+/// field is the mounted directory and the fifth is the mount point.
 fn is_private(directory: &Path, mounts: &str) -> bool {
     let mounts = mounts.lines().filter_map(|line| {
         let mut words = line.split(' ').skip(3);

@@ -1,4 +1,4 @@
-//! All journals of one JournalNode, each loaded when it is first asked for.
+//! All journals of one JournalNode. Each journal is loaded on its first request.
 
 mod edits_directories;
 
@@ -27,10 +27,11 @@ use crate::types::{BadJournalId, JournalId};
 
 pub use edits_directories::{DirectoryError, EditsDirectories, check_edits_directory};
 
-/// Journals that are in memory at most.
+/// The maximum number of journals in memory.
 const MAX_JOURNALS: usize = 4096;
 
-/// Any name can be asked for: with this many in memory, those that hold nothing are forgotten.
+/// Clients can request any journal name. Once this many journals are in memory, those that are
+/// unformatted and unused are evicted.
 const MANY_JOURNALS: usize = 64;
 
 /// All journals of this process.
@@ -45,12 +46,12 @@ pub struct JournalNode {
     hints: Arc<HintsCell>,
     journals: Mutex<BTreeMap<JournalId, Arc<Place>>>,
     started: Instant,
-    /// Another process has taken over: no journal is loaded any more.
+    /// Set when another process has taken over. No further journals are loaded.
     left: AtomicBool,
     shutdown_phase: Mutex<ShutdownPhase>,
 }
 
-/// The progress of this process towards its exit, as its peers read it.
+/// The shutdown phase of this process, as reported to its peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum ShutdownPhase {
@@ -62,30 +63,30 @@ pub(crate) enum ShutdownPhase {
     Leaving,
 }
 
-/// A place for a journal, filled when it is loaded.
+/// The slot for a journal, which is filled when the journal is loaded.
 #[derive(Debug, Default)]
 struct Place {
     journal: OnceCell<Arc<Journal>>,
-    /// The reason why the last attempt to load it failed.
+    /// The reason why the last attempt to load the journal failed.
     failure: Mutex<Option<String>>,
 }
 
 /// The reason why a journal is not available.
 #[derive(Debug, Error)]
 pub enum NodeError {
-    /// Its name is not valid.
+    /// The journal's name is invalid.
     #[error(transparent)]
     BadId(#[from] BadJournalId),
-    /// Its directory cannot be used.
+    /// The journal's directory cannot be used.
     #[error(transparent)]
     Directory(#[from] DirectoryError),
-    /// Too many names were asked for.
+    /// Too many different journals were requested.
     #[error("cannot load another journal: the maximum of {MAX_JOURNALS} is already loaded")]
     TooMany,
-    /// Another process has the journals.
+    /// Another process has taken over the journals.
     #[error("this JournalNode is being replaced by its successor")]
     Left,
-    /// It could not be loaded, or it refused, or its disk failed.
+    /// The journal could not be loaded, refused the request, or had a disk failure.
     #[error(transparent)]
     Journal(#[from] Failure),
 }
@@ -113,20 +114,20 @@ impl JournalNode {
         }
     }
 
-    /// Keeps the journals in step with their peers.
+    /// Adds the syncers, which keep the journals in sync with their peers.
     #[must_use]
     pub fn with_syncers(self, syncers: Arc<Syncers>) -> Self {
         Self { syncers: Some(syncers), ..self }
     }
 
-    /// Has the journals followed by an index, and lets them use what it remembers.
+    /// Adds an index, which follows the journals and provides them with hints.
     #[must_use]
     pub fn with_index(self, index: Index) -> Self {
         self.set_hints(Arc::new(index.clone()));
         Self { index, ..self }
     }
 
-    /// Returns the index of its journals.
+    /// Returns the index of this node's journals.
     pub fn index(&self) -> &Index {
         &self.index
     }
@@ -137,8 +138,8 @@ impl JournalNode {
         let _ = self.hints.set(hints);
     }
 
-    /// Returns the journal of this name, loaded now if this is the first request for it
-    /// (`JournalNode.getOrCreateJournal`). A failure to load is not remembered.
+    /// Returns the journal with this name, loading it on the first request
+    /// (`JournalNode.getOrCreateJournal`). If loading fails, the next request tries again.
     pub async fn journal(
         &self,
         name: &str,
@@ -155,8 +156,8 @@ impl JournalNode {
         Ok(self.touched(journal, nameservice))
     }
 
-    /// As [`journal`](Self::journal), for callers that cannot name their nameservice:
-    /// a journal that exists is found in whichever edits directory it is.
+    /// Like [`journal`](Self::journal), for callers that cannot name their nameservice. All edits
+    /// directories are searched for an existing journal.
     pub async fn find_journal(&self, name: &str) -> Result<Arc<Journal>, NodeError> {
         let id = JournalId::new(name)?;
         if let Some(journal) = self.loaded_journal(&id) {
@@ -193,8 +194,7 @@ impl JournalNode {
         *self.shutdown_phase.lock().unwrap_or_else(PoisonError::into_inner) = phase;
     }
 
-    /// Returns the journals that could not be loaded when they were last asked for, with the
-    /// reasons.
+    /// Returns the journals that failed to load on their last request, with the reasons.
     pub fn failed(&self) -> Vec<(JournalId, String)> {
         self.places()
             .iter()
@@ -202,7 +202,8 @@ impl JournalNode {
             .collect()
     }
 
-    /// Returns the relation to its writer of a journal that has one, but has had no request yet.
+    /// Returns the writer relation of a journal that has had a writer, but has received no request
+    /// since this process started.
     pub fn relation_of_unloaded(&self) -> WriterRelation {
         let signs = WriterSigns {
             had_writer: true,
@@ -214,13 +215,13 @@ impl JournalNode {
         WriterRelation::of(signs, self.options.idle_after)
     }
 
-    /// Gives up the segments that are being fetched, and fetches no more: a peer that hangs
-    /// must not keep a journal from being closed.
+    /// Cancels all segment downloads and prevents new ones, so that a hanging peer cannot keep a
+    /// journal from being closed.
     pub fn stop_fetching(&self) {
         self.fetcher.stop();
     }
 
-    /// Ends the syncers, then closes every journal, each after the change that it is making.
+    /// Stops the syncers, then closes each journal once its current change has finished.
     pub async fn close(&self) {
         if let Some(syncers) = &self.syncers {
             syncers.stop().await;
@@ -252,8 +253,8 @@ impl JournalNode {
         Ok(())
     }
 
-    /// Stops loading journals, because another process does; `false` allows it again after a failed
-    /// hand-over.
+    /// Stops loading journals, because another process has taken over. Passing `false` allows
+    /// loading again after a failed handover.
     pub fn set_handed_over(&self, left: bool) {
         self.left.store(left, Relaxed);
     }
@@ -299,7 +300,7 @@ impl JournalNode {
         place: &Place,
     ) -> Result<Arc<Journal>, Failure> {
         let directory = base.join(id.as_str());
-        // A writer asks every second, so a failure is logged once.
+        // A writer retries every second, so log only the first attempt.
         if place.failure().is_none() {
             info!(journal = %id, "loading journal from {}", directory.display());
         }
@@ -314,14 +315,14 @@ impl JournalNode {
         Ok(Arc::new(journal))
     }
 
-    /// Lets a journal take turns with the others in its edits directory.
+    /// Makes a journal share write permits with the other journals in its edits directory.
     fn share_disk(&self, journal: &Journal) {
         if let Some(base) = journal.files().root().parent() {
             journal.share_disk(self.directories.turns(base));
         }
     }
 
-    /// Returns the place of a journal, shared by all callers that wait for it to load.
+    /// Returns the slot of a journal, which is shared by all callers that wait for it to load.
     fn place(&self, id: &JournalId) -> Result<Arc<Place>, NodeError> {
         let mut journals = self.places();
         if let Some(place) = journals.get(id) {
@@ -352,7 +353,8 @@ impl Place {
         self.failure.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Logs a failure to load if it differs from the last one, and its end.
+    /// Logs a load failure if it differs from the previous failure, and logs a success after a
+    /// failure.
     fn note(&self, id: &JournalId, failure: Option<&Failure>) {
         let failure = failure.map(ToString::to_string);
         let mut last = self.failure.lock().unwrap_or_else(PoisonError::into_inner);

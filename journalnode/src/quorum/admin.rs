@@ -26,8 +26,8 @@ impl QuorumAdmin {
         Self { nodes: NodeClient::all(nodes, journal, namespace, &options), options }
     }
 
-    /// Formats the journal on every node. One that holds data refuses unless `force`, and is
-    /// emptied if so.
+    /// Formats the journal on every node. A node that holds data refuses, unless `force` is set, in
+    /// which case its data is deleted.
     pub async fn format_all(&self, force: bool) -> Result<(), QuorumError> {
         let call = async |node: Arc<NodeClient>| node.format(force).await;
         let limit = self.options.timeouts.administration;

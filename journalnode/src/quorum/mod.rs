@@ -1,8 +1,9 @@
-//! A client of several JournalNodes that are one journal together: what a NameNode's
-//! `QuorumJournalManager` does, for tools and tests.
+//! A client for a journal that is replicated across several JournalNodes. It does for tools and
+//! tests what `QuorumJournalManager` does for a NameNode.
 //!
-//! [`engine`] decides, without I/O. [`QuorumWriter`] becomes the journal's only writer,
-//! [`QuorumReader`] reads what is committed and changes nothing, [`QuorumAdmin`] formats.
+//! [`engine`] makes the decisions, without I/O. [`QuorumWriter`] becomes the journal's only writer,
+//! [`QuorumReader`] reads committed edits without changing anything, and [`QuorumAdmin`] formats
+//! the journal.
 
 mod admin;
 pub mod engine;

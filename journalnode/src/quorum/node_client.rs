@@ -31,19 +31,20 @@ pub(super) struct NodeClient {
 pub struct NodeManifest {
     /// `host:port`.
     pub node: String,
-    /// The address at which it serves segments: `http://host:port`.
+    /// The address at which the node serves segments: `http://host:port`.
     pub http: String,
-    /// Its segments, oldest first, one in progress last.
+    /// The node's segments, oldest first. An in-progress segment comes last.
     pub segments: Vec<ManifestEntry>,
-    /// The last transaction that it knows to be committed.
+    /// The last transaction that the node knows to be committed.
     pub committed: Option<TxId>,
 }
 
-/// The namespace that a client reports to the nodes (`NamespaceInfo`). They keep and compare only
-/// `storage`.
+/// The namespace that a client reports to the nodes (`NamespaceInfo`). The nodes store and compare
+/// only `storage`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NamespaceInfo {
-    /// Must be the journal's. Its layout version is that of the segments to be written.
+    /// Must match the journal's storage information. New segments are written with its layout
+    /// version.
     pub storage: StorageInfo,
     /// Such as `BP-1907-127.0.0.1-1763900000000`; empty for tools.
     pub block_pool_id: String,
@@ -126,7 +127,8 @@ impl NodeClient {
         self.options.name_service_id.clone()
     }
 
-    /// Makes a call. It is repeated only if the node did not see it.
+    /// Makes a call. Only connection failures are retried, since the node cannot have seen the
+    /// call.
     async fn call<R: Required>(
         &self,
         method: &str,
@@ -155,8 +157,9 @@ fn failure(error: ClientError) -> NodeFailure {
     }
 }
 
-/// Asks all nodes in parallel, until `tally` is decided or the time is over. Calls that are still
-/// running then are abandoned: for reads, and for operations that all nodes must do.
+/// Calls all nodes in parallel, until `tally` is decided or the timeout expires. Calls that are
+/// still running are then abandoned, so this suits only reads and operations that must succeed on
+/// all nodes.
 pub(super) async fn ask<T, F>(
     nodes: &[Arc<NodeClient>],
     operation: Operation,

@@ -9,7 +9,7 @@ const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtoco
 const VERSION: u64 = 1;
 const MIB: usize = 1024 * 1024;
 
-/// The time limits for a majority, by operation (`dfs.qjournal.*.timeout.ms`).
+/// The timeouts for reaching a majority, by operation (`dfs.qjournal.*.timeout.ms`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timeouts {
     /// `dfs.qjournal.get-journal-state.timeout.ms`.
@@ -28,30 +28,32 @@ pub struct Timeouts {
     pub finalize: Duration,
     /// `dfs.qjournal.select-input-streams.timeout.ms`.
     pub read: Duration,
-    /// `dfs.qjm.operations.timeout`: what all nodes must do.
+    /// `dfs.qjm.operations.timeout`, for operations that must succeed on all nodes.
     pub administration: Duration,
     /// `dfs.qjournal.http.open.timeout.ms`.
     pub http_open: Duration,
-    /// `dfs.qjournal.http.read.timeout.ms`: for each next piece of a segment.
+    /// `dfs.qjournal.http.read.timeout.ms`, which applies to each chunk of a segment.
     pub http_read: Duration,
 }
 
-/// Every limit of a quorum client, with Hadoop's keys and defaults.
+/// The options of a quorum client, with Hadoop's keys and defaults.
 #[derive(Clone, Debug)]
 pub struct QuorumOptions {
     /// The identity presented to the nodes.
     pub identity: Identity,
-    /// `nameServiceId` of every request; a node with directories per nameservice goes by it.
+    /// The `nameServiceId` of every request. A node with per-nameservice directories uses it to
+    /// select the directory.
     pub name_service_id: Option<String>,
-    /// The time limits of the calls.
+    /// The timeouts of the calls.
     pub timeouts: Timeouts,
-    /// Edits that may wait for one node (`dfs.qjournal.queued-edits.limit.mb`).
+    /// The maximum size of the edits queued for one node (`dfs.qjournal.queued-edits.limit.mb`).
     pub queued_edits_limit_bytes: usize,
-    /// Most transactions of one read (`dfs.ha.tail-edits.qjm.rpc.max-txns`).
+    /// The maximum number of transactions per read (`dfs.ha.tail-edits.qjm.rpc.max-txns`).
     pub max_txns_per_read: u32,
-    /// A read from a file ends with the operation that goes beyond this. Our own.
+    /// A read from a file ends with the operation that exceeds this size. Hadoop has no such
+    /// setting.
     pub max_bytes_per_read: usize,
-    /// Reads of one node at a time (`dfs.qjournal.parallel-read.num-threads`).
+    /// The maximum number of concurrent reads per node (`dfs.qjournal.parallel-read.num-threads`).
     pub parallel_reads: usize,
     /// The number of further attempts to connect to a node before a call fails
     /// (`ipc.client.connect.max.retries`).

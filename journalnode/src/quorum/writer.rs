@@ -19,12 +19,12 @@ use super::node_client::{NodeClient, names};
 use super::{NamespaceInfo, QuorumOptions, Timeouts};
 use crate::types::{Epoch, JournalId, TxId};
 
-/// The writer of a journal: fenced off from every writer before it, and by the first one after
-/// it (`QuorumJournalManager`).
+/// The writer of a journal (`QuorumJournalManager`). It fences all earlier writers, and is itself
+/// fenced by the next writer.
 ///
-/// Operations come one after the other. A failed one ends the writer: what it wrote last may or
-/// may not be in the log until the next writer has recovered it. Dropping the writer gives up
-/// what slow nodes have not been sent yet.
+/// Operations run one at a time. If an operation fails, the writer becomes unusable, and it is
+/// unknown whether its last write is in the log until the next writer has recovered the segment.
+/// Dropping the writer discards the calls that have not yet been sent to slow nodes.
 pub struct QuorumWriter {
     orders: mpsc::Sender<Ordered>,
     status: watch::Receiver<WriterStatus>,
@@ -68,26 +68,26 @@ impl QuorumWriter {
         self.order(Order::Write { first, count, records }).await
     }
 
-    /// Finishes the open segment on a majority.
+    /// Finalizes the open segment on a majority.
     pub async fn finalize(&mut self, first: TxId, last: TxId) -> Result<(), QuorumError> {
         self.order(Order::Finalize { first, last }).await
     }
 
-    /// Lets the nodes drop segments that end before `keep_from`; not waited for.
+    /// Tells the nodes to purge the segments that end before `keep_from`, without waiting for them.
     pub async fn purge(&mut self, keep_from: TxId) -> Result<(), QuorumError> {
         self.order(Order::Purge(keep_from)).await
     }
 
-    /// Waits, at most this long, until every node has answered everything, and returns whether
-    /// they have.
+    /// Waits up to `limit` for every node to answer all pending calls, and returns whether they
+    /// did.
     pub async fn settle(&mut self, limit: Duration) -> bool {
         let idle = |node: &NodeStatus| node.queued_calls == 0;
         let settled = self.status.wait_for(|status| status.nodes.iter().all(idle));
         timeout(limit, settled).await.is_ok_and(|settled| settled.is_ok())
     }
 
-    /// Ends the writer, leaving an open segment to the next one. Nodes that are behind have
-    /// this long to catch up.
+    /// Closes the writer, leaving any open segment for the next writer to recover. Lagging nodes
+    /// have up to `limit` to catch up.
     pub async fn close(mut self, limit: Duration) {
         self.settle(limit).await;
     }
@@ -97,12 +97,13 @@ impl QuorumWriter {
         self.status.borrow().clone()
     }
 
-    /// Returns its epoch.
+    /// Returns the writer's epoch.
     pub fn epoch(&self) -> Epoch {
         self.status.borrow().epoch.unwrap_or_default()
     }
 
-    /// Returns the transaction that must come next; `None` in an empty journal, where any may.
+    /// Returns the transaction that must come next; `None` in an empty journal, which may start at
+    /// any transaction.
     pub fn next_txid(&self) -> Option<TxId> {
         self.status.borrow().next_txid
     }
@@ -120,11 +121,11 @@ impl Drop for QuorumWriter {
     }
 }
 
-/// An order, and where to report its end.
+/// An order, with the channel for its result.
 type Ordered = (Order, oneshot::Sender<Result<(), QuorumError>>);
 
-/// The one owner of a writer's state: turns what happens into events, and does what the state
-/// machine commands.
+/// The only owner of a writer's state. It feeds events to the state machine and executes the
+/// resulting commands.
 struct Driver {
     journal: String,
     names: Vec<String>,
@@ -133,9 +134,9 @@ struct Driver {
     started: Instant,
     orders: mpsc::Receiver<Ordered>,
     answers: mpsc::Receiver<Answered>,
-    /// One call is on its way at a time, so there is always room.
+    /// Only one call per node is in flight at a time, so these channels are never full.
     calls: Vec<mpsc::Sender<Outgoing>>,
-    /// Dropped with the driver, which ends them.
+    /// The per-node tasks, which are aborted when the driver is dropped.
     loggers: JoinSet<()>,
     waiting: Option<oneshot::Sender<Result<(), QuorumError>>>,
     deadline: Option<(RoundId, Deadline)>,
@@ -143,7 +144,8 @@ struct Driver {
 }
 
 impl Driver {
-    /// Creates a driver with its loggers running, which begins when it is run.
+    /// Creates a driver and starts its per-node tasks. The driver itself starts when `run` is
+    /// called.
     fn new(
         journal: String,
         nodes: &[Arc<NodeClient>],
@@ -183,7 +185,7 @@ impl Driver {
     async fn run(mut self) {
         while let Some(event) = self.next_event().await {
             let commands = self.writer.handle(self.started.elapsed(), event);
-            // Before the owner hears of the end, so that it finds the status that follows.
+            // Publish first, so that the owner sees the updated status when its order finishes.
             self.publish();
             for command in commands {
                 self.execute(command).await;
@@ -225,14 +227,14 @@ impl Driver {
             Command::Await(round, operation) => self.start_clock(round, operation),
             Command::Send(outgoing) => {
                 if let Some(calls) = self.calls.get(outgoing.node.0) {
-                    // A logger ends with its driver only.
+                    // A per-node task stops only when its driver does.
                     let _ = calls.send(outgoing).await;
                 }
             }
             Command::Finish(outcome) => {
                 self.deadline = None;
                 if let Some(waiting) = self.waiting.take() {
-                    // The owner may have gone.
+                    // The owner may have stopped waiting.
                     let _ = waiting.send(outcome);
                 }
             }
@@ -288,7 +290,7 @@ async fn run(
 }
 
 impl Timeouts {
-    /// Returns the time limit of an operation.
+    /// Returns the timeout of an operation.
     pub fn of(&self, operation: Operation) -> Duration {
         match operation {
             Operation::JournalState => self.journal_state,

@@ -9,10 +9,11 @@ use crate::types::StorageInfo;
 /// An error of the storage layer.
 #[derive(Clone, Debug, Error)]
 pub enum StorageError {
-    /// The operating system refused.
+    /// A file system operation failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// The directory is in a state that Java refuses (`InconsistentFSStateException`).
+    /// The directory is in a state that Hadoop's JournalNode rejects
+    /// (`InconsistentFSStateException`).
     #[error("Directory {} is in an inconsistent state: {reason}", directory.display())]
     Inconsistent {
         /// The journal's directory.
@@ -35,7 +36,7 @@ pub enum StorageError {
         /// The other values in VERSION.
         rest: StorageInfo,
     },
-    /// Another process, or another journal of this one, holds the directory.
+    /// Another process, or another journal of this process, holds the directory lock.
     #[error(
         "Cannot lock storage {}. The directory is already locked by {owner}",
         directory.display()
@@ -54,7 +55,7 @@ pub enum StorageError {
         /// A description of the damage.
         reason: String,
     },
-    /// A precondition of Java's does not hold (`IllegalStateException`).
+    /// A precondition of Hadoop's JournalNode does not hold (`IllegalStateException`).
     #[error("{0}")]
     IllegalState(String),
     /// The open segment could not be written.
@@ -72,9 +73,9 @@ pub enum StorageError {
 pub struct AppendFault {
     /// The step that failed.
     pub during: AppendPhase,
-    /// Whether the file was cut back to its last durable batch, durably.
+    /// Whether the file was durably truncated to its last durable batch.
     pub tail_restored: bool,
-    /// Whether the segment is still open, so that the batch may come again. Never after a
+    /// Whether the segment is still open, so that the batch can be retried. Always false after a
     /// failed sync.
     pub still_open: bool,
 }
@@ -84,12 +85,12 @@ pub struct AppendFault {
 pub enum AppendPhase {
     /// Writing the bytes.
     Write,
-    /// Making them durable.
+    /// Syncing the bytes.
     Sync,
 }
 
 impl StorageError {
-    /// Returns the class that Java's JournalNode would throw.
+    /// Returns the class that Hadoop's JournalNode would throw.
     pub fn java_class(&self) -> &'static str {
         match self {
             Self::Disk(error) if error.is_not_found() && error.operation == "open" => {

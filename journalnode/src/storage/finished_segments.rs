@@ -1,11 +1,11 @@
-//! Purging and discarding segments (`FileJournalManager.purgeLogsOlderThan`, `discardSegments`,
-//! `JNStorage.purgeDataOlderThan`), replacing a damaged one by a peer's copy, and cutting off what
-//! a power cut left of a batch behind the last good transaction.
+//! Purges and discards segments (`FileJournalManager.purgeLogsOlderThan`, `discardSegments`,
+//! `JNStorage.purgeDataOlderThan`), replaces a damaged segment with a peer's copy, and truncates
+//! the partial batch that a power loss can leave after the last intact transaction.
 //!
-//! A replaced file is kept as `<name>.corrupt`, a name that Hadoop gives to bad edits too:
-//! listings, recoveries and purges skip it. One is kept per segment, as in Hadoop; operators delete
-//! it. The rest of a batch was never acknowledged, and a finished file with it counts as damaged,
-//! here and in Java.
+//! A replaced file is kept as `<name>.corrupt`, the name that Hadoop also gives to damaged edits.
+//! Listings, recoveries and purges skip such files. As in Hadoop, one is kept per segment, and
+//! operators delete it. A partial batch was never acknowledged, and a finalized file that contains
+//! one counts as damaged, both here and in Hadoop.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -18,14 +18,14 @@ use crate::editlog;
 use crate::editlog::OP_INVALID;
 use crate::types::{SegmentFile, TxId};
 
-/// Finished segments that a purge deletes before it answers: more than an hour brings if a standby
-/// has the NameNode roll every two minutes.
+/// The number of finalized segments that a purge deletes before it responds. This is more than
+/// accumulate in an hour if a standby triggers a roll every two minutes.
 const AT_ONCE: usize = 64;
 
-/// Finished segments that a purge has left to delete, with their names in `current/`. After weeks
-/// without a checkpoint there are tens of thousands, and deleting them takes longer than a NameNode
-/// waits for its next edits. Only this process knows of them: after a restart they are listed
-/// again, and the next purge deletes them.
+/// Finalized segments that a purge has left to delete, with their names in `current/`. After weeks
+/// without a checkpoint there are tens of thousands, and deleting them takes longer than a
+/// NameNode's write timeout. The list exists only in memory: after a restart the segments are
+/// listed again, and the next purge deletes them.
 #[derive(Debug, Default)]
 pub(super) struct Purged(BTreeMap<SegmentFile, String>);
 
@@ -37,10 +37,10 @@ enum PurgeAction {
     MarkStale,
 }
 
-/// Deletes what ends before `min_to_keep`, with everything that is left over from in-progress
-/// files; marks later in-progress files stale, except the one opened last. What fails is
-/// logged: the next purge tries again. Answers which segments are left, and which are still to be
-/// deleted.
+/// Deletes the segments that end before `min_to_keep`, and the earlier leftovers of in-progress
+/// files. Marks later in-progress files as stale, except for the segment opened last. Failures are
+/// logged, and the next purge tries again. Returns the segments that remain and the segments that
+/// are still to be deleted.
 pub(super) fn purge(
     disk: &dyn Disk,
     layout: &Layout,
@@ -77,8 +77,8 @@ pub(super) fn purge(
 }
 
 impl Purged {
-    /// Deletes the oldest, unless it `is_listed`: then it is there again, as another file. Answers
-    /// false if there was none.
+    /// Deletes the oldest purged segment, unless it `is_listed`, which means that a new file has
+    /// taken its name. Returns false if no segment was left.
     pub(super) fn delete_next(
         &mut self,
         disk: &dyn Disk,
@@ -92,7 +92,8 @@ impl Purged {
         true
     }
 
-    /// Deletes this one now, if it is one of them: another file takes its name.
+    /// Deletes `file` now if it is waiting to be deleted, because a new file is about to take its
+    /// name.
     pub(super) fn make_way(&mut self, disk: &dyn Disk, layout: &Layout, file: SegmentFile) {
         if let Some(name) = self.0.remove(&file) {
             delete(disk, layout, &name);
@@ -134,7 +135,7 @@ fn purge_paxos(disk: &dyn Disk, layout: &Layout, min_to_keep: TxId) -> Result<()
     Ok(disk.sync_dir(&layout.paxos)?)
 }
 
-/// Whether the name is gone.
+/// Logs the result of purging a file, and returns whether the path no longer exists.
 fn log(result: Result<(), DiskError>, path: &Path) -> bool {
     match &result {
         Ok(()) => tracing::info!(path = %path.display(), "purged"),
@@ -143,8 +144,8 @@ fn log(result: Result<(), DiskError>, path: &Path) -> bool {
     if_found(result).is_ok()
 }
 
-/// Renames every segment that starts at `from` or later to `.trash`. Refused, before anything
-/// is renamed, if `from` is inside a finalized segment.
+/// Renames every segment that starts at `from` or later to `.trash`. If `from` is inside a
+/// finalized segment, the call fails before anything is renamed.
 pub(super) fn discard(disk: &dyn Disk, layout: &Layout, from: TxId) -> Result<(), StorageError> {
     let entries = disk.read_dir(&layout.current)?;
     let segments: Vec<_> = entries
@@ -163,9 +164,9 @@ pub(super) fn discard(disk: &dyn Disk, layout: &Layout, from: TxId) -> Result<()
 
 const SUFFIX: &str = ".corrupt";
 
-/// Replaces a damaged segment by a copy, which must be complete and synced. A crash leaves the bad
-/// file or the good one under the segment's name; on a file system without hard links perhaps
-/// neither, and then the bad one aside and a segment that counts as missing.
+/// Replaces a damaged segment with a copy, which must be complete and synced. After a crash, either
+/// the damaged or the intact file has the segment's name. On a file system without hard links, a
+/// crash may leave only the `.corrupt` file, and the segment then counts as missing.
 pub(super) fn replace(
     disk: &dyn Disk,
     layout: &Layout,
@@ -181,7 +182,7 @@ pub(super) fn replace(
     Ok(disk.sync_dir(&layout.current)?)
 }
 
-/// Keeps the bad file aside, durably, before anything takes its name.
+/// Durably preserves the damaged file as `<name>.corrupt`, before another file takes its name.
 fn keep_aside(disk: &dyn Disk, layout: &Layout, bad: &Path) -> Result<(), DiskError> {
     if disk.kind(bad)?.is_none() {
         return Ok(());
@@ -194,13 +195,13 @@ fn keep_aside(disk: &dyn Disk, layout: &Layout, bad: &Path) -> Result<(), DiskEr
     disk.sync_dir(&layout.current)
 }
 
-/// The length of the piece that is read at once, in bytes.
+/// The size of the chunk that is read at once, in bytes.
 const PIECE_BYTES: usize = 64 * 1024;
 
 static PADDING: [u8; PIECE_BYTES] = [OP_INVALID; PIECE_BYTES];
 
-/// Cuts a segment that is about to be finished behind its last transaction, durably. Padding
-/// stays, as Java leaves it.
+/// Durably truncates a segment after its last transaction, before the segment is finalized. If only
+/// padding follows, the file is left unchanged, as in Hadoop.
 pub(super) fn cut(disk: &dyn Disk, path: &Path, last: TxId) -> Result<(), StorageError> {
     let file = disk.open(path, OpenMode::Update)?;
     let scan = editlog::scan(file.as_ref(), Some(last))

@@ -1,6 +1,6 @@
-//! Formatting a journal (`JNStorage.format`), which touches only `current`, and making a blank
-//! directory a member again. There VERSION is the commit point: before it the journal is not
-//! formatted, after it promise and segments are there.
+//! Formats a journal (`JNStorage.format`), which touches only `current`, and lets an empty
+//! directory rejoin the quorum. For a rejoin, VERSION is the commit point: until it is written, the
+//! journal is not formatted, and once it is written, the promise and the segments are in place.
 
 use std::time::SystemTime;
 
@@ -12,8 +12,8 @@ use super::{paxos_file, version_file};
 use crate::engine::Rejoin;
 use crate::types::StorageInfo;
 
-/// Empties `current` and writes a new VERSION. The old VERSION goes first and the new one
-/// comes last: a journal that a crash leaves half formatted is not formatted.
+/// Empties `current` and writes a new VERSION. The old VERSION is removed first and the new VERSION
+/// is written last, so a crash in between leaves an unformatted journal.
 pub(super) fn format(
     disk: &dyn Disk,
     layout: &Layout,
@@ -66,7 +66,8 @@ pub(super) fn rejoin(
     PersistentLong::load(disk, layout.current.join(LAST_PROMISED_EPOCH))?
         .set(disk, request.promised.0)?;
     BestEffortLong::new(layout.current.join(COMMITTED_TXID)).set(disk, request.committed_txid)?;
-    // Linked, not moved: a crash before VERSION leaves the fetched segments to be used again.
+    // Link instead of moving, so that the fetched segments can be reused after a crash before
+    // VERSION is written.
     for file in &request.segments {
         disk.hard_link(&layout.synced(*file), &layout.segment(*file))?;
     }
@@ -83,7 +84,7 @@ pub struct StorageOptions {
     /// Whether segments are opened with `O_DSYNC` and never synced
     /// (`dfs.namenode.edits.noeditlogchannelflush`).
     pub sync_on_write: bool,
-    /// The time for the comment in VERSION; a simulation hands in its own.
+    /// The clock for the timestamp comment in VERSION. Simulations supply their own clock.
     pub now: fn() -> SystemTime,
 }
 

@@ -15,20 +15,20 @@ use crate::engine::cache::CachedEdits;
 use crate::engine::{EditsQuery, ScanTarget, Tail};
 use crate::types::{Epoch, PaxosRecord, SegmentFile, StorageInfo, TxId};
 
-/// The read side of a journal's directory: cheap to clone, without the lock, usable while
-/// [`JournalStorage`](super::JournalStorage) writes.
+/// The read side of a journal's directory. It is cheap to clone, needs no lock, and can be used
+/// while [`JournalStorage`](super::JournalStorage) writes.
 #[derive(Clone, Debug)]
 pub struct JournalFiles {
     pub(super) disk: Arc<dyn Disk>,
     pub(super) layout: Arc<Layout>,
 }
 
-/// An edits file to be sent. The descriptor outlives a rename.
+/// An edits file that was opened for sending. The descriptor stays valid if the file is renamed.
 #[derive(Debug)]
 pub struct OpenedSegment {
     /// The file's name.
     pub name: String,
-    /// Its length when it was opened, in bytes.
+    /// The length of the file when it was opened, in bytes.
     pub len: u64,
     /// The open file.
     pub file: Box<dyn DiskFile>,
@@ -101,7 +101,7 @@ impl JournalFiles {
         self.scan_up_to(target, None)
     }
 
-    /// Scans an edits file until a transaction of `limit` or more: what a reader may do with a
+    /// Scans an edits file until it reaches transaction `limit` or a later one. This is safe for a
     /// segment that is being written.
     pub fn scan_up_to(
         &self,
@@ -113,7 +113,7 @@ impl JournalFiles {
         editlog::scan(file.as_ref(), limit).map_err(|error| StorageError::scan(&path, error))
     }
 
-    /// Finds the end of an edits file without reading again what lies before the checkpoint.
+    /// Finds the end of an edits file without rereading the part before the checkpoint.
     pub fn scan_from(
         &self,
         target: ScanTarget,
@@ -137,7 +137,7 @@ impl JournalFiles {
         paxos_file::read(self.disk.as_ref(), &self.layout, first)
     }
 
-    /// Whether the download of a recovery is there.
+    /// Whether the segment downloaded for a recovery exists.
     pub fn download_exists(&self, first: TxId, epoch: Epoch) -> Result<bool, StorageError> {
         Ok(self.disk.kind(&self.layout.download(first, epoch))? == Some(EntryKind::File))
     }
@@ -179,7 +179,7 @@ impl JournalFiles {
         small_files::replace(self.disk.as_ref(), &self.layout.backup_report(), content)
     }
 
-    /// Links all files of `current` into a directory beside it, unless that directory exists.
+    /// Hard-links all files of `current` into a sibling directory, unless that directory exists.
     pub(crate) fn keep_copy(&self, restore_ms: u64) -> Result<PathBuf, StorageError> {
         let (disk, copy) =
             (self.disk.as_ref(), layout::before_restore(&self.layout.root, restore_ms));
@@ -193,8 +193,8 @@ impl JournalFiles {
         Ok(copy)
     }
 
-    /// Creates `edits.sync/`, where fetched segments wait to be installed. Answers false if it
-    /// was there.
+    /// Creates `edits.sync/`, where fetched segments wait to be installed. Returns false if the
+    /// directory already existed.
     pub fn create_sync_dir(&self) -> Result<bool, StorageError> {
         let directory = self.layout.edits_sync();
         let missing = self.disk.kind(&directory)?.is_none();
@@ -260,7 +260,7 @@ impl JournalFiles {
         })
     }
 
-    /// Makes a peer's copy the one that replaces the damaged segment.
+    /// Selects a peer's copy as the replacement for the damaged segment.
     pub fn choose_copy(&self, file: SegmentFile, peer: usize) -> Result<(), StorageError> {
         Ok(self.disk.rename(&self.layout.copy(file, peer), &self.layout.good_copy(file))?)
     }
@@ -288,13 +288,13 @@ pub struct EditsRead {
     pub edits: CachedEdits,
     /// The position of the next transaction, for a reader that continues.
     pub next: Option<Position>,
-    /// The error of a file because of which there are fewer edits than requested.
+    /// The error that caused fewer edits to be read than requested, if any.
     pub flaw: Option<StorageError>,
 }
 
 impl JournalFiles {
-    /// Reads consecutive transactions, each checked, from as many segments as it takes. `hint` may
-    /// show where to begin in the first one.
+    /// Reads and verifies consecutive transactions, across as many segments as necessary. `hint`
+    /// may give the starting position in the first segment.
     pub fn read_edits(&self, query: &EditsQuery, hint: Option<Position>) -> EditsRead {
         let mut reader = EditsReader::new(query.since, query.max, query.max_bytes);
         let (mut next, mut flaw) = (None, None);
@@ -332,8 +332,8 @@ impl JournalFiles {
     }
 }
 
-/// A segment on its way from a peer into `edits_inprogress_<first>.epoch=<epoch>`. Dropped
-/// before [`DownloadFile::finish`], it leaves nothing behind.
+/// A segment that is being downloaded from a peer into `edits_inprogress_<first>.epoch=<epoch>`.
+/// The file is removed if this value is dropped before [`DownloadFile::finish`].
 #[derive(Debug)]
 pub struct DownloadFile {
     disk: Arc<dyn Disk>,
@@ -359,7 +359,7 @@ impl DownloadFile {
         self.len
     }
 
-    /// Appends a piece.
+    /// Appends a chunk.
     pub fn write(&mut self, piece: &[u8]) -> Result<(), DiskError> {
         self.file.write_all_at(piece, self.len)?;
         self.len += piece.len() as u64;

@@ -28,11 +28,11 @@ use super::{
 use crate::engine::{Contents, Effect, Outcome, Rejoin};
 use crate::types::{Epoch, LayoutVersion, PaxosRecord, SegmentFile, StorageInfo, TxId};
 
-/// The write side of a journal's directory: holds `in_use.lock`, the open segment and the
-/// small files. One owner; every call blocks.
+/// The write side of a journal's directory. It holds `in_use.lock`, the open segment and the small
+/// files. It has one owner, and every call blocks.
 ///
-/// Dropped in an orderly way it removes the lock file. It never finalizes or cuts the open
-/// segment then: the next writer recovers it.
+/// Dropping the storage removes the lock file. It never finalizes or truncates the open segment,
+/// which the next writer recovers.
 #[derive(Debug)]
 pub struct JournalStorage {
     disk: Arc<dyn Disk>,
@@ -40,25 +40,25 @@ pub struct JournalStorage {
     options: StorageOptions,
     /// `None` while the directory does not exist.
     lock: Option<Box<dyn HeldLock>>,
-    /// `current`, open: no other directory is the same one as long as it is.
+    /// An open descriptor of `current`. While it is open, no other directory can reuse its inode.
     current: Option<Box<dyn DiskFile>>,
     info: Option<StorageInfo>,
     promised: PersistentLong,
     writer: PersistentLong,
     committed: BestEffortLong,
-    /// The recoveries in `paxos/`.
+    /// The accepted recoveries in `paxos/`.
     accepted: BTreeMap<TxId, PaxosRecord>,
     segment: Option<SegmentWriter>,
-    /// The segment that was closed last, if it has no padding behind its last transaction.
+    /// The most recently closed segment, if its padding was removed.
     trimmed: Option<PathBuf>,
     purged: Purged,
-    /// The deleted files that were written again since the last change of any name in `current`.
+    /// The deleted files that were recreated since any name in `current` last changed.
     restored: BTreeSet<String>,
 }
 
 impl JournalStorage {
-    /// Reads the directory `root`, after completing what a crash interrupted. It is locked if it
-    /// exists; it is never created.
+    /// Reads the directory `root`, after completing any operation that a crash interrupted. The
+    /// directory is locked if it exists, and is never created.
     pub fn open(
         disk: Arc<dyn Disk>,
         root: PathBuf,
@@ -81,8 +81,8 @@ impl JournalStorage {
         storage.with_contents(segments)
     }
 
-    /// Puts the cluster id back into a VERSION without one ([`StorageError::NoClusterId`]), from
-    /// another VERSION of the same namespace. For a journal that is not open anywhere.
+    /// Restores a missing cluster ID ([`StorageError::NoClusterId`]) from another VERSION file of
+    /// the same namespace. The journal must not be open in any process.
     pub fn restore_cluster_id(
         disk: &dyn Disk,
         root: PathBuf,
@@ -171,14 +171,14 @@ impl JournalStorage {
         self.lock.as_ref().map(|lock| lock.share()).transpose()
     }
 
-    /// Releases everything without touching a file: another process continues with it.
+    /// Releases everything without touching any file, because another process has taken over.
     pub fn leave(mut self) {
         if let Some(lock) = &mut self.lock {
             lock.leave();
         }
     }
 
-    /// Makes the lock this process's own from now on.
+    /// Makes this process the owner of the adopted lock.
     pub fn take_up_lock(&mut self) -> io::Result<()> {
         self.lock.as_mut().map_or(Ok(()), |lock| lock.take_up(&owner()))
     }
@@ -188,11 +188,11 @@ impl JournalStorage {
         JournalFiles { disk: self.disk.clone(), layout: self.layout.clone() }
     }
 
-    /// Removes the lock file and gives the lock back.
+    /// Removes the lock file and releases the lock.
     pub fn close(self) {}
 
-    /// Deletes one of the segments that a purge has left to delete, unless it `is_listed`. Answers
-    /// false if there was none.
+    /// Deletes the next segment that a purge has left, unless it `is_listed`. Returns false if no
+    /// segment was left.
     pub fn delete_purged(&mut self, is_listed: impl Fn(SegmentFile) -> bool) -> bool {
         self.purged.delete_next(self.disk.as_ref(), &self.layout, is_listed)
     }
@@ -241,7 +241,7 @@ impl JournalStorage {
         Ok(Outcome::Done)
     }
 
-    /// Applies the effects after which everything is read again.
+    /// Applies the effects that change the directory as a whole, after which it is read again.
     fn apply_to_directory(&mut self, effect: &Effect) -> Result<Outcome, StorageError> {
         let (disk, layout) = (self.disk.clone(), self.layout.clone());
         let disk = disk.as_ref();
@@ -259,7 +259,8 @@ impl JournalStorage {
             Effect::PreUpgrade => {
                 self.committed.close();
                 upgrade::pre_upgrade(disk, &layout)?;
-                // Java continues as formatted, with the epochs it knows.
+                // Hadoop's JournalNode continues as formatted here, with the epochs that it has in
+                // memory.
             }
             Effect::Upgrade(info) => {
                 self.committed.close();
@@ -281,8 +282,9 @@ impl JournalStorage {
         Ok(Outcome::Reloaded(self.contents(segments)?))
     }
 
-    /// Returns the contents of the small files, together with these segments. A directory may hold
-    /// 100,000: it is listed once for each change.
+    /// Returns the contents of the small files, together with `segments`. The caller passes the
+    /// list in because a directory may hold 100,000 segments and should be listed only once per
+    /// change.
     fn contents(&mut self, segments: BTreeSet<SegmentFile>) -> Result<Contents, StorageError> {
         let disk = self.disk.as_ref();
         Ok(Contents {
@@ -294,7 +296,7 @@ impl JournalStorage {
         })
     }
 
-    /// Forgets the cached contents of `current`, which is another directory now.
+    /// Reloads the cached contents of `current` after the directory has been replaced.
     fn reload(&mut self) -> Result<(), StorageError> {
         let disk = self.disk.as_ref();
         self.committed.close();
@@ -332,8 +334,9 @@ impl JournalStorage {
         self.reload()
     }
 
-    /// Locks the directory for `format`. Java releases the lock and takes it again, but forgets to
-    /// after a refusal. Here a held lock stays held, unless its file was removed.
+    /// Locks the directory for `format`. Hadoop's JournalNode releases and reacquires the lock, but
+    /// fails to reacquire it after a refusal. Here the lock stays held, unless its file was
+    /// removed.
     fn lock_for_format(&mut self, disk: &dyn Disk) -> Result<(), StorageError> {
         if disk.kind(&self.layout.root)?.is_none() {
             self.lock = None;
@@ -342,7 +345,7 @@ impl JournalStorage {
         self.lock_again()
     }
 
-    /// Takes the lock unless it is held, on the file that is there.
+    /// Acquires the lock, unless it is already held on the current lock file.
     fn lock_again(&mut self) -> Result<(), StorageError> {
         if !self.lock.as_ref().is_some_and(|lock| lock.is_in_place()) {
             self.lock = Some(lock(self.disk.as_ref(), &self.layout)?);
@@ -385,8 +388,9 @@ impl JournalStorage {
         }
     }
 
-    /// Closes the open segment, if there is one. Java does not sync here; but a batch that
-    /// was acknowledged unsynced must not vanish behind a name that vouches for it.
+    /// Closes the open segment, if any. Hadoop's JournalNode does not sync here. This
+    /// implementation does, so that a crash cannot lose an unsynced batch from a file whose name
+    /// says that it is complete.
     fn close_segment(&mut self, trim: bool) -> Result<(), StorageError> {
         let Some(segment) = self.segment.as_mut() else { return Ok(()) };
         if mutant::is("finalize-before-sync") {
@@ -409,7 +413,7 @@ impl JournalStorage {
         if self.segment.as_ref().is_some_and(|segment| segment.path() == from) {
             self.close_segment(true)?;
         }
-        // One that this process wrote need not be read again.
+        // A segment that this process wrote and trimmed does not have to be scanned.
         if self.trimmed.take().as_ref() != Some(&from) {
             finished_segments::cut(self.disk.as_ref(), &from, last)?;
         }
@@ -428,28 +432,28 @@ impl JournalStorage {
         Ok(self.rename_in_current(&from, &with_suffix(&from, suffix))?)
     }
 
-    /// Installs the download of a recovery. If a crash undoes the rename, nothing is lost: the
-    /// Paxos record and the download are still there, and the next recovery completes it. So no
-    /// test misses this sync of the directory.
+    /// Installs the segment downloaded for a recovery. If a crash undoes the rename, nothing is
+    /// lost: the Paxos record and the download still exist, and the next recovery completes the
+    /// rename. No test can therefore detect whether the directory is synced here.
     fn install_download(&mut self, first: TxId, epoch: Epoch) -> Result<(), StorageError> {
         let from = self.layout.download(first, epoch);
         let to = self.layout.segment(SegmentFile::in_progress(first));
         Ok(self.rename_in_current(&from, &to)?)
     }
 
-    /// Installs a fetched segment, but never over a file that is there: that one may be whole, and
-    /// this one a lie.
+    /// Installs a fetched segment. An existing file is never replaced, because it may be intact
+    /// while the fetched copy is wrong.
     fn install_synced(&mut self, first: TxId, last: TxId) -> Result<(), StorageError> {
         let file = SegmentFile::finalized(first, last);
-        // A peer that missed the purge brings it back.
+        // A peer that missed a purge can bring back a segment that is still waiting to be deleted.
         self.purged.make_way(self.disk.as_ref(), &self.layout, file);
         let to = self.layout.segment(file);
         self.rename_new(&self.layout.synced(file), &to)?;
         Ok(self.disk.sync_dir(&self.layout.current)?)
     }
 
-    /// Renames a file unless the new name exists. Where the file system cannot guarantee that, a
-    /// check before must do: no other process changes a locked journal.
+    /// Renames a file unless the new name exists. If the file system cannot do that atomically, a
+    /// prior check is sufficient, because no other process changes a locked journal.
     fn rename_new(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
         match self.disk.rename_no_replace(from, to) {
             Err(error) if error.is_unsupported() => match self.disk.kind(to)? {
@@ -466,8 +470,8 @@ impl JournalStorage {
     }
 }
 
-/// Reads the VERSION of `current`. A cluster id that it lacks comes from before the upgrade that
-/// lost it.
+/// Reads the VERSION file of `current`. If an upgrade lost the cluster ID, the ID is restored from
+/// `previous`.
 fn read_version(
     disk: &dyn Disk,
     layout: &Layout,
@@ -508,7 +512,7 @@ fn require_held(attempt: LockAttempt, layout: &Layout) -> Result<Box<dyn HeldLoc
     }
 }
 
-/// `pid@host`, as a JVM names itself.
+/// Returns `pid@host`, the form in which a JVM identifies itself.
 pub(super) fn owner() -> String {
     let host = rustix::system::uname();
     format!("{}@{}", std::process::id(), host.nodename().to_string_lossy())

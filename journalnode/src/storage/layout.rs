@@ -1,5 +1,6 @@
-//! The names in `current/` (the patterns of `FileJournalManager`), and how they are listed. Digits
-//! are ASCII and may be fewer than 19; a name with a number beyond `i64` has no meaning.
+//! The file names in `current/` (the patterns of `FileJournalManager`), and functions to list them.
+//! A number consists of ASCII digits and may have fewer than 19. A name whose number overflows
+//! `i64` is ignored.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -108,7 +109,7 @@ pub(crate) fn before_restore(root: &Path, restore_ms: u64) -> PathBuf {
     root.join(format!("before-restore-{}", compact_utc(restore_ms)))
 }
 
-/// Returns the path with something appended to its last name.
+/// Returns the path with `suffix` appended to its file name.
 pub(super) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
@@ -119,7 +120,7 @@ const EDITS: &str = "edits_";
 
 const IN_PROGRESS: &str = "edits_inprogress_";
 
-/// `edits_<first>-<last>` or `edits_inprogress_<first>`, and nothing behind.
+/// Parses a name that is exactly `edits_<first>-<last>` or `edits_inprogress_<first>`.
 pub(crate) fn segment(name: &str) -> Option<SegmentFile> {
     if let Some(first) = name.strip_prefix(IN_PROGRESS) {
         return txid(first).map(SegmentFile::in_progress);
@@ -128,9 +129,9 @@ pub(crate) fn segment(name: &str) -> Option<SegmentFile> {
     Some(SegmentFile::finalized(txid(first)?, txid(last)?))
 }
 
-/// Returns the first transaction of anything derived from an in-progress file: `.empty`, `.stale`,
-/// `.epoch=3`. Java's pattern is `edits_inprogress_(\d+).*(\S+)`, whose last part takes the last
-/// digit if there is nothing else.
+/// Returns the first transaction of a file derived from an in-progress file, such as `.empty`,
+/// `.stale` or `.epoch=3`. Hadoop's pattern is `edits_inprogress_(\d+).*(\S+)`, whose last group
+/// consumes the last digit if there is no suffix.
 pub(super) fn leftover(name: &str) -> Option<TxId> {
     let rest = name.strip_prefix(IN_PROGRESS)?;
     let end = rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len());
@@ -141,12 +142,12 @@ pub(super) fn leftover(name: &str) -> Option<TxId> {
     txid(&rest[..end])
 }
 
-/// Returns the segment whose recovery a file of `paxos/` is about.
+/// Returns the first transaction of the segment that a file in `paxos/` belongs to.
 pub(super) fn paxos(name: &str) -> Option<TxId> {
     txid(name)
 }
 
-/// Digits only, any number of them, as Java's patterns have it.
+/// Parses a transaction ID of any number of digits and nothing else, as in Hadoop's patterns.
 pub(crate) fn txid(digits: &str) -> Option<TxId> {
     let numeric = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
     numeric.then(|| digits.parse().ok().map(TxId)).flatten()
@@ -163,12 +164,12 @@ pub(super) fn segments(
     });
     match visited {
         Err(error) if error.is_not_found() => Ok(BTreeSet::new()),
-        // Sorting once is cheaper than finding a place for each of 100,000.
+        // Sorting once is cheaper than inserting 100,000 entries one by one.
         visited => visited.map(|()| segments.into_iter().collect()),
     }
 }
 
-/// Returns the path under which a segment is there.
+/// Returns the actual path of a segment.
 pub(super) fn path_of(
     disk: &dyn Disk,
     layout: &Layout,
@@ -177,7 +178,7 @@ pub(super) fn path_of(
     Ok(layout.current.join(name_of(disk, layout, file)?))
 }
 
-/// Returns the name under which a segment is there, which may have fewer or more than 19 digits.
+/// Returns the actual file name of a segment, whose numbers may have fewer or more than 19 digits.
 pub(super) fn name_of(
     disk: &dyn Disk,
     layout: &Layout,
@@ -252,7 +253,7 @@ mod tests {
         {
             assert_eq!(leftover(name), None, "{name}");
         }
-        // 20 digits overflow; Java's pattern then gives one back.
+        // 20 digits overflow, but Hadoop's pattern leaves the last digit to its final group.
         assert_eq!(
             leftover("edits_inprogress_10000000000000000000").unwrap().0,
             1_000_000_000_000_000_000

@@ -1,8 +1,9 @@
-//! The files of a journal, byte for byte as Java's JournalNode keeps them. One kind of file
-//! to a module; every change goes through [`disk::Disk`].
+//! The files of a journal, byte for byte in the format of Hadoop's JournalNode. Each kind of file
+//! has its own module, and every change goes through [`disk::Disk`].
 //!
-//! [`JournalStorage`] is the one writer of a journal directory; [`JournalFiles`] reads beside
-//! it. Renames are followed by a sync of their directory, which Java leaves out.
+//! [`JournalStorage`] is the only writer of a journal directory, and [`JournalFiles`] reads
+//! concurrently with it. Each rename is followed by a sync of the directory, which Hadoop's
+//! JournalNode omits.
 
 pub mod content;
 pub mod disk;

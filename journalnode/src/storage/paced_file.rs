@@ -10,7 +10,7 @@ use crate::editlog::{OP_INVALID, ReadAt};
 use crate::throttle::Throttle;
 use crate::types::TxId;
 
-/// A file read from its beginning to its end at a bounded pace, with the digest of its content.
+/// A file that is read sequentially at a limited rate, while the digest of its content is computed.
 pub(crate) struct PacedFile<'a> {
     file: &'a dyn DiskFile,
     pace: &'a ReadPace,
@@ -21,7 +21,7 @@ pub(crate) struct PacedFile<'a> {
 struct Seen {
     digest: Md5,
     up_to: u64,
-    /// Whether a reader jumped ahead, as it may after damage; then there is no digest.
+    /// Whether the reader skipped ahead, as it may after damage. In that case there is no digest.
     gap: bool,
 }
 
@@ -35,8 +35,8 @@ pub(crate) enum PacedReadError {
 }
 
 impl<'a> PacedFile<'a> {
-    /// Creates a reader of the disk, not of the page cache, which would hide what became of the
-    /// disk; and nothing is left there, where the newest edits belong.
+    /// Creates a reader that bypasses the page cache. Cached pages would hide damage on the disk,
+    /// and the pages that are read must not displace the newest edits from the cache.
     pub(crate) fn new(file: &'a dyn DiskFile, pace: &'a ReadPace) -> Self {
         file.forget_cached();
         Self { cached: false, ..Self::cached(file, pace) }
@@ -49,7 +49,7 @@ impl<'a> PacedFile<'a> {
         Self { file, pace, cached: true, seen: RefCell::new(seen) }
     }
 
-    /// Creates a reader for a file that is being written: it has no digest yet.
+    /// Creates a reader for a file that is still being written. No digest is computed.
     pub(crate) fn growing(file: &'a dyn DiskFile, pace: &'a ReadPace) -> Self {
         let reader = Self::cached(file, pace);
         reader.seen.borrow_mut().gap = true;
@@ -94,10 +94,10 @@ impl Seen {
     }
 }
 
-/// The length of the piece that is read or hashed at once, in bytes.
+/// The size of the chunk that is read or hashed at once, in bytes.
 const PIECE_BYTES: usize = 256 << 10;
 
-/// The content of a whole segment, without the padding behind it, which may differ between two
+/// The content of a complete segment without its trailing padding, which may differ between two
 /// nodes that have the same segment.
 #[derive(Clone, Debug)]
 pub(crate) struct Content {
@@ -142,8 +142,8 @@ impl Content {
     }
 }
 
-/// The shared read rate of all scrubs of the process, or that of the index, and the signal that
-/// stops them.
+/// A read rate limit, with a signal to stop reading. All scrubbers of the process share one limit,
+/// and the index has its own.
 #[derive(Debug)]
 pub(crate) struct ReadPace {
     throttle: Option<Mutex<Throttle>>,
@@ -151,7 +151,7 @@ pub(crate) struct ReadPace {
     wake: Condvar,
 }
 
-/// The process is ending.
+/// The process is shutting down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Stopped;
 
@@ -172,26 +172,26 @@ impl ReadPace {
         if *stopped { Err(Stopped) } else { Ok(()) }
     }
 
-    /// Ends every wait, now and later.
+    /// Interrupts all current and future waits.
     pub(crate) fn stop(&self) {
         *self.stopped.lock().unwrap_or_else(PoisonError::into_inner) = true;
         self.wake.notify_all();
     }
 }
 
-/// The properties of a finished segment when it was last known to be good.
+/// The properties of a finalized segment when it was last known to be intact.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SegmentRecord {
-    /// Its first transaction.
+    /// The first transaction of the segment.
     pub first: TxId,
-    /// Its last transaction.
+    /// The last transaction of the segment.
     pub last: TxId,
     /// Length of the file in bytes.
     pub len_bytes: u64,
-    /// Over the whole file.
+    /// The digest of the whole file.
     pub digest: Digest,
-    /// The time at which the file was last read from its disk and found as it should be; the start
-    /// of 1970 if only the index has read it so far, possibly from the page cache.
+    /// The time at which the file was last read from disk and found intact. It is the Unix epoch if
+    /// only the index has read the file so far, possibly from the page cache.
     pub checked_at: SystemTime,
 }
 
@@ -210,7 +210,7 @@ mod tests {
     fn a_slow_scrub_ends_at_once_when_cancelled() {
         let pace = ReadPace::new(Some(1));
         std::thread::scope(|scope| {
-            // At one byte a second this would take eleven days.
+            // At one byte per second, this read would take eleven days.
             let reading = scope.spawn(|| pace.took(1_000_000));
             pace.stop();
             assert_eq!(reading.join().unwrap(), Err(Stopped));

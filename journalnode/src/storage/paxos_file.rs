@@ -12,7 +12,7 @@ use super::{layout, small_files};
 use crate::types::{PaxosRecord, SegmentState, TxId};
 use crate::wire;
 
-/// Longest file that is read, in bytes. Those that Hadoop writes have about a hundred.
+/// The maximum number of bytes read from a record. Hadoop's records have about a hundred bytes.
 const PAXOS_LIMIT_BYTES: usize = 64 * 1024;
 
 /// Reads the record of the segment that starts at `first`, if there is one.
@@ -34,7 +34,7 @@ pub(super) fn read(
     Ok(Some(record))
 }
 
-/// Reads all records that can be read. The recovery of a segment reports one that cannot.
+/// Reads all readable records. An unreadable record is reported when its segment is recovered.
 pub(super) fn read_all(disk: &dyn Disk, layout: &Layout) -> BTreeMap<TxId, PaxosRecord> {
     let entries = disk.read_dir(&layout.paxos).unwrap_or_default();
     let segments = entries.iter().filter_map(|entry| layout::paxos(&entry.name));
@@ -53,8 +53,8 @@ pub(super) fn write(
     Ok(small_files::replace(disk, &path, &encode(record))?)
 }
 
-/// Deletes the record of a segment, if any. Durably: a record that came back after the segment was
-/// rewritten would be taken for an accepted recovery of it.
+/// Durably deletes the record of a segment, if any. If a record reappeared after the segment was
+/// rewritten, it would be mistaken for an accepted recovery of the new content.
 pub(super) fn delete(disk: &dyn Disk, layout: &Layout, first: TxId) -> Result<(), StorageError> {
     match disk.remove_file(&layout.paxos_record(first)) {
         Err(error) if error.is_not_found() => Ok(()),
@@ -123,7 +123,7 @@ mod tests {
     fn jn_114_written_and_read_as_hadoop_does() {
         assert_eq!(encode(&golden_record()), GOLDEN);
         assert_eq!(parse(Bytes::from_static(GOLDEN)).unwrap(), golden_record());
-        // The text behind the message is not read.
+        // The text after the message is not read.
         assert_eq!(parse(Bytes::from_static(&GOLDEN[..11])).unwrap(), golden_record());
     }
 

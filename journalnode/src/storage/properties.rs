@@ -5,13 +5,12 @@ use std::fmt::Write;
 
 use thiserror::Error;
 
-/// A `\u` that four hexadecimal digits do not follow. Java throws
-/// `IllegalArgumentException`.
+/// A `\u` that is not followed by four hexadecimal digits. Java throws `IllegalArgumentException`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("malformed \\uxxxx encoding")]
 pub(super) struct BadEscape;
 
-/// Reads properties (`Properties.load`). Of equal keys the last one counts.
+/// Reads properties (`Properties.load`). If a key occurs more than once, the last value wins.
 pub(super) fn parse(content: &[u8]) -> Result<BTreeMap<String, String>, BadEscape> {
     let text: Vec<char> = content.iter().map(|byte| char::from(*byte)).collect();
     logical_lines(&text).iter().map(|line| entry(line)).collect()
@@ -35,8 +34,8 @@ fn is_newline(c: char) -> bool {
     matches!(c, '\n' | '\r')
 }
 
-/// Lines without comments, blank ones and leading blanks; a backslash at the end of a line
-/// joins it with the next.
+/// Returns the lines without comments, blank lines and leading whitespace. A backslash at the end
+/// of a line joins that line with the next.
 fn logical_lines(text: &[char]) -> Vec<Vec<char>> {
     let mut lines = Vec::new();
     let mut rest = text;
@@ -212,7 +211,7 @@ mod tests {
         assert_eq!(parse(b"k=\xe4").unwrap()["k"], "ä");
         assert_eq!(only("a=1\\\n#2"), ("a".into(), "1#2".into()));
         assert_eq!(parse(b"a=1\\\n\nb=2").unwrap().len(), 2);
-        // Comments do not continue.
+        // A backslash does not continue a comment line.
         assert_eq!(only("#x\\\na=1"), ("a".into(), "1".into()));
     }
 

@@ -1,11 +1,13 @@
-//! Rewrites files that may exist only in the page cache at a start: an earlier process was killed
-//! before it synced, or its sync failed. After a failed sync the kernel may count what it dropped
-//! as clean, so another sync proves nothing, and a power cut takes back what this process has
-//! answered from. So everything that this node vouches for is written again before it is read.
+//! At startup, rewrites data that may exist only in the page cache, because an earlier process was
+//! killed before it synced or its sync failed. After a failed sync, the kernel may mark unwritten
+//! pages as clean, so another sync proves nothing, and a power loss could remove data on which this
+//! process has based its responses. All data that this node relies on is therefore rewritten before
+//! it is read.
 //!
-//! Finished segments are left out, since there may be 100,000: one whose new name is lost is in
-//! progress again, with the same content. That is as good, unless a recovery was accepted for it
-//! whose record is gone; and the record goes last.
+//! Finalized segments are skipped, since there may be 100,000 of them. If the rename of a finalized
+//! segment is lost, the segment is in progress again with the same content. That is harmless unless
+//! the record of an accepted recovery for the segment is also gone, and that record is deleted
+//! last.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -20,14 +22,14 @@ use super::small_files::sync_parent;
 use super::{layout, small_files};
 use crate::types::{SegmentFile, TxId};
 
-/// The length of the end of a segment in progress that may not have been synced, in bytes: the most
-/// that may be written before a sync, and the padding behind it.
+/// The number of bytes at the end of an in-progress segment that may be unsynced: the most that can
+/// be written before a sync, plus the padding after it.
 const DOUBTFUL_BYTES: u64 = UNSYNCED_LIMIT_BYTES + LONGEST_PADDING_BYTES;
 
-/// Longest small file, in bytes: more than is ever read of one.
+/// The maximum size of a small file, in bytes. This is more than is ever read from such a file.
 const SMALL_FILE_LIMIT_BYTES: usize = 64 * 1024 + 1;
 
-/// Makes the apparent content of `current/` durable. A crash on the way changes nothing.
+/// Makes the visible content of `current/` durable. A crash during this function changes nothing.
 pub(super) fn settle(
     disk: &dyn Disk,
     layout: &Layout,
@@ -51,8 +53,8 @@ pub(super) fn settle(
     Ok(disk.sync_dir(&layout.current)?)
 }
 
-/// Returns the segments with an accepted recovery. If there are none, the directory is created
-/// again: a record whose removal was lost must not come back.
+/// Rewrites the Paxos records, and returns the segments that they belong to. An empty `paxos/` is
+/// recreated, so that a record whose deletion was not durable cannot reappear.
 fn settle_records(disk: &dyn Disk, layout: &Layout) -> Result<BTreeSet<TxId>, DiskError> {
     let Some(entries) = if_found(disk.read_dir(&layout.paxos))? else { return Ok(BTreeSet::new()) };
     if entries.is_empty() {
@@ -67,14 +69,14 @@ fn settle_records(disk: &dyn Disk, layout: &Layout) -> Result<BTreeSet<TxId>, Di
     Ok(records)
 }
 
-/// Replaces a small file by itself, if it is there.
+/// Replaces a small file with a copy of itself, if the file exists.
 fn renew_small(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
     let content = small_files::read(disk, path, SMALL_FILE_LIMIT_BYTES)?;
     content.map_or(Ok(()), |content| small_files::replace(disk, path, &content))
 }
 
-/// Replaces a segment by a copy, name and content: the accepted recovery says that it is this
-/// one, and its name may be durable for another file.
+/// Replaces a segment with a copy of itself, which makes both name and content durable. The
+/// accepted recovery refers to this file, but on disk the name may still refer to another file.
 fn renew_segment(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
     let copy = with_suffix(path, ".tmp");
     let copied = copy_into(disk, path, &copy).and_then(|()| disk.rename(&copy, path));
@@ -91,8 +93,8 @@ fn copy_into(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), DiskError> {
     to.sync_all()
 }
 
-/// Writes the apparent content of a segment's end again, so that the kernel knows that it must be
-/// written. The content before was synced, and a writer whose sync fails writes no more.
+/// Rewrites the end of a segment, so that the kernel marks those pages dirty again. The earlier
+/// content was synced, since a writer stops writing after a failed sync.
 fn rewrite_end(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
     let file = disk.open(path, OpenMode::Update)?;
     let begin = file.len_bytes()?.saturating_sub(DOUBTFUL_BYTES);

@@ -13,15 +13,16 @@ use crate::types::{LayoutVersion, TxId};
 /// The unit by which a segment file grows, in bytes (`MIN_PREALLOCATION_LENGTH`).
 const PREALLOCATION_BYTES: usize = 1024 * 1024;
 
-/// A long segment grows by more: each time costs its writer a commit of the file system.
+/// The largest step by which a long segment grows, in bytes. Larger steps help because each
+/// extension makes the writer wait for a file system commit.
 const MAX_GROWTH_BYTES: u64 = 8 * PREALLOCATION_BYTES as u64;
 
-/// It does so only if at least this many batches like the present one fit, which makes the long
-/// wait rare.
+/// A larger step is used only if at least this many batches of the current size fit into it, which
+/// makes the longer wait rare.
 const RARE: u64 = 100;
 
-/// The length from which on a batch makes its own room, in bytes: to write padding and then write
-/// over it takes longer than a commit of the file system.
+/// Batches of at least this many bytes extend the file without preallocation. For them, writing
+/// padding and then overwriting it takes longer than a file system commit.
 const PADDED_BATCH_BYTES: usize = 256 * 1024;
 
 static PADDING: [u8; 256 * 1024] = [OP_INVALID; 256 * 1024];
@@ -29,28 +30,29 @@ static PADDING: [u8; 256 * 1024] = [OP_INVALID; 256 * 1024];
 /// A file never has more padding than this, in bytes.
 pub(super) const LONGEST_PADDING_BYTES: u64 = MAX_GROWTH_BYTES + PREALLOCATION_BYTES as u64;
 
-/// No more than this is ever written and not synced, in bytes: so a start knows where an earlier
-/// process may have lost something (see `settle`).
+/// The maximum number of bytes that are ever written but not synced. At startup, this bounds the
+/// region in which an earlier process may have lost data (see `settle`).
 pub(super) const UNSYNCED_LIMIT_BYTES: u64 = 8 * 1024 * 1024;
 
 /// The segment that is being written (`EditLogFileOutputStream`).
 ///
-/// An append is one `pwrite` into space that was filled before, then one `fdatasync`, which
-/// has no metadata to write since the length does not change. A large batch makes the file longer.
+/// An append is one `pwrite` into preallocated space, followed by one `fdatasync`, which has no
+/// metadata to write because the length is unchanged. A large batch extends the file instead.
 ///
-/// No other thread fills the next stretch in advance: `fdatasync` waits for all dirty pages of the
-/// file and for the commit of the file system, whichever thread caused them. `O_DIRECT` takes half
-/// as long again for small batches, and readers would have to fetch the pages from the disk.
+/// Space is not preallocated in a background thread, because `fdatasync` waits for all dirty pages
+/// of the file and for the file system commit, whichever thread caused them. `O_DIRECT` is not used
+/// because it takes 50% longer for small batches, and readers would have to fetch the pages from
+/// the disk.
 #[derive(Debug)]
 pub(super) struct SegmentWriter {
     path: PathBuf,
     file: Box<dyn DiskFile>,
     sync_on_write: bool,
-    /// Whether the descriptor does that by itself.
+    /// Whether the descriptor was opened with `O_DSYNC`, so that the kernel syncs each write.
     synced_by_kernel: bool,
     /// The offset of the next batch.
     offset: u64,
-    /// Everything before is on the disk for sure.
+    /// The offset up to which the file is known to be durable.
     durable: u64,
     /// The length of the file.
     len: u64,
@@ -59,8 +61,9 @@ pub(super) struct SegmentWriter {
 }
 
 impl SegmentWriter {
-    /// Creates or empties the file, writes header and padding. When it returns, content and
-    /// name are durable: no later batch is acknowledged into a file that a crash unlinks.
+    /// Creates or truncates the file, and writes the header and the padding. On return, the content
+    /// and the name are durable, so no batch is ever acknowledged in a file that a crash could
+    /// unlink.
     pub(super) fn create(
         disk: &dyn Disk,
         path: PathBuf,
@@ -86,7 +89,8 @@ impl SegmentWriter {
         })
     }
 
-    /// Continues a file that another process wrote and synced, if it is as that process reported.
+    /// Resumes writing a file that another process wrote and synced, if the file matches what that
+    /// process reported.
     pub(super) fn resume(
         disk: &dyn Disk,
         path: PathBuf,
@@ -111,12 +115,13 @@ impl SegmentWriter {
         &self.path
     }
 
-    /// Whether its name still stands for its file.
+    /// Whether the path still refers to the open file.
     pub(super) fn is_in_place(&self, disk: &dyn Disk) -> bool {
         disk.open(&self.path, OpenMode::Read).is_ok_and(|file| file.is_same(self.file.as_ref()))
     }
 
-    /// Writes the file again that was deleted: its content is there as long as it is open.
+    /// Recreates the file after it was deleted. Its content remains readable through the open
+    /// descriptor.
     pub(super) fn restore(&mut self, disk: &dyn Disk) -> Result<(), DiskError> {
         let copy = with_suffix(&self.path, ".tmp");
         let file = disk.open(&copy, OpenMode::Truncate { sync_on_write: self.sync_on_write })?;
@@ -132,7 +137,7 @@ impl SegmentWriter {
         sync_parent(disk, &self.path)
     }
 
-    /// Writes a batch behind the last one.
+    /// Appends a batch.
     pub(super) fn append(&mut self, records: &Bytes, sync: bool) -> Result<(), AppendFailure> {
         let end = self.offset + records.len() as u64;
         self.write(records)?;
@@ -140,15 +145,16 @@ impl SegmentWriter {
         if sync || self.sync_on_write { self.sync() } else { Ok(()) }
     }
 
-    /// Syncs on the way if too much would be unsynced, which takes a huge batch, or many that a
-    /// quorum has already.
+    /// Writes the records, and syncs in between if too much data would be unsynced. That happens
+    /// only for a huge batch, or for many batches that a quorum already has.
     fn write(&mut self, records: &[u8]) -> Result<(), AppendFailure> {
         let (mut at, mut synced) = (self.offset, self.durable);
         for piece in records.chunks(UNSYNCED_LIMIT_BYTES as usize) {
             let end = at + piece.len() as u64;
             if end - synced > UNSYNCED_LIMIT_BYTES && at > synced {
                 self.sync_file()?;
-                // A batch is whole or not there.
+                // `durable` stays at a batch boundary, so that no partial batch is kept after a
+                // failure.
                 (self.durable, synced) = (self.offset, at);
             }
             let during = self.write_phase();
@@ -183,7 +189,7 @@ impl SegmentWriter {
         self.file.sync_data().map_err(|source| AppendFailure { during, source })
     }
 
-    /// Cuts the padding off.
+    /// Truncates the padding.
     pub(super) fn trim(&mut self) -> Result<(), DiskError> {
         self.file.set_len(self.offset)?;
         self.len = self.offset;
@@ -206,8 +212,8 @@ impl SegmentWriter {
         (still_open.then_some(self), StorageError::Append { fault, source })
     }
 
-    /// Cuts off the batch of a failed write. The write tore at most this one: those before stay,
-    /// and become durable.
+    /// Truncates the batch of a failed write. The failure can have torn only that batch, so the
+    /// earlier batches are kept and made durable.
     fn cut_torn_batch(&mut self) -> bool {
         let cut = self.file.set_len(self.offset).and_then(|()| self.file.sync_all());
         if cut.is_ok() {
@@ -216,9 +222,9 @@ impl SegmentWriter {
         cut.is_ok()
     }
 
-    /// Cuts the file back to its durable part. After a failed sync it is unknown what the kernel
-    /// dropped, and the kernel reports that only once per descriptor: so the cut uses a new one and
-    /// trusts only `durable`.
+    /// Truncates the file to its durable part. After a failed sync, it is unknown which pages the
+    /// kernel dropped, and the kernel reports the error only once per descriptor. This function
+    /// therefore uses a new descriptor and trusts only `durable`.
     fn cut_to_durable(&mut self, disk: &dyn Disk) -> bool {
         if mutant::is("trust-a-file-after-a-failed-sync") {
             return true;
@@ -228,8 +234,8 @@ impl SegmentWriter {
             .is_ok()
     }
 
-    /// Extends the padding by whole units until `end` fits (`preallocate`), and by up to half of
-    /// what there is if the disk has room.
+    /// Extends the padding in whole units until `end` fits (`preallocate`). If the disk has room,
+    /// the file may grow by up to half of its current length.
     fn preallocate(&mut self, end: u64, batch_bytes: usize) -> Result<(), DiskError> {
         if end <= self.len || batch_bytes >= PADDED_BATCH_BYTES {
             return Ok(());
@@ -240,8 +246,8 @@ impl SegmentWriter {
             let padding = &PADDING[..PADDING.len().min(missing)];
             match self.file.fill_at(padding, self.len) {
                 Ok(()) => self.len += padding.len() as u64,
-                // Padding only saves the next batches the wait. With `O_DSYNC` the failure may have
-                // other causes.
+                // The batch fits, and further padding is only an optimization. With `O_DSYNC`, the
+                // error may be a failed sync and must not be ignored.
                 Err(_) if self.len >= end && !self.sync_on_write => {
                     return self.file.set_len(self.len);
                 }
@@ -269,7 +275,7 @@ pub(super) struct AppendFailure {
 /// The open segment as reported by the process that wrote it. Everything in it is synced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExportedSegment {
-    /// Its first transaction.
+    /// The first transaction of the segment.
     pub first: TxId,
     /// The version in its header.
     pub layout_version: LayoutVersion,
@@ -284,8 +290,8 @@ pub struct ExportedSegment {
 }
 
 impl ExportedSegment {
-    /// Insists that the file is that: its length, its header, its last batch, which ends where
-    /// the next one goes, and nothing but padding behind.
+    /// Verifies that the file matches this description: its length, its header, and its last batch,
+    /// which must end at `offset` and be followed only by padding.
     pub(super) fn check(
         &self,
         file: &(dyn DiskFile + 'static),
@@ -339,7 +345,7 @@ fn differs(path: &Path, reason: impl Into<String>) -> StorageError {
     StorageError::corrupt(path, reason)
 }
 
-/// The length of the piece of a segment that is copied at once, in bytes.
+/// The size of the chunk that is copied at once, in bytes.
 const PIECE_BYTES: usize = 1024 * 1024;
 
 pub(super) fn copy_content(
@@ -372,7 +378,7 @@ mod tests {
         SegmentWriter::create(disk, path, LayoutVersion::CURRENT, false).unwrap()
     }
 
-    /// Appends a batch that ends here.
+    /// Appends a batch that ends at offset `end`.
     fn append_up_to(writer: &mut SegmentWriter, end: u64) -> bool {
         let records = Bytes::from(vec![3; (end - writer.offset) as usize]);
         writer.append(&records, true).is_ok()

@@ -1,5 +1,5 @@
-//! The one place where a small file is replaced (`AtomicFileOutputStream`): a reader finds
-//! the old content or the new, whatever happens in between.
+//! Atomic replacement of small files (`AtomicFileOutputStream`). A reader finds either the old or
+//! the new content, even after a crash. All small files are replaced through this module.
 
 use std::cmp::Ordering;
 use std::path::{Path, PathBuf};
@@ -45,7 +45,7 @@ pub(super) fn sync_parent(disk: &dyn Disk, path: &Path) -> Result<(), DiskError>
     path.parent().map_or(Ok(()), |parent| disk.sync_dir(parent))
 }
 
-/// Longest first line of an epoch file, in bytes.
+/// The maximum length of the first line of an epoch file, in bytes.
 const LINE_LIMIT_BYTES: usize = 64;
 
 /// A number in a text file, replaced atomically and durably (`PersistentLongFile`): the
@@ -58,7 +58,7 @@ pub(super) struct PersistentLong {
 }
 
 impl PersistentLong {
-    /// Reads the file; a missing one means 0.
+    /// Reads the file. A missing file means 0.
     pub(super) fn load(disk: &dyn Disk, path: PathBuf) -> Result<Self, StorageError> {
         let value = match read(disk, &path, LINE_LIMIT_BYTES)? {
             Some(content) => parse(&content)
@@ -73,7 +73,8 @@ impl PersistentLong {
         self.known
     }
 
-    /// Returns the value, durably: one that a failed write left in doubt is read and written again.
+    /// Returns the durable value. If a failed write left the value in doubt, it is read and written
+    /// again first.
     pub(super) fn settle(&mut self, disk: &dyn Disk) -> Result<i64, StorageError> {
         if let Some(value) = self.known {
             return Ok(value);
@@ -83,7 +84,7 @@ impl PersistentLong {
         Ok(seen)
     }
 
-    /// Replaces the value, unless it is there already.
+    /// Replaces the value, unless the file is known to hold it already.
     pub(super) fn set(&mut self, disk: &dyn Disk, value: i64) -> Result<(), DiskError> {
         if self.known == Some(value) {
             return Ok(());
@@ -110,7 +111,7 @@ impl PersistentLong {
         })
     }
 
-    /// Writes the known value again. It stays known if that fails.
+    /// Rewrites the known value. The value stays known even if the write fails.
     pub(super) fn restore(&self, disk: &dyn Disk) -> Result<(), DiskError> {
         self.known.map_or(Ok(()), |value| self.write(disk, value))
     }
@@ -119,13 +120,13 @@ impl PersistentLong {
 /// The state of a file that another program may have changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Compared {
-    /// As this process knows it. A missing file is the same as 0.
+    /// The file has the value that this process expects. A missing file is equivalent to 0.
     Same,
-    /// It was deleted.
+    /// The file was deleted.
     Gone,
-    /// It has a lower value: it is an old one.
+    /// The file has a lower value, so it is an old copy.
     Lower,
-    /// It has a higher value.
+    /// The file has a higher value.
     Higher,
 }
 
@@ -147,12 +148,12 @@ pub(super) struct BestEffortLong {
 }
 
 impl BestEffortLong {
-    /// Names the file; it is created on the first write.
+    /// Creates a handle. The file itself is created on the first write.
     pub(super) fn new(path: PathBuf) -> Self {
         Self { path, file: None }
     }
 
-    /// Reads the file; a missing or an empty one means none.
+    /// Reads the file. A missing or empty file means `None`.
     pub(super) fn read(&self, disk: &dyn Disk) -> Result<Option<TxId>, StorageError> {
         let content = read(disk, &self.path, LONG_BYTES + 1)?.unwrap_or_default();
         match <[u8; LONG_BYTES]>::try_from(content.as_slice()) {
@@ -162,8 +163,8 @@ impl BestEffortLong {
         }
     }
 
-    /// Overwrites the value; a crash may lose it. Only a new file is made durably: a torn one
-    /// would have a length that makes the journal unusable, in Java too.
+    /// Overwrites the value, which a crash may lose. Only a new file is written durably, because a
+    /// torn file would have an invalid length, which makes the journal unusable here and in Hadoop.
     pub(super) fn set(&mut self, disk: &dyn Disk, value: Option<TxId>) -> Result<(), DiskError> {
         let value = TxId::to_java(value).to_be_bytes();
         if self.file.is_none() {
@@ -183,7 +184,7 @@ impl BestEffortLong {
         Ok((file.len_bytes()? != 0).then_some(file))
     }
 
-    /// Writes a value again whose file was deleted. Answers false if it was not.
+    /// Recreates the file if it was deleted and there is a value. Returns whether it was recreated.
     pub(super) fn restore(
         &mut self,
         disk: &dyn Disk,
@@ -196,7 +197,7 @@ impl BestEffortLong {
         self.set(disk, value).map(|()| true)
     }
 
-    /// Lets go of the file: its directory is about to be renamed or deleted.
+    /// Closes the file, because its directory is about to be renamed or deleted.
     pub(super) fn close(&mut self) {
         self.file = None;
     }

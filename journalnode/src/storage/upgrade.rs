@@ -1,9 +1,9 @@
 //! Upgrade, finalize and rollback of the directory (`NNUpgradeUtil`), and recovery from a half-done
 //! upgrade (`StorageDirectory.analyzeStorage` and `doRecover`).
 //!
-//! Java copies the epochs into the new `current` last; a crash before that forgets a promise. Here
-//! they are in place before the directory counts as upgraded, and no epoch ever decreases on the
-//! way.
+//! Hadoop's JournalNode copies the epochs into the new `current` last, so a crash before that step
+//! loses a promise. Here the epochs are in place before the directory counts as upgraded, and no
+//! epoch ever decreases.
 
 use std::path::Path;
 use std::time::SystemTime;
@@ -15,7 +15,7 @@ use super::small_files::{BestEffortLong, PersistentLong};
 use super::{paxos_file, version_file};
 use crate::types::StorageInfo;
 
-/// The prefix of all edits files; they get links in the new `current`.
+/// The prefix of all edits files, which are hard-linked into the new `current`.
 const EDITS: &str = "edits";
 
 /// `current` becomes `previous.tmp`; the new `current` gets links to the edits files.
@@ -44,7 +44,8 @@ fn link_edits(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), DiskError> 
     Ok(())
 }
 
-/// Completes an upgrade: the new VERSION makes it count, and `previous.tmp` becomes `previous`.
+/// Completes an upgrade. Writing the new VERSION commits it, and `previous.tmp` then becomes
+/// `previous`.
 pub(super) fn upgrade(
     disk: &dyn Disk,
     layout: &Layout,
@@ -95,7 +96,7 @@ pub(super) fn rollback(disk: &dyn Disk, layout: &Layout) -> Result<(), StorageEr
     Ok(disk.sync_dir(&layout.root)?)
 }
 
-/// Brings the epochs of `to` up to those of `from`, and its committed transaction if it has
+/// Raises the epochs in `to` to those in `from`, and copies the committed transaction if `to` has
 /// none.
 pub(super) fn carry_small_files(
     disk: &dyn Disk,
@@ -138,9 +139,9 @@ fn require(disk: &dyn Disk, path: &Path, there: bool, otherwise: &str) -> Result
 /// The step that makes a directory usable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
-    /// VERSION is there: formatted.
+    /// VERSION exists, so the journal is formatted.
     Normal,
-    /// Nothing is there.
+    /// The journal is not formatted.
     NotFormatted,
     CompleteUpgrade,
     RecoverUpgrade,
@@ -169,10 +170,10 @@ pub(super) fn is_usable(disk: &dyn Disk, layout: &Layout) -> Result<bool, DiskEr
     Ok(is_directory && disk.is_writable(&layout.root))
 }
 
-/// Finishes what a crash interrupted. Answers whether the journal is formatted.
+/// Completes any operation that a crash interrupted. Returns whether the journal is formatted.
 ///
-/// Java leaves a journal "not formatted" after a recovery, until the process starts again;
-/// this checks again.
+/// After such a recovery, Hadoop's JournalNode treats the journal as unformatted until it restarts.
+/// This function checks the directory again instead.
 pub(super) fn recover(disk: &dyn Disk, layout: &Layout) -> Result<bool, StorageError> {
     let step = analyse(disk, layout)?;
     if matches!(step, Step::Normal | Step::NotFormatted) {
@@ -186,8 +187,8 @@ pub(super) fn recover(disk: &dyn Disk, layout: &Layout) -> Result<bool, StorageE
     Ok(analyse(disk, layout)? == Step::Normal)
 }
 
-/// Whether the journal is formatted; an error if something was interrupted, which is left as it
-/// is.
+/// Whether the journal is formatted. If an operation was interrupted, returns an error and changes
+/// nothing.
 pub(super) fn is_formatted(disk: &dyn Disk, layout: &Layout) -> Result<bool, StorageError> {
     match analyse(disk, layout)? {
         Step::Normal => Ok(true),
@@ -311,8 +312,8 @@ mod tests {
         ] {
             assert_eq!(step(there), Ok(expected), "{there}");
         }
-        // The name of the table: P alone means that `previous` took the place of `current`
-        // only in name; Java brings the removed one back.
+        // In this table, P alone means that `previous` replaced `current` only in name.
+        // Hadoop then restores the removed directory.
         assert_eq!(step("Pr"), Ok(Step::RecoverRollback));
         for there in ["P", "Pf", "VPf", "Pp", "VPp", "r", "VPr", "Vpr", "cf", "Pprfc"] {
             assert!(step(there).is_err(), "{there}");

@@ -13,16 +13,17 @@ use super::layout::Layout;
 use super::{properties, small_files};
 use crate::types::{LayoutVersion, StorageInfo};
 
-/// Longest VERSION that is read, in bytes.
+/// The maximum number of bytes read from a VERSION file.
 const VERSION_LIMIT_BYTES: usize = 64 * 1024;
 
 /// The storage type in every VERSION of a JournalNode (`NodeType.JOURNAL_NODE`).
 const STORAGE_TYPE: &str = "JOURNAL_NODE";
 
-/// The layouts for which Java asks for a cluster id: since federation, up to its own.
+/// The first layout version with federation. Hadoop requires a cluster ID from this version up to
+/// its own.
 const CLUSTER_ID_SINCE: LayoutVersion = LayoutVersion(-35);
 
-/// Reads a VERSION file of the journal in `root`. A missing one is a `NotFound`.
+/// Reads a VERSION file of the journal in `root`. A missing file is a `NotFound` error.
 pub(super) fn read(disk: &dyn Disk, root: &Path, path: &Path) -> Result<StorageInfo, StorageError> {
     let content = disk.open(path, OpenMode::Read)?.read_to_limit(VERSION_LIMIT_BYTES)?;
     parse(&content, root, path)
@@ -33,8 +34,8 @@ pub(super) fn parse(content: &[u8], root: &Path, path: &Path) -> Result<StorageI
     decode(&Properties::parse(content, root, path)?)
 }
 
-/// Puts the cluster id, which VERSION may lack, back from another VERSION of the same namespace: of
-/// before an upgrade, of a NameNode, or of another JournalNode.
+/// Restores a missing cluster ID from another VERSION file of the same namespace: the file from
+/// before an upgrade, a NameNode's file, or another JournalNode's file.
 pub(super) fn restore_cluster_id(
     disk: &dyn Disk,
     layout: &Layout,
@@ -71,7 +72,7 @@ pub(super) fn restore_cluster_id(
     Ok(info)
 }
 
-/// Replaces a VERSION file. Java overwrites it in place; this cannot leave half of it.
+/// Replaces a VERSION file atomically. Hadoop's JournalNode overwrites the file in place.
 pub(super) fn write(
     disk: &dyn Disk,
     path: &Path,
@@ -81,7 +82,7 @@ pub(super) fn write(
     small_files::replace(disk, path, encode(info, now).as_bytes())
 }
 
-/// Encodes the keys in the order in which Java's hash table gives them.
+/// Encodes the keys in the iteration order of Java's hash table.
 pub(super) fn encode(info: &StorageInfo, now: SystemTime) -> String {
     let entries = [
         ("namespaceID", info.namespace_id.to_string()),

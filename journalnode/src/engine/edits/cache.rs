@@ -1,6 +1,6 @@
-//! The newest batches in memory, for standby NameNodes that tail the open segment
-//! (`JournaledEditsCache`). Unlike Java's it is filled by `commit`, so it never holds an edit that
-//! is not durable (HDFS-17710).
+//! An in-memory cache of the newest batches, for standby NameNodes that tail the open segment
+//! (`JournaledEditsCache`). Unlike Hadoop's cache, it is filled by `commit`, so it never holds an
+//! edit that is not durable (HDFS-17710).
 
 use std::collections::VecDeque;
 
@@ -27,7 +27,7 @@ struct Batch {
     records: Bytes,
 }
 
-/// A stretch of cached transactions.
+/// A range of consecutive cached transactions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct CachedEdits {
     /// The number of transactions.
@@ -39,12 +39,12 @@ pub struct CachedEdits {
 /// The reason why the cache does not have the requested edits.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Error)]
 pub enum CacheMiss {
-    /// Nothing cached, with how far the request was off.
+    /// The requested transaction is not cached.
     #[error("{text}")]
     Missed {
-        /// One of Java's texts.
+        /// One of Hadoop's texts.
         text: String,
-        /// 0 if the cache is empty.
+        /// The distance to the start of the cache, in transactions; 0 if the cache is empty.
         by_txns: u64,
     },
     /// The writer sent records that are not edit-log operations.
@@ -56,7 +56,7 @@ pub enum CacheMiss {
 }
 
 impl EditsCache {
-    /// Creates an empty cache that keeps at most this much.
+    /// Creates an empty cache that holds at most `capacity_bytes`.
     pub fn new(capacity_bytes: usize) -> Self {
         Self {
             capacity_bytes,
@@ -99,14 +99,15 @@ impl EditsCache {
         self.batches.push_back(Batch { first, last, records });
     }
 
-    /// Drops everything if it holds this transaction or a later one: the log no longer does.
+    /// Clears the cache if it holds `txid` or a later transaction, which the log no longer
+    /// contains.
     pub fn forget_from(&mut self, txid: TxId) {
         if self.batches.back().is_some_and(|newest| newest.last >= txid) {
             self.clear(None);
         }
     }
 
-    /// Returns at most `max` transactions starting with exactly `since`, behind a header.
+    /// Returns a header followed by at most `max` transactions, starting exactly at `since`.
     pub fn retrieve(&self, since: TxId, max: u32) -> Result<CachedEdits, CacheMiss> {
         let (Some(oldest), Some(newest), Some(version)) =
             (self.batches.front(), self.batches.back(), self.layout_version)

@@ -7,9 +7,9 @@ use crate::types::{SegmentFile, TxId};
 /// Returns at most `max` transactions from `since` to `up_to`, as read from the files; `None` if
 /// the first one is missing or unreadable.
 ///
-/// The files are read once per request. The result counts only if readers may still see it: a
-/// transaction that was cut off meanwhile may be rewritten by another writer, but not without a new
-/// promise or a lower end of the log.
+/// The files are read once per request. The result is valid only if readers may still see it.
+/// Another writer may rewrite a transaction that was truncated in the meantime, but that always
+/// involves a new promise or a lower end of the log, so both are checked.
 pub(super) fn from_disk(
     state: &State,
     facts: &Facts,
@@ -44,9 +44,9 @@ fn holding(state: &State, since: TxId, up_to: TxId, max: u32) -> Vec<SegmentFile
     segments
 }
 
-/// Returns the readable segment that has a transaction, and its last transaction. An in-progress
-/// segment counts only if it is the open one: whether the end of any other was committed is
-/// unknown.
+/// Returns the readable segment that contains `txid`, and the segment's last transaction. An
+/// in-progress segment counts only if it is open, because it is unknown whether the end of any
+/// other in-progress segment was committed.
 fn serving(state: &State, txid: TxId) -> Option<(SegmentFile, TxId)> {
     if let Some(open) = &state.open
         && let (true, Some(last)) = (open.first <= txid, open.last)
@@ -59,12 +59,12 @@ fn serving(state: &State, txid: TxId) -> Option<(SegmentFile, TxId)> {
     (txid <= last && state.withheld(file).is_none()).then_some((file, last))
 }
 
-/// The maximum size of the edits in an answer from disk, in bytes; a single transaction may have
-/// more. 5000 transactions, the most that a NameNode asks for, have about 1 MiB.
+/// The maximum size of the edits in a response from disk, in bytes. A single transaction may exceed
+/// it. A NameNode requests at most 5000 transactions, which take about 1 MiB.
 pub(super) const MAX_BYTES: usize = 8 << 20;
 
-/// Returns the transactions from `since` on that this node knows to be committed; none if the next
-/// one is not known to be yet. Works without a cache.
+/// Returns the transactions from `since` on that this node knows to be committed. The result is
+/// empty if `since` is not yet known to be committed. No cache is required.
 pub fn committed_edits(
     state: &State,
     facts: &Facts,
@@ -91,7 +91,7 @@ pub fn committed_edits(
     })
 }
 
-/// Returns the refusal for edits that are gone here: another node may have them.
+/// Returns the refusal for edits that this node no longer has. Another node may have them.
 fn gone(state: &State, since: TxId) -> Refusal {
     let finished = state.segments.iter().find(|file| !file.is_in_progress());
     let oldest = finished.map(|file| file.first).or(state.open.map(|open| open.first));
@@ -142,7 +142,7 @@ mod tests {
         assert_eq!(asked(&state, 1, 99), Some((7, 7)));
         assert_eq!(asked(&state, 6, 1), Some((7, 1)));
         nothing_yet(&state, 8);
-        // A node that lags knows more to be committed than it has.
+        // A lagging node knows of committed transactions that it does not have.
         let state = given().committed(20).state();
         assert_eq!(asked(&state, 1, 99), Some((9, 9)));
         nothing_yet(&state, 10);

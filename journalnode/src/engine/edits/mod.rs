@@ -1,6 +1,6 @@
-//! Answers to readers of the newest transactions: from the cache, else from the files. Pure like
-//! the rest of the engine: it decides which files may be read, and up to where; the shell reads
-//! them.
+//! Serves readers of the newest transactions, from the cache if possible and otherwise from the
+//! files. Like the rest of the engine, this module does no I/O: it decides which files may be read
+//! and how far, and the shell reads them.
 
 pub mod cache;
 mod from_disk;
@@ -17,8 +17,9 @@ use crate::types::TxId;
 pub use super::decision::EditsQuery;
 pub use from_disk::committed_edits;
 
-/// `Journal.getJournaledEdits`. Only durable edits are in the cache; what is not in it comes
-/// from the files, unless a standby catches up sooner after a miss ([`TailPeriod`]).
+/// `Journal.getJournaledEdits`. The cache holds only durable edits. Edits that are not cached are
+/// read from the files, unless the standby would catch up sooner after a cache miss
+/// ([`TailPeriod`]).
 pub fn journaled_edits(
     state: &State,
     facts: &Facts,
@@ -47,7 +48,7 @@ pub fn journaled_edits(
             return Err(miss.into());
         }
         match from_disk(state, facts, since, highest, max)? {
-            // The answer may be shorter than hoped for.
+            // The files may have returned fewer transactions than requested, so check again.
             Some(edits) if pace.keeps_up(rest, u64::from(edits.count)) => {
                 Ok((edits, EditsSource::Disk))
             }
@@ -56,9 +57,9 @@ pub fn journaled_edits(
     })
 }
 
-/// Returns the edits in the cache, or a refusal with the distance of the miss. For a cache that
-/// ends early, Java reports that there are no new edits, and a standby then waits for the next
-/// batch.
+/// Returns the edits in the cache, or a refusal with the distance of the miss. If the cache ends
+/// before `since`, Hadoop's JournalNode reports that there are no new edits, which makes a standby
+/// wait for the next batch. This function reports a miss instead.
 fn cached(cache: &EditsCache, since: TxId, max: u32) -> Result<Result<CachedEdits, Refusal>, Stop> {
     match cache.retrieve(since, max) {
         Ok(edits) if edits.count > 0 => Ok(Ok(edits)),
@@ -82,12 +83,12 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The interval at which standbys request edits (`dfs.ha.tail-edits.period`).
 ///
-/// A NameNode takes one answer per period, of at most 5000 transactions
-/// (`dfs.ha.tail-edits.qjm.rpc.max-txns`), and then sleeps, however far it is behind
-/// (`EditLogTailer.doWork`). After a cache miss it streams all available edits in one round
-/// (`QuorumJournalManager.selectInputStreams`). So an answer can be worse than a miss: with the
-/// default period of 60 s, a standby that is far behind, or whose active NameNode writes more than
-/// 83 transactions per second, would never catch up.
+/// A NameNode fetches one response per period, of at most 5000 transactions
+/// (`dfs.ha.tail-edits.qjm.rpc.max-txns`), and then sleeps, however far it lags
+/// (`EditLogTailer.doWork`). After a cache miss, it streams all available edits in one round
+/// (`QuorumJournalManager.selectInputStreams`). A successful response can therefore be worse than a
+/// miss. With the default period of 60 s, a standby that lags far, or whose active NameNode writes
+/// more than 83 transactions per second, would never catch up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TailPeriod(
     /// The period.
@@ -95,11 +96,11 @@ pub struct TailPeriod(
 );
 
 impl TailPeriod {
-    /// Whether a standby that lacks `rest` transactions and gets `per_answer` of them with each
-    /// answer need not wait too long for the others. One that gets them all waits for nothing.
+    /// Whether a standby that lacks `rest` transactions, and receives `per_answer` of them per
+    /// response, catches up soon enough. If one response holds them all, the standby does not wait.
     ///
-    /// A standby that falls further behind than this gets a miss, streams, and has caught up:
-    /// whatever is written meanwhile, answers from disk never hold it back for longer.
+    /// A standby that lags further gets a cache miss and catches up by streaming. Responses from
+    /// disk therefore never delay it for longer, however much is written in the meantime.
     fn keeps_up(self, rest: u64, per_answer: u64) -> bool {
         let answers = rest.div_ceil(per_answer.max(1));
         let periods = u32::try_from(answers.saturating_sub(1)).unwrap_or(u32::MAX);
@@ -144,7 +145,8 @@ mod tests {
         CachedEdits { count, edit_log: [HEADER, &records(range, 1)].concat().into() }
     }
 
-    /// Asks, lets the files give `edits`, and decides again on `then`.
+    /// Runs a request, answers its query to the files with `edits`, and decides again in state
+    /// `then`.
     fn given_by_the_files(
         asked: &State,
         then: &State,
@@ -172,7 +174,7 @@ mod tests {
         if effects.is_empty() && failure.java_class().ends_with("$CacheMissException"))
     }
 
-    /// Creates a journal with the finished segments 1-4 and 5-9, then 10-12 open, of which the
+    /// Creates a journal with the finalized segments 1-4 and 5-9, then 10-12 open, of which the
     /// cache has 11 and 12.
     fn three_segments() -> Given {
         Given::written_by(1).files([file(1, 4), file(5, 9)]).open(10, 12).cached(11, 12)
@@ -288,12 +290,12 @@ mod tests {
         let state = stale().cached(20, 21).state();
         assert!(missed(&ask(&state, 5, 10)));
         assert_eq!(query(&state, 4, 10).segments, [file(1, 4)]);
-        // Not even where its writer would have gone on.
+        // A stale segment is not read even at the point where its writer would have continued.
         let state = stale().open(10, 12).cached(12, 12).state();
         assert!(missed(&ask(&state, 7, 10)));
         assert_eq!(query(&state, 4, 10).segments, [file(1, 4)]);
         assert_eq!(query(&state, 10, 10).segments, [file(10, None)]);
-        // An open one without a transaction has nothing.
+        // An open segment without transactions has nothing to read.
         let state = stale().highest(9).open(10, None).cached(20, 21).state();
         assert!(missed(&ask(&state, 9, 10)));
     }
@@ -340,7 +342,8 @@ mod tests {
         decided(&state, all).answers((log(3..=12), EditsSource::Disk)).changes_nothing();
     }
 
-    /// A node that missed the last segment got it from a peer: its cache ends before.
+    /// A node that missed the last segment fetched it from a peer, so its cache ends before that
+    /// segment.
     #[test]
     fn a_cache_that_ends_early_does_not_end_the_log() {
         let state = Given::written_by(1).files([file(1, 4), file(5, 9)]).cached(1, 4);

@@ -6,8 +6,8 @@ use crate::engine::{
 };
 use crate::types::{Epoch, PaxosRecord, SegmentState, TxId};
 
-/// `Journal.acceptRecovery`. The Paxos record is the commit point: before it nothing has
-/// changed, after it the segment is what was accepted, whatever crashes in between.
+/// `Journal.acceptRecovery`. The Paxos record is the commit point. Before it is written, nothing
+/// has changed. Afterwards, the segment has the accepted content, even if the node crashes.
 pub fn accept_recovery(state: &State, facts: &Facts, request: &AcceptRecovery) -> Decision<()> {
     decide(state, |draft| {
         check::formatted(draft)?;
@@ -39,9 +39,10 @@ pub fn accept_recovery(state: &State, facts: &Facts, request: &AcceptRecovery) -
     })
 }
 
-/// Whether a writer between the one that wrote our copy and the recovering one may have written the
-/// same transactions again elsewhere: then an equal end proves nothing. Java accepts any copy of
-/// equal length, and so finalizes a stale one with other transactions than were acknowledged.
+/// Whether another writer, between the writer of the local copy and the recovering writer, may have
+/// rewritten the same transaction IDs on other nodes. If so, an equal end does not prove equal
+/// content. Hadoop's JournalNode accepts any copy of equal length, and can therefore finalize a
+/// stale copy whose transactions differ from the acknowledged ones.
 fn may_differ(draft: &Draft<'_>, before: Option<PaxosRecord>, recovering: Epoch) -> bool {
     let accepted_in = before.map(|record| record.accepted_in).unwrap_or_default();
     let ours = draft.state.last_writer_epoch.max(accepted_in);
@@ -68,7 +69,7 @@ fn may_replace(draft: &Draft<'_>, ours: SegmentState, theirs: SegmentState) -> R
     }
 }
 
-/// Moves the end that readers see, now that the segment is in place.
+/// Updates the last transaction that readers may see, once the segment is installed.
 fn note_end(draft: &mut Draft<'_>, own: Option<SegmentState>, segment: SegmentState) {
     let highest = draft.state.highest_written;
     match own {

@@ -3,7 +3,7 @@ use hadoop_common::mutant;
 use crate::engine::decision::{Draft, Stop, decide};
 use crate::engine::{Decision, Effect, Facts, FinalizeLogSegment, Refusal, State, check, segments};
 
-/// `Journal.finalizeLogSegment`. Doing it twice succeeds.
+/// `Journal.finalizeLogSegment`. The request is idempotent.
 pub fn finalize_log_segment(
     state: &State,
     facts: &Facts,
@@ -37,10 +37,11 @@ pub fn finalize_log_segment(
     })
 }
 
-/// Refuses to finalize a copy that is not the writer's. A writer finalizes only segments that it
-/// wrote here, or had this node accept. Any other copy may be an older writer's, and an equal end
-/// proves nothing: the same transactions may have been written again elsewhere. The syncer fetches
-/// the finished one. Java compares only the ends.
+/// Refuses to finalize a copy that does not belong to the writer. A writer may finalize only a
+/// segment that it wrote here, or that this node accepted in its recovery. Any other copy may come
+/// from an older writer, and an equal end proves nothing, because the same transaction IDs may have
+/// been rewritten on other nodes. The syncer fetches the finalized segment instead. Hadoop's
+/// JournalNode compares only the ends.
 fn is_the_writers(
     draft: &Draft<'_>,
     facts: &Facts,

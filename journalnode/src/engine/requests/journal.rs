@@ -44,7 +44,7 @@ fn not_open(state: &State, request: &Journal) -> Stop {
     }
 }
 
-/// Returns the last transaction of a batch. Java counts transactions in an `int` and transaction
+/// Returns the last transaction of a batch. Hadoop counts transactions in an `int` and transaction
 /// ids in a `long`.
 fn last_of(request: &Journal) -> Result<TxId, Stop> {
     let bad = || Refusal::BadTransactionCount(request.count);
@@ -53,7 +53,7 @@ fn last_of(request: &Journal) -> Result<TxId, Stop> {
     Ok(TxId(last))
 }
 
-/// `Journal.heartbeat`: the checks alone, even on a journal that is not formatted.
+/// `Journal.heartbeat`: only runs the request checks, even on a journal that is not formatted.
 pub fn heartbeat(state: &State, info: &RequestInfo) -> Decision<()> {
     decide(state, |draft| check::request(draft, info))
 }

@@ -5,7 +5,7 @@ use crate::engine::{Decision, Effect, Facts, OpenSegment, State, Tail, segments}
 use crate::types::{Epoch, SegmentFile, StorageInfo, TxId};
 
 /// Loads a journal whose directory was just read: finds the end of its log (the constructor of
-/// Java's `Journal`).
+/// Hadoop's `Journal`).
 pub fn load(state: &State, facts: &Facts) -> Decision<()> {
     decide(state, |draft| {
         if let Some((_, last)) = segments::latest(draft, facts)? {
@@ -15,8 +15,8 @@ pub fn load(state: &State, facts: &Facts) -> Decision<()> {
     })
 }
 
-/// The state that a process hands over to its successor: the values that the directory also holds,
-/// for comparison, and those that it does not hold.
+/// The state that a process hands over to its successor. It contains values that are also on disk,
+/// for comparison, and values that exist only in memory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ResumeState {
     /// The content of `VERSION`.
@@ -66,8 +66,8 @@ impl State {
         }
     }
 
-    /// Continues where the previous process stopped, if the directory that was just read agrees
-    /// with it in everything that both know.
+    /// Continues where the previous process stopped, provided that the directory that was just read
+    /// matches `memory` in every value that both contain.
     pub fn resume(&mut self, memory: &ResumeState) -> Result<(), Mismatch> {
         self.agrees_with(memory)?;
         if let Some(open) = memory.open {

@@ -2,10 +2,10 @@ use crate::engine::decision::{Stop, decide};
 use crate::engine::{Decision, Facts, Query, Refusal, State, check, segments};
 use crate::types::{Epoch, LayoutVersion, SegmentFile, TxId};
 
-/// The log segments that a node has of a journal (`RemoteEditLogManifest`).
+/// The log segments of a journal on one node (`RemoteEditLogManifest`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Manifest {
-    /// The segments, oldest first, the one in progress last.
+    /// The segments, oldest first. An in-progress segment comes last.
     pub logs: Vec<ManifestEntry>,
     /// The last transaction that the node knows to be committed.
     pub committed_txid: Option<TxId>,
@@ -16,21 +16,21 @@ pub struct Manifest {
 pub struct ManifestEntry {
     /// The first transaction.
     pub start: TxId,
-    /// The last; of an empty segment in progress the one before `start`.
+    /// The last transaction. For an empty in-progress segment, the transaction before `start`.
     pub end: Option<TxId>,
-    /// Whether it is in progress.
+    /// Whether the segment is in progress.
     pub in_progress: bool,
 }
 
 impl ManifestEntry {
-    /// As Java prints it.
+    /// Formats the range as Hadoop does.
     fn range(&self) -> String {
         format!("[{},{}]", self.start, TxId::to_java(self.end))
     }
 }
 
-/// `Journal.getEditLogManifest`: the segments that hold `since` or come after it. Finalized
-/// ones are believed by name.
+/// `Journal.getEditLogManifest`: the segments that contain `since` or come after it. The range of a
+/// finalized segment is taken from its file name.
 pub fn manifest(
     state: &State,
     facts: &Facts,
@@ -44,7 +44,7 @@ pub fn manifest(
             logs.extend(entry(state, facts, file, in_progress_ok)?);
         }
         logs.retain(|log| log.start >= since || log.end.is_some_and(|end| since <= end));
-        // Readers may read the segment in progress up to here, wherever its file ends.
+        // Readers may read the in-progress segment up to this transaction, wherever its file ends.
         if let Some(open) = logs.iter_mut().find(|log| log.in_progress) {
             open.end = Some(state.highest_written);
         }
@@ -53,11 +53,14 @@ pub fn manifest(
     })
 }
 
-/// Returns the entry of a segment, if readers may have it. A damaged segment is left out, as if
-/// this node had been down when it was written: readers then take another node's, where Java would
-/// let them run into it and fail over in the middle. So is a copy that was left in progress of an
-/// earlier segment: Java lists it across those that follow, and then refuses its own manifest. A
-/// reader must also be able to make sense of the header.
+/// Returns the manifest entry of a segment, or `None` if readers must not use the segment:
+///
+/// - A damaged segment is omitted, as if this node had been down when it was written, so readers
+///   use another node's copy. With Hadoop's JournalNode, readers hit the damage and fail over in
+///   the middle of the segment.
+/// - A stale in-progress segment is omitted. Hadoop's JournalNode lists it as overlapping the later
+///   segments, and then rejects its own manifest.
+/// - An in-progress segment with an unreadable header is omitted.
 fn entry(
     state: &State,
     facts: &Facts,
@@ -83,7 +86,7 @@ fn entry(
     Ok(is_readable.then_some(ManifestEntry { start, end: tail.last, in_progress }))
 }
 
-/// Refuses entries that overlap: the constructor of `RemoteEditLogManifest` insists on it.
+/// Refuses overlapping entries, which the constructor of `RemoteEditLogManifest` rejects.
 fn disjoint(logs: &[ManifestEntry]) -> Result<(), Refusal> {
     for pair in logs.windows(2) {
         if let [previous, next] = pair

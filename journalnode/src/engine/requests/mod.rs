@@ -19,7 +19,7 @@ use crate::types::{Epoch, LayoutVersion, SegmentFile, SegmentState, StorageInfo,
 pub struct RequestInfo {
     /// The writer's epoch.
     pub epoch: Epoch,
-    /// Grows with every request of the writer's channel to this node, from 0.
+    /// A counter that starts at 0 and increases with every request from the writer to this node.
     pub ipc_serial: i64,
     /// The last transaction that the writer knows to be on a quorum.
     pub committed_txid: Option<TxId>,
@@ -41,7 +41,7 @@ pub struct StartLogSegment {
     pub info: RequestInfo,
     /// First transaction of the segment.
     pub txid: TxId,
-    /// Goes into the segment's header.
+    /// The layout version for the segment's header.
     pub layout_version: LayoutVersion,
 }
 
@@ -54,13 +54,13 @@ pub struct Journal {
     pub segment: TxId,
     /// First transaction of the batch.
     pub first: TxId,
-    /// The number of transactions in `records`. Trusted, as in Java.
+    /// The number of transactions in `records`. As in Hadoop, the number is not verified.
     pub count: u32,
     /// Framed operations, kept as they are.
     pub records: Bytes,
 }
 
-/// `finalizeLogSegment`: close a segment for good.
+/// `finalizeLogSegment`: close a segment permanently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FinalizeLogSegment {
     /// The requesting writer.
@@ -76,7 +76,7 @@ pub struct FinalizeLogSegment {
 pub struct PurgeLogs {
     /// The requesting writer.
     pub info: RequestInfo,
-    /// The oldest transaction that must stay.
+    /// The oldest transaction that must be kept.
     pub min_to_keep: TxId,
 }
 
@@ -94,18 +94,18 @@ pub struct PrepareRecovery {
 pub struct AcceptRecovery {
     /// The requesting writer.
     pub info: RequestInfo,
-    /// The segment as it must become.
+    /// The state that the segment must have after the recovery.
     pub segment: SegmentState,
-    /// The address of a copy of it.
+    /// The URL of a copy of the chosen segment.
     pub url: String,
 }
 
 /// `format`: start an empty journal for a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Format {
-    /// The namespace to belong to.
+    /// The namespace that the journal will belong to.
     pub namespace: StorageInfo,
-    /// Whether the journal may hold something.
+    /// Whether to format even if the journal is not empty.
     pub force: bool,
 }
 
@@ -114,11 +114,12 @@ pub struct Format {
 pub struct Rejoin {
     /// The namespace that the peers agree on.
     pub namespace: StorageInfo,
-    /// The highest promise that a majority of all nodes, without this one, has given.
+    /// The highest epoch promised by a majority of all nodes, where this node is not part of that
+    /// majority.
     pub promised: Epoch,
     /// The last transaction that a peer knows to be committed.
     pub committed_txid: Option<TxId>,
-    /// The finished segments, in `edits.sync/` and verified, oldest first.
+    /// The finalized segments, in `edits.sync/` and verified, oldest first.
     pub segments: Vec<SegmentFile>,
 }
 

@@ -4,8 +4,8 @@ use crate::engine::decision::{Draft, Stop, decide};
 use crate::engine::{Decision, Effect, Facts, NewEpoch, Refusal, State, check, segments};
 use crate::types::{StorageInfo, TxId};
 
-/// `Journal.newEpoch`. Answers with the first transaction of the newest segment that holds
-/// one; the promise is durable even if finding that fails.
+/// `Journal.newEpoch`. Responds with the first transaction of the newest non-empty segment. The
+/// promise becomes durable even if the search for that segment fails.
 pub fn new_epoch(state: &State, facts: &Facts, request: &NewEpoch) -> Decision<Option<TxId>> {
     decide(state, |draft| {
         let ours = check::formatted(draft)?;

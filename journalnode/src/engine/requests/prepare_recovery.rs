@@ -7,11 +7,12 @@ use crate::types::{Epoch, PaxosRecord, SegmentState, TxId};
 /// The answer to `prepareRecovery`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct PreparedRecovery {
-    /// The segment as accepted before, or as it is; `None` if the node has nothing of it.
+    /// The previously accepted state of the segment, or else its current state; `None` if the node
+    /// does not have the segment.
     pub segment: Option<SegmentState>,
-    /// Set if `segment` was accepted before, in that epoch.
+    /// The epoch in which `segment` was accepted, if it was accepted before.
     pub accepted_in: Option<Epoch>,
-    /// Breaks ties between nodes.
+    /// The epoch that last started a segment, which breaks ties between nodes.
     pub last_writer_epoch: Epoch,
     /// The last transaction that the node knows to be committed.
     pub committed_txid: Option<TxId>,
@@ -43,9 +44,9 @@ pub fn prepare_recovery(
     })
 }
 
-/// Completes an accepted recovery. A crash between writing the Paxos record and installing the
-/// download leaves both: the recovery was accepted, so the download is the segment
-/// (`Journal.completeHalfDoneAcceptRecovery`). A finished segment stays: it never changes.
+/// Completes an accepted recovery (`Journal.completeHalfDoneAcceptRecovery`). A crash between
+/// writing the Paxos record and installing the download leaves both files. The recovery was
+/// accepted, so the download becomes the segment. A finalized segment is never replaced.
 fn roll_forward(
     draft: &mut Draft<'_>,
     facts: &Facts,
@@ -59,7 +60,8 @@ fn roll_forward(
         return segments::state_of(draft, facts, first);
     }
     let end = facts.tail(ScanTarget::Download { first, epoch })?.last;
-    // Not the accepted segment: a second recovery of that epoch died before its record.
+    // The download is not the accepted segment: a second recovery in that epoch crashed before
+    // writing its record.
     if end != Some(record.segment.end) {
         return segments::state_of(draft, facts, first);
     }

@@ -2,8 +2,8 @@ use crate::engine::decision::decide;
 use crate::engine::{Decision, Effect, PurgeLogs, Refusal, State, check};
 use crate::types::TxId;
 
-/// `Journal.purgeLogsOlderThan`. Java deletes even the file that is being written, with the
-/// transactions acknowledged in it; here the open segment stays.
+/// `Journal.purgeLogsOlderThan`. Hadoop's JournalNode deletes even the file that is being written,
+/// including its acknowledged transactions. Here the open segment is kept.
 pub fn purge_logs(state: &State, request: &PurgeLogs) -> Decision<()> {
     decide(state, |draft| {
         check::formatted(draft)?;

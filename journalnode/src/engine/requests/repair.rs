@@ -2,7 +2,7 @@ use crate::engine::decision::{Draft, Stop, decide};
 use crate::engine::{Decision, Effect, Refusal, Rejoin, SegmentDamage, State, check};
 use crate::types::{SegmentFile, TxId};
 
-/// Records the damage of a finished segment. Does nothing if the segment is gone: a purge may have
+/// Records the damage of a finalized segment. Does nothing if the segment is gone: a purge may have
 /// removed it since it was read.
 pub fn note_damaged(state: &State, file: SegmentFile, damage: &SegmentDamage) -> Decision<bool> {
     decide(state, |draft| {
@@ -14,7 +14,7 @@ pub fn note_damaged(state: &State, file: SegmentFile, damage: &SegmentDamage) ->
     })
 }
 
-/// Takes note that a segment is as it should be after all.
+/// Records that a segment that was marked as damaged is intact.
 pub fn note_sound(state: &State, file: SegmentFile) -> Decision<()> {
     decide(state, |draft| {
         if draft.state.damaged_segments.contains_key(&file) {
@@ -24,8 +24,8 @@ pub fn note_sound(state: &State, file: SegmentFile) -> Decision<()> {
     })
 }
 
-/// Replaces a damaged segment by the copy of a peer, verified and synced. Never replaces another
-/// one: a segment that is not known to be damaged may be the only good copy.
+/// Replaces a damaged segment with a peer's verified and synced copy. A segment that is not known
+/// to be damaged is never replaced, because it may be the only intact copy.
 pub fn replace_damaged(state: &State, file: SegmentFile, from: &str) -> Decision<()> {
     decide(state, |draft| {
         check::formatted(draft)?;
@@ -38,10 +38,10 @@ pub fn replace_damaged(state: &State, file: SegmentFile, from: &str) -> Decision
     })
 }
 
-/// `Journal.moveTmpSegmentToCurrent`: takes a finished segment of a peer that is missing here,
-/// if all of it is known to be committed. A file in progress with the same start stays until
-/// it is purged, as in Java; but not even Java's writer could finish a segment under which
-/// the finished one appears, so what is being written here is left alone.
+/// `Journal.moveTmpSegmentToCurrent`: installs a missing finalized segment from a peer, if all of
+/// it is known to be committed. As in Hadoop, an in-progress file with the same start remains until
+/// it is purged. However, the segment is refused if it reaches into the open segment, because not
+/// even Hadoop's writer can finalize a segment whose finalized file appears while it is writing.
 pub fn install_synced(state: &State, first: TxId, last: TxId) -> Decision<()> {
     decide(state, |draft| {
         check::formatted(draft)?;
@@ -64,9 +64,10 @@ fn missing_here(draft: &Draft<'_>, first: TxId, last: TxId) -> Result<(), Stop> 
     }
 }
 
-/// Makes a node that lost its directory a member again, with what its peers have. Until the
-/// effect is done it is not formatted: it promises nothing and helps no writer. One effect,
-/// because a node that knows the namespace and not yet the promise would help an old one.
+/// Lets a node that lost its directory rejoin the quorum with the state of its peers. Until the
+/// effect is done, the journal is not formatted, so it makes no promises and serves no writer. The
+/// rejoin is a single effect, because a node that knew the namespace but not yet the promise would
+/// serve a fenced writer.
 pub fn rejoin(state: &State, request: &Rejoin) -> Decision<()> {
     decide(state, |draft| {
         if draft.state.info.is_some() {

@@ -3,8 +3,8 @@ use hadoop_common::mutant;
 use crate::engine::decision::{Draft, Stop, decide};
 use crate::engine::{Decision, Effect, Facts, Refusal, StartLogSegment, State, check, segments};
 
-/// `Journal.startLogSegment`. The writer epoch is durable before the file exists: recovery
-/// breaks ties by it.
+/// `Journal.startLogSegment`. The writer epoch becomes durable before the file is created, because
+/// recovery uses that epoch to break ties.
 pub fn start_log_segment(state: &State, facts: &Facts, request: &StartLogSegment) -> Decision<()> {
     decide(state, |draft| {
         check::formatted(draft)?;
@@ -26,8 +26,8 @@ pub fn start_log_segment(state: &State, facts: &Facts, request: &StartLogSegment
     })
 }
 
-/// Refuses to overwrite a segment, unless it holds just its first transaction: then its writer died
-/// before it wrote anything that a client could have seen.
+/// Refuses to overwrite a segment, unless it holds only its first transaction. In that case, its
+/// writer died before writing anything that a client could have seen.
 fn replaceable(draft: &Draft<'_>, facts: &Facts, request: &StartLogSegment) -> Result<(), Stop> {
     let first = request.txid;
     let Some(segment) = segments::only_starting_at(draft.state, first)? else { return Ok(()) };
@@ -40,12 +40,14 @@ fn replaceable(draft: &Draft<'_>, facts: &Facts, request: &StartLogSegment) -> R
     Ok(())
 }
 
-/// Moves copies aside that earlier writers left in progress. A writer that starts a segment has
-/// finished all earlier ones on a majority. A copy that is still in progress here missed that, and
-/// its worth is unknown: the epoch that this node remembers for it is about to become the new
-/// writer's, which would make an older writer's copy count as the newest. The syncer, or the next
-/// recovery, fetches the finished one. Java keeps the copy and trusts it. A copy that this writer
-/// had this node accept is as good as any.
+/// Moves aside the in-progress segments that earlier writers left. A writer that starts a segment
+/// has finalized all earlier segments on a majority. A copy that is still in progress here missed
+/// that step, so its content cannot be trusted. This node's writer epoch is about to become the new
+/// writer's epoch, which would make an older writer's copy rank as the newest in a recovery.
+///
+/// The syncer or the next recovery fetches the finalized segment. Hadoop's JournalNode keeps the
+/// copy and trusts it. A copy that this node accepted in a recovery by the current writer is valid
+/// and is kept.
 fn move_stale_aside(
     draft: &mut Draft<'_>,
     facts: &Facts,
@@ -59,7 +61,8 @@ fn move_stale_aside(
     for file in before.filter(|file| file.is_in_progress()) {
         match facts.paxos(file.first)? {
             Some(record) if record.accepted_in == request.info.epoch => continue,
-            // First: a record without its segment would claim a segment that is not here.
+            // Delete the record first. Without its segment, it would claim data that this node
+            // lacks.
             Some(_) => draft.push(Effect::DeletePaxos(file.first)),
             None => {}
         }
@@ -68,7 +71,7 @@ fn move_stale_aside(
     Ok(())
 }
 
-/// Refuses before the disk is full, so that the segments that are open can still be written.
+/// Refuses a new segment before the disk is full, so that the open segments can still be written.
 fn room_left(draft: &Draft<'_>, facts: &Facts, request: &StartLogSegment) -> Result<(), Stop> {
     let reserve_bytes = draft.state.reserve_bytes;
     if reserve_bytes == 0 {

@@ -11,7 +11,8 @@ pub fn pre_upgrade(state: &State) -> Decision<()> {
     })
 }
 
-/// `Journal.doUpgrade`: layout version and cTime change, the identity stays.
+/// `Journal.doUpgrade`: the layout version and cTime change, but the namespace and cluster IDs do
+/// not.
 pub fn upgrade(state: &State, to: &StorageInfo) -> Decision<()> {
     decide(state, |draft| {
         let ours = check::formatted(draft)?.clone();
@@ -62,15 +63,15 @@ pub fn rollback(state: &State, facts: &Facts) -> Decision<()> {
     })
 }
 
-/// Writes the promised epochs again: those in `previous` may be older. Java puts them back and
-/// trusts its memory until the next restart; here the promise outlives that too.
+/// Rewrites the epochs, because those in `previous` may be lower. Hadoop's JournalNode restores the
+/// old files and keeps the newer epochs only in memory. Here the promise also survives a restart.
 fn keep_promises(draft: &mut Draft<'_>) {
     let State { last_promised_epoch, last_writer_epoch, .. } = draft.state;
     draft.push(Effect::PromiseEpoch(*last_promised_epoch));
     draft.push(Effect::SetWriterEpoch(*last_writer_epoch));
 }
 
-/// `StorageInfo.setNamespaceID` and `setClusterId`: 0 and the empty name fit everything.
+/// `StorageInfo.setNamespaceID` and `setClusterId`: 0 and the empty string match any value.
 fn compatible(draft: &Draft<'_>, ours: &StorageInfo, theirs: &StorageInfo) -> Result<(), Stop> {
     let inconsistent = |what: &str| {
         let reason = format!("{what} is incompatible with others.");
@@ -87,8 +88,8 @@ fn compatible(draft: &Draft<'_>, ours: &StorageInfo, theirs: &StorageInfo) -> Re
     Ok(())
 }
 
-/// `Journal.format`, in any state and without an epoch. Also drops the open segment, which
-/// Java forgets to.
+/// `Journal.format`, which works in any state and checks no epoch. Unlike Hadoop's JournalNode,
+/// this function also closes the open segment.
 pub fn format(state: &State, request: &Format) -> Decision<()> {
     decide(state, |draft| {
         if request.namespace.namespace_id == 0 {
@@ -103,8 +104,8 @@ pub fn format(state: &State, request: &Format) -> Decision<()> {
     })
 }
 
-/// Returns the refusal to format a directory that is not empty. It comes before the storage would
-/// refuse, so that the open segment outlives the mistake.
+/// Returns the refusal to format a directory that is not empty. The engine refuses before the
+/// storage would, so that a mistaken request does not close the open segment.
 fn not_empty(draft: &Draft<'_>) -> Refusal {
     let reason =
         "Can't format the storage directory because the current directory is not empty.".to_owned();

@@ -30,7 +30,7 @@ proptest! {
     }
 }
 
-/// Properties of nothing hold always: the turns must get somewhere.
+/// Guards against vacuous properties: the generated turns must make progress.
 #[test]
 fn the_turns_reach_deep_enough_to_mean_something() {
     let mut runner = TestRunner::deterministic();
@@ -46,7 +46,7 @@ fn the_turns_reach_deep_enough_to_mean_something() {
     assert!(successes.values().all(|count| *count > 50), "{successes:?}");
 }
 
-/// The life of a healthy segment, with a crash behind each number of effects of each request.
+/// Runs the life cycle of a healthy segment, with a crash after each effect of each request.
 #[test]
 fn jn_089_each_request_survives_a_crash_behind_each_of_its_effects() {
     let actions = [
@@ -82,9 +82,9 @@ fn crashes(requests: usize) -> impl Iterator<Item = (usize, usize, bool)> {
 /// The writer's mark in a file that [`Directory`] fetched from a peer for epoch 3.
 const FETCHED: u8 = 3 | 0x80;
 
-/// Creates a node that writer 2 left behind. Writer 1 left transactions 5 to 9 only here. Writer 2
-/// wrote others in their place, finished them on the other nodes, sent this one only the segment
-/// after them, and died.
+/// Creates a lagging node. Writer 1 wrote transactions 5 to 9 only to this node. Writer 2 wrote
+/// different transactions in their place, finalized them on the other nodes, sent this node only
+/// the following segment, and crashed.
 fn left_behind() -> Sim {
     let mut node = Sim::new(Directory::formatted());
     promise(&mut node, 1);

@@ -13,7 +13,7 @@ pub(super) struct World {
     sim: Sim,
     oracle: Oracle,
     writers: [Writer; WRITERS],
-    /// The one that was promised last.
+    /// The index of the writer whose epoch was promised last.
     latest: usize,
 }
 
@@ -141,7 +141,8 @@ impl World {
         RequestInfo { epoch: writer.epoch, ipc_serial, committed_txid }
     }
 
-    /// Sends the request, perhaps again after a crash: the answer may be lost, but not its effects.
+    /// Sends the request, and may resend it after a crash, which can lose the response but not the
+    /// effects.
     fn ask<R: Debug + Clone + PartialEq>(
         &mut self,
         turn: &Turn,
@@ -207,9 +208,9 @@ fn fenced<R: Debug>(step: &Step<R>) {
 /// The next step of a writer. Numbers are offsets from the right value: mostly 0.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Action {
-    /// Asks for an epoch that is this much above the promise.
+    /// Requests an epoch that exceeds the promised epoch by `above`.
     NewEpoch { above: i64 },
-    /// Starts a segment behind the newest one it finds.
+    /// Starts a segment after the newest existing segment.
     Start { off: i64 },
     /// Appends to the open segment.
     Append { off: i64, count: i64 },
@@ -244,7 +245,7 @@ impl Action {
 /// An action of one of the writers, and where the node crashes meanwhile.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Turn {
-    /// The index of the writer; `None` for the one that was promised last.
+    /// The index of the writer; `None` for the writer whose epoch was promised last.
     pub(super) writer: Option<usize>,
     pub(super) action: Action,
     /// The deviation of the writer's serial number.
@@ -253,7 +254,7 @@ pub(super) struct Turn {
     pub(super) committed: bool,
     /// The number of effects that become durable before the node crashes.
     pub(super) crash_after: Option<usize>,
-    /// Whether the request is asked again after the crash.
+    /// Whether the request is resent after the crash.
     pub(super) asked_again: bool,
 }
 
@@ -333,8 +334,8 @@ impl Oracle {
             Effect::WritePaxos(record) => {
                 let segment = record.segment;
                 let own = before.edits.get(&SegmentFile::in_progress(segment.start));
-                // An equal length is replaced too if a later writer may have overtaken it; a
-                // crash before the installation leaves the download.
+                // A segment of equal length is also replaced if a later writer may have superseded
+                // it. A crash before the installation leaves the download in place.
                 if after.downloads.contains_key(&(segment.start, record.accepted_in))
                     || own.is_none_or(|own| own.last() != Some(segment.end))
                 {
@@ -342,7 +343,7 @@ impl Oracle {
                 }
             }
             Effect::InstallDownload { first, epoch } => self.replaced(*first, *epoch),
-            // A writer that starts a later segment has finished this one elsewhere.
+            // A writer that starts a later segment has finalized this segment on other nodes.
             Effect::MoveAsideStale(file) => self.replaced(file.first, before.promised),
             Effect::OpenSegment { first, .. } => {
                 self.acknowledged.retain(|txid, owed| *txid > *first || owed.segment != *first);

@@ -17,9 +17,9 @@ pub enum Call {
     PrepareRecovery(TxId),
     /// `acceptRecovery`.
     AcceptRecovery {
-        /// The segment as it must become.
+        /// The state that the segment must have after the recovery.
         segment: SegmentState,
-        /// The source to fetch it from: `http://host:port` of a node that has it.
+        /// The `http://host:port` of a node from which the segment can be fetched.
         source: String,
     },
     /// `startLogSegment`.
@@ -32,7 +32,7 @@ pub enum Call {
     Finalize {
         /// First transaction of the segment.
         first: TxId,
-        /// Its last.
+        /// The last transaction.
         last: TxId,
     },
     /// `purgeLogs` of the segments before this transaction.
@@ -77,7 +77,7 @@ pub struct Outgoing {
     pub node: NodeIndex,
     /// The request.
     pub call: Call,
-    /// The writer's identity; `None` for calls without it.
+    /// The request header that identifies the writer; `None` for calls that have no such header.
     pub info: Option<RequestInfo>,
 }
 
@@ -87,12 +87,12 @@ impl Call {
         !matches!(self, Self::JournalState | Self::NewEpoch(_))
     }
 
-    /// Whether a node that missed something of the segment must not get it.
+    /// Whether the call must not be sent to a node that missed part of the segment.
     pub(super) fn needs_sync(&self) -> bool {
         matches!(self, Self::Journal(_) | Self::Finalize { .. })
     }
 
-    /// Returns its share of the limit of queued edits, in bytes.
+    /// Returns the number of bytes that count toward the limit on queued edits.
     pub(super) fn edits_bytes(&self) -> usize {
         match self {
             Self::Journal(batch) => batch.records.len(),
@@ -101,48 +101,48 @@ impl Call {
     }
 }
 
-/// An order of a writer's owner. One at a time.
+/// An operation that the writer's owner requests. Only one order runs at a time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Order {
-    /// Negotiate and recover.
+    /// Negotiate an epoch and recover the last segment.
     Open,
     /// Start the segment with this first transaction.
     StartSegment(TxId),
     /// Append transactions to the open segment.
     Write {
-        /// The first of them.
+        /// The first transaction.
         first: TxId,
         /// The number of transactions.
         count: u32,
         /// The operations, back to back.
         records: Bytes,
     },
-    /// Finish the open segment.
+    /// Finalize the open segment.
     Finalize {
-        /// Its first transaction.
+        /// The first transaction of the segment.
         first: TxId,
-        /// Its last.
+        /// The last transaction.
         last: TxId,
     },
-    /// Purge the segments before this transaction. Not waited for.
+    /// Purge the segments before this transaction. The writer does not wait for the responses.
     Purge(TxId),
 }
 
 /// An event that the writer handles.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// An order of the owner. Not before the last one is finished.
+    /// An order from the owner. The previous order must have finished.
     Order(Order),
     /// A node answered the call it was sent.
     Answered(NodeIndex, Result<Answer, NodeFailure>),
-    /// The time for a question is over.
+    /// A round has timed out.
     Expired(RoundId),
 }
 
 /// A command of the writer, to be carried out in the order given.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// Give the nodes time for this question from now on.
+    /// Start the timeout for this round.
     Await(RoundId, Operation),
     /// Make a call.
     Send(Outgoing),
@@ -150,6 +150,6 @@ pub enum Command {
     Finish(Result<(), QuorumError>),
 }
 
-/// One question to all nodes. Answers to an earlier one no longer count.
+/// Identifies one request to all nodes. Responses from an earlier round no longer count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RoundId(pub u64);

@@ -14,18 +14,18 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 /// The status of one node, as the writer sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeStatus {
-    /// Whether it gets edits; if not, from the next segment on.
+    /// Whether the node receives edits. If not, it receives them again from the next segment on.
     pub in_sync: bool,
-    /// Edits that wait for it or are on their way, in bytes.
+    /// The size of the edits that are queued or in flight, in bytes.
     pub queued_bytes: usize,
-    /// Calls that wait or are on their way.
+    /// The number of calls that are queued or in flight.
     pub queued_calls: usize,
-    /// The last transaction that it acknowledged.
+    /// The last transaction that the node acknowledged.
     pub acked: Option<TxId>,
 }
 
-/// The writer's view of one node: the calls that wait for it, and whether it is in sync
-/// (`IPCLoggerChannel`). One call is in flight at a time.
+/// The writer's view of one node: its queued calls, and whether it is in sync (`IPCLoggerChannel`).
+/// One call is in flight at a time.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Channel {
     queue: VecDeque<Queued>,
@@ -45,12 +45,12 @@ struct Queued {
     call: Call,
 }
 
-/// The call that is being made: the queued one, or another that must come before it.
+/// The call in flight: either the queued call itself, or another call that precedes or replaces it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum InFlight {
     Itself(Queued),
-    /// A question for the address at which the node serves segments. Without it the node cannot be
-    /// chosen as a source.
+    /// A request for the address at which the node serves segments. Without that address, the node
+    /// cannot be chosen as the source of a recovery.
     AddressOf(Queued),
     /// A heartbeat in place of a call that the node must not get.
     HeartbeatFor(Queued),
@@ -80,8 +80,8 @@ impl Channel {
         }
     }
 
-    /// Queues a call. Edits are refused where too many wait already; a single batch of any
-    /// size is let through.
+    /// Queues a call. Edits are refused if the queue would exceed its limit, but a batch of any
+    /// size is accepted if no other edits are queued.
     pub(super) fn enqueue(
         &mut self,
         round: Option<RoundId>,
@@ -129,7 +129,8 @@ impl Channel {
         Next::Send(call, info.map(|epoch| self.request_info(epoch, committed)))
     }
 
-    /// Takes the answer to the call in flight. The result counts for the returned round.
+    /// Handles the response to the call in flight. Returns the result with the round that it counts
+    /// for.
     pub(super) fn answered(
         &mut self,
         answer: Result<Answer, NodeFailure>,
@@ -200,7 +201,7 @@ impl Channel {
 }
 
 impl super::Batch {
-    /// Returns the last transaction; `None` of an empty batch.
+    /// Returns the last transaction; `None` for an empty batch.
     fn last(&self) -> Option<TxId> {
         (self.count > 0).then(|| TxId(self.first.0.saturating_add(i64::from(self.count) - 1)))
     }
@@ -256,7 +257,7 @@ mod tests {
         channel.enqueue(ROUND, batch(2, 10)).unwrap();
         channel.next(at(0), EPOCH, None);
         assert_eq!(channel.answered(Err(unreachable())), Some((RoundId(1), Err(unreachable()))));
-        // The first batch it must not get is replaced with a heartbeat.
+        // The first batch that the node must not receive is replaced with a heartbeat.
         let next = channel.next(at(5), EPOCH, None);
         assert!(matches!(next, Next::Send(Call::Heartbeat, _)));
         assert_eq!(serial(&next), 1);

@@ -1,15 +1,15 @@
-//! The time limit of a round, without the pauses of this process.
+//! The deadline of a round, which excludes time during which this process was paused.
 
 use std::time::Duration;
 
-/// A pause of this process longer than this part of the limit does not count against the
-/// nodes (`QuorumCall.WAIT_PROGRESS_INFO_THRESHOLD`).
+/// A pause of this process that is longer than this fraction of the timeout does not count against
+/// the nodes (`QuorumCall.WAIT_PROGRESS_INFO_THRESHOLD`).
 const PAUSE_SHARE: f64 = 0.3;
 
-/// Wake-ups per limit: a wake-up that comes late reveals a pause of this process.
+/// The number of wake-ups per timeout. A late wake-up reveals a pause of this process.
 const WAKE_UPS: u32 = 10;
 
-/// The deadline of a question. Times are since any fixed moment.
+/// The deadline of a round. Times are measured from an arbitrary fixed origin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Deadline {
     limit: Duration,
@@ -18,7 +18,7 @@ pub struct Deadline {
 }
 
 impl Deadline {
-    /// `limit` from `now` on.
+    /// Creates a deadline that expires `limit` after `now`.
     pub fn new(now: Duration, limit: Duration) -> Self {
         let end = now.saturating_add(limit);
         Self { limit, end, wake_at: (now + limit / WAKE_UPS).min(end) }
@@ -29,8 +29,8 @@ impl Deadline {
         self.wake_at
     }
 
-    /// Notes that it is `now`, and returns whether the time is over. What this process slept away
-    /// is added to the limit.
+    /// Advances to `now`, and returns whether the deadline has passed. A long pause of this process
+    /// extends the deadline.
     pub fn is_over(&mut self, now: Duration) -> bool {
         let pause = now.saturating_sub(self.wake_at);
         if pause > self.limit.mul_f64(PAUSE_SHARE) {

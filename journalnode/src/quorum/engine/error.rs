@@ -11,20 +11,20 @@ use crate::types::{Epoch, TxId};
 pub struct NodeVote {
     /// `host:port`.
     pub node: String,
-    /// Its answer.
+    /// The node's response.
     pub vote: Vote,
 }
 
-/// A question that too few nodes answered with success (`QuorumException`).
+/// A request that succeeded on too few nodes (`QuorumException`).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct QuorumLost {
     /// The operation.
     pub operation: Operation,
     /// The number of nodes that had to succeed.
     pub needed: usize,
-    /// Whether time ran out before that was impossible.
+    /// Whether the request timed out while a quorum was still possible.
     pub expired: bool,
-    /// Every node, and why.
+    /// The vote of every node.
     pub votes: Vec<NodeVote>,
 }
 
@@ -34,16 +34,17 @@ pub enum QuorumError {
     /// Too few nodes succeeded. Some may have: the outcome is unknown until a recovery.
     #[error("{0}")]
     NoQuorum(QuorumLost),
-    /// Too few nodes succeeded, and one of them has promised itself to a newer writer.
+    /// Too few nodes succeeded, and at least one node has promised a higher epoch to a newer
+    /// writer.
     #[error("fenced by a newer writer: {0}")]
     Fenced(QuorumLost),
     /// The nodes' answers about the segment to recover contradict each other.
     #[error("cannot recover: {0}")]
     Recovery(#[from] RecoveryContradiction),
-    /// A node promised the last epoch there is.
+    /// A node has promised the highest possible epoch.
     #[error("no epoch is left after {0}")]
     EpochsExhausted(Epoch),
-    /// This writer cannot do that now.
+    /// The operation is not allowed in the writer's current phase.
     #[error("{operation} is not possible: the writer is {phase}")]
     Phase {
         /// The operation.
@@ -51,7 +52,7 @@ pub enum QuorumError {
         /// The phase of the writer.
         phase: Phase,
     },
-    /// Transactions have no gaps.
+    /// The operation does not continue at the next transaction. Transaction IDs must have no gaps.
     #[error("{operation} is not possible: the next transaction is {next}")]
     OutOfOrder {
         /// The operation.
@@ -131,7 +132,7 @@ pub enum Operation {
     AcceptRecovery {
         /// First transaction of the segment.
         first: TxId,
-        /// Its last.
+        /// The last transaction.
         last: TxId,
     },
     /// `startLogSegment`.
@@ -142,7 +143,7 @@ pub enum Operation {
     Write {
         /// First transaction of the batch.
         first: TxId,
-        /// Its last.
+        /// The last transaction.
         last: TxId,
     },
     /// `finalizeLogSegment`.
@@ -150,7 +151,7 @@ pub enum Operation {
     Finalize {
         /// First transaction of the segment.
         first: TxId,
-        /// Its last.
+        /// The last transaction.
         last: TxId,
     },
     /// `purgeLogs`.

@@ -1,4 +1,4 @@
-//! The details of those errors that only a writer meets.
+//! The details of errors that only a writer can encounter.
 
 use std::fmt;
 
@@ -9,13 +9,13 @@ use crate::types::{SegmentState, TxId};
 /// The phase in the life of a writer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Phase {
-    /// It has sent nothing yet.
+    /// The writer has sent nothing yet.
     New,
-    /// It searches for an epoch above every other.
+    /// The writer is negotiating an epoch higher than all earlier epochs.
     Negotiating,
-    /// It completes the last segment of the previous writer.
+    /// The writer is recovering the last segment of the previous writer.
     Recovering,
-    /// It writes.
+    /// The writer is writing edits.
     Streaming,
     /// A newer writer took over. This is final.
     Fenced,
@@ -36,18 +36,18 @@ impl fmt::Display for Phase {
     }
 }
 
-/// A contradiction that no correct quorum produces. Java's client throws `AssertionError`: to
-/// continue would lose transactions.
+/// A contradiction that no correct quorum produces. Continuing would lose transactions, so Hadoop's
+/// client throws `AssertionError`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum RecoveryContradiction {
-    /// A finished segment never changes, so it has one end.
+    /// Nodes report different ends for a finalized segment, which can never change.
     #[error("segment {first} is finalized with different ends: {one} and {other}")]
     TwoEnds {
-        /// Its first transaction.
+        /// The first transaction of the segment.
         first: TxId,
         /// The lower end.
         one: TxId,
-        /// The highest.
+        /// The highest end.
         other: TxId,
     },
     /// A committed transaction would be lost.

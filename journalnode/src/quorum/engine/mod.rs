@@ -1,9 +1,9 @@
 //! The client side without I/O: it decides which nodes must agree, what to recover, and what to
 //! send next.
 //!
-//! [`Writer`] takes events and gives commands; [`Tally`] counts answers; [`choose`] is the rule of
-//! a recovery. This module uses no sockets, clocks or tasks: the time is a value that comes with
-//! each event.
+//! [`Writer`] consumes events and returns commands, [`Tally`] counts responses, and [`choose`]
+//! selects the segment in a recovery. This module uses no sockets, clocks or tasks: the current
+//! time is passed in with each event.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod call;

@@ -4,13 +4,14 @@ use thiserror::Error;
 use crate::editlog::{HEADER_BYTES, Header, MAX_OP_BYTES, MIN_OP_BYTES, OP_INVALID, read_header};
 use crate::types::{LayoutVersion, TxId};
 
-/// Opcode and checksum, which the length field does not count.
+/// The length of the opcode and the checksum, which the length field does not count.
 const UNCOUNTED_BYTES: i64 = 5;
 const CHECKSUM_BYTES: usize = 4;
 
-/// Cuts an edit log into operations as its bytes come in, and checks each (`FSEditLogOp.Reader`).
+/// Splits an edit log into operations as its bytes arrive, and verifies each operation
+/// (`FSEditLogOp.Reader`).
 ///
-/// Holds no more than one operation and what was fed last.
+/// The decoder buffers at most one operation plus the bytes that were fed last.
 #[derive(Debug, Default)]
 pub struct OpDecoder {
     buffer: BytesMut,
@@ -18,22 +19,22 @@ pub struct OpDecoder {
     ended: bool,
 }
 
-/// The reason why bytes are not a valid edit log. Operations before them are good.
+/// The reason why bytes are not a valid edit log. The preceding operations are valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum BadOp {
-    /// It begins with no header, or with one we cannot read.
+    /// The header is missing or unsupported.
     #[error("the edit log header is missing or has an unsupported layout version")]
     Header,
-    /// A length that no operation has.
+    /// The length of an operation is invalid.
     #[error("invalid operation length in bytes: {0}")]
     Length(i64),
-    /// The bytes are not those that were written.
+    /// The checksum of an operation does not match.
     #[error("transaction {0} has a bad checksum")]
     Checksum(TxId),
 }
 
 impl OpDecoder {
-    /// Adds bytes behind those before.
+    /// Appends bytes to the input.
     pub fn feed(&mut self, bytes: &[u8]) {
         if !self.ended {
             self.buffer.extend_from_slice(bytes);
@@ -62,7 +63,8 @@ impl OpDecoder {
         check(self.buffer.split_to(size).freeze()).map(Some)
     }
 
-    /// Whether it stopped between two operations, so that nothing is missing of the last one.
+    /// Whether the input so far ends between two operations, so that the last operation is
+    /// complete.
     pub fn is_at_boundary(&self) -> bool {
         self.header_read && self.buffer.is_empty()
     }
@@ -93,18 +95,19 @@ fn check(bytes: Bytes) -> Result<Op, BadOp> {
 /// One operation of an edit log, with a good checksum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Op {
-    /// Its transaction.
+    /// The transaction ID.
     pub txid: TxId,
-    /// All of it, checksum included.
+    /// The whole operation, including its checksum.
     pub bytes: Bytes,
 }
 
-/// Returns the operations that `majority` of the copies begin with, byte for byte: those are
-/// durable.
+/// Returns the longest prefix of operations on which `majority` copies agree byte for byte. These
+/// operations are durable.
 ///
-/// In length this is Java's rule, the majority-th largest count (`selectRpcInputStreams`). Java
-/// takes any copy of that length; a node that missed a recovery may hold others of the same
-/// numbers, so here the content has to agree too.
+/// For the length, this matches Hadoop's rule of taking the majority-th largest count
+/// (`selectRpcInputStreams`). Hadoop then uses any copy of that length. However, a node that missed
+/// a recovery may hold different operations with the same transaction IDs, so here the content must
+/// agree too.
 pub fn agreed_prefix(copies: &[Vec<Op>], majority: usize) -> Vec<Op> {
     let mut group: Vec<&Vec<Op>> = copies.iter().collect();
     let mut agreed = Vec::new();

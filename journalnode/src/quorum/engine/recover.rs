@@ -10,17 +10,18 @@ use crate::types::{Epoch, SegmentState, TxId};
 /// The result of a recovery decision: the segment, and a node that has it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Choice {
-    /// A node that has it: where the others fetch it from.
+    /// A node that has the segment, from which the other nodes fetch it.
     pub source: NodeIndex,
-    /// The segment as it must become everywhere.
+    /// The state that the segment must have on all nodes.
     pub segment: SegmentState,
 }
 
-/// Picks the best copy of segment `first` among the answers of a majority; `None` if no node
-/// has it, so that nothing was ever acknowledged in it (`SegmentRecoveryComparator`,
-/// `QuorumJournalManager.recoverUnclosedSegment`).
+/// Selects the best copy of segment `first` among the responses of a majority
+/// (`SegmentRecoveryComparator`, `QuorumJournalManager.recoverUnclosedSegment`). Returns `None` if
+/// no node has the segment, which means that none of its transactions was ever acknowledged.
 ///
-/// The order of the answers does not matter; of equal copies, that of the first node is named.
+/// The order of the responses does not matter. Among equal copies, the node with the lowest index
+/// is chosen.
 pub fn choose(
     first: TxId,
     answers: &[(NodeIndex, PreparedRecovery)],
@@ -48,8 +49,8 @@ pub fn choose(
     }
 }
 
-/// Returns the rank of a copy: finalized before in progress, then the later writer, then the longer
-/// copy. Finalized ones are all alike.
+/// Returns the rank of a copy. A finalized copy outranks an in-progress copy, then the higher epoch
+/// wins, then the longer copy. All finalized copies rank equally.
 fn preference(answer: &PreparedRecovery, segment: &SegmentState) -> (bool, Epoch, TxId) {
     if !segment.in_progress {
         return (true, Epoch::default(), segment.end);
@@ -79,8 +80,8 @@ fn one_end(
     }
 }
 
-/// Returns the epoch above every promise of a majority, so above every writer so far
-/// (`QuorumJournalManager.createNewUniqueEpoch`).
+/// Returns an epoch higher than every promise of a majority, and therefore higher than the epoch of
+/// every earlier writer (`QuorumJournalManager.createNewUniqueEpoch`).
 pub fn next_epoch(promises: impl IntoIterator<Item = Epoch>) -> Result<Epoch, QuorumError> {
     let highest = promises.into_iter().max().unwrap_or_default().max(Epoch(0));
     let next = highest.0.checked_add(1).ok_or(QuorumError::EpochsExhausted(highest))?;

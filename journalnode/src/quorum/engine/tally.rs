@@ -1,7 +1,7 @@
 use hadoop_common::mutant;
 use thiserror::Error;
 
-/// The answers of the nodes to one question, in any order.
+/// The responses of the nodes to one request, which may arrive in any order.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Tally<T> {
     answers: Vec<Option<Result<T, NodeFailure>>>,
@@ -9,19 +9,19 @@ pub struct Tally<T> {
     expired: bool,
 }
 
-/// The state of a question.
+/// The outcome of a request to all nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Verdict {
     /// More answers are needed.
     Open,
     /// Enough nodes succeeded. Later answers change nothing.
     Won,
-    /// Not enough nodes can succeed any more, or the time is over.
+    /// Too few nodes can still succeed, or the request has timed out.
     Lost,
 }
 
 impl<T> Tally<T> {
-    /// Creates a tally that is won if most of `nodes` succeed.
+    /// Creates a tally that is won if a majority of `nodes` succeed.
     pub fn majority_of(nodes: usize) -> Self {
         let minority = mutant::is("acknowledge-with-a-minority");
         Self::needing(nodes / 2 + usize::from(!minority), nodes)
@@ -36,7 +36,7 @@ impl<T> Tally<T> {
         Self { answers: (0..nodes).map(|_| None).collect(), needed, expired: false }
     }
 
-    /// Counts an answer while the question is open; of several of one node, the first.
+    /// Counts a response while the outcome is open. Only the first response of each node counts.
     pub fn note(&mut self, node: NodeIndex, answer: Result<T, NodeFailure>) -> Verdict {
         if self.verdict() == Verdict::Open
             && let Some(slot @ None) = self.answers.get_mut(node.0)
@@ -46,7 +46,7 @@ impl<T> Tally<T> {
         self.verdict()
     }
 
-    /// Ends the time: an open question is lost.
+    /// Records a timeout. If the outcome is still open, the tally is lost.
     pub fn expire(&mut self) -> Verdict {
         self.expired |= self.verdict() == Verdict::Open;
         self.verdict()
@@ -70,7 +70,7 @@ impl<T> Tally<T> {
         self.needed
     }
 
-    /// Whether the time limit decided.
+    /// Whether the tally was lost because of a timeout.
     pub fn is_expired(&self) -> bool {
         self.expired
     }
@@ -101,7 +101,7 @@ impl<T> Tally<T> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeIndex(pub usize);
 
-/// The answer of one node to a question.
+/// The response of one node to a request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Vote {
     /// The node succeeded.
@@ -112,8 +112,8 @@ pub enum Vote {
     Silent,
 }
 
-/// The exception that JournalNodes throw where an invariant of the protocol is broken. Java's
-/// client stops at one, whatever the others answer (`QuorumCall.checkAssertionErrors`).
+/// The exception that JournalNodes throw if a protocol invariant is violated. Hadoop's client
+/// aborts on this exception, whatever the other nodes respond (`QuorumCall.checkAssertionErrors`).
 const ASSERTION: &str = "java.lang.AssertionError";
 
 /// Texts of `Journal.checkRequest` and `Journal.newEpoch` that show that there is a newer writer.
@@ -123,39 +123,40 @@ const FENCED: [&str; 3] =
 /// The reason why an operation failed on one node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Error)]
 pub enum NodeFailure {
-    /// It refused.
+    /// The node refused the request.
     #[error("{class}: {message}")]
     Refused {
-        /// The Java class it threw.
+        /// The class of the Java exception.
         class: String,
-        /// Its message.
+        /// The message of the exception.
         message: String,
     },
-    /// No answer came, or none that makes sense. The node may have done it.
+    /// No valid response arrived. The node may still have executed the request.
     #[error("{reason}")]
     Unanswered {
         /// The error reported by the connection.
         reason: String,
     },
-    /// It was not asked: it missed something of this segment (`JournalOutOfSyncException`).
+    /// The request was not sent, because the node missed part of this segment
+    /// (`JournalOutOfSyncException`).
     #[error("out of sync: not written to until the next segment")]
     OutOfSync,
-    /// It was not asked: too much waits for it (`LoggerTooFarBehindException`).
+    /// The request was not sent, because the node's queue is full (`LoggerTooFarBehindException`).
     #[error("too far behind: {queued_bytes} bytes of edits are queued for this node")]
     TooFarBehind {
-        /// Edits that wait, in bytes.
+        /// The size of the queued edits, in bytes.
         queued_bytes: usize,
     },
 }
 
 impl NodeFailure {
-    /// Whether the node has promised itself to a newer writer.
+    /// Whether the node has promised a higher epoch to a newer writer.
     pub fn is_fenced(&self) -> bool {
         let Self::Refused { message, .. } = self else { return false };
         FENCED.iter().any(|text| message.contains(text))
     }
 
-    /// Whether the node found an invariant broken.
+    /// Whether the node detected a violated invariant.
     pub fn is_assertion(&self) -> bool {
         matches!(self, Self::Refused { class, .. } if class == ASSERTION)
     }

@@ -33,8 +33,8 @@ struct Question {
 }
 
 impl Writer {
-    /// Creates a writer to these nodes (`host:port`, for errors). No more than `queue_limit_bytes`
-    /// of edits wait for one node.
+    /// Creates a writer for these nodes, whose names (`host:port`) are used in errors. At most
+    /// `queue_limit_bytes` of edits are queued for each node.
     pub fn new(names: Vec<String>, queue_limit_bytes: usize) -> Self {
         Self {
             channels: names.iter().map(|_| Channel::new(queue_limit_bytes)).collect(),
@@ -49,7 +49,7 @@ impl Writer {
         }
     }
 
-    /// Takes an event that happened at `now`, counted from any fixed moment.
+    /// Handles an event that happened at `now`, which is measured from an arbitrary fixed origin.
     pub fn handle(&mut self, now: Duration, event: Event) -> Vec<Command> {
         let mut commands = Vec::new();
         match event {
@@ -83,7 +83,7 @@ impl Writer {
             Err(error) => commands.push(Command::Finish(Err(error))),
             Ok((Call::Purge(keep_from), _)) => {
                 for channel in &mut self.channels {
-                    // Only edits are refused a place in the queue.
+                    // The result can be ignored, because a full queue refuses only edits.
                     let _ = channel.enqueue(None, Call::Purge(keep_from));
                 }
                 commands.push(Command::Finish(Ok(())));
@@ -97,7 +97,7 @@ impl Writer {
         }
     }
 
-    /// Returns the question that carries out an order, if it can be carried out now.
+    /// Returns the call that executes an order, if the order is allowed now.
     fn check(&self, order: &Order) -> Result<(Call, Operation), QuorumError> {
         let (call, operation) = match order {
             Order::Open => (Call::JournalState, Operation::JournalState),
@@ -151,7 +151,7 @@ impl Writer {
         if in_order { Ok(()) } else { Err(QuorumError::OutOfOrder { operation, next }) }
     }
 
-    /// Asks every node.
+    /// Starts a round that sends `call` to every node.
     fn ask(&mut self, operation: Operation, call: &Call, commands: &mut Vec<Command>) {
         let round = RoundId(self.last_round.0 + 1);
         self.last_round = round;
@@ -223,7 +223,7 @@ impl Writer {
         }
     }
 
-    /// Follows up on the success of a majority. Returns the next question if there is one.
+    /// Advances the writer after a majority has succeeded. Returns the next call, if any.
     fn advance(
         &mut self,
         operation: Operation,
@@ -276,7 +276,7 @@ impl Writer {
             return Ok(None);
         };
         let SegmentState { start: first, end: last, .. } = choice.segment;
-        // Known: the channel asks for it before it prepares.
+        // The address is known, because the channel requests it before `prepareRecovery`.
         let source = self.channels[choice.source.0].http().unwrap_or_default().to_owned();
         let call = Call::AcceptRecovery { segment: choice.segment, source };
         Ok(Some((Operation::AcceptRecovery { first, last }, call)))
@@ -287,8 +287,9 @@ fn last_of(first: TxId, count: u32) -> TxId {
     TxId(first.0.saturating_add(i64::from(count)).saturating_sub(1))
 }
 
-/// Whether a batch holds the transactions that it should. Java's writer frames the records itself;
-/// ours are handed in, and a wrong number would only be found by a reader.
+/// Whether a batch holds exactly the transactions that it claims. Hadoop's writer frames the
+/// records itself. Here the caller supplies them, and without this check only a reader would detect
+/// a wrong transaction ID.
 fn holds_its_transactions(batch: &Batch) -> bool {
     let mut expected = batch.first;
     let whole = split(&batch.records).all(|op| {
@@ -324,16 +325,16 @@ fn prepared(tally: &Tally<Answer>) -> Vec<(NodeIndex, PreparedRecovery)> {
 /// The status of a writer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WriterStatus {
-    /// Its phase.
+    /// The writer's phase.
     pub phase: Phase,
-    /// Its epoch, once a majority promised.
+    /// The writer's epoch, once a majority has promised it.
     pub epoch: Option<Epoch>,
     /// First transaction of the open segment.
     pub segment: Option<TxId>,
-    /// The transaction that must come next, if the log says.
+    /// The transaction that must come next, if known.
     pub next_txid: Option<TxId>,
     /// The last transaction that a majority acknowledged to this writer.
     pub committed: Option<TxId>,
-    /// Each node.
+    /// The status of each node.
     pub nodes: Vec<NodeStatus>,
 }

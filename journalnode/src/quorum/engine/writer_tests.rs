@@ -194,7 +194,7 @@ fn a_batch_is_committed_by_a_majority_and_the_next_call_says_so() {
     sim.order(write(3, 1));
     let next = RequestInfo { epoch: Epoch(1), ipc_serial: 2, committed_txid: Some(TxId(2)) };
     assert_eq!(sim.info(0), next);
-    // The slow node gets it behind the first batch.
+    // The slow node receives the second batch after the first.
     sim.answer(1, Ok(Answer::Done));
     assert_eq!(sim.info(1), next);
 }
@@ -333,7 +333,8 @@ fn next_order(status: &WriterStatus) -> Order {
 }
 
 proptest! {
-    /// Each order ends once; what is committed is held by a majority; serial numbers have no gap.
+    /// Each order finishes exactly once, a majority holds every committed transaction, and serial
+    /// numbers have no gaps.
     #[test]
     fn whatever_the_nodes_do_the_writer_keeps_its_word(
         actions in prop::collection::vec(any_action(), 0..120)

@@ -1,6 +1,6 @@
-//! Every interleaving of two or three writers, three JournalNodes and bounded faults: the real
-//! writer ([`Writer`](super::engine::Writer)) against the real acceptor ([`crate::engine`]) on
-//! disks in memory that keep what was synced.
+//! Checks every interleaving of two or three writers, three JournalNodes and a bounded number of
+//! faults. The real writer ([`Writer`](super::engine::Writer)) runs against the real acceptor
+//! ([`crate::engine`]), on in-memory disks that keep what was synced.
 //!
 //! Any writer may start at any time and continues as long as it can. A request is served at any
 //! later time; it may be lost, served after its writer gave it up, or served twice; its answer may
@@ -151,9 +151,9 @@ mod largest {
         check("three writers", Bounds { writers: 3, ..shorter });
     }
 
-    /// Two copies of equal length may differ then, and a recovery that compares lengths cannot tell
-    /// which is which. It need not: no writer finalizes a copy that it neither wrote nor had
-    /// accepted.
+    /// In this scenario, two copies of equal length may differ, and a recovery that compares
+    /// lengths cannot tell them apart. That is safe, because a writer finalizes only a copy that it
+    /// wrote or that was accepted in its recovery.
     #[test]
     #[ignore = "minutes: `make model`"]
     fn every_promise_holds_for_segments_that_begin_unlike() {

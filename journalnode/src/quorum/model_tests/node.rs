@@ -17,13 +17,13 @@ pub(super) enum Crash {
     PowerCut,
 }
 
-/// A fetch's view of the JournalNodes: the content that they serve of a segment.
+/// Returns the content that the JournalNodes would serve for a fetch.
 pub(super) type Served<'a> = &'a dyn Fn(&Fetch) -> Option<Log>;
 
 /// A journal of one node: the real acceptor, on a disk in memory.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Node {
-    /// Its address, too.
+    /// The node's name, which is also its address.
     pub(super) name: &'static str,
     pub(super) directory: Directory,
     pub(super) state: State,
@@ -46,7 +46,8 @@ impl Node {
             Crash::Kill => self.directory.kill(),
             Crash::PowerCut => {
                 self.directory.crash();
-                // Never synced, so any older value may be back: the oldest is the worst.
+                // The file is never synced, so any older value may reappear. The oldest value is
+                // the worst case.
                 self.directory.committed = None;
             }
         }
@@ -60,7 +61,7 @@ impl Node {
         files.take_while(|(file, _)| file.first == first).last().map(|(_, log)| log)
     }
 
-    /// Decides, makes durable, answers.
+    /// Decides a call, makes its effects durable, and responds.
     pub(super) fn serve(
         &mut self,
         call: &Call,
@@ -72,7 +73,7 @@ impl Node {
         answer
     }
 
-    /// Stops after this many durable effects of a call, without an answer.
+    /// Crashes after this many durable effects of a call, without responding.
     pub(super) fn crash_behind(
         &mut self,
         durable: usize,
@@ -207,7 +208,8 @@ impl Node {
         fact
     }
 
-    /// As `SegmentFetcher` does: the whole file, if it ends where it should, synced.
+    /// Fetches like `SegmentFetcher`: copies and syncs the whole file if it ends at the expected
+    /// transaction.
     fn fetch(&mut self, fetch: &Fetch, served: Served<'_>) -> Result<Fact, Fault> {
         let log = served(fetch).filter(|log| log.last() == Some(fetch.segment.end));
         let mut log = log.ok_or_else(not_found)?;
@@ -218,7 +220,7 @@ impl Node {
     }
 }
 
-/// As it comes over the wire.
+/// Converts a failure to the form in which a client receives it.
 fn refused(failure: &Failure) -> NodeFailure {
     NodeFailure::Refused { class: failure.java_class().to_owned(), message: failure.to_string() }
 }

@@ -8,7 +8,7 @@ use crate::quorum::engine::{
 };
 use crate::types::{Epoch, TxId};
 
-/// Every node has one, and is found by it.
+/// The names of the nodes, which are also their addresses.
 pub(super) const NAMES: [&str; 3] = ["a", "b", "c"];
 /// The mark of transactions that are the same from every writer.
 pub(super) const START: u8 = 0;
@@ -19,7 +19,7 @@ const QUEUE_LIMIT_BYTES: usize = 10_000;
 pub(super) struct Wishes {
     /// Segments to be written.
     pub(super) segments: u8,
-    /// Transactions in each.
+    /// The number of transactions in each segment.
     pub(super) transactions: i64,
     /// Whether a segment begins with a transaction that is the same from every writer, as a
     /// NameNode's do.
@@ -46,7 +46,7 @@ struct Asked {
     opens: bool,
     /// The batch that it writes.
     batch: Option<(TxId, u8)>,
-    /// A majority had promised itself to a newer writer before the question was put.
+    /// Whether a majority had promised a higher epoch before the request was sent.
     fenced: bool,
 }
 
@@ -119,7 +119,7 @@ impl Seat {
         news
     }
 
-    /// Notes the next question; the one before it was answered well.
+    /// Records the next request, which implies that the previous request succeeded.
     fn put(
         &mut self,
         operation: Operation,

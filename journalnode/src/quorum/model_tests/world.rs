@@ -15,11 +15,11 @@ pub(super) struct Bounds {
     pub(super) wishes: Wishes,
     /// A request or its answer is lost, or a fetch from a peer fails.
     pub(super) losses: u8,
-    /// A request comes again, or after its writer gave it up, at any later time.
+    /// A request is delivered again, or after its writer abandoned it, at any later time.
     pub(super) late: u8,
-    /// A node ends, at rest or behind any effect, and starts again.
+    /// A node crashes, while idle or after any effect, and restarts.
     pub(super) crashes: u8,
-    /// A request is overtaken by those to other nodes, for as long as may be.
+    /// A request is overtaken by requests to other nodes, for an arbitrarily long time.
     pub(super) holds: u8,
 }
 
@@ -91,13 +91,13 @@ impl World {
         }
     }
 
-    /// Returns the writer that came up last.
+    /// Returns the writer that started last.
     fn newest(&self) -> usize {
         self.seats.iter().rposition(|seat| !seat.is_new()).unwrap_or(0)
     }
 
-    /// Returns a request of an older writer to a node that refuses it, now or later, and stays as
-    /// it is: nothing else depends on when that is, so it is done at once.
+    /// Returns a request of an older writer that its node refuses, now or later, without changing
+    /// state. Nothing depends on the timing of such a request, so it is served at once.
     fn refused(&self) -> Option<(usize, usize)> {
         let mut older = (0..self.newest()).flat_map(|s| (0..3).map(move |n| (s, n)));
         older.find(|(s, n)| {
@@ -110,8 +110,8 @@ impl World {
         })
     }
 
-    /// Returns the requests that may be served next: of each writer the first, and those that are
-    /// held.
+    /// Returns the requests that may be served next: the first request of each writer, and the held
+    /// requests.
     fn servable(&self) -> Vec<(usize, usize)> {
         let of_seat = |(s, seat): (usize, &Arc<Seat>)| {
             let waits = |n: &usize| seat.flights[*n].is_some();
@@ -278,9 +278,9 @@ impl World {
         self.strays.is_empty() && self.seats.iter().all(idle)
     }
 
-    /// Returns the invariant that is broken by a writer that comes now and finds all nodes but this
-    /// one: it must get to the end of its recovery, and keep everything promised to the writers
-    /// before it.
+    /// Starts a new writer that reaches all nodes except `down`, and returns any invariant that it
+    /// violates. The writer must complete its recovery, and must preserve everything that was
+    /// acknowledged to earlier writers.
     fn broken_by_a_new_writer(&self, down: usize) -> Option<Broken> {
         let mut world = self.clone();
         let wishes = Wishes { segments: 0, ..self.bounds.wishes };
@@ -343,8 +343,8 @@ impl Oracle {
     }
 
     /// Checks that no transaction acknowledged to an earlier writer is written again. Transactions
-    /// of a later writer do not count: this one may learn late that it was opened, but no majority
-    /// serves it any more.
+    /// of a later writer are ignored: this writer may learn late that its recovery succeeded, but
+    /// no majority serves it any more.
     fn opened(&mut self, epoch: Epoch, next: Option<TxId>) {
         let earlier = self.acknowledged.iter().rfind(|(_, (writer, _))| *writer < epoch);
         let last = earlier.map(|(txid, _)| *txid);
@@ -404,7 +404,7 @@ fn marks(log: &Log) -> impl Iterator<Item = (TxId, u8)> + '_ {
     log.marks.iter().enumerate().map(|(at, mark)| (TxId(log.first.0 + at as i64), *mark))
 }
 
-/// Whether a majority has promised itself to a newer writer.
+/// Whether a majority has promised a higher epoch to a newer writer.
 pub(super) fn is_fenced<'a>(nodes: impl Iterator<Item = &'a Node>, epoch: Epoch) -> bool {
     nodes.filter(|node| node.directory.promised > epoch).count() >= 2
 }

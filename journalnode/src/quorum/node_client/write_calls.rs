@@ -84,7 +84,7 @@ impl NodeClient {
                 let request = PurgeLogsRequestProto { req_info, min_tx_id_to_keep };
                 self.call::<PurgeLogsResponseProto>("purgeLogs", &request).await?;
             }
-            // The last two carry no request info, and never come here.
+            // `JournalState` and `NewEpoch` carry no request info, so they never reach this arm.
             Call::Heartbeat | Call::JournalState | Call::NewEpoch(_) => {
                 let request = HeartbeatRequestProto { req_info };
                 self.call::<HeartbeatResponseProto>("heartbeat", &request).await?;

@@ -1,4 +1,5 @@
-//! Reading committed edits: from the nodes' caches, else from their files over HTTP.
+//! Reads committed edits from the nodes' caches if possible, and otherwise from their files over
+//! HTTP.
 
 mod segment_stream;
 
@@ -54,9 +55,9 @@ impl QuorumReader {
         Self { nodes, options, segments, journal, storage }
     }
 
-    /// Creates a reader that does not know the namespace, and takes that of the nodes.
+    /// Creates a reader that accepts whichever namespace the nodes have.
     pub fn of_any_namespace(journal: &JournalId, nodes: &[Target], options: QuorumOptions) -> Self {
-        // Only writers send it.
+        // A placeholder is sufficient, because only writers send the namespace.
         let unknown = NamespaceInfo::of_storage(StorageInfo {
             layout_version: LayoutVersion::CURRENT,
             namespace_id: 0,
@@ -66,8 +67,8 @@ impl QuorumReader {
         Self { storage: None, ..Self::new(journal, nodes, &unknown, options) }
     }
 
-    /// Returns the log of a majority of the nodes from `since` on: the segments of each node, as
-    /// they may differ.
+    /// Returns the manifests of a majority of the nodes from `since` on. Each node's manifest is
+    /// returned separately, because the manifests may differ.
     pub async fn manifest(
         &self,
         since: TxId,
@@ -80,8 +81,9 @@ impl QuorumReader {
         Ok(tally.successes().map(|(_, manifest)| manifest.clone()).collect())
     }
 
-    /// Returns the next committed transactions from `since` on, up to the limits of the options;
-    /// empty if there is none yet. From the nodes' caches, else from their files.
+    /// Returns the next committed transactions from `since` on, up to the configured limits. The
+    /// result is empty if there are none yet. The edits come from the nodes' caches if possible,
+    /// and otherwise from their files.
     pub async fn committed_edits(&self, since: TxId) -> Result<CommittedEdits, ReadError> {
         match self.cached_edits(since).await {
             Ok(Some(ops)) => return Ok(CommittedEdits { ops }),
@@ -91,7 +93,8 @@ impl QuorumReader {
         self.edits_of_files(since).await.map(|ops| CommittedEdits { ops })
     }
 
-    /// `None` if the nodes do not agree on anything: their files may have more.
+    /// Reads from the nodes' caches. Returns `None` if the caches agree on no transaction, in which
+    /// case the files may have more.
     async fn cached_edits(&self, since: TxId) -> Result<Option<Vec<Op>>, QuorumError> {
         let mut calls: FuturesUnordered<_> = self
             .nodes
@@ -189,7 +192,7 @@ async fn cached_ops(node: &NodeClient, since: TxId) -> Result<Vec<Op>, NodeFailu
     Ok(ops)
 }
 
-/// Transactions that no recovery can take back, in order and without gaps.
+/// Transactions that no recovery can undo, in order and without gaps.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CommittedEdits {
     ops: Vec<Op>,
@@ -222,7 +225,7 @@ impl CommittedEdits {
 enum Plan {
     /// There is nothing new.
     Nothing,
-    /// All that a finalized segment holds is committed: any of these copies will do.
+    /// Everything in a finalized segment is committed, so any of these copies can be used.
     Finalized(Vec<Source>),
     /// Copies of segments in progress, which may differ: a majority has to agree.
     InProgress(Vec<Source>),
@@ -234,12 +237,12 @@ struct Source {
     node: String,
     http: String,
     first: TxId,
-    /// Read no further.
+    /// The last transaction to read.
     last: TxId,
 }
 
-/// Decides by the manifests of a majority where to read `since`. A finalized copy goes before
-/// one in progress: the latter may be what a node kept that missed a recovery
+/// Decides from the manifests of a majority where to read `since`. A finalized copy is preferred,
+/// because an in-progress copy may be stale if its node missed a recovery
 /// (`JournalSet.chainAndMakeRedundantStreams`).
 fn plan(since: TxId, manifests: &[NodeManifest]) -> Result<Plan, ReadError> {
     let finalized = sources(since, manifests, |entry| entry.end.filter(|_| !entry.in_progress));

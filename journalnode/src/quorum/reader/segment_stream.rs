@@ -23,9 +23,9 @@ pub(super) struct SegmentStream {
 /// The range of transactions to read from a segment.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wanted {
-    /// The segment starts with this one.
+    /// The first transaction of the segment.
     pub(super) first: TxId,
-    /// Wanted from here on.
+    /// The first wanted transaction.
     pub(super) since: TxId,
     /// The last wanted transaction.
     pub(super) last: TxId,
@@ -50,8 +50,8 @@ impl SegmentStream {
         }
     }
 
-    /// Reads the wanted transactions, up to the limits; the rest of the segment is not waited for.
-    /// Fails if not even one of them is there.
+    /// Reads the wanted transactions, up to the size limits, without waiting for the rest of the
+    /// segment. Fails if none of the wanted transactions is present.
     pub(super) async fn read(
         &self,
         url: &str,
@@ -114,8 +114,8 @@ impl Taken {
         Ok(())
     }
 
-    /// Returns the operations read up to the end of a copy. A copy in progress may be shorter than
-    /// was thought; the operations in it are good.
+    /// Returns the operations that were read before the copy ended. An in-progress copy may be
+    /// shorter than expected, but its operations are valid.
     fn at_end(self, decoder: &OpDecoder) -> Result<Vec<Op>, SegmentReadError> {
         match decoder.is_at_boundary() && !self.ops.is_empty() {
             true => Ok(self.ops),
@@ -138,12 +138,12 @@ pub enum ReadError {
         /// The oldest transaction of a majority of the nodes.
         oldest: TxId,
     },
-    /// No node that has it could deliver it.
+    /// No node that has the transaction could deliver it.
     #[error("txid {since} cannot be read: {}", reasons(.why))]
     Unreadable {
         /// The requested transaction.
         since: TxId,
-        /// Each node that has it, with its error.
+        /// Each node that has the transaction, with its error.
         why: Vec<(String, SegmentReadError)>,
     },
 }
@@ -163,7 +163,7 @@ pub enum SegmentReadError {
     /// The bytes are damaged.
     #[error(transparent)]
     BadOp(#[from] BadOp),
-    /// A gap, or something else than the segment that was asked for.
+    /// The segment has a gap, or is not the requested segment.
     #[error("expected transaction {expected}, but received {found}")]
     OutOfOrder {
         /// The transaction that must come next.
@@ -171,7 +171,7 @@ pub enum SegmentReadError {
         /// The transaction received.
         found: TxId,
     },
-    /// It ended too early.
+    /// The segment ended too early.
     #[error("the segment ended before transaction {0}")]
     Short(TxId),
 }

@@ -1,4 +1,5 @@
-//! The contents of single files, apart from any disk: for tests that make up the bytes.
+//! Encodes and decodes the contents of single files without a disk, for tests that generate the
+//! bytes.
 
 use std::path::Path;
 use std::time::SystemTime;

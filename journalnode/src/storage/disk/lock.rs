@@ -1,13 +1,13 @@
-//! `in_use.lock`: a record lock on a whole file, which excludes the one that Java's
+//! `in_use.lock`: a record lock on the whole file, which conflicts with the lock that Java's
 //! `FileChannel.tryLock` takes.
 //!
-//! It belongs to the open file (`F_OFD_SETLK`), not to the process: another descriptor of the same
-//! open file keeps it, in another process too, and another opening of the file in this process
-//! neither gets it nor drops it.
+//! The lock belongs to the open file description (`F_OFD_SETLK`), not to the process. A duplicate
+//! of the descriptor keeps the lock held, even in another process. Opening the file again in this
+//! process neither acquires nor releases the lock.
 //!
-//! Kernels before Linux 3.15 know only locks that belong to the process. Such a lock is gone as soon
-//! as the process closes any descriptor of the file, and no other process can have it too. So the
-//! file of a held lock is not opened again, and there is no hand-over.
+//! Kernels before Linux 3.15 support only locks that belong to the process. Such a lock is released
+//! as soon as the process closes any descriptor of the file, and it cannot be shared with another
+//! process. On those kernels, a locked file is never opened again, and handover is not possible.
 
 use std::collections::BTreeSet;
 use std::fs::{File, Metadata, OpenOptions, canonicalize, metadata, remove_file};
@@ -24,13 +24,13 @@ use tracing::warn;
 
 use super::{DiskError, HeldLock, LockAttempt};
 
-/// Longest text of an owner that is read back, in bytes.
+/// The maximum number of bytes of the owner's name that are read from the lock file.
 const OWNER_LIMIT_BYTES: usize = 512;
 
 /// The number of further attempts to lock a file that was removed between opening and locking it.
 const REMOVED_LOCK_RETRIES: usize = 16;
 
-/// Whether locks belong to the process, and the files that are locked then.
+/// Whether process-owned locks are in use, and if so, which files are locked.
 #[derive(Debug)]
 struct ProcessLocks {
     are_used: bool,
@@ -46,9 +46,10 @@ static PROCESS_LOCKS: Mutex<ProcessLocks> =
 #[derive(Debug)]
 struct RealLock {
     path: PathBuf,
-    /// Closing its last descriptor gives the lock back; only `Drop` and `leave` may take it.
+    /// Closing the last descriptor releases the lock, so only `Drop` and `leave` may take the file.
     file: Option<File>,
-    /// Whether this process may remove the file. Otherwise another one may still continue with it.
+    /// Whether this process may remove the file. If not, another process may still be using the
+    /// lock.
     own: bool,
     /// The file, if the lock belongs to the process.
     process_lock: Option<(FileId, &'static Mutex<ProcessLocks>)>,
@@ -57,8 +58,8 @@ struct RealLock {
 impl HeldLock for RealLock {
     fn share(&self) -> io::Result<OwnedFd> {
         if self.process_lock.is_some() {
-            let why = "this kernel is older than Linux 3.15 and cannot pass a file lock to \
-                another process: restart this JournalNode instead";
+            let why = "this kernel is older than Linux 3.15, where no process can take over the lock \
+                of another process: restart this JournalNode instead";
             return Err(io::Error::new(io::ErrorKind::Unsupported, why));
         }
         let file = self.file.as_ref().ok_or(io::ErrorKind::NotFound)?;
@@ -82,7 +83,8 @@ impl HeldLock for RealLock {
 }
 
 impl Drop for RealLock {
-    /// Removes the file while the lock is held, and only if it is still the locked one.
+    /// Removes the file while the lock is still held, and only if the path still refers to the
+    /// locked file.
     fn drop(&mut self) {
         if let Some(file) = self.file.take()
             && self.own
@@ -109,7 +111,7 @@ fn take_among(
     let path = absolute(path).map_err(|e| DiskError::new("find", path, e))?;
     let mut locks_now = guard(locks);
     for _ in 0..REMOVED_LOCK_RETRIES {
-        // To open the file and close it again would give the lock back.
+        // Opening the file and closing it again would release the lock.
         if metadata(&path).is_ok_and(|there| locks_now.files.contains(&id(&there))) {
             return Ok(LockAttempt::Busy { owner: owner.to_owned() });
         }
@@ -135,8 +137,9 @@ fn take_among(
     Ok(LockAttempt::Busy { owner: String::new() })
 }
 
-/// Takes over a lock of another process. The lock is requested again, which always succeeds for an
-/// open file that has it: so it is held, and on the file that is there.
+/// Adopts the lock of another process. The lock is requested again, which always succeeds for an
+/// open file that holds it. This confirms that the lock is held, and the path is checked to refer
+/// to the same file.
 pub(super) fn adopt(path: &Path, shared: OwnedFd) -> Result<LockAttempt, DiskError> {
     let path = absolute(path).map_err(|e| DiskError::new("find", path, e))?;
     let file = File::from(shared);
@@ -152,7 +155,8 @@ pub(super) fn adopt(path: &Path, shared: OwnedFd) -> Result<LockAttempt, DiskErr
     Ok(LockAttempt::Held(Box::new(lock)))
 }
 
-/// Requests a lock of the open file; where the kernel has none, of the process.
+/// Requests an open file description lock, or a process-owned lock if the kernel does not support
+/// the former.
 fn request(file: &File, locks: &mut ProcessLocks) -> Result<(), Errno> {
     if !locks.are_used {
         match fcntl(file, FcntlArg::F_OFD_SETLK(&whole_file())) {
@@ -183,14 +187,15 @@ fn open(path: &Path) -> io::Result<File> {
     OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o644).open(path)
 }
 
-/// Returns the name that two ways to the same directory share.
+/// Returns the path with its directory canonicalized, so that different paths to the same directory
+/// compare equal.
 fn absolute(path: &Path) -> io::Result<PathBuf> {
     let directory = canonicalize(path.parent().unwrap_or(Path::new("/")))?;
     Ok(directory.join(path.file_name().unwrap_or_default()))
 }
 
-/// Whether the path still names this file. An owner that closes removes the file first: a lock on a
-/// removed file excludes no other process.
+/// Whether the path still refers to this file. An owner removes the file before releasing the lock,
+/// and a lock on a removed file excludes no other process.
 fn is_still_at(file: &File, path: &Path) -> bool {
     match (file.metadata(), metadata(path)) {
         (Ok(ours), Ok(there)) => id(&ours) == id(&there),
@@ -216,12 +221,12 @@ fn guard(locks: &Mutex<ProcessLocks>) -> MutexGuard<'_, ProcessLocks> {
 mod tests {
     use super::*;
 
-    /// An old kernel.
+    /// Simulates a kernel older than Linux 3.15.
     static OLD: Mutex<ProcessLocks> =
         Mutex::new(ProcessLocks { are_used: true, files: BTreeSet::new() });
 
-    /// Whether another open file could get the lock. A lock of the process excludes it as it excludes
-    /// another process.
+    /// Whether another open file could acquire the lock. A process-owned lock blocks that file just
+    /// as it blocks another process.
     fn is_free(file: &File) -> bool {
         fcntl(file, FcntlArg::F_OFD_SETLK(&whole_file())).is_ok()
     }
@@ -230,7 +235,7 @@ mod tests {
     fn on_an_old_kernel_a_second_attempt_does_not_give_the_lock_back() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("in_use.lock");
-        // To close it would give the lock back.
+        // Closing this descriptor would release the lock.
         let other = open(&path).unwrap();
         let LockAttempt::Held(lock) = take_among(&OLD, &path, "1@here").unwrap() else { panic!() };
         assert!(!is_free(&other));

@@ -1,5 +1,6 @@
-//! The file system as the storage sees it: a trait small enough to be faked with crashes, and its
-//! real implementation. Calls block; every error names the operation and the path.
+//! The file system interface of the storage layer: a trait that is small enough to be simulated
+//! with crashes, and its real implementation. All calls block, and every error names the operation
+//! and the path.
 
 #[cfg(any(test, feature = "testing"))]
 pub mod faulty;
@@ -28,11 +29,11 @@ pub trait Disk: Debug + Send + Sync + 'static {
     /// Returns the kind of the object at a path, following symbolic links; `None` if nothing is
     /// there.
     fn kind(&self, path: &Path) -> Result<Option<EntryKind>, DiskError>;
-    /// Returns the entries of a directory, in no order. Names that are not UTF-8 are left out: no
-    /// file of a journal has one.
+    /// Returns the entries of a directory, in no particular order. Names that are not UTF-8 are
+    /// skipped, since no journal file has such a name.
     fn read_dir(&self, path: &Path) -> Result<Vec<Entry>, DiskError>;
-    /// Visits the names that [`read_dir`](Self::read_dir) would list, one by one and without asking
-    /// what each stands for: a directory may hold 100,000.
+    /// Visits the names that [`read_dir`](Self::read_dir) would list, without collecting them or
+    /// looking up their types. A directory may hold 100,000 entries.
     fn visit_names(&self, path: &Path, visit: &mut dyn FnMut(&str)) -> Result<(), DiskError> {
         self.read_dir(path)?.iter().for_each(|entry| visit(&entry.name));
         Ok(())
@@ -44,29 +45,29 @@ pub trait Disk: Debug + Send + Sync + 'static {
     }
     /// Renames a file, replacing an existing one.
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError>;
-    /// Renames unless the target exists: then the error's kind is `AlreadyExists`. Not every file
-    /// system knows this ([`DiskError::is_unsupported`]).
+    /// Renames a file unless the target exists, in which case the error kind is `AlreadyExists`.
+    /// Not every file system supports this ([`DiskError::is_unsupported`]).
     fn rename_no_replace(&self, from: &Path, to: &Path) -> Result<(), DiskError>;
-    /// Gives a file a second name.
+    /// Creates a hard link.
     fn hard_link(&self, original: &Path, link: &Path) -> Result<(), DiskError>;
-    /// Removes a file's name.
+    /// Unlinks a file.
     fn remove_file(&self, path: &Path) -> Result<(), DiskError>;
     /// Removes a directory and everything in it.
     fn remove_dir_all(&self, path: &Path) -> Result<(), DiskError>;
     /// Creates one directory.
     fn create_dir(&self, path: &Path) -> Result<(), DiskError>;
-    /// Creates a directory and the missing ones above it, each durably.
+    /// Creates a directory and any missing parents, each durably.
     fn create_dir_all(&self, path: &Path) -> Result<(), DiskError>;
     /// Sets the permission bits, such as `0o700`.
     fn set_permissions(&self, path: &Path, mode: u32) -> Result<(), DiskError>;
-    /// Whether this process may write there.
+    /// Whether this process has write permission for the path.
     fn is_writable(&self, path: &Path) -> bool;
     /// Makes the names in a directory durable.
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError>;
     /// Locks a file against this and other processes, and writes `owner` into it.
     fn lock(&self, path: &Path, owner: &str) -> Result<LockAttempt, DiskError>;
-    /// Holds a lock on the file, too, that another process took and [shared](HeldLock::share).
-    /// The file stays as it is until the lock is [taken up](HeldLock::take_up).
+    /// Adopts a lock that another process acquired and [shared](HeldLock::share). The lock file is
+    /// not changed until this process [takes ownership](HeldLock::take_up).
     fn adopt_lock(&self, path: &Path, _shared: OwnedFd) -> Result<LockAttempt, DiskError> {
         Err(DiskError::new("adopt the lock", path, io::ErrorKind::Unsupported))
     }
@@ -74,7 +75,7 @@ pub trait Disk: Debug + Send + Sync + 'static {
     fn free_space_bytes(&self, path: &Path) -> Result<u64, DiskError>;
 }
 
-/// The operating system refused something.
+/// A failed file system operation.
 #[derive(Clone, Debug, Error)]
 #[error("cannot {operation} {}: {source}", path.display())]
 pub struct DiskError {
@@ -87,7 +88,7 @@ pub struct DiskError {
 }
 
 impl DiskError {
-    /// Names the operation and the path of an error.
+    /// Creates an error for an operation on a path.
     pub fn new(operation: &'static str, path: &Path, source: impl Into<io::Error>) -> Self {
         Self { operation, path: path.to_owned(), source: Arc::new(source.into()) }
     }
@@ -97,7 +98,7 @@ impl DiskError {
         self.source.kind() == io::ErrorKind::NotFound
     }
 
-    /// Whether the file system, or the kernel, does not know the operation.
+    /// Whether the file system or the kernel does not support the operation.
     pub fn is_unsupported(&self) -> bool {
         // EINVAL; ENOSYS and EOPNOTSUPP.
         matches!(self.source.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported)
@@ -120,13 +121,13 @@ pub(super) fn if_found<T>(result: Result<T, DiskError>) -> Result<Option<T>, Dis
 /// The mode in which a file is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {
-    /// To read; it must exist.
+    /// Read-only. The file must exist.
     Read,
-    /// To read and write; it must exist.
+    /// Read and write. The file must exist.
     Update,
-    /// To read and write; created empty if missing.
+    /// Read and write. The file is created if it is missing.
     Create,
-    /// To write; created or emptied.
+    /// Write. The file is created or truncated.
     Truncate {
         /// Whether every write is on the disk when it returns (`O_DSYNC`).
         sync_on_write: bool,
@@ -137,38 +138,39 @@ pub enum OpenMode {
 ///
 /// It stays usable when the file is renamed or removed.
 pub trait DiskFile: Debug + Send + Sync {
-    /// Reads the bytes at `offset`: fewer than asked only at the end of the file.
+    /// Reads the bytes at `offset`. A short read happens only at the end of the file.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> Result<usize, DiskError>;
     /// Writes all of `bytes`, or fails with some prefix of them written.
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> Result<(), DiskError>;
-    /// Writes all of `bytes`, which small writes will replace later. The disk may do that in a way
-    /// that makes those fast.
+    /// Writes all of `bytes` as padding that small writes will overwrite later. An implementation
+    /// may write the padding in a way that speeds up those writes.
     fn fill_at(&self, bytes: &[u8], offset: u64) -> Result<(), DiskError> {
         self.write_all_at(bytes, offset)
     }
-    /// Cuts the file, or extends it with zeros.
+    /// Truncates the file, or extends it with zeros.
     fn set_len(&self, len_bytes: u64) -> Result<(), DiskError>;
-    /// Returns its present length.
+    /// Returns the current length of the file.
     fn len_bytes(&self) -> Result<u64, DiskError>;
     /// `fdatasync`: content and length are durable.
     ///
-    /// After it failed, the kernel may have dropped the dirty pages and a second call may
-    /// succeed without having written them: never try again on the same data.
+    /// After a failure, the kernel may have dropped the dirty pages, and a second call may succeed
+    /// without writing them. Never retry the sync for the same data.
     fn sync_data(&self) -> Result<(), DiskError>;
     /// `fsync`: content and all metadata are durable.
     fn sync_all(&self) -> Result<(), DiskError>;
-    /// Lets go of what the page cache holds of the file: the next read asks the disk, and
-    /// what was read takes no memory from others. What is not written yet stays. A hint; a
-    /// disk without a cache ignores it.
+    /// Evicts the file from the page cache, so that the next read goes to the disk and the file
+    /// does not displace other data. Dirty pages stay. This is only a hint, and a disk without a
+    /// cache ignores it.
     fn forget_cached(&self) {}
-    /// Returns the open file of the system, which the kernel can send by itself, if it is one.
+    /// Returns the file descriptor, if this is a real file, so that the kernel can send the file
+    /// directly.
     fn descriptor(&self) -> Option<BorrowedFd<'_>> {
         None
     }
 }
 
 impl dyn DiskFile {
-    /// Whether both are open descriptors of one file. False where the disk cannot know.
+    /// Whether both descriptors refer to the same file. False if the disk cannot tell.
     pub fn is_same(&self, other: &Self) -> bool {
         let identity = |file: &Self| {
             let status = rustix::fs::fstat(file.descriptor()?).ok()?;
@@ -207,25 +209,25 @@ pub struct Entry {
     pub kind: EntryKind,
 }
 
-/// A held file lock. Dropping it removes the lock file and gives the lock back.
+/// A held file lock. Dropping it removes the lock file and releases the lock.
 pub trait HeldLock: Debug + Send + Sync {
-    /// Returns a second descriptor of the lock, for another process: the lock is held as long as
-    /// one of the two has its own.
+    /// Returns a duplicate descriptor for another process. The lock stays held as long as either
+    /// process keeps its descriptor open.
     fn share(&self) -> io::Result<OwnedFd> {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    /// Drops the descriptor and leaves the file: another process has the lock.
+    /// Closes the descriptor without removing the file, because another process now holds the lock.
     fn leave(&mut self) {}
 
-    /// Whether the lock file is still the one that is locked. If not, another process can get a
-    /// lock, too.
+    /// Whether the lock file's path still refers to the locked file. If not, another process can
+    /// acquire the lock as well.
     fn is_in_place(&self) -> bool {
         true
     }
 
-    /// Makes a lock that was [adopted](Disk::adopt_lock) this process's own: the file
-    /// names it, and goes when the lock does.
+    /// Makes this process the owner of an [adopted](Disk::adopt_lock) lock. The lock file then
+    /// names this process, and is removed when the lock is dropped.
     fn take_up(&mut self, _owner: &str) -> io::Result<()> {
         Ok(())
     }
@@ -234,9 +236,9 @@ pub trait HeldLock: Debug + Send + Sync {
 /// The outcome of an attempt to lock.
 #[derive(Debug)]
 pub enum LockAttempt {
-    /// It is ours until dropped.
+    /// The lock was acquired, and is held until this value is dropped.
     Held(Box<dyn HeldLock>),
-    /// Another has it.
+    /// Another owner holds the lock.
     Busy {
         /// The owner that the file names: `pid@host`.
         owner: String,
@@ -246,11 +248,11 @@ pub enum LockAttempt {
 /// Selects the thread that runs blocking disk calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Blocking {
-    /// On the worker thread that has the request, after handing its other tasks to another
-    /// one: a batch is written and synced without changing threads. Needs tokio's
+    /// On the worker thread that handles the request, after its other tasks have moved to another
+    /// thread. A batch is thus written and synced without a thread switch. Requires tokio's
     /// multi-thread runtime.
     InPlace,
-    /// On the current thread, which then does nothing else: for a simulated disk that never
+    /// On the current thread, blocking its other tasks. This is for a simulated disk that never
     /// waits, under a deterministic runtime.
     Inline,
 }
@@ -264,8 +266,8 @@ impl Blocking {
         }
     }
 
-    /// Runs `work` where the caller's task and its thread need not wait for it, if there is such
-    /// a place. Fails if it panicked, or the runtime ends.
+    /// Runs `work` on the blocking thread pool, or directly in `Inline` mode. Fails if `work`
+    /// panics or the runtime shuts down.
     pub async fn run_apart<T: Send + 'static>(
         self,
         work: impl FnOnce() -> T + Send + 'static,

@@ -9,13 +9,13 @@ use rustix::fs::{Access, CWD, Mode, OFlags, RawDir, RenameFlags};
 
 use super::{Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode, lock};
 
-/// The size of the buffer for the kernel's listing of a directory, in bytes: about 3,500 names of
-/// finished segments.
+/// The size of the buffer for directory listings, in bytes. It holds about 3,500 names of finalized
+/// segments.
 const LISTING_BUFFER_BYTES: usize = 256 << 10;
 
-/// The size of one write to fill a file, in bytes. Since Linux 6.16 the page cache keeps what one write
-/// brought to ext4 as one folio, and visits all blocks of a folio whenever a part of it is written or
-/// synced: up to 256 for each batch of edits.
+/// The size of each write of padding, in bytes. Since Linux 6.16, the page cache keeps the data of
+/// one write to ext4 in one folio, and visits all blocks of a folio whenever part of it is written
+/// or synced. With large writes, that would be up to 256 blocks for each batch of edits.
 const FILL_BYTES: usize = 16 << 10;
 
 /// The file system of this machine.
@@ -45,8 +45,8 @@ impl Disk for RealDisk {
         visit_names(path, visit).map_err(|e| DiskError::new("list", path, e))
     }
 
-    /// Returns the time of the last change, not that of the last modification, which a restored
-    /// backup brings along.
+    /// Returns the ctime rather than the mtime, because restoring a backup also restores the old
+    /// mtime.
     fn changed_at(&self, path: &Path) -> Option<SystemTime> {
         let metadata = fs::metadata(path).ok()?;
         let since_epoch = Duration::new(
@@ -109,7 +109,8 @@ impl Disk for RealDisk {
     }
 
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        // Not even tried is not failed: without a free descriptor nothing was lost.
+        // A failure to open, for example for lack of descriptors, is not a failed sync: no data was
+        // lost.
         let directory = fs::File::open(path).map_err(|e| DiskError::new("open", path, e))?;
         directory.sync_all().map_err(|e| DiskError::new("sync", path, e))
     }
@@ -187,7 +188,7 @@ fn visit_names(path: &Path, visit: &mut dyn FnMut(&str)) -> io::Result<()> {
     Ok(())
 }
 
-/// A descriptor and the path it was opened with, for the errors.
+/// An open file, with its path for error messages.
 #[derive(Debug)]
 pub(super) struct RealFile {
     pub(super) file: File,
@@ -235,8 +236,8 @@ impl DiskFile for RealFile {
         self.named("stat", self.file.metadata()).map(|metadata| metadata.len())
     }
 
-    // `io_uring` would not be faster: it runs an `fdatasync` on a thread of the kernel, so no
-    // wake-up is saved.
+    // `io_uring` would not be faster: it runs `fdatasync` on a kernel thread, so it saves no
+    // wake-up.
     fn sync_data(&self) -> Result<(), DiskError> {
         self.named("sync", self.file.sync_data())
     }
@@ -262,7 +263,7 @@ mod tests {
 
     use super::*;
 
-    /// More than the kernel hands over at once.
+    /// More entries than the kernel returns in one call.
     const MANY: usize = 5_000;
 
     #[test]

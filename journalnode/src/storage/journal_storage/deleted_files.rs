@@ -1,12 +1,13 @@
-//! Writes files of a running journal again that another program deleted, such as a cleaner of
-//! `/tmp`. Without VERSION the journal would refuse its writer, without the epochs it would forget
-//! its promises at the next start, and without the open segment it would lose acknowledged edits.
+//! Recreates files of a running journal that another program, such as a `/tmp` cleaner, has
+//! deleted. Without VERSION, the journal would refuse its writer. Without the epoch files, it would
+//! forget its promises at the next start. Without the open segment, it would lose acknowledged
+//! edits.
 //!
-//! This process knows their content for certain: it wrote them, or wrote them again when it opened
-//! the directory. But it may write them only into the directory that it knows, with nothing in it
-//! that another program put there: not into a disk that was exchanged, formatted or restored
-//! meanwhile. If the end of the log is gone and cannot be written again, a missing VERSION stays
-//! away: then the node rejoins the quorum like an empty one.
+//! This process knows the content of these files for certain, because it wrote them or rewrote them
+//! when it opened the directory. It may recreate them only in that same directory, and only if no
+//! other program has put files there: never on a disk that has been replaced, formatted or restored
+//! in the meantime. If the end of the log is lost and cannot be recreated, a missing VERSION is not
+//! recreated either, and the node rejoins the quorum as an empty node.
 
 use std::path::Path;
 
@@ -20,8 +21,8 @@ use crate::storage::{paxos_file, version_file};
 use crate::types::{SegmentFile, StorageInfo, TxId};
 
 impl JournalStorage {
-    /// Writes deleted files again, and returns their names. `newest` is the last segment of the
-    /// log, `committed` the last transaction that is known to be committed.
+    /// Recreates deleted files, and returns their names. `newest` is the last segment of the log,
+    /// and `committed` is the last transaction that is known to be committed.
     pub fn restore_deleted(
         &mut self,
         newest: Option<SegmentFile>,
@@ -32,7 +33,7 @@ impl JournalStorage {
         Ok(restored)
     }
 
-    /// Whether `current` would be empty if this process had not written deleted files again.
+    /// Whether `current` would be empty if this process had not recreated deleted files.
     pub(crate) fn has_only_restored_files(&self) -> bool {
         let is_restored = |directory: &Path, prefix: &str| {
             if_found(self.disk.read_dir(directory)).is_ok_and(|entries| {
@@ -58,7 +59,7 @@ impl JournalStorage {
         if !self.is_same_directory()? {
             return Ok(Vec::new());
         }
-        // Fails if another process was faster.
+        // This fails if another process has locked the directory in the meantime.
         self.lock_again()?;
         let Some(has_version) = self.has_version(&info)? else { return Ok(Vec::new()) };
         let disk = self.disk.clone();
@@ -86,7 +87,7 @@ impl JournalStorage {
         if self.committed.restore(disk, committed)? {
             restored.push(COMMITTED_TXID.to_owned());
         }
-        // It comes last: without it, a crash leaves a journal that is not formatted.
+        // VERSION is written last, so that a crash before this point leaves an unformatted journal.
         if !has_version {
             version_file::write(disk, &self.layout.version(), &info, (self.options.now)())?;
             restored.push(VERSION.to_owned());
@@ -101,7 +102,7 @@ impl JournalStorage {
         Ok(there.is_some_and(|there| there.is_same(known.as_ref())))
     }
 
-    /// Whether there is a VERSION; `None` if it is not the known one.
+    /// Whether VERSION exists; `None` if its content differs from `info`.
     fn has_version(&self, info: &StorageInfo) -> Result<Option<bool>, StorageError> {
         match version_file::read(self.disk.as_ref(), &self.layout.root, &self.layout.version()) {
             Ok(there) => Ok((there == *info).then_some(true)),
@@ -110,7 +111,8 @@ impl JournalStorage {
         }
     }
 
-    /// An old file was put there: what it belongs to is not known, but the promise holds.
+    /// Rewrites the promised epoch if an older file has replaced it. The origin of that file is
+    /// unknown, but the promise must still hold.
     fn keep_promise(&self, is_lower: bool) -> Result<Vec<String>, StorageError> {
         if !is_lower {
             return Ok(Vec::new());
@@ -119,8 +121,8 @@ impl JournalStorage {
         Ok(vec![LAST_PROMISED_EPOCH.to_owned()])
     }
 
-    /// Writes the open segment again if it was deleted. Answers whether the end of the log is
-    /// there; an empty log has none.
+    /// Recreates the open segment if it was deleted. Returns whether the end of the log exists on
+    /// disk, which is false for an empty log.
     fn restore_end_of_log(
         &mut self,
         newest: Option<SegmentFile>,
@@ -142,7 +144,7 @@ impl JournalStorage {
         Ok(disk.kind(&layout::path_of(disk, &self.layout, newest)?)?.is_some())
     }
 
-    /// Writes the accepted recoveries again that were deleted.
+    /// Recreates the deleted records of accepted recoveries.
     fn restore_records(&self, restored: &mut Vec<String>) -> Result<(), StorageError> {
         for (first, record) in &self.accepted {
             if self.disk.kind(&self.layout.paxos_record(*first))?.is_none() {

@@ -4,16 +4,15 @@ use std::sync::{Arc, LazyLock};
 /// The length of a piece, in bytes.
 const PIECE_BYTES: usize = 16 << 10;
 
-/// Most of what is ever written: the padding of segments.
+/// A shared piece of segment padding, which makes up most of what tests write.
 static PADDING: LazyLock<Arc<[u8]>> = LazyLock::new(|| vec![0xff; PIECE_BYTES].into());
 static ZEROS: LazyLock<Arc<[u8]>> = LazyLock::new(|| vec![0; PIECE_BYTES].into());
 
-/// The content of a file, in pieces that copies share until one of them changes: tests run through
-/// gigabytes of padding.
+/// The content of a file, stored in copy-on-write pieces, because tests write gigabytes of padding.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Content {
     len: usize,
-    /// Behind the end, all bytes are 0.
+    /// All bytes after the end of the file are 0.
     pieces: Vec<Arc<[u8]>>,
 }
 
@@ -22,7 +21,7 @@ impl Content {
         self.len
     }
 
-    /// New bytes are 0.
+    /// Changes the length. New bytes are 0.
     pub(super) fn resize(&mut self, len: usize) {
         let count = len.div_ceil(PIECE_BYTES);
         self.pieces.resize_with(count, || Arc::clone(&ZEROS));
@@ -32,7 +31,7 @@ impl Content {
         self.len = len;
     }
 
-    /// Overwrites what is there, and makes the file longer if need be.
+    /// Writes `bytes` at `offset`, and extends the file if necessary.
     pub(super) fn write(&mut self, offset: usize, bytes: &[u8]) {
         self.resize(self.len.max(offset + bytes.len()));
         for (piece, within) in parts(offset..offset + bytes.len()) {
@@ -59,7 +58,7 @@ impl Content {
         end - offset
     }
 
-    /// Takes a range over from another content. Both must be as long as that.
+    /// Copies a range from `other`. Both contents must be long enough to include the range.
     pub(super) fn copy(&mut self, other: &Self, range: Range<usize>) {
         for (piece, within) in parts(range) {
             let from = &other.pieces[piece];
@@ -73,7 +72,7 @@ impl Content {
     }
 }
 
-/// Returns the pieces that a range reaches, and the part of each.
+/// Returns the pieces that a range touches, with the affected part of each piece.
 fn parts(range: Range<usize>) -> impl Iterator<Item = (usize, Range<usize>)> {
     (range.start / PIECE_BYTES..range.end.div_ceil(PIECE_BYTES)).map(move |piece| {
         let begin = piece * PIECE_BYTES;
@@ -90,13 +89,13 @@ mod tests {
 
     const LONGEST: usize = 4 * PIECE_BYTES;
 
-    /// Near the ends of pieces, where it matters.
+    /// Generates offsets near piece boundaries, where bugs are likely.
     fn place() -> impl Strategy<Value = usize> {
         (0..4_usize, 0..5_usize).prop_map(|(piece, more)| (piece * PIECE_BYTES + more).max(2) - 2)
     }
 
     proptest! {
-        /// Two copies, each changed in turn, against plain vectors.
+        /// Changes two copies in turn, and compares them with plain vectors.
         #[test]
         fn it_is_as_a_vector(
             steps in prop::collection::vec((0..4, place(), place(), 1..255_u8), 1..12)

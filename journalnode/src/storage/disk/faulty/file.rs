@@ -6,7 +6,7 @@ use super::Lie;
 use super::state::{Fate, NodeId, State, failed, off};
 use crate::storage::disk::{DiskError, DiskFile, HeldLock};
 
-/// An open file of a [`FaultyDisk`](super::FaultyDisk), void after a crash.
+/// An open file of a [`FaultyDisk`](super::FaultyDisk). A crash invalidates it.
 #[derive(Debug)]
 pub(super) struct FaultyFile {
     pub(super) state: Arc<Mutex<State>>,
@@ -31,7 +31,7 @@ impl FaultyFile {
         result.map_err(|e| DiskError::new(operation, &self.path, e))
     }
 
-    /// As much of a write as its fate and the free space allow.
+    /// Writes as many bytes as the fault plan and the free space allow.
     fn write(&self, state: &mut State, bytes: &[u8], offset: usize) -> io::Result<()> {
         let fate = state.plan.next();
         let len = match fate {
@@ -118,7 +118,7 @@ impl DiskFile for FaultyFile {
     }
 }
 
-/// A lock on a [`FaultyDisk`](super::FaultyDisk); a crash gives it back.
+/// A lock on a [`FaultyDisk`](super::FaultyDisk). A crash releases it.
 #[derive(Debug)]
 pub(super) struct FaultyLock {
     pub(super) state: Arc<Mutex<State>>,

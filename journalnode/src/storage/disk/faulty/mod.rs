@@ -1,5 +1,5 @@
-//! A disk in memory that loses what a real one may lose. Deterministic: the same seed and the
-//! same calls give the same losses.
+//! An in-memory disk that loses the data that a real disk may lose. It is deterministic: the same
+//! seed and the same calls cause the same losses.
 //!
 //! - A crash loses any part of what was written to a file since its last sync: all, nothing,
 //!   or some sectors and any length between; and any tail of the changes of a directory since
@@ -8,7 +8,7 @@
 //!   the kernel dropped the dirty pages and marked them clean, so that the next one succeeds.
 //! - The power can fail in the middle of any operation.
 //! - A killed process loses nothing, but what it did not sync may be lost later.
-//! - A disk may lie, to find out whether a test notices.
+//! - The disk can ignore syncs, to check whether a test detects that.
 
 mod content;
 mod file;
@@ -23,7 +23,7 @@ use state::{DirNode, Fate, FileNode, Node, State, failed, off};
 
 use super::{Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode};
 
-/// The disk; clones share it.
+/// The simulated disk. Clones share the same state.
 #[derive(Clone, Debug)]
 pub struct FaultyDisk {
     state: Arc<Mutex<State>>,
@@ -55,14 +55,14 @@ impl FaultyDisk {
         self.state().plan.crash_at = Some(operation);
     }
 
-    /// Cuts the power, unless it is cut already, and restarts with the remaining content. Locks are
-    /// free, open files void, planned failures forgotten.
+    /// Cuts the power, unless it is already off, and restarts with the surviving content. Locks are
+    /// released, open files become invalid, and planned failures are cleared.
     pub fn crash(&self) {
         self.state().crash();
     }
 
-    /// Kills the process and starts the next one: nothing is lost, and nothing becomes durable.
-    /// Locks are free, open files void, planned failures forgotten.
+    /// Simulates killing and restarting the process: nothing is lost, and nothing becomes durable.
+    /// Locks are released, open files become invalid, and planned failures are cleared.
     pub fn kill(&self) {
         self.state().restart();
     }
@@ -78,7 +78,7 @@ impl FaultyDisk {
         self.state().plan.is_off
     }
 
-    /// Has the disk report from now on that it did something that it did not do.
+    /// Makes the disk report success for one kind of sync from now on, without performing it.
     pub fn lie(&self, lie: Lie) {
         self.state().lie = Some(lie);
     }
@@ -225,7 +225,7 @@ impl Disk for FaultyDisk {
         })
     }
 
-    /// Counts as one operation for every name in it: a crash leaves any part.
+    /// Counts as one operation per entry, so a crash can leave any part of the directory.
     fn remove_dir_all(&self, path: &Path) -> Result<(), DiskError> {
         for entry in self.read_dir(path)? {
             let child = path.join(&entry.name);

@@ -26,7 +26,7 @@ pub(super) struct State {
     pub(super) free_bytes: u64,
     pub(super) lie: Option<Lie>,
     pub(super) refuses_no_replace: bool,
-    /// Grows with every crash: open files of before are void.
+    /// Increases with every crash, which invalidates the files opened earlier.
     pub(super) generation: u64,
     pub(super) locked: BTreeSet<PathBuf>,
     /// Files on bad sectors: reading them fails from this offset on.
@@ -58,7 +58,7 @@ impl State {
         }
     }
 
-    /// Runs a change according to its fate; a failed one has no effect.
+    /// Runs a change according to the fault plan. A failed change has no effect.
     pub(super) fn run<T>(
         &mut self,
         change: impl FnOnce(&mut Self) -> io::Result<T>,
@@ -86,7 +86,7 @@ impl State {
         self.restart();
     }
 
-    /// Begins a new process, without a loss.
+    /// Simulates the start of a new process, without losing data.
     pub(super) fn restart(&mut self) {
         self.plan.is_off = false;
         (self.plan.crash_at, self.plan.fail_at) = (None, None);
@@ -242,8 +242,8 @@ impl DirNode {
         }
     }
 
-    /// Fails a sync: some of the changes reach the disk, in order; all count as clean. A later sync
-    /// does not bring the others.
+    /// Simulates a failed sync: some of the changes reach the disk, in order, but all are marked
+    /// clean. A later sync does not write the remaining changes.
     pub(super) fn fail_sync(&mut self, random: &mut Random) {
         let kept = random.up_to(self.pending.len());
         for change in self.pending.drain(..).take(kept) {
@@ -280,7 +280,8 @@ pub(super) struct FileNode {
     dirty: Vec<Range<usize>>,
     /// Whether `seen` and `durable` may differ.
     differs: bool,
-    /// Whether they may differ even after a good sync: a failed one forgot something.
+    /// Whether `seen` and `durable` may differ even after a successful sync, because a failed sync
+    /// dropped data.
     forgot: bool,
 }
 
@@ -334,7 +335,8 @@ impl FileNode {
         (self.differs, self.forgot) = (false, false);
     }
 
-    /// Writes a part: any length between old and new, and any of the dirty sectors.
+    /// Simulates a torn write: any length between the old and the new length, and any subset of the
+    /// dirty sectors, reach the disk.
     fn tear(&mut self, random: &mut Random) {
         let (old, new) = (self.durable.len(), self.seen.len());
         let len = old.min(new) + random.up_to(old.abs_diff(new));
@@ -367,13 +369,13 @@ pub(super) struct Plan {
 /// The planned result of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fate {
-    /// It works as it should.
+    /// The operation succeeds.
     Works,
-    /// It fails, with the effects that a failed one may have.
+    /// The operation fails, possibly with partial effects.
     Fails,
-    /// The power fails after it took effect.
+    /// The power fails after the operation has taken effect.
     LastOne,
-    /// The power fails, or failed, before it did anything.
+    /// The power fails, or has already failed, before the operation has any effect.
     Off,
 }
 
@@ -397,7 +399,7 @@ impl Plan {
     }
 }
 
-/// SplitMix64: small, and the same everywhere.
+/// SplitMix64: a small random number generator that gives the same results on every platform.
 #[derive(Clone, Debug)]
 pub(super) struct Random(u64);
 
