@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn transactions_are_cut_at_both_ends_behind_a_header() {
+    fn returns_header_followed_by_requested_range() {
         let file = [segment(5..=9), vec![OP_INVALID; 100]].concat();
         for (since, max, last, expected) in
             [(5, 9, 9, 5..=9), (6, 3, 9, 6..=8), (9, 1, 9, 9..=9), (5, 9, 7, 5..=7)]

@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn operations_behind_the_end_are_damage() {
+    fn operations_after_the_end_are_damage() {
         let mut file = log(1..=1);
         file.extend([OP_INVALID; 5]);
         let at = file.len() as u64;

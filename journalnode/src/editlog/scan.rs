@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_another_one_is_scanned_whole() {
+    fn replaced_file_is_scanned_in_full() {
         let (file, checkpoints) = log(&[4, 5, 6]);
         let cut = &file[..checkpoints[1].offset as usize];
         assert_eq!(resumed(cut, checkpoints[2]).last, Some(TxId(2)));

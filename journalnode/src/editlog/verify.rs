@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_looked_for_behind_damage() {
+    fn verification_stops_at_first_damage() {
         let source = Claims::default();
         let flaw = verify(&source, TxId(1), TxId(9)).unwrap_err();
         assert!(matches!(flaw, SegmentError::Damaged { offset: 8, .. }), "{flaw}");

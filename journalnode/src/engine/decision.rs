@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_question_drops_the_effects_collected_so_far() {
+    fn query_drops_effects_collected_so_far() {
         let state = Given::formatted().state();
         let decision: Decision<()> = decide(&state, |draft| {
             draft.push(Effect::PromiseEpoch(Epoch(1)));

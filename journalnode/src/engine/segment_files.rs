@@ -175,7 +175,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(2000))]
         #[test]
-        fn it_finds_what_a_look_at_every_file_finds(
+        fn range_queries_match_linear_search(
             at_start in vec(any_file(), 0..20),
             changes in vec((any::<bool>(), any_file()), 0..40),
             first in -1..50_i64,
@@ -203,7 +203,7 @@ mod tests {
         }
 
         #[test]
-        fn many_at_once_are_what_one_after_the_other_is(names in vec(any_file(), 0..40)) {
+        fn bulk_construction_matches_repeated_insert(names in vec(any_file(), 0..40)) {
             let all: BTreeSet<SegmentFile> = names.into_iter().collect();
             let mut one_by_one = SegmentFiles::default();
             all.iter().for_each(|file| one_by_one.insert(*file));

@@ -122,9 +122,9 @@ impl Journal {
         };
         let (count, directory) = (segments.len(), self.files.root().display());
         warn!(journal = %self.id, "{directory} was changed by an operator or another program (edits files now: {count})");
-        let writes_on =
+        let can_keep_writing =
             open.is_none_or(|open| segments.contains(&SegmentFile::in_progress(open.first)));
-        if info == before && writes_on {
+        if info == before && can_keep_writing {
             self.state_mut().relist(segments.into());
             return Ok(());
         }
@@ -154,37 +154,37 @@ impl Journal {
 
 /// The maximum number of files deleted while the owner lock is held, which may delay edits. The
 /// first deletion may have to wait for a sync of edits; the others then cost almost nothing.
-const FILES_PER_TURN: usize = 20;
+const FILES_PER_ROUND: usize = 20;
 
-const LONGEST_TURN: Duration = Duration::from_millis(50);
+const MAX_ROUND_DURATION: Duration = Duration::from_millis(50);
 
 /// The pause after a round of deletions, as a multiple of the round's duration. The pause leaves
 /// the disk free for edits, possibly those of three nodes that share the disk.
-const REST_PER_TURN: u32 = 10;
+const PAUSE_FACTOR: u32 = 10;
 
-const SHORTEST_REST: Duration = Duration::from_millis(10);
+const MIN_PAUSE: Duration = Duration::from_millis(10);
 
 impl Journal {
     /// Starts a background task that deletes the segments left by a purge, unless that task is
     /// already running.
     pub fn delete_purged(self: &Arc<Self>) {
         if !self.is_deleting.swap(true, Relaxed) {
-            tokio::spawn(Arc::clone(self).delete_in_turns());
+            tokio::spawn(Arc::clone(self).delete_in_rounds());
         }
     }
 
-    async fn delete_in_turns(self: Arc<Self>) {
+    async fn delete_in_rounds(self: Arc<Self>) {
         loop {
             let mut owner = self.turn().await;
             let started = Instant::now();
-            if !self.delete_some(&mut owner, started + LONGEST_TURN) {
+            if !self.delete_some(&mut owner, started + MAX_ROUND_DURATION) {
                 // The owner lock is still held, so the next purge sees the cleared flag and starts
                 // a new task.
                 self.is_deleting.store(false, Relaxed);
                 return;
             }
             drop(owner);
-            sleep((started.elapsed() * REST_PER_TURN).max(SHORTEST_REST)).await;
+            sleep((started.elapsed() * PAUSE_FACTOR).max(MIN_PAUSE)).await;
         }
     }
 
@@ -192,13 +192,13 @@ impl Journal {
     fn delete_some(&self, owner: &mut Owner, until: Instant) -> bool {
         let Owner::Serving(storage) = owner else { return false };
         let _running = self.waiting.in_flight.begin("deleting a purged segment");
-        let knows_all = !self.was_changed();
+        let was_up_to_date = !self.was_changed();
         let is_listed = |file: SegmentFile| self.state().segments.contains(&file);
         let is_unfinished = self.options.blocking.run(|| {
-            let mut turn = (0..FILES_PER_TURN).take_while(|_| Instant::now() < until);
+            let mut turn = (0..FILES_PER_ROUND).take_while(|_| Instant::now() < until);
             turn.all(|_| storage.delete_purged(is_listed))
         });
-        if knows_all {
+        if was_up_to_date {
             self.note_change();
         }
         is_unfinished

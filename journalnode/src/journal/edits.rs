@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn the_nearest_one_before_is_found_and_the_oldest_are_forgotten() {
+    fn finds_nearest_earlier_position_and_evicts_oldest() {
         let positions = Positions::default();
         assert_eq!(positions.nearest(TxId(1), TxId(9)), None);
         for txid in [5, 9, 12] {

@@ -379,7 +379,7 @@ impl Journal {
         }
         let Owner::Serving(storage) = owner else { return Err(closed().into()) };
         let _panic = OutOfServiceOnPanic(self);
-        let knows_all = effects.iter().any(Effect::changes_names) && !self.was_changed();
+        let was_up_to_date = effects.iter().any(Effect::changes_names) && !self.was_changed();
         let done = self.options.blocking.run(|| {
             for effect in effects {
                 let _running = self.waiting.in_flight.begin(effect.name());
@@ -395,7 +395,7 @@ impl Journal {
             }
             Ok(())
         });
-        if knows_all {
+        if was_up_to_date {
             self.note_change();
         }
         done.map_err(|(effect, error)| {

@@ -30,7 +30,7 @@ impl Waiting {
 
 /// The maximum number of journals that write a batch at the same time. With more, they compete for
 /// the CPU, and some wait several times as long as others.
-const WRITES_AT_ONCE: usize = 8;
+const MAX_CONCURRENT_WRITES: usize = 8;
 
 /// The permits to write a batch, shared by the journals of one edits directory and granted in
 /// request order.
@@ -39,7 +39,7 @@ pub(crate) struct DiskTurns(Arc<Semaphore>);
 
 impl Default for DiskTurns {
     fn default() -> Self {
-        Self(Arc::new(Semaphore::new(WRITES_AT_ONCE)))
+        Self(Arc::new(Semaphore::new(MAX_CONCURRENT_WRITES)))
     }
 }
 
@@ -59,9 +59,9 @@ pub struct Running {
 impl InFlight {
     /// Records that an effect has started. The record is cleared when the returned guard is
     /// dropped.
-    pub(super) fn begin(&self, what: &'static str) -> Ending<'_> {
+    pub(super) fn begin(&self, what: &'static str) -> InFlightGuard<'_> {
         self.set(Some(Running { since: Instant::now(), what }));
-        Ending(self)
+        InFlightGuard(self)
     }
 
     pub(super) fn now(&self) -> Option<Running> {
@@ -74,9 +74,9 @@ impl InFlight {
 }
 
 /// Clears the record made by [`InFlight::begin`] when dropped, even during a panic.
-pub(super) struct Ending<'a>(&'a InFlight);
+pub(super) struct InFlightGuard<'a>(&'a InFlight);
 
-impl Drop for Ending<'_> {
+impl Drop for InFlightGuard<'_> {
     fn drop(&mut self) {
         self.0.set(None);
     }
@@ -84,22 +84,22 @@ impl Drop for Ending<'_> {
 
 /// Requests that wait for the owner lock of a journal.
 #[derive(Debug, Default)]
-pub(super) struct Queue(Mutex<Places>);
+pub(super) struct Queue(Mutex<QueueEntries>);
 
 #[derive(Debug, Default)]
-struct Places {
+struct QueueEntries {
     next: u64,
     since: BTreeMap<u64, Instant>,
 }
 
 impl Queue {
     /// Adds a request to the queue until the returned guard is dropped.
-    pub(super) fn join(&self) -> Place<'_> {
+    pub(super) fn join(&self) -> QueueGuard<'_> {
         let mut waiting = self.waiting();
         let number = waiting.next;
         waiting.next += 1;
         waiting.since.insert(number, Instant::now());
-        Place { queue: self, number }
+        QueueGuard { queue: self, number }
     }
 
     /// Returns the time at which the oldest request joined the queue.
@@ -107,26 +107,26 @@ impl Queue {
         self.waiting().since.first_key_value().map(|(_, since)| *since)
     }
 
-    fn waiting(&self) -> MutexGuard<'_, Places> {
+    fn waiting(&self) -> MutexGuard<'_, QueueEntries> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// A request's entry in the queue, which is removed when dropped.
 #[derive(Debug)]
-pub(super) struct Place<'a> {
+pub(super) struct QueueGuard<'a> {
     queue: &'a Queue,
     number: u64,
 }
 
-impl Drop for Place<'_> {
+impl Drop for QueueGuard<'_> {
     fn drop(&mut self) {
         self.queue.waiting().since.remove(&self.number);
     }
 }
 
 /// The minimum time between two log lines.
-const PAUSE: Duration = Duration::from_secs(10);
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Limits how often a message that any request can trigger is logged.
 #[derive(Debug, Default)]
@@ -143,7 +143,7 @@ impl RateLimitedLog {
     /// message was suppressed since it was last logged.
     pub(super) fn report(&self, now: Instant) -> Option<u64> {
         let mut last_report = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if last_report.last.is_some_and(|last| now.saturating_duration_since(last) < PAUSE) {
+        if last_report.last.is_some_and(|last| now.saturating_duration_since(last) < LOG_INTERVAL) {
             last_report.unreported += 1;
             return None;
         }
@@ -162,7 +162,7 @@ mod tests {
     #[test]
     fn a_batch_waits_while_many_journals_write_and_the_status_says_so() {
         let turns = DiskTurns::default();
-        let journals = [(); WRITES_AT_ONCE + 1].map(|()| {
+        let journals = [(); MAX_CONCURRENT_WRITES + 1].map(|()| {
             let waiting = Waiting::default();
             waiting.disk.set(turns.clone()).unwrap();
             waiting
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn the_one_in_front_is_the_oldest_that_still_waits() {
+    fn queue_reports_oldest_waiting_request() {
         let queue = Queue::default();
         assert_eq!(queue.oldest(), None);
         let first = queue.join();
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_logged_rarely_with_the_number_of_omissions() {
+    fn rate_limited_log_counts_suppressed_messages() {
         let (seldom, start) = (RateLimitedLog::default(), Instant::now());
         let report = |seconds| seldom.report(start + Duration::from_secs(seconds));
         assert_eq!(

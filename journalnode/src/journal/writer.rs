@@ -114,7 +114,7 @@ impl WriterWatch {
 }
 
 /// A request that waits at least this long for the owner lock is logged.
-const SLOW_TURN: Duration = Duration::from_secs(1);
+const SLOW_WAIT_THRESHOLD: Duration = Duration::from_secs(1);
 
 /// A writer's request that has not been answered yet.
 #[derive(Debug)]
@@ -164,7 +164,7 @@ impl Journal {
     pub(super) fn note_turn(&self, by: Option<SocketAddr>, waited: Duration, asked: Instant) {
         let Some(by) = by else { return };
         self.metrics.times().waits.record(waited);
-        if waited >= SLOW_TURN
+        if waited >= SLOW_WAIT_THRESHOLD
             && let Some(unreported) = self.waiting.slow_turns.report(Instant::now())
         {
             warn!(journal = %self.id, peer = %by, "this node was slow, not the writer: a request \
@@ -387,7 +387,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_finished_segment_leaves_the_log_whole() {
+    fn only_finalizing_a_segment_sets_left_whole() {
         let mut watch = WriterWatch::new(Instant::now());
         let (first, last) = (TxId(1), TxId(4));
         let open = Effect::OpenSegment { first, layout_version: LayoutVersion::CURRENT };
@@ -432,7 +432,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_start_a_writer_may_be_at_work_elsewhere_until_silence_says_no() {
+    fn restarted_journal_awaits_writer_until_idle_timeout() {
         let idle_in =
             |seconds| WriterRelation::AwaitingWriter { idle_in: Duration::from_secs(seconds) };
         assert_eq!(writer_relation(RESTARTED), idle_in(240));
@@ -450,19 +450,19 @@ mod tests {
     }
 
     #[test]
-    fn an_open_segment_is_in_step_while_its_writer_is_heard() {
+    fn open_segment_is_in_sync_while_writer_sends_requests() {
         let open = WriterSigns { segment_open: true, ..RESTARTED };
         assert_eq!(writer_relation(silent(open, 239)), WriterRelation::InStep);
         assert_eq!(writer_relation(silent(open, 240)), WriterRelation::Idle);
     }
 
     #[test]
-    fn between_two_segments_of_a_writer_nothing_is_amiss() {
+    fn journal_is_ready_between_two_segments() {
         assert!(writer_relation(WriterSigns { left_whole: true, ..RESTARTED }).is_ready());
     }
 
     #[test]
-    fn a_node_left_out_is_not_ready_however_long_it_lasts() {
+    fn excluded_node_never_becomes_ready_by_waiting() {
         for segment_open in [false, true] {
             let left_out = WriterSigns { left_out: true, segment_open, ..RESTARTED };
             assert_eq!(writer_relation(silent(left_out, 100_000)), WriterRelation::OutOfStep);

@@ -109,7 +109,7 @@ impl EditsDirectories {
 }
 
 fn check(directory: &Path) -> Result<(), DirectoryError> {
-    check_place(directory)?;
+    check_path(directory)?;
     // If a file has this path, the system reports "exists", but the real problem is that the path
     // is not a directory.
     std::fs::create_dir_all(directory).map_err(|error| match error.kind() {
@@ -127,7 +127,7 @@ pub fn check_edits_directory(directory: &Path) -> Result<(), DirectoryError> {
         Some(parent) if !directory.exists() => (parent, needed),
         _ => (directory, needed | Access::READ_OK),
     };
-    check_place(directory)?;
+    check_path(directory)?;
     let found = match existing.is_dir() || !existing.exists() {
         true => access(existing, needed),
         false => Err(Errno::NOTDIR),
@@ -136,7 +136,7 @@ pub fn check_edits_directory(directory: &Path) -> Result<(), DirectoryError> {
 }
 
 /// Checks that the path is absolute and is not in a private `/tmp`.
-fn check_place(directory: &Path) -> Result<(), DirectoryError> {
+fn check_path(directory: &Path) -> Result<(), DirectoryError> {
     if !directory.is_absolute() {
         return Err(DirectoryError::NotAbsolute(directory.to_owned()));
     }
@@ -153,7 +153,7 @@ fn unusable(directory: &Path, source: io::Error) -> DirectoryError {
 
 /// Part of the name of the directory that systemd mounts as a service's `/tmp` if the unit sets
 /// `PrivateTmp`. systemd deletes that directory when the service stops.
-const PRIVATE: &str = "/systemd-private-";
+const PRIVATE_TMP_MARKER: &str = "/systemd-private-";
 
 /// Whether a directory is in a private `/tmp`, and so is deleted when this service stops.
 pub(super) fn is_in_private_tmp(directory: &Path) -> bool {
@@ -171,7 +171,7 @@ fn is_private(directory: &Path, mounts: &str) -> bool {
     });
     let holding = mounts.filter(|(_, point)| directory.starts_with(point));
     let innermost = holding.max_by_key(|(_, point)| point.components().count());
-    innermost.is_some_and(|(root, _)| root.contains(PRIVATE))
+    innermost.is_some_and(|(root, _)| root.contains(PRIVATE_TMP_MARKER))
 }
 
 #[cfg(test)]
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_check_finds_the_same_and_makes_nothing() {
+    fn check_reports_same_errors_and_creates_nothing() {
         let root = tempfile::tempdir().unwrap();
         let (missing, file) = (root.path().join("a/b"), root.path().join("file"));
         check_edits_directory(root.path()).unwrap();
@@ -230,7 +230,7 @@ mod tests {
 ";
 
     #[test]
-    fn only_the_private_tmp_of_a_service_ends_with_it() {
+    fn only_systemd_private_tmp_is_detected_as_private() {
         let is_gone = |directory: &str| is_private(Path::new(directory), MOUNTS);
         for directory in ["/tmp/hadoop/dfs/journalnode", "/tmp", "/var/tmp/edits"] {
             assert!(is_gone(directory), "{directory}");

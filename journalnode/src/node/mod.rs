@@ -32,7 +32,7 @@ const MAX_JOURNALS: usize = 4096;
 
 /// Clients can request any journal name. Once this many journals are in memory, those that are
 /// unformatted and unused are evicted.
-const MANY_JOURNALS: usize = 64;
+const EVICTION_THRESHOLD: usize = 64;
 
 /// All journals of this process.
 #[derive(Debug)]
@@ -44,7 +44,7 @@ pub struct JournalNode {
     syncers: Option<Arc<Syncers>>,
     index: Index,
     hints: Arc<HintsCell>,
-    journals: Mutex<BTreeMap<JournalId, Arc<Place>>>,
+    journals: Mutex<BTreeMap<JournalId, Arc<JournalSlot>>>,
     started: Instant,
     /// Set when another process has taken over. No further journals are loaded.
     left: AtomicBool,
@@ -65,7 +65,7 @@ pub(crate) enum ShutdownPhase {
 
 /// The slot for a journal, which is filled when the journal is loaded.
 #[derive(Debug, Default)]
-struct Place {
+struct JournalSlot {
     journal: OnceCell<Arc<Journal>>,
     /// The reason why the last attempt to load the journal failed.
     failure: Mutex<Option<String>>,
@@ -248,7 +248,7 @@ impl JournalNode {
         let journal = Journal::resume(passed, disk, fetcher, &self.options, hints)?;
         self.share_disk(&journal);
         let journal = OnceCell::new_with(Some(Arc::new(journal)));
-        let place = Place { journal, ..Place::default() };
+        let place = JournalSlot { journal, ..JournalSlot::default() };
         self.places().insert(id, Arc::new(place));
         Ok(())
     }
@@ -276,7 +276,7 @@ impl JournalNode {
         journal
     }
 
-    fn places(&self) -> MutexGuard<'_, BTreeMap<JournalId, Arc<Place>>> {
+    fn places(&self) -> MutexGuard<'_, BTreeMap<JournalId, Arc<JournalSlot>>> {
         self.journals.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -297,7 +297,7 @@ impl JournalNode {
         &self,
         id: JournalId,
         base: PathBuf,
-        place: &Place,
+        place: &JournalSlot,
     ) -> Result<Arc<Journal>, Failure> {
         let directory = base.join(id.as_str());
         // A writer retries every second, so log only the first attempt.
@@ -323,13 +323,13 @@ impl JournalNode {
     }
 
     /// Returns the slot of a journal, which is shared by all callers that wait for it to load.
-    fn place(&self, id: &JournalId) -> Result<Arc<Place>, NodeError> {
+    fn place(&self, id: &JournalId) -> Result<Arc<JournalSlot>, NodeError> {
         let mut journals = self.places();
         if let Some(place) = journals.get(id) {
             return Ok(Arc::clone(place));
         }
-        if journals.len() >= MANY_JOURNALS {
-            journals.retain(|_, place| holds_something(place));
+        if journals.len() >= EVICTION_THRESHOLD {
+            journals.retain(|_, place| is_formatted_or_in_use(place));
         }
         if journals.len() >= MAX_JOURNALS {
             return Err(NodeError::TooMany);
@@ -348,7 +348,7 @@ impl Journals for JournalNode {
     }
 }
 
-impl Place {
+impl JournalSlot {
     fn failure(&self) -> Option<String> {
         self.failure.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -368,7 +368,7 @@ impl Place {
 }
 
 /// Whether the journal is formatted, or in use right now.
-fn holds_something(place: &Arc<Place>) -> bool {
+fn is_formatted_or_in_use(place: &Arc<JournalSlot>) -> bool {
     match place.journal.get() {
         Some(journal) => Arc::strong_count(journal) > 1 || journal.status().is_formatted(),
         None => Arc::strong_count(place) > 1,

@@ -184,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hadoops_defaults_are_ours() {
+    fn defaults_match_hadoop() {
         let conf = GenericOptions::default().load(Environment::empty()).unwrap();
         let read = QuorumOptions::from_configuration(&conf).unwrap();
         let defaults = QuorumOptions::default();
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_hadoops() {
+    fn reads_hadoop_configuration_keys() {
         let set = ["-D", "dfs.qjournal.write-txns.timeout.ms=7s"].map(str::to_owned);
         let conf = GenericOptions::parse(set).unwrap().load(Environment::empty()).unwrap();
         let timeouts = Timeouts::from_configuration(&conf).unwrap();

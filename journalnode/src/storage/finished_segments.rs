@@ -20,7 +20,7 @@ use crate::types::{SegmentFile, TxId};
 
 /// The number of finalized segments that a purge deletes before it responds. This is more than
 /// accumulate in an hour if a standby triggers a roll every two minutes.
-const AT_ONCE: usize = 64;
+const MAX_IMMEDIATE_DELETES: usize = 64;
 
 /// Finalized segments that a purge has left to delete, with their names in `current/`. After weeks
 /// without a checkpoint there are tens of thousands, and deleting them takes longer than a
@@ -52,7 +52,7 @@ pub(super) fn purge(
     for entry in disk.read_dir(&layout.current)? {
         let file = layout::segment(&entry.name);
         let path = layout.current.join(&entry.name);
-        let is_gone = match (fate(&entry.name, min_to_keep, last_opened), file) {
+        let is_gone = match (purge_action(&entry.name, min_to_keep, last_opened), file) {
             (PurgeAction::Delete, Some(finished)) if !finished.is_in_progress() => {
                 purged.0.insert(finished, entry.name);
                 continue;
@@ -65,7 +65,7 @@ pub(super) fn purge(
         };
         left.extend(file.filter(|_| !is_gone));
     }
-    for _ in 0..AT_ONCE {
+    for _ in 0..MAX_IMMEDIATE_DELETES {
         let Some((file, name)) = purged.0.pop_first() else { break };
         if !delete(disk, layout, &name) {
             left.insert(file);
@@ -106,7 +106,7 @@ fn delete(disk: &dyn Disk, layout: &Layout, name: &str) -> bool {
     log(disk.remove_file(&path), &path)
 }
 
-fn fate(name: &str, min_to_keep: TxId, last_opened: Option<TxId>) -> PurgeAction {
+fn purge_action(name: &str, min_to_keep: TxId, last_opened: Option<TxId>) -> PurgeAction {
     match layout::segment(name) {
         Some(SegmentFile { first, last: Some(last) }) if first < min_to_keep => {
             if last < min_to_keep { PurgeAction::Delete } else { PurgeAction::Keep }
@@ -234,7 +234,7 @@ mod tests {
     use super::*;
 
     fn fate_at_10(name: &str) -> PurgeAction {
-        fate(name, TxId(10), Some(TxId(30)))
+        purge_action(name, TxId(10), Some(TxId(30)))
     }
 
     #[test]

@@ -24,7 +24,7 @@ use crate::types::{SegmentFile, TxId};
 
 /// The number of bytes at the end of an in-progress segment that may be unsynced: the most that can
 /// be written before a sync, plus the padding after it.
-const DOUBTFUL_BYTES: u64 = UNSYNCED_LIMIT_BYTES + LONGEST_PADDING_BYTES;
+const UNSYNCED_TAIL_BYTES: u64 = UNSYNCED_LIMIT_BYTES + LONGEST_PADDING_BYTES;
 
 /// The maximum size of a small file, in bytes. This is more than is ever read from such a file.
 const SMALL_FILE_LIMIT_BYTES: usize = 64 * 1024 + 1;
@@ -97,7 +97,7 @@ fn copy_into(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), DiskError> {
 /// content was synced, since a writer stops writing after a failed sync.
 fn rewrite_end(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
     let file = disk.open(path, OpenMode::Update)?;
-    let begin = file.len_bytes()?.saturating_sub(DOUBTFUL_BYTES);
+    let begin = file.len_bytes()?.saturating_sub(UNSYNCED_TAIL_BYTES);
     copy_content(file.as_ref(), file.as_ref(), begin)?;
     file.sync_all()
 }

@@ -19,7 +19,7 @@ const MAX_GROWTH_BYTES: u64 = 8 * PREALLOCATION_BYTES as u64;
 
 /// A larger step is used only if at least this many batches of the current size fit into it, which
 /// makes the longer wait rare.
-const RARE: u64 = 100;
+const MIN_BATCHES_PER_GROWTH: u64 = 100;
 
 /// Batches of at least this many bytes extend the file without preallocation. For them, writing
 /// padding and then overwriting it takes longer than a file system commit.
@@ -260,7 +260,8 @@ impl SegmentWriter {
     fn grown(&self, end: u64, batch_bytes: u64) -> u64 {
         let unit = PREALLOCATION_BYTES as u64;
         let growth = (self.len / 2).min(MAX_GROWTH_BYTES);
-        let wished = if batch_bytes * RARE <= growth { self.len + growth } else { end };
+        let wished =
+            if batch_bytes * MIN_BATCHES_PER_GROWTH <= growth { self.len + growth } else { end };
         end.max(wished).div_ceil(unit) * unit
     }
 }
@@ -391,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_batch_makes_its_own_room_and_the_next_small_one_grows_the_segment_by_half() {
+    fn large_batch_skips_preallocation_and_next_small_batch_grows_segment_by_half() {
         let mut writer = writer(&FaultyDisk::new(0));
         for (end, grown) in [(MIB, 2 * MIB), (4 * MIB, 6 * MIB), (40 * MIB, 48 * MIB)] {
             assert!(append_up_to(&mut writer, end));
@@ -403,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_grows_by_little_where_that_is_often() {
+    fn segment_grows_in_small_steps_if_growth_is_frequent() {
         let mut writer = writer(&FaultyDisk::new(0));
         assert!(append_up_to(&mut writer, 40 * MIB));
         assert!(append_up_to(&mut writer, 40 * MIB + 100_000));
@@ -411,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_has_room_for_a_batch_alone_takes_it() {
+    fn batch_is_written_if_only_padding_does_not_fit() {
         let disk = FaultyDisk::new(0);
         let mut writer = writer(&disk);
         assert!(append_up_to(&mut writer, 8 * MIB));

@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_of_a_dead_writer_is_not_given_out() {
+    fn leftover_edits_of_dead_writer_are_not_served() {
         let state = Given::written_by(1).files([file(1, 4), file(5, None)]).highest(9);
         let state = state.committed(8).state();
         assert_eq!(asked(&state, 2, 99), Some((4, 3)));
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_gone_is_said_to_be_gone() {
+    fn unavailable_edits_are_reported() {
         let state = Given::written_by(1).files([file(5, 9)]).open(10, 12).state();
         decided(&state, ask(&state, 2, 9))
             .fails("JournaledEditsCache$CacheMissException", "the oldest is 5; ask another one")

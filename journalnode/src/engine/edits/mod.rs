@@ -79,7 +79,7 @@ fn cached(cache: &EditsCache, since: TxId, max: u32) -> Result<Result<CachedEdit
 
 /// The additional time that a standby may take to catch up by answers from disk, compared with
 /// streaming whole segments.
-const PATIENCE: Duration = Duration::from_secs(10);
+const MAX_CATCH_UP_DELAY: Duration = Duration::from_secs(10);
 
 /// The interval at which standbys request edits (`dfs.ha.tail-edits.period`).
 ///
@@ -104,7 +104,7 @@ impl TailPeriod {
     fn keeps_up(self, rest: u64, per_answer: u64) -> bool {
         let answers = rest.div_ceil(per_answer.max(1));
         let periods = u32::try_from(answers.saturating_sub(1)).unwrap_or(u32::MAX);
-        self.0.checked_mul(periods).is_some_and(|wait| wait <= PATIENCE)
+        self.0.checked_mul(periods).is_some_and(|wait| wait <= MAX_CATCH_UP_DELAY)
     }
 }
 
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_cache_has_not_comes_from_the_segments_that_have_it() {
+    fn uncached_edits_are_read_from_segments() {
         let state = three_segments().state();
         let open = SegmentFile::in_progress(TxId(10));
         for (since, max, segments) in [
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_files_do_not_give_is_a_miss() {
+    fn edits_missing_from_files_are_a_cache_miss() {
         let state = three_segments().state();
         let nothing = CachedEdits::default();
         assert!(missed(&given_by_the_files(&state, &state, 3, 9, AT_ONCE, nothing)));
@@ -358,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn what_fits_into_one_answer_never_waits() {
+    fn lag_that_fits_one_response_always_keeps_up() {
         assert!(keeps_up(60_000, 1) && keeps_up(60_000, 5000));
         assert!(!keeps_up(60_000, 5001));
     }

@@ -12,7 +12,7 @@ pub fn finalize_log_segment(
     decide(state, |draft| {
         check::formatted(draft)?;
         check::request(draft, &request.info)?;
-        close_own(draft, request)?;
+        close_open_segment(draft, request)?;
         let FinalizeLogSegment { start: first, end, .. } = *request;
         let Some(segment) = segments::starting_at(draft.state, first)? else {
             return Err(Refusal::NothingToFinalize(first).into());
@@ -21,7 +21,7 @@ pub fn finalize_log_segment(
             Some(last) if last != end => return Err(Refusal::OtherEnd { segment, end }.into()),
             Some(_) => {}
             None => {
-                is_the_writers(draft, facts, request)?;
+                check_copy_is_from_writer(draft, facts, request)?;
                 let on_disk = segments::tail(draft.state, facts, segment)?.last;
                 if on_disk != Some(end) {
                     return Err(Refusal::DiskShort { first, end, segment, on_disk }.into());
@@ -42,7 +42,7 @@ pub fn finalize_log_segment(
 /// from an older writer, and an equal end proves nothing, because the same transaction IDs may have
 /// been rewritten on other nodes. The syncer fetches the finalized segment instead. Hadoop's
 /// JournalNode compares only the ends.
-fn is_the_writers(
+fn check_copy_is_from_writer(
     draft: &Draft<'_>,
     facts: &Facts,
     request: &FinalizeLogSegment,
@@ -60,7 +60,7 @@ fn is_the_writers(
 }
 
 /// Closes the open segment, even if the caller is wrong about its end.
-fn close_own(draft: &mut Draft<'_>, request: &FinalizeLogSegment) -> Result<(), Stop> {
+fn close_open_segment(draft: &mut Draft<'_>, request: &FinalizeLogSegment) -> Result<(), Stop> {
     let FinalizeLogSegment { start: first, end, .. } = *request;
     match &draft.state.open {
         Some(open) if open.first == first => {

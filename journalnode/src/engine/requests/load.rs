@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_differs_nothing_is_resumed() {
+    fn any_mismatch_prevents_resuming() {
         type Change = fn(&mut ResumeState);
         let changes: [(&str, Change); 7] = [
             ("VERSION", |memory| memory.info = None),

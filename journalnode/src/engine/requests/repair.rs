@@ -49,13 +49,13 @@ pub fn install_synced(state: &State, first: TxId, last: TxId) -> Decision<()> {
         if last.0 > committed {
             return Err(Refusal::SyncedNotCommitted { first, last, committed }.into());
         }
-        missing_here(draft, first, last)?;
+        check_missing_locally(draft, first, last)?;
         draft.push(Effect::InstallSynced { first, last });
         Ok(())
     })
 }
 
-fn missing_here(draft: &Draft<'_>, first: TxId, last: TxId) -> Result<(), Stop> {
+fn check_missing_locally(draft: &Draft<'_>, first: TxId, last: TxId) -> Result<(), Stop> {
     let open = draft.state.open.filter(|open| open.first <= last);
     let open = open.map(|open| SegmentFile::in_progress(open.first));
     match draft.state.segments.overlapping(first, last).or(open) {
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_can_be_taken_back() {
+    fn damage_mark_can_be_cleared() {
         let state = damaged();
         decided(&state, note_sound(&state, file(1, 4)))
             .does([Effect::NoteSound(file(1, 4))])
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_goes_with_its_file_or_its_directory() {
+    fn damage_mark_is_removed_with_its_file_or_directory() {
         let contents = |files: &[SegmentFile]| Contents {
             segments: files.iter().copied().collect(),
             ..Contents::default()

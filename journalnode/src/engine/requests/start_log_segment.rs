@@ -14,7 +14,7 @@ pub fn start_log_segment(state: &State, facts: &Facts, request: &StartLogSegment
         }
         draft.abort_segment();
         replaceable(draft, facts, request)?;
-        room_left(draft, facts, request)?;
+        check_free_space(draft, facts, request)?;
         if draft.state.last_writer_epoch != request.info.epoch {
             move_stale_aside(draft, facts, request)?;
             draft.push(Effect::SetWriterEpoch(request.info.epoch));
@@ -72,7 +72,11 @@ fn move_stale_aside(
 }
 
 /// Refuses a new segment before the disk is full, so that the open segments can still be written.
-fn room_left(draft: &Draft<'_>, facts: &Facts, request: &StartLogSegment) -> Result<(), Stop> {
+fn check_free_space(
+    draft: &Draft<'_>,
+    facts: &Facts,
+    request: &StartLogSegment,
+) -> Result<(), Stop> {
     let reserve_bytes = draft.state.reserve_bytes;
     if reserve_bytes == 0 {
         return Ok(());

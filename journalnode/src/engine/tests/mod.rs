@@ -32,7 +32,7 @@ proptest! {
 
 /// Guards against vacuous properties: the generated turns must make progress.
 #[test]
-fn the_turns_reach_deep_enough_to_mean_something() {
+fn generated_turns_make_progress() {
     let mut runner = TestRunner::deterministic();
     let mut successes = BTreeMap::new();
     for _ in 0..100 {

@@ -48,7 +48,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn it_ends_at_the_limit() {
+    fn deadline_expires_after_timeout() {
         let mut deadline = Deadline::new(SECOND, 20 * SECOND);
         let mut now = SECOND;
         while !deadline.is_over(now) {

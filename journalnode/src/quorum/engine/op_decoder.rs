@@ -218,7 +218,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn of_equal_copies_the_length_is_javas(
+        fn prefix_length_of_equal_copies_matches_hadoop(
             lengths in prop::collection::vec(0_usize..9, 1..6), majority in 1_usize..4
         ) {
             let whole = copy(b"abcdefgh");

@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn the_deadline_takes_nothing_back() {
+    fn timeout_does_not_change_a_decided_verdict() {
         let mut tally = Tally::majority_of(1);
         tally.note(NodeIndex(0), Ok(()));
         assert_eq!(tally.expire(), Verdict::Won);
@@ -224,7 +224,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn once_decided_it_stays_so(
+        fn decided_verdict_never_changes(
             nodes in 1_usize..6,
             answers in prop::collection::vec((0_usize..7, any::<bool>()), 0..20),
             expire_at in 0_usize..20,

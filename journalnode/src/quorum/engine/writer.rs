@@ -21,12 +21,12 @@ pub struct Writer {
     segment: Option<TxId>,
     next_txid: Option<TxId>,
     committed: Option<TxId>,
-    question: Option<Question>,
+    question: Option<PendingRound>,
     last_round: RoundId,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Question {
+struct PendingRound {
     round: RoundId,
     operation: Operation,
     tally: Tally<Answer>,
@@ -157,7 +157,7 @@ impl Writer {
         self.last_round = round;
         commands.push(Command::Await(round, operation));
         let tally = Tally::majority_of(self.channels.len());
-        self.question = Some(Question { round, operation, tally });
+        self.question = Some(PendingRound { round, operation, tally });
         for index in 0..self.channels.len() {
             if let Err(failure) = self.channels[index].enqueue(Some(round), call.clone()) {
                 self.count(NodeIndex(index), round, Err(failure), commands);
@@ -207,7 +207,7 @@ impl Writer {
             Verdict::Open => None,
             Verdict::Won | Verdict::Lost => self.question.take(),
         };
-        let Some(Question { operation, tally, .. }) = question else { return };
+        let Some(PendingRound { operation, tally, .. }) = question else { return };
         let outcome = match verdict {
             Verdict::Lost => Err(QuorumLost::of(operation, &tally, &self.names).into()),
             _ => self.advance(operation, &tally),

@@ -200,7 +200,7 @@ fn a_batch_is_committed_by_a_majority_and_the_next_call_says_so() {
 }
 
 #[test]
-fn a_late_answer_to_an_earlier_question_does_not_count() {
+fn late_response_from_earlier_round_is_ignored() {
     let mut sim = Sim::in_segment();
     sim.order(write(1, 1));
     sim.answer(0, Ok(Answer::Done));
@@ -261,7 +261,7 @@ fn a_newer_writer_fences_this_one() {
 }
 
 #[test]
-fn time_ends_a_question_but_not_an_earlier_one() {
+fn timeout_applies_only_to_current_round() {
     let mut sim = Sim::in_segment();
     let earlier = sim.round;
     sim.order(write(1, 1));
@@ -336,7 +336,7 @@ proptest! {
     /// Each order finishes exactly once, a majority holds every committed transaction, and serial
     /// numbers have no gaps.
     #[test]
-    fn whatever_the_nodes_do_the_writer_keeps_its_word(
+    fn writer_invariants_hold_for_any_node_behaviour(
         actions in prop::collection::vec(any_action(), 0..120)
     ) {
         let mut sim = Sim::streaming();

@@ -97,7 +97,7 @@ mod tests {
     proptest! {
         /// Changes two copies in turn, and compares them with plain vectors.
         #[test]
-        fn it_is_as_a_vector(
+        fn content_behaves_like_a_vector(
             steps in prop::collection::vec((0..4, place(), place(), 1..255_u8), 1..12)
         ) {
             let (mut ours, mut other) = (Content::default(), Content::default());

@@ -412,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_seed_loses_the_same() {
+    fn same_seed_causes_same_losses() {
         let run = |seed| {
             let disk = FaultyDisk::new(seed);
             let file = create(&disk, "/a");
