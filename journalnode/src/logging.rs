@@ -39,10 +39,10 @@ struct Levels {
 #[derive(Debug, Error)]
 pub enum LoggingError {
     /// Something else in this process logs already.
-    #[error("logging is set up already: {0}")]
+    #[error("logging is already initialized: {0}")]
     Installed(#[from] tracing_subscriber::util::TryInitError),
     /// Names are never forgotten, so there is an end to them.
-    #[error("levels of {MAX_LOGGERS} loggers were set, no further one can be")]
+    #[error("cannot set levels for more than {MAX_LOGGERS} loggers")]
     TooMany,
     /// The subscriber is gone: the process is ending.
     #[error("the level cannot be changed: {0}")]
@@ -76,7 +76,7 @@ impl LogLevels {
         };
         tracing_subscriber::registry().with(filter).with(lines).try_init()?;
         if let Some(Err(error)) = parsed {
-            tracing::warn!("RUST_LOG is not understood, logging at info: {error}");
+            tracing::warn!("cannot parse RUST_LOG; logging at level info: {error}");
         }
         let levels = Mutex::new(Levels { base, ..Levels::default() });
         Ok(Arc::new(Self { levels, active: Some(handle) }))

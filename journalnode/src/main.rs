@@ -69,8 +69,8 @@ fn parse(arguments: &[OsString]) -> Result<GenericOptions, ConfError> {
     let options = GenericOptions::parse(arguments)?;
     if let Some(first) = options.remaining.first() {
         warn!(
-            "unknown argument {first:?}: it and all that follow it are ignored, as by Hadoop's \
-             JournalNode"
+            "ignoring the unknown argument {first:?} and all arguments after it, as Hadoop's \
+             JournalNode does"
         );
     }
     Ok(options)

@@ -16,7 +16,7 @@ use crate::types::JournalId;
 /// Interval between checks of each journal while a disk is busy.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-const WAITING: &str = "a request that waits behind others of this journal";
+const WAITING: &str = "a request queued behind others for this journal";
 
 /// Watches the pending disk operations of a node's journals.
 #[derive(Debug)]

@@ -95,8 +95,8 @@ pub(super) async fn bind_inspect(
     if wanted.is_open_to_all() {
         warn!(
             "the inspection service is open to every client that reaches {}: set \
-             dfs.journalnode.inspect.tls.certificate, .key and .client-ca, or an address on \
-             loopback",
+             dfs.journalnode.inspect.tls.certificate, .key and .client-ca, or listen on a \
+             loopback address",
             wanted.address
         );
     }
@@ -146,7 +146,7 @@ pub enum StartError {
     #[error("HTTPS: {0}")]
     Tls(#[from] TlsError),
     /// Neither HTTP nor HTTPS is enabled, which no value of `dfs.http.policy` causes.
-    #[error("no address to serve segments at")]
+    #[error("neither HTTP nor HTTPS is enabled, so segments cannot be served")]
     NoEntrance,
     /// A port is taken, or the address is not this machine's.
     #[error("cannot listen on {address} ({key}): {source}, or change {key} or {bind_host_key}")]

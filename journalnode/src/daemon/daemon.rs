@@ -113,7 +113,7 @@ impl Daemon {
         if settings.web.http.is_none()
             && let Err(error) = credentials.tls.check().await
         {
-            warn!("no segment can be fetched from other nodes over HTTPS: {error}");
+            warn!("cannot fetch segments from other nodes over HTTPS: {error}");
         }
         let groups = CachedGroups::from_configuration(&conf, Arc::new(SystemGroups))?;
         let groups: Arc<dyn GroupMapping> = Arc::new(groups);
@@ -222,7 +222,7 @@ impl Daemon {
             }
             for ended in [rpc.await, http.await, scrub.await, inspect.await] {
                 if let Err(panic) = ended {
-                    error!("a part of the daemon ended badly: {panic}");
+                    error!("a task of the daemon failed: {panic}");
                 }
             }
             if let ShutdownCause::Stopped(_) = end {
@@ -233,7 +233,7 @@ impl Daemon {
         // Last, so that the history includes the events of the shutdown.
         self.follower.stop();
         if timeout(CLOSE_INDEX, index).await.is_err() {
-            warn!("the index was not closed within {CLOSE_INDEX:?}; some of it is read again");
+            warn!("the index was not closed within {CLOSE_INDEX:?}; part of it will be rebuilt");
         }
         watch.abort();
         samples.abort();

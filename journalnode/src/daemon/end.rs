@@ -32,7 +32,7 @@ impl HandOverTrigger {
     async fn asked(&mut self) {
         self.requests.next().await;
         if !self.alone.is_set() {
-            info!("the previous process still runs: handing over once it has exited");
+            info!("the previous process is still running; handing over once it has exited");
             self.alone.reached().await;
         }
     }

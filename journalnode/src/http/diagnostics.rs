@@ -72,7 +72,7 @@ fn one_journal(journal: &JournalStatus) -> String {
     if let Some(Writer { address, epoch, since, last_request }) = journal.writer {
         let _ = write!(
             line,
-            "\n  writer {address}, epoch {epoch}, for {:.0?}, last asked {:.1?} ago",
+            "\n  writer {address}, epoch {epoch}, for {:.0?}, last request {:.1?} ago",
             age(since),
             age(last_request)
         );
@@ -81,7 +81,7 @@ fn one_journal(journal: &JournalStatus) -> String {
         let _ = write!(line, "\n  last batch written {:.1?} ago", age(last));
     }
     if let Some(since) = journal.queued_since {
-        let _ = write!(line, "\n  a request waits for its turn for {:.1?}", since.elapsed());
+        let _ = write!(line, "\n  a request has been queued for {:.1?}", since.elapsed());
     }
     if let Some(running) = journal.running {
         let _ = write!(line, "\n  {} for {:.1?}", running.what, running.since.elapsed());

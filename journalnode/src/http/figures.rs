@@ -60,7 +60,7 @@ pub(super) fn counters(journal: &Journal) -> Vec<Figure<u64>> {
     let (misses, unsynced) =
         (metrics.cache_misses().misses(), counted.batches_written_while_lagging);
     vec![
-        figure("cache_misses", "Requests for edits answered with a miss.", misses)
+        figure("cache_misses", "Requests for edits that got a cache miss.", misses)
             .bean("RpcRequestCacheMissAmountNumMisses"),
         figure("batches_written", "Batches written.", counted.batches_written)
             .bean("BatchesWritten"),
@@ -83,8 +83,12 @@ pub(super) fn counters(journal: &Journal) -> Vec<Figure<u64>> {
         figure("txns_written", "Transactions written.", counted.txns_written).bean("TxnsWritten"),
         figure("edits_from_cache", "Requests answered from the cache.", cache),
         figure("edits_from_disk", "Requests answered from the files.", disk),
-        figure("scrub_segments", "Finished segments read again.", scrub.segments_checked()),
-        figure("scrub_bytes", "Bytes read for that.", scrub.bytes_checked()),
+        figure(
+            "scrub_segments",
+            "Finalized segments checked by the scrub.",
+            scrub.segments_checked(),
+        ),
+        figure("scrub_bytes", "Bytes read by the scrub.", scrub.bytes_checked()),
         figure("segments_healed", "Damaged segments replaced.", scrub.segments_healed()),
     ]
 }
@@ -93,7 +97,7 @@ pub(super) fn counters(journal: &Journal) -> Vec<Figure<u64>> {
 pub(super) fn gauges(journal: &Journal, status: &JournalStatus) -> Vec<Figure<Reading>> {
     use Reading::{Absent, Age, Flag, Number, OfFormatted};
     const STALLED: &str =
-        "Age of the oldest of: what the disk has not finished, a request that waits behind it.";
+        "Age of the oldest pending disk operation, or of a request queued behind it.";
     let now = Instant::now();
     let (promised, writer) = (status.last_promised_epoch.0, status.last_writer_epoch.0);
     let committed = status.committed_txid.map_or(0, |txid| txid.0);
@@ -107,29 +111,33 @@ pub(super) fn gauges(journal: &Journal, status: &JournalStatus) -> Vec<Figure<Re
     vec![
         figure("last_txid", "Last transaction written.", Number(status.highest_written.0))
             .bean("LastWrittenTxId"),
-        figure("promised_epoch", "No lower epoch is served.", OfFormatted(promised))
-            .bean("LastPromisedEpoch"),
+        figure(
+            "promised_epoch",
+            "Last promised epoch; lower epochs are rejected.",
+            OfFormatted(promised),
+        )
+        .bean("LastPromisedEpoch"),
         figure("writer_epoch", "Epoch that last started a segment.", OfFormatted(writer))
             .bean("LastWriterEpoch"),
         figure("lag_txns", "Transactions behind the quorum.", OfFormatted(status.lag_txns))
             .bean("CurrentLagTxns"),
         figure("failed_segments", "Segments closed because the disk failed.", count(failed))
             .bean("FailedSegments"),
-        figure("out_of_service", "1 if the journal serves no changes.", Flag(is_out))
+        figure("out_of_service", "1 if the journal rejects changes.", Flag(is_out))
             .bean("OutOfService"),
         figure("free_space_bytes", "Free space for this journal.", free).bean("FreeSpaceBytes"),
-        figure("free_space_reserve_bytes", "Below it no new segment is started.", reserve)
+        figure("free_space_reserve_bytes", "Free space required to start a segment.", reserve)
             .bean("FreeSpaceReserveBytes"),
         figure("cache_bytes", "Size of the edits cache.", cached).bean("EditsCacheBytes"),
         figure("damaged_segments", "Damaged finalized segments.", count(damaged))
             .bean("DamagedSegments"),
         figure("stalled_seconds", STALLED, Age(status.stalled_for(now))).bean("StalledMillis"),
-        figure("disk_stalled_seconds", "Age of what the disk has not finished.", Age(disk)),
+        figure("disk_stalled_seconds", "Age of the pending disk operation.", Age(disk)),
         figure("formatted", "1 if the journal is formatted.", Flag(status.is_formatted())),
         figure("committed_txid", "Last transaction known to be committed.", Number(committed)),
         figure("segments", "Segments on disk.", count(status.segments)),
-        figure("out_of_step", "1 if the writer continues without this node.", Flag(is_left_out)),
+        figure("out_of_step", "1 if the writer has excluded this node.", Flag(is_left_out)),
         figure("backfill_segments", "Segments fetched after the directory was lost.", filled),
-        figure("backfill_segments_needed", "Segments to fetch before it rejoins.", needed),
+        figure("backfill_segments_needed", "Segments to fetch before rejoining.", needed),
     ]
 }

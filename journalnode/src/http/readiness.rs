@@ -57,16 +57,20 @@ impl Readiness {
             WriterRelation::InStep => self.in_step.push(id.clone()),
             WriterRelation::Idle => self.idle.push(id.clone()),
             WriterRelation::AwaitingWriter { idle_in } => return self.reasons.push(format!(
-                "journal {id} waits for the writer: no segment was started here since this node \
-                 started or the writer changed, so one may be written without it. The node \
-                 requests a roll itself if it may; otherwise run hdfs dfsadmin -rollEdits. The \
-                 journal counts as idle if no request arrives for {}s more",
+                "journal {id} waits for the writer: no segment has been started here since this \
+                 node started or the writer changed, so the writer may be writing a segment \
+                 without this node. The node requests a roll itself if it may; otherwise run hdfs \
+                 dfsadmin -rollEdits. The journal counts as idle if no request arrives for {}s \
+                 more",
                 idle_in.as_secs() + 1
             )),
-            WriterRelation::OutOfStep => return self.reasons.push(format!(
-                "journal {id} is out of step: the writer continues without this node until the next \
-                 roll. The node requests a roll itself if it may; otherwise run hdfs dfsadmin -rollEdits"
-            )),
+            WriterRelation::OutOfStep => {
+                return self.reasons.push(format!(
+                    "journal {id} is out of step: the writer continues without this node until the \
+                 next roll. The node requests a roll itself if it may; otherwise run hdfs \
+                 dfsadmin -rollEdits"
+                ));
+            }
         }
         self.journals.push(id);
     }
@@ -126,7 +130,9 @@ fn fault(status: &JournalStatus) -> Option<String> {
     }
     // Before all that follows from it: no roll makes room.
     if let Some(full) = status.full_disk() {
-        return Some(format!("journal {id} takes no further segment: {full}; make room"));
+        return Some(format!(
+            "journal {id} cannot start a new segment: {full}; free some disk space"
+        ));
     }
     if status.out_of_step && !status.is_formatted() {
         return Some(format!("journal {id} is not formatted, and a writer continues without it"));

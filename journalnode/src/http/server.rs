@@ -229,7 +229,7 @@ async fn accept_connection(
     };
     match shaken {
         Ok(Ok(stream)) => serve(stream, router, options, end.comes()).await,
-        Ok(Err(error)) => debug!("no TLS with a caller: {error}"),
+        Ok(Err(error)) => debug!("TLS handshake with a client failed: {error}"),
         // It sent nothing in time.
         Err(_) => {}
     }
@@ -238,7 +238,7 @@ async fn accept_connection(
 async fn drain(mut connections: JoinSet<()>) {
     let drained = timeout(DRAIN, async { while connections.join_next().await.is_some() {} }).await;
     if drained.is_err() {
-        warn!("{} HTTP connections cut off at shutdown", connections.len());
+        warn!("HTTP connections aborted at shutdown: {}", connections.len());
     }
 }
 

@@ -48,7 +48,7 @@ impl Entries {
         let (mut from, to) = key::journals();
         let mut journals = Vec::new();
         while let Some((found, _)) = self.0.range(&from, &to, 1)?.into_iter().next() {
-            let broken = || StoreError::Broken("a key is not one".to_owned());
+            let broken = || StoreError::Broken("invalid key".to_owned());
             let (id, next) = key::journal(&found).ok_or_else(broken)?;
             journals.push(id);
             from = next;
@@ -127,7 +127,7 @@ pub(super) fn from_millis(millis: u64) -> SystemTime {
 }
 
 fn decode<M: Message + Default>(value: &[u8]) -> Result<M, StoreError> {
-    M::decode(value).map_err(|error| StoreError::Broken(format!("a value is not one: {error}")))
+    M::decode(value).map_err(|error| StoreError::Broken(format!("invalid value: {error}")))
 }
 
 /// A finished segment that was read from end to end, every transaction in its place.

@@ -168,8 +168,8 @@ impl IndexedJournal {
         if let Some(checkpoint) = self.checkpoints.get(&first).copied() {
             let kept = entries.position_in(id, first, checkpoint.last)?;
             if !walk.resume(checkpoint, kept)? {
-                info!(journal = %id, segment = first.0, "the segment in progress is another one \
-                    than before; it is read from its begin");
+                info!(journal = %id, segment = first.0, "the in-progress segment was replaced; \
+                    reading it from the beginning");
                 self.checkpoints.remove(&first);
                 context.shared.forget_checkpoint(id, first);
                 entries.forget_unfinished(id, first, false)?;

@@ -104,7 +104,7 @@ impl Follower {
     }
 
     fn give_up(&self, why: &str) {
-        error!("the index ended badly, journals are served without it: {why}");
+        error!("the index failed; journals are served without it: {why}");
         self.index.0.replace_entries(None);
         self.index.0.forget_checkpoints();
         self.index.0.set_state(IndexState::Off(why.to_owned()));

@@ -169,7 +169,7 @@ pub enum IndexError {
     #[error("there is no index: {0}")]
     Unavailable(String),
     /// It could not be read.
-    #[error("the index cannot be read: {0}; it is built again if it stays so")]
+    #[error("the index cannot be read: {0}; it is rebuilt if the error persists")]
     Failed(String),
 }
 

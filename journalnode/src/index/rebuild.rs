@@ -31,7 +31,7 @@ impl Rebuild {
     }
 
     pub(crate) fn begin(missing: u64) -> Self {
-        info!("index: reading {missing} finished segments");
+        info!("index: reading {missing} finalized segments");
         let begun = Instant::now();
         Self { done: 0, begun, report_at: begun + FIRST_REPORT }
     }
@@ -53,14 +53,14 @@ impl Rebuild {
 
     pub(crate) fn end(self) {
         let (done, took) = (self.done, self.begun.elapsed());
-        info!("index: complete, {done} finished segments read in {took:.1?}");
+        info!("index: complete, {done} finalized segments read in {took:.1?}");
     }
 }
 
 pub(super) fn progress(done: u64, of: u64, left: Option<Duration>) -> String {
     let percent = (100 * done).checked_div(of).unwrap_or(100);
     let left = left.map(|left| format!(", {} left", span(left))).unwrap_or_default();
-    format!("{done} of {of} finished segments read, {percent} %{left}")
+    format!("{done} of {of} finalized segments read, {percent} %{left}")
 }
 
 #[cfg(test)]
@@ -72,8 +72,8 @@ mod tests {
         let left = Some(Duration::from_secs(150));
         assert_eq!(
             progress(25, 100, left),
-            "25 of 100 finished segments read, 25 %, 2 min 30 s left"
+            "25 of 100 finalized segments read, 25 %, 2 min 30 s left"
         );
-        assert_eq!(progress(0, 100, None), "0 of 100 finished segments read, 0 %");
+        assert_eq!(progress(0, 100, None), "0 of 100 finalized segments read, 0 %");
     }
 }

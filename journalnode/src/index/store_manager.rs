@@ -134,7 +134,7 @@ impl StoreManager {
                 info!("index: {} is new, built from the edits", self.store.display());
             }
             Schema::Other => {
-                return Err(StoreError::Broken("it is of another version".to_owned()));
+                return Err(StoreError::Broken("it has a different schema version".to_owned()));
             }
         }
         let journals = entries.journals()?.into_iter();
@@ -170,9 +170,9 @@ impl StoreManager {
         self.shared.set_state(IndexState::Off(why.to_owned()));
         if self.logged.as_deref() != Some(why) {
             warn!(
-                "no index: {why}. Journals are served without it, slower after a restart; make \
-                {} writable, or set dfs.journalnode.index.dir to another directory, or to off. It \
-                is tried again every {RETRY:?}",
+                "no index: {why}. Journals are served without the index, but more slowly after a \
+                 restart; make {} writable, or set dfs.journalnode.index.dir to another \
+                 directory, or to off. Retrying every {RETRY:?}",
                 self.store.display()
             );
             self.logged = Some(why.to_owned());

@@ -126,8 +126,9 @@ const HUNG_UP_WORDS: [&str; 6] = [
 pub enum InspectClientError {
     /// The port is closed.
     #[error(
-        "nothing listens at {node}: the JournalNode is not running, its inspection service is off \
-         or elsewhere (dfs.journalnode.inspect-address), or it is Java's, which has none"
+        "nothing listens at {node}: the JournalNode is not running, its inspection service is \
+         disabled or has another address (dfs.journalnode.inspect-address), or it is Hadoop's \
+         JournalNode, which has no such service"
     )]
     NobodyListens {
         /// The address of the node.
@@ -143,8 +144,8 @@ pub enum InspectClientError {
     },
     /// The node closed the connection.
     #[error(
-        "{node} hung up ({reason}): it stopped, or it wants TLS with a certificate that it trusts \
-         (dfs.journalnode.inspect.tls.certificate, .key, .client-ca)"
+        "{node} hung up ({reason}): it has stopped, or it requires TLS with a \
+         certificate that it trusts (dfs.journalnode.inspect.tls.certificate, .key, .client-ca)"
     )]
     HungUp {
         /// The address of the node.
@@ -154,9 +155,8 @@ pub enum InspectClientError {
     },
     /// One side does not accept the identity of the other.
     #[error(
-        "{node} and this tool do not trust each other: {reason}; both need certificates of an \
-         authority that the other knows (dfs.journalnode.inspect.tls.certificate, .key, \
-         .client-ca)"
+        "{node} and this tool do not trust each other: {reason}; both need certificates from a CA \
+         that the other side trusts (dfs.journalnode.inspect.tls.certificate, .key, .client-ca)"
     )]
     Tls {
         /// The address of the node.
@@ -168,7 +168,7 @@ pub enum InspectClientError {
     #[error(transparent)]
     Identity(#[from] InspectError),
     /// The node does not support the call.
-    #[error("{node} does not know {call}: it is older than this tool")]
+    #[error("{node} does not support {call}: it is older than this tool")]
     Older {
         /// The address of the node.
         node: HostPort,
@@ -238,14 +238,14 @@ mod tests {
         assert!(refused.contains("jn1:8486") && refused.contains("inspect-address"), "{refused}");
         let alert = of(io::Error::other("received fatal alert: CertificateRequired"));
         assert!(alert.contains("CertificateRequired") && alert.contains("client-ca"), "{alert}");
-        assert!(of(io::Error::other("FRAME_SIZE_ERROR")).contains("it wants TLS"));
+        assert!(of(io::Error::other("FRAME_SIZE_ERROR")).contains("it requires TLS"));
         assert!(of(io::Error::other("no route")).starts_with("cannot reach jn1:8486: no route"));
     }
 
     #[test]
     fn a_call_that_is_not_known_is_that_of_an_older_node() {
         let error = |status| InspectClientError::of_status(&node(), "history", &status).to_string();
-        assert!(error(Status::unimplemented("")).contains("does not know history: it is older"));
+        assert!(error(Status::unimplemented("")).contains("does not support history: it is older"));
         assert_eq!(error(Status::not_found("no such journal")), "jn1:8486: no such journal");
     }
 }

@@ -52,7 +52,7 @@ pub(super) struct ResponseSender<A>(mpsc::Sender<Result<A, Status>>);
 impl<A> ResponseSender<A> {
     /// Waits until the caller has room for the answer; fails if it has disconnected.
     pub(super) async fn send(&self, answer: A) -> Result<(), Status> {
-        self.0.send(Ok(answer)).await.map_err(|_| Status::cancelled("the caller is gone"))
+        self.0.send(Ok(answer)).await.map_err(|_| Status::cancelled("the caller has disconnected"))
     }
 }
 
@@ -104,7 +104,8 @@ impl LongCalls {
 
 fn too_many() -> Status {
     Status::resource_exhausted(format!(
-        "{MAX_LONG_CALLS} watches, tails and scrubs are running; end one of them"
+        "{MAX_LONG_CALLS} watches, tails and scrubs are running, which is the limit; stop one of \
+         them"
     ))
 }
 

@@ -86,7 +86,9 @@ pub enum InspectError {
         source: io::Error,
     },
     /// The files do not contain a certificate and its private key.
-    #[error("the files of dfs.journalnode.inspect.tls.* do not make an identity: {0}")]
+    #[error(
+        "the files of dfs.journalnode.inspect.tls.* do not contain a valid certificate and key: {0}"
+    )]
     Tls(String),
 }
 

@@ -103,7 +103,7 @@ impl InspectServer {
             }
         };
         if let Err(failure) = ended {
-            error!("the inspection service ended: {failure}");
+            error!("the inspection service failed: {failure}");
         }
     }
 }

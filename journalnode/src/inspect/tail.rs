@@ -105,7 +105,7 @@ impl Tail {
 
     fn take(&mut self, op: &Op) -> Result<Transaction, Status> {
         if op.txid != self.next {
-            return Err(damaged(format!("transaction {} where {} should be", op.txid, self.next)));
+            return Err(damaged(format!("found transaction {}, expected {}", op.txid, self.next)));
         }
         self.next = op.txid.next();
         Ok(self.describer.describe(op, self.with_bytes))
@@ -156,7 +156,7 @@ fn not_had(failure: &Failure) -> Status {
 }
 
 fn damaged(what: impl std::fmt::Display) -> Status {
-    Status::data_loss(format!("what was read of the edits is damaged: {what}"))
+    Status::data_loss(format!("the edits are damaged: {what}"))
 }
 
 /// `OP_START_LOG_SEGMENT`: the first operation of every segment.

@@ -24,7 +24,7 @@ pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, Set
     let options = FilterOptions::from_conf(conf)?.ok_or_else(|| SettingsError::Value {
         key: keys::HTTP_AUTHENTICATION,
         value: conf.raw(keys::HTTP_AUTHENTICATION).unwrap_or_default().to_owned(),
-        reason: "must be simple or kerberos: other kinds are classes of Java's",
+        reason: "must be simple or kerberos: custom Java authentication classes are not supported",
     })?;
     if login.is_none() && options.is_open() {
         return Ok(Access::default());
@@ -71,8 +71,8 @@ fn filter_keys(conf: &Configuration, users: &AuthToLocal) -> Result<Keys, Settin
         let others = Spnego::of_service(service, &keytab, users.clone());
         let others = others.map_err(|_| SecurityError::from(error.clone()))?;
         error!(
-            "the web server refuses all callers, NameNodes too, which then cannot read edits from this \
-             node: {error}. Add a key of HTTP/_HOST to {}",
+            "the web server refuses all callers, so NameNodes cannot read edits from this node: \
+             {error}. Add a key for HTTP/_HOST to {}",
             keytab.display()
         );
         Ok::<_, SettingsError>(others)
@@ -116,8 +116,8 @@ fn segment_keys(
     };
     warn!(
         "every client that reaches the web server and claims to be this node's user can read the \
-         edits, as \
-         with Java's JournalNode: {why}. Give it a key of HTTP/_HOST, or set {} to kerberos",
+         edits, as with Hadoop's JournalNode: {why}. Provide a key for HTTP/_HOST, or set {} to \
+         kerberos",
         keys::HTTP_AUTHENTICATION
     );
     Ok(None)

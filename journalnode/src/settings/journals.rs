@@ -173,8 +173,8 @@ fn check<'a>(
     let reason = if !directory.is_absolute() {
         "should be an absolute path, or off"
     } else if edits_dirs.any(|edits| plain.starts_with(without_dots(edits))) {
-        "lies inside an edits directory, where Java's JournalNode takes every directory for a \
-         journal; put it beside, or set it to off"
+        "is inside an edits directory, where Hadoop's JournalNode treats every subdirectory as a \
+         journal; choose a directory outside it, or set the key to off"
     } else {
         return Ok(());
     };

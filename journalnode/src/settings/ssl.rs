@@ -56,8 +56,8 @@ fn callers(
     let (path, passwords) = store.ok_or(SettingsError::Value {
         key: keys::CLIENT_NEEDS_CERTIFICATE,
         value: "true".to_owned(),
-        reason: "needs to know whose certificates are good: set ssl.server.truststore.location in \
-                 ssl-server.xml, or dfs.journalnode.https.tls.ca",
+        reason: "requires a list of trusted CAs: set ssl.server.truststore.location in \
+            ssl-server.xml, or dfs.journalnode.https.tls.ca",
     })?;
     Ok(TrustSource { path, passwords })
 }

@@ -28,15 +28,16 @@ use crate::archive::{
 };
 use crate::logging::LogLevels;
 
-/// Keep a copy of the namespace elsewhere, seconds old.
+/// Back up the namespace continuously, for point-in-time restore.
 ///
-/// Reads edits from a majority of the JournalNodes and images from the NameNodes, as a standby does,
-/// and changes nothing in HDFS unless --snapshot is given. It works with Hadoop's daemons alone.
-/// `journalnode restore` restores any point in time from the archive. The archive has no file contents:
-/// only --snapshot protects them from a wrong deletion.
+/// Reads edits from a majority of the JournalNodes and fsimages from the NameNodes, as a standby
+/// NameNode does. It changes nothing in HDFS unless --snapshot is given, and it also works on a
+/// cluster that runs only Hadoop's daemons. `journalnode restore` restores any point in time from
+/// the archive. The archive does not contain file contents: only --snapshot protects them from
+/// accidental deletion.
 ///
-/// Exit status: 0 if the service was stopped, or if all is well with --once or --verify; 1 if --verify
-/// finds something missing or damaged; 2 if it could not do its work.
+/// Exit status: 0 if the service was stopped, or if --once or --verify succeeded; 1 if --verify
+/// found missing or damaged data; 2 on failure.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -44,22 +45,22 @@ Examples:
   journalnode archive --to s3://bucket/hdfs --keep 30d --snapshot /data --snapshot /user
   journalnode archive --to s3://bucket/hdfs --verify")]
 pub struct Options {
-    /// A directory, or the URL of a folder in a bucket: s3://, gs:// or az://. Credentials are those
-    /// of the cloud's own tools.
+    /// The backup location: a directory, or the URL of a folder in a bucket (s3://, gs:// or
+    /// az://). Credentials are found in the same way as by the cloud provider's own tools.
     #[arg(long, value_name = "PLACE")]
     to: String,
-    /// Copy what is new, and end.
+    /// Copy new edits and fsimages once, then exit.
     #[arg(long)]
     once: bool,
-    /// Read the whole archive, and check that each moment can be restored.
+    /// Read the whole archive, and check that every restore point can be restored.
     #[arg(long, conflicts_with = "once")]
     verify: bool,
     /// Like --once, but check every segment that the JournalNodes still have, and copy missing and
-    /// damaged segments again. The service does that by itself.
+    /// damaged segments again. The running service does this automatically.
     #[arg(long, conflicts_with = "verify")]
     repair: bool,
-    /// Delete what is older, such as 30d; at least 1h. Also thin out fsimages to one a day. The newest
-    /// restore point always stays.
+    /// Delete backups older than this, such as 30d; at least 1h. Also thin out fsimages to one per
+    /// day. The newest restore point is always kept.
     #[arg(long, value_name = "TIME")]
     keep: Option<String>,
     /// Keep rolling HDFS snapshots of this directory, and make it snapshottable if necessary. Can be
@@ -72,14 +73,14 @@ pub struct Options {
     /// The time after which a snapshot is deleted. Until then, deleted files keep their disk space.
     #[arg(long, value_name = "TIME", default_value = "24h", requires = "snapshot", value_parser = humantime::parse_duration)]
     snapshot_keep: Duration,
-    /// Write the time of the last complete copy to this file, for the textfile collector of
-    /// Prometheus' node_exporter.
+    /// Write the time of the last complete backup to this file, for the textfile collector of the
+    /// Prometheus node_exporter.
     #[arg(long, value_name = "FILE", conflicts_with = "verify")]
     metrics_file: Option<PathBuf>,
-    /// The journal; required if there are several.
+    /// The journal ID; required if there are several journals.
     #[arg(long, value_name = "JOURNAL")]
     journal: Option<String>,
-    /// Hadoop's: --config DIR, -conf FILE, -D KEY=VALUE.
+    /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, hide = true)]
     generic: Vec<String>,
 }
@@ -119,7 +120,7 @@ pub fn run(options: &Options) -> ToolExit {
             ended = options.run() => return ended,
         }
         if options.is_once() || options.verify {
-            bail!("interrupted before the end");
+            bail!("interrupted before completion");
         }
         Ok(ToolExit::Clean)
     });
@@ -232,7 +233,8 @@ impl Options {
                 match timeout(limit, &mut copy).await {
                     Ok(done) => break done,
                     Err(_) => warn!(
-                        "copying began {}: {} or a JournalNode is slow or away, or there is much to catch up",
+                        "copying began {} and has not finished: {} or a JournalNode is slow or \
+                         unreachable, or the backlog is large",
                         ago(begun_ms, now_ms()),
                         self.to
                     ),
@@ -246,7 +248,7 @@ impl Options {
         }
         if let (Ok(_), Some(file)) = (&done, &self.metrics_file) {
             write_metrics(file, nameservice, begun_ms, taken_ms).with_context(|| {
-                format!("all is archived, but {} cannot be written", file.display())
+                format!("the archive is up to date, but {} cannot be written", file.display())
             })?;
         }
         done
@@ -278,7 +280,7 @@ async fn keep_taking_snapshots(
             Some(failure) if Some(failure) != earlier_failure.as_ref() => {
                 warn!("{failure}; trying again");
             }
-            None if earlier_failure.is_some() => info!("keeping snapshots again"),
+            None if earlier_failure.is_some() => info!("snapshots are working again"),
             _ => {}
         }
         sleep(if taken.is_ok() { pause } else { SNAPSHOT_RETRY_INTERVAL }).await;
@@ -304,7 +306,7 @@ fn parse_hdfs_path(text: &str) -> Result<String, &'static str> {
     let path = text.trim_end_matches('/');
     match text.starts_with('/') {
         true => Ok(if path.is_empty() { "/" } else { path }.to_owned()),
-        false => Err("give the whole path in HDFS, such as /data"),
+        false => Err("expected an absolute HDFS path, such as /data"),
     }
 }
 
@@ -319,9 +321,9 @@ async fn verify(store: &Store) -> Result<ToolExit> {
         }
     }
     if exit == ToolExit::Clean {
-        println!("{txns} transactions and all images are whole");
+        println!("the edits and all fsimages are intact; transactions verified: {txns}");
     } else {
-        report("journalnode", "--repair copies segments again that the JournalNodes still have");
+        report("journalnode", "use --repair to recopy segments that the JournalNodes still have");
     }
     Ok(exit)
 }
@@ -334,7 +336,7 @@ fn write_metrics(
     snapshots_ms: Option<u64>,
 ) -> io::Result<()> {
     let mut metrics = Exposition::default();
-    let kind = ("gauge", "When the backup last had everything, as Unix time.");
+    let kind = ("gauge", "When the backup was last up to date, as Unix time.");
     metrics.add(
         ("zkfc_backup_timestamp_seconds", ""),
         kind,
@@ -363,8 +365,8 @@ fn keep_time(conf: &Configuration, text: &str) -> Result<Duration> {
     // What is deleted for a mistaken unit does not come back.
     ensure!(
         keep >= Duration::from_secs(3600),
-        "{NAME} {text} is less than an hour (m is minutes): write days, such as 180d, or leave \
-         {NAME} out to keep everything"
+        "{NAME} {text} is less than an hour (m means minutes); give a number of days, such as \
+         180d, or omit {NAME} to keep everything"
     );
     Ok(keep)
 }
@@ -380,10 +382,12 @@ pub(super) fn chosen(quorums: Vec<Quorum>, journal: Option<&str>) -> Result<Quor
             bail!("there are several journals, name one with --journal: {}", names.join(", "))
         }
         (None, _) if names.is_empty() => None.context(
-            "dfs.namenode.shared.edits.dir is not set: there are no JournalNodes to ask (--config \
-             DIR?)",
+            "dfs.namenode.shared.edits.dir is not set, so the JournalNodes are unknown; name the \
+             directory of the site files with --config",
         ),
-        (None, _) => bail!("no such journal in the configuration, which has: {}", names.join(", ")),
+        (None, _) => {
+            bail!("no such journal in the configuration, which lists: {}", names.join(", "))
+        }
     }
 }
 

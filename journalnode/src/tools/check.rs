@@ -37,19 +37,20 @@ use crate::tls::ServerTls;
 /// Longest wait for the name service.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Find out whether a JournalNode would start here, and what to do if not.
+/// Check whether a JournalNode can start on this host, and suggest fixes.
 ///
-/// Run it as the user of the JournalNode, with its options. It reads the configuration as the
-/// daemon does and tries settings, names, ports, directories, certificates, keytabs and the
-/// permission to roll the edit log. It starts and changes nothing, and the daemon may be running.
+/// Run this tool as the JournalNode's user, with the JournalNode's options. It reads the
+/// configuration as the daemon does, and checks settings, host names, ports, directories,
+/// certificates, keytabs and the permission to roll the edit log. It starts nothing and changes
+/// nothing, and the daemon may be running.
 ///
-/// Exit status: 0 if nothing is bad, 1 if something is, 2 for a wrong option.
+/// Exit status: 0 if no check is rated bad, 1 if a check is rated bad, 2 for an invalid option.
 #[derive(Clone, Debug, Args)]
 pub struct Options {
-    /// One JSON object instead of a table.
+    /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
-    /// Hadoop's: --config DIR, -conf FILE, -D KEY=VALUE.
+    /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "GENERIC OPTIONS")]
     generic: Vec<String>,
 }
@@ -64,7 +65,7 @@ async fn check_node(options: &Options) -> anyhow::Result<ToolExit> {
     let findings = match generic.read(Environment::of_process()) {
         Ok(conf) => examine(&conf).await,
         Err(error) => {
-            let remedy = "correct that first: nothing else can be checked";
+            let remedy = "correct this error first: nothing else can be checked";
             vec![Finding::bad(site_files::AREA, "site files", error, remedy)]
         }
     };
@@ -102,7 +103,7 @@ fn ports(checked: &Checked, settings: &Settings) -> Vec<Finding> {
             Some((other, _)) => Finding::bad(
                 "ports",
                 key,
-                format!("{address} is also that of {other}"),
+                format!("{address} is also used by {other}"),
                 format!("give them different ports; {}", checked.conf.advice_on(key)),
             ),
         };
@@ -180,7 +181,7 @@ fn read_settings(conf: &Configuration) -> Checked {
 fn bad(area: &'static str, conf: &Configuration, error: &StartError) -> Finding {
     match error.culprit(conf) {
         Some((conf, key)) => Finding::bad(area, &key, error, remedy(&conf, &key)),
-        None => Finding::bad(area, "start", error, "correct that"),
+        None => Finding::bad(area, "start", error, "correct this error"),
     }
 }
 
@@ -220,7 +221,7 @@ async fn check_security(checked: &Checked, settings: &Settings) -> Vec<Finding> 
     if settings.web.http.is_none()
         && let Err(error) = settings.credentials.tls.check().await
     {
-        let advice = "correct ssl-client.xml: segments of other nodes are fetched with it";
+        let advice = "correct ssl-client.xml: it is used to fetch segments from other nodes";
         findings.push(Finding::doubtful(SECURITY, "HTTPS to other nodes", error, advice));
     }
     if let InspectOptions::On(InspectAddress { tls: Some(files), .. }) = &settings.inspect
@@ -259,7 +260,8 @@ fn check_directories(checked: &Checked, settings: &Settings) -> Vec<Finding> {
     if let Some(index) = &settings.index.directory
         && let Err(error) = check_edits_directory(index)
     {
-        let remedy = "make it usable, or set dfs.journalnode.index.dir to another one or to off";
+        let remedy = "make the directory usable, or set dfs.journalnode.index.dir to another \
+            directory or to off";
         findings.push(Finding::doubtful(DIRECTORIES, "index", error, remedy));
     }
     findings
@@ -283,7 +285,7 @@ fn check_edits(checked: &Checked, settings: &Settings, directory: &Path) -> Find
     let subject = directory.display();
     let (existing, prefix) = match existing_parent(directory) {
         Some(parent) if !directory.exists() => {
-            (parent, format!("is made at the start; {} belongs to ", parent.display()))
+            (parent, format!("will be created at startup; {} belongs to ", parent.display()))
         }
         _ => (directory, String::new()),
     };
@@ -291,8 +293,8 @@ fn check_edits(checked: &Checked, settings: &Settings, directory: &Path) -> Find
     let free = statvfs(existing).map(|found| found.f_bavail * found.f_frsize).unwrap_or(0);
     let found = format!("{prefix}{owner}; {} MiB free", free >> 20);
     if free < settings.journals.reserve_bytes {
-        let remedy = "free some space: below dfs.journalnode.free-space.reserve.bytes no segment is \
-                      started";
+        let remedy = "free some space: no segment is started while free space is below \
+            dfs.journalnode.free-space.reserve.bytes";
         return Finding::bad(DIRECTORIES, subject, found, remedy);
     }
     if directory.starts_with("/tmp") || directory.starts_with("/var/tmp") {
@@ -316,15 +318,15 @@ fn check_journal(journal: &Path) -> Finding {
         return match process.kind(JOURNALNODE) {
             Kind::Ours => Finding::good(DIRECTORIES, subject, found),
             Kind::Javas => Finding::bad(DIRECTORIES, subject, found, JOURNALNODE.swap_advice()),
-            Kind::Other => Finding::bad(DIRECTORIES, subject, found, "stop that first"),
+            Kind::Other => Finding::bad(DIRECTORIES, subject, found, "stop that process first"),
         };
     }
     let current = journal.join("current");
     match rustix::fs::access(&current, Access::READ_OK | Access::WRITE_OK | Access::EXEC_OK) {
         Ok(()) => Finding::good(DIRECTORIES, subject, "not in use"),
         Err(error) => {
-            let remedy = "start the JournalNode as the user that Java's ran as, or give that one's \
-                          files away";
+            let remedy = "start the JournalNode as the user that Hadoop's JournalNode ran as, or \
+                change the owner of the files";
             Finding::bad(DIRECTORIES, subject, explain(&current, error.into()), remedy)
         }
     }

@@ -16,7 +16,7 @@ use crate::storage::disk::{Disk, DiskError, DiskFile, OpenMode, RealDisk};
 
 /// List the operations of an edits file.
 ///
-/// Exit status: 0 if the file is whole, 1 if it is damaged, 2 if it could not be read.
+/// Exit status: 0 if the file is intact, 1 if it is damaged, 2 if it could not be read.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Example:
@@ -24,10 +24,10 @@ Example:
 pub struct Options {
     /// An edits file: edits_* or edits_inprogress_*
     file: PathBuf,
-    /// One JSON object per line.
+    /// Print one JSON object per line.
     #[arg(long)]
     json: bool,
-    /// Continue after damage, where Java's reader would find the next operation.
+    /// Continue after damage, at the position where Hadoop's reader would find the next operation.
     #[arg(long)]
     all: bool,
 }
@@ -215,7 +215,7 @@ impl fmt::Display for Summary {
         if let (Some(first), Some(last)) = (self.first, self.last) {
             write!(f, ", {first} to {last}")?;
         }
-        write!(f, "; {damaged} damaged stretches; {padding_bytes} bytes of padding")
+        write!(f, "; damaged ranges: {damaged}; {padding_bytes} bytes of padding")
     }
 }
 

@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 use super::inspection::NodeArguments;
 use super::{block_on, failed, load_conf};
 
-/// Show what happened to a journal: epochs, segments, recoveries.
+/// Show the history of a journal: epochs, segments, recoveries.
 ///
-/// Asks one JournalNode, which must not be Java's.
+/// Queries one `journalnode`. Hadoop's JournalNode does not keep a history.
 ///
 /// Exit status: 0, or 2 on failure.
 #[derive(Clone, Debug, Args)]
@@ -25,10 +25,10 @@ Examples:
   journalnode history --limit 10
   journalnode history --node jn2:8486 --journal nsd1907")]
 pub struct Options {
-    /// One JSON line for each event instead of a table.
+    /// Print one JSON line per event instead of a table.
     #[arg(long)]
     json: bool,
-    /// Show at most this many events, the newest ones.
+    /// Show only the newest N events.
     #[arg(long, value_name = "N", default_value_t = 50,
         value_parser = clap::value_parser!(u32).range(1..=1000))]
     limit: u32,

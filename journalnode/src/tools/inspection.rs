@@ -13,13 +13,13 @@ use crate::settings::{INSPECT_ADDRESS, inspect_host_port, inspect_tls};
 /// The node and the journal that a tool queries.
 #[derive(Clone, Debug, Args)]
 pub(super) struct NodeArguments {
-    /// The inspection service of this node, instead of the configured one.
+    /// Query the inspection service at this address instead of the configured address.
     #[arg(long, value_name = "HOST:PORT")]
     pub(super) node: Option<String>,
-    /// The journal; required if there are several.
+    /// The journal ID; required if there are several journals.
     #[arg(long, value_name = "JOURNAL")]
     pub(super) journal: Option<String>,
-    /// Hadoop's: --config DIR, -conf FILE, -D KEY=VALUE.
+    /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, hide = true)]
     pub(super) generic: Vec<String>,
 }

@@ -49,29 +49,30 @@ pub struct Tools {
 const LONG_ABOUT: &str = "\
 A drop-in replacement for the HDFS JournalNode, and its tools.
 
-Without a tool it serves as JournalNode, with the site files that Java's JournalNode has. It ignores \
-what start scripts pass to that one, such as JVM options and -rollback. Hadoop's generic options may stand before and behind the name of a tool.";
+Without a tool name, it runs as a JournalNode and reads the same site files as Hadoop's JournalNode. \
+It ignores the arguments that start scripts pass to Hadoop's JournalNode, such as JVM options and \
+-rollback. Hadoop's generic options may appear before or after the name of a tool.";
 
 const AFTER_HELP: &str = "\
 Environment:
   HADOOP_CONF_DIR            Directory of the site files
-  HADOOP_HOME                Without the above, its etc/hadoop is read;
-                             without both, /etc/hadoop/conf
+  HADOOP_HOME                If HADOOP_CONF_DIR is unset, its etc/hadoop is read;
+                             if both are unset, /etc/hadoop/conf is read
   HADOOP_CREDSTORE_PASSWORD  Password of credential providers' keystores
   JOURNALNODE_LOG_FORMAT     json: log one JSON object per line
-  KRB5_CONFIG                Kerberos' own file, if not /etc/krb5.conf
+  KRB5_CONFIG                Kerberos configuration, if not /etc/krb5.conf
   RUST_LOG                   Log levels: info,journalnode::journal=debug
 
 Exit status of the JournalNode:
-  0    A new process has taken over and serves
+  0    A new process has taken over
   130  Stopped by SIGINT
   143  Stopped by SIGTERM
-  255  It could not start; the last line of the log says why
+  255  Failed to start; the last line of the log gives the reason
 
 Exit status of a tool:
-  0  All is well
-  1  Something is not
-  2  The state is not known, or the command line is wrong
+  0  Success
+  1  A problem was found
+  2  The state could not be determined, or the command line is invalid
 
 Examples:
   journalnode --config /etc/hadoop/conf

@@ -46,7 +46,7 @@ pub(super) struct OkToStopOptions {
     /// Print one JSON object instead of text.
     #[arg(long)]
     json: bool,
-    /// Hadoop's: --config DIR, -conf FILE, -D KEY=VALUE.
+    /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
     #[arg(last = true, hide = true)]
     generic: Vec<String>,
 }

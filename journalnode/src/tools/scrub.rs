@@ -18,10 +18,10 @@ use crate::inspect::InspectClient;
 
 /// Make a JournalNode check and repair its finalized segments.
 ///
-/// The node must be running, and not be Java's.
+/// The node must be a running `journalnode`. Hadoop's JournalNode cannot scrub.
 ///
-/// Exit status: 0 if no damage was found, 1 if a segment was damaged, repaired or not, 2 if a
-/// segment could not be checked.
+/// Exit status: 0 if no damage was found, 1 if a segment was damaged (even if it was repaired), 2
+/// if a segment could not be checked.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -109,7 +109,9 @@ fn text(finding: &ScrubFinding, style: OutputStyle) -> String {
     };
     let verdict = style.paint(Some(tone), word(finding.verdict()));
     let rest = match (finding.verdict(), &finding.not_healed) {
-        (Verdict::Healed, _) => "; replaced by a good copy, the bad one is kept beside it".into(),
+        (Verdict::Healed, _) => {
+            "; replaced by a good copy, the damaged file is kept next to it".into()
+        }
         (_, Some(why)) => format!("; not replaced: {why}"),
         _ => String::new(),
     };

@@ -9,22 +9,23 @@ use hadoop_common::tools::terminal::line;
 use crate::storage::JournalStorage;
 use crate::storage::disk::RealDisk;
 
-/// Put a missing clusterID back into the VERSION of a journal.
+/// Restore a missing clusterID in a journal's VERSION file.
 ///
-/// A JournalNode of Hadoop 2 leaves it out when NameNodes upgrade to a later release, and no later
-/// JournalNode opens the journal then. Run it for each such journal, as the user of the
-/// JournalNode. A daemon that waits for it opens the journal with the next request.
+/// A Hadoop 2 JournalNode drops the clusterID when the NameNodes upgrade to a later release. After
+/// that, no JournalNode of a later release can open the journal. Run this command for each affected
+/// journal, as the JournalNode's user. A running daemon opens the repaired journal on the next
+/// request.
 ///
-/// Exit status: 0 if VERSION has it now, 2 if not.
+/// Exit status: 0 if VERSION now contains the clusterID, 2 otherwise.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Example:
   journalnode set-cluster-id /var/hadoop/journal/nsd1907 /var/hadoop/dfs/name/current")]
 pub struct Options {
-    /// The journal's directory: the one with `current` in it.
+    /// The journal's directory, which contains `current`.
     directory: PathBuf,
-    /// Another VERSION of the same namespace: in `current` of a dfs.namenode.name.dir, or of
-    /// another JournalNode.
+    /// Another VERSION file of the same namespace, from the `current` directory of a NameNode
+    /// (dfs.namenode.name.dir) or of another JournalNode.
     version: PathBuf,
 }
 

@@ -26,9 +26,10 @@ use crate::types::{JournalId, TxId};
 
 /// Follow the edits as they are committed.
 ///
-/// Prints a JSON line for each transaction. By default follows the edits committed by a majority of
-/// dfs.namenode.shared.edits.dir, including Java's nodes; with --node, those that one node (not
-/// Java's) knows to be committed. Ends on SIGINT, when its reader exits, or after --count lines.
+/// Prints one JSON line per transaction. By default, it follows the edits committed by a majority
+/// of the JournalNodes in dfs.namenode.shared.edits.dir, which may be Hadoop's JournalNodes. With
+/// --node, it follows the edits that one `journalnode` knows to be committed. It exits on SIGINT,
+/// when the reader of its output exits, or after --count lines.
 ///
 /// Exit status: 0, or 2 if there is no node to follow or the connection is lost.
 #[derive(Clone, Debug, Args)]
@@ -160,7 +161,7 @@ async fn follow(
     let mut wanted = since;
     loop {
         let answer = answers.message().await.map_err(|status| client.failed("tail", &status))?;
-        let Some(answer) = answer else { anyhow::bail!("the node ended the tail") };
+        let Some(answer) = answer else { anyhow::bail!("the node closed the stream") };
         let first = answer.transactions.first().map(|transaction| TxId(transaction.txid));
         if let Some((wanted, first)) = wanted.take().zip(first) {
             report_gap(wanted, first);
@@ -256,7 +257,7 @@ impl QuorumTail {
     async fn wait(&mut self, error: &ReadError) {
         let text = error.to_string();
         if text != self.notice {
-            report("journalnode", format_args!("{text}; asking again"));
+            report("journalnode", format_args!("{text}; retrying"));
             self.notice = text;
         }
         sleep(POLL_INTERVAL).await;

@@ -43,8 +43,8 @@ pub(super) const PREDECESSOR: &str = "JOURNALNODE_PREDECESSOR";
 pub enum HandOverError {
     /// A supervisor that waits for PID 1 would take its exit for the end of the service.
     #[error(
-        "this process is PID 1: its end would end the container; restart the container instead, \
-         when the other nodes are in step"
+        "this process is PID 1, so its exit would stop the container; restart the container \
+         instead, when the other nodes are in sync"
     )]
     Init,
     /// The binary cannot be run.
@@ -72,10 +72,13 @@ pub enum HandOverError {
     #[error("unexpected message from the other process: {0}")]
     Language(String),
     /// A call in flight did not end in time.
-    #[error("calls in flight did not end within {0:?}: a slow disk or peer? try again later")]
+    #[error(
+        "calls in flight did not finish within {0:?}, possibly because of a slow disk or \
+        peer; try again later"
+    )]
     Busy(Duration),
     /// A journal cannot be handed over.
-    #[error("journal {id} cannot change hands: {source}")]
+    #[error("journal {id} cannot be handed over: {source}")]
     Journal {
         /// The journal.
         id: JournalId,

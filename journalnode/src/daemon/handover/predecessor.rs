@@ -54,8 +54,9 @@ impl Predecessor {
         if version != Message::VERSION {
             let ours = Message::VERSION;
             let why = format!(
-                "the running process hands over in version {version}, this binary takes \
-                 {ours}: restart it plainly (systemctl restart), a roll after each node"
+                "the running process uses hand-over protocol version {version}, but this binary \
+                 uses version {ours}; restart it normally (systemctl restart), and roll the edit \
+                 log after each node"
             );
             return Err(refuse(channel, why).await);
         }
@@ -104,7 +105,7 @@ impl GreetedPredecessor {
             };
             if let Err(error) = resumed {
                 // Usually the client has just disconnected.
-                warn!("a connection is not taken over: {error}");
+                warn!("cannot take over a connection: {error}");
             }
         }
         Ok(channel.into_stream())

@@ -144,7 +144,7 @@ impl Candidate {
         let all_frozen = timeout(IDLE, freeze(&journals)).await;
         let mut frozen = all_frozen.map_err(|_| HandOverError::Busy(IDLE))?;
         let passed = pass_all(&journals, &mut frozen)?;
-        let counts = format!("{} connections, {} journals", connections.len(), passed.len());
+        let counts = format!("connections: {}, journals: {}", connections.len(), passed.len());
         if let Err(error) = self.transfer(passed, connections).await {
             // The new process must be dead before any journal resumes here.
             self.kill().await;
@@ -153,8 +153,8 @@ impl Candidate {
         frozen.into_iter().for_each(FrozenJournal::leave);
         offer.control.leave();
         info!(
-            "handed over to process {}: {counts}; nothing was answered for {:?}, of which \
-             {halted:?} for calls in flight",
+            "handed over to process {}: {counts}; requests were paused for {:?}, including \
+             {halted:?} spent waiting for calls in flight",
             self.child.id(),
             began.elapsed(),
         );
@@ -225,7 +225,7 @@ impl Candidate {
                 Ok(None) | Err(_) => break,
             }
         }
-        warn!("process {} was killed and is still there", self.child.id());
+        warn!("process {} was killed but has not exited", self.child.id());
         std::mem::forget(Arc::clone(&self.channel));
     }
 }

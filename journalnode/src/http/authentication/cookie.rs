@@ -140,10 +140,13 @@ impl Signer {
                 return Self(Key::new(HMAC_SHA256, &as_java_reads(&secret)));
             }
             Some((path, Ok(_))) => {
-                warn!("{} is empty: cookies of other hosts will not be taken", path.display());
+                warn!(
+                    "{} is empty: cookies issued by other hosts will be rejected",
+                    path.display()
+                );
             }
             Some((path, Err(error))) => info!(
-                "cookies are signed with a secret of this process alone: {}: {error}",
+                "cookies are signed with a random secret that only this process knows: {}: {error}",
                 path.display()
             ),
             None => {}

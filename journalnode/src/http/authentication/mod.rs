@@ -142,8 +142,8 @@ impl KnownCallers {
             return None;
         }
         warn!(
-            "the KDC does not answer: {principal} at {address} fetches edits without a ticket for the \
-             web server, by the one that it showed to the RPC server"
+            "the KDC does not answer: {principal} at {address} fetches edits without a ticket for \
+             the web server, because it has already authenticated to the RPC server"
         );
         Some(Caller::Proven { user, principal })
     }

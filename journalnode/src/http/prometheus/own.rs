@@ -20,10 +20,10 @@ pub(super) fn render(site: &Site, certificate_end: f64, ticket_end: f64) -> Stri
     own.index(&site.node.index().status());
     own.rpc(site);
     own.process(site, &ProcessStatistics::now());
-    let help = "When the certificate of the HTTPS port ends, as Unix time; 0 without one.";
+    let help = "When the HTTPS certificate expires, as Unix time; 0 if there is none.";
     own.gauge("certificate_end_timestamp_seconds", help, &[], certificate_end);
-    let help = "When the Kerberos ticket ends, as Unix time; 0 without one. It is renewed long \
-        before.";
+    let help = "When the Kerberos ticket expires, as Unix time; 0 if there is none. The ticket is \
+        renewed long before it expires.";
     own.gauge("ticket_end_timestamp_seconds", help, &[], ticket_end);
     format!("{}# EOF\n", own.0.text())
 }
@@ -65,18 +65,18 @@ impl Own {
         for state in ["off", "opening", "rebuilding", "ready"] {
             let labels: Labels<'_> = &[("state", state)];
             let is = bit(index.state.name() == state);
-            self.gauge("index_state", "1 for the state that the index is in.", labels, is);
+            self.gauge("index_state", "1 for the current state of the index.", labels, is);
         }
         let [done, of] = index.state.rebuilt();
         let mut gauge = |name, help, value: u64| self.gauge(name, help, &[], value as f64);
-        gauge("index_rebuild_segments_done", "Segments read by the rebuild under way.", done);
-        gauge("index_rebuild_segments", "Segments that the rebuild under way reads.", of);
-        gauge("index_segments", "Finished segments that the index knows.", index.segments);
-        gauge("index_entries", "About how many keys the index has.", index.entries);
-        gauge("index_size_bytes", "About how much the index takes.", index.size_bytes);
+        gauge("index_rebuild_segments_done", "Segments read by the current rebuild.", done);
+        gauge("index_rebuild_segments", "Total segments in the current rebuild.", of);
+        gauge("index_segments", "Finalized segments in the index.", index.segments);
+        gauge("index_entries", "Approximate number of keys in the index.", index.entries);
+        gauge("index_size_bytes", "Approximate size of the index.", index.size_bytes);
         let mut counter = |name, help, value| self.counter(name, help, &[], value);
-        counter("index_hits", "Questions that the index answered.", index.hits);
-        counter("index_misses", "Questions that it had no answer to.", index.misses);
+        counter("index_hits", "Index lookups that found an entry.", index.hits);
+        counter("index_misses", "Index lookups that found no entry.", index.misses);
         counter("index_rebuilds", "Number of times the index was rebuilt.", index.rebuilds);
         let dropped = index.events_dropped;
         counter("index_events_dropped", "Events missing from the history.", dropped);
@@ -85,14 +85,19 @@ impl Own {
     fn rpc(&mut self, site: &Site) {
         let rpc = site.rpc.snapshot();
         self.counter("rpc_requests", "Calls answered.", &[], rpc.total_requests);
-        self.counter("rpc_successes", "Calls that went well.", &[], rpc.call_successes);
+        self.counter("rpc_successes", "Successful calls.", &[], rpc.call_successes);
         self.counter("rpc_received_bytes", "Bytes received.", &[], rpc.received_bytes);
         self.counter("rpc_sent_bytes", "Bytes sent.", &[], rpc.sent_bytes);
         let dropped = rpc.dropped_connections;
         self.counter("rpc_dropped_connections", "Connections refused.", &[], dropped);
         self.gauge("rpc_connections", "Open connections.", &[], rpc.open_connections as f64);
-        self.gauge("rpc_calls_in_flight", "Calls in handlers.", &[], rpc.calls_in_flight as f64);
-        self.gauge("rpc_call_queue", "Calls that wait.", &[], rpc.call_queue_length as f64);
+        self.gauge(
+            "rpc_calls_in_flight",
+            "Calls being processed.",
+            &[],
+            rpc.calls_in_flight as f64,
+        );
+        self.gauge("rpc_call_queue", "Calls in the queue.", &[], rpc.call_queue_length as f64);
         for (method, rate) in &rpc.detailed {
             let labels: Labels<'_> = &[("method", method)];
             let (count, seconds) = (rate.overall.count, rate.overall.total_ns as f64 / 1e9);
@@ -107,16 +112,16 @@ impl Own {
         let uptime = SystemTime::now().duration_since(site.started).unwrap_or_default();
         let mut gauge = |name, help, value: f64| self.gauge(name, help, &[], value);
         gauge("process_resident_bytes", "Resident memory.", process.resident_bytes as f64);
-        gauge("process_open_files", "Open descriptors.", process.open_files as f64);
-        gauge("process_max_open_files", "Limit of descriptors.", process.max_open_files as f64);
+        gauge("process_open_files", "Open file descriptors.", process.open_files as f64);
+        gauge("process_max_open_files", "File descriptor limit.", process.max_open_files as f64);
         gauge("process_threads", "Threads.", process.threads as f64);
         if site.inspect != InspectState::Off {
             let listens = bit(site.inspect == InspectState::Yes);
-            gauge("inspect_listening", "1 if the inspection service listens.", listens);
+            gauge("inspect_listening", "1 if the inspection service is listening.", listens);
         }
-        gauge("process_uptime_seconds", "Time since the start.", uptime.as_secs_f64());
+        gauge("process_uptime_seconds", "Process uptime.", uptime.as_secs_f64());
         let name = ("journalnode_process_cpu_seconds", "_total");
-        self.0.add(name, ("counter", "Processor time."), &[], process.cpu.as_secs_f64());
+        self.0.add(name, ("counter", "CPU time."), &[], process.cpu.as_secs_f64());
     }
 }
 
@@ -146,27 +151,28 @@ impl Own {
 
     fn journal_times(&mut self, journal: &Journal, labels: Labels<'_>) {
         let times = journal.metrics().times();
-        let help = "Seconds to write and sync a batch: this disk. Unsynced batches are left out.";
+        let help = "Seconds this node took to write and sync a batch. Unsynced batches are \
+            excluded.";
         self.histogram("sync_duration_seconds", help, labels, &times.syncs.figures());
-        let help = "Seconds that a request which may change the journal waited for its turn \
-            behind others of the journal: this node, not the writer.";
+        let help = "Seconds that a request which may change the journal was queued behind other \
+            requests for the journal. This delay arises on this node, not on the writer.";
         self.histogram("turn_wait_seconds", help, labels, &times.waits.figures());
-        let help = "Seconds from the answer to a request of the writer to its next request: the \
-            writer and the network, not this node. A writer without edits sends no request: a \
-            long gap is a slow writer only if it had edits in that time.";
+        let help = "Seconds between a response to the writer and the writer's next request. This \
+            measures the writer and the network, not this node. An idle writer sends no requests, \
+            so a long gap indicates a slow writer only if it had edits to write.";
         self.histogram("writer_gap_seconds", help, labels, &times.gaps.figures());
     }
 
     fn journal_writer(&mut self, status: &JournalStatus, labels: Labels<'_>) {
         let written = status.last_write.map_or(0.0, unix_seconds);
-        let help = "When the last batch was written, as Unix time; 0 for not since the start.";
+        let help = "When the last batch was written, as Unix time; 0 if none since startup.";
         self.gauge("last_write_timestamp_seconds", help, labels, written);
         if let Some(last) = status.last_write {
             let help = "Seconds since the last batch was written.";
             self.gauge("last_write_age_seconds", help, labels, age_seconds(last));
         }
-        let help = "1 for how the journal stands with its writer: in-step, idle, awaiting-writer, \
-            out-of-step.";
+        let help = "1 for the journal's current state relative to its writer: in-step, idle, \
+            awaiting-writer, out-of-step.";
         for word in WriterRelation::WORDS {
             let labels = [labels, &[("standing", word)]].concat();
             self.gauge("standing", help, &labels, bit(status.standing.word() == word));
@@ -176,7 +182,7 @@ impl Own {
         self.gauge("writer_request_age_seconds", help, labels, age_seconds(writer.last_request));
         let address = writer.address.ip().to_string();
         let labels = [labels, &[("address", address.as_str())]].concat();
-        let help = "Since when the last writer is the writer, as Unix time.";
+        let help = "When the most recent writer became the writer, as Unix time.";
         self.gauge("writer_since_timestamp_seconds", help, &labels, unix_seconds(writer.since));
     }
 

@@ -42,7 +42,7 @@ pub(super) fn confirm(question: &str, has_agreed: bool) -> Result<()> {
         io::stdin().is_terminal(),
         "cancelled, because there is no terminal on which to confirm. Add --yes"
     );
-    print!("{question} Type yes to go on: ");
+    print!("{question} Type yes to continue: ");
     io::stdout().flush()?;
     let mut answer = String::new();
     io::stdin().read_line(&mut answer)?;

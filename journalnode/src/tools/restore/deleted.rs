@@ -42,7 +42,10 @@ struct Recovery {
 pub(super) fn parse_query(text: &str) -> Result<PathQuery> {
     let path =
         text.split_once("://").map_or(text, |(_, rest)| rest.trim_start_matches(|c| c != '/'));
-    ensure!(path.starts_with('/'), "--deleted {text}: give the whole path, such as /user/anna");
+    ensure!(
+        path.starts_with('/'),
+        "--deleted {text}: expected an absolute path, such as /user/anna"
+    );
     let mut names: Vec<_> = path.split('/').filter(|name| !["", "."].contains(name)).collect();
     let is_content = names.pop_if(|name| *name == "*").is_some();
     Ok(PathQuery { path: names.iter().map(|name| format!("/{name}")).join(""), is_content })

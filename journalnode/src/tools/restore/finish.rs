@@ -48,7 +48,7 @@ pub(super) async fn run(cluster: &Cluster, has_agreed: bool, is_forced: bool) ->
              --force"
         );
         confirm(
-            "The DataNodes will delete the blocks that the restore gives up, for good.",
+            "The DataNodes will permanently delete the blocks that the restore gives up.",
             has_agreed,
         )?;
     }

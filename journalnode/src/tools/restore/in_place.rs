@@ -142,7 +142,7 @@ impl InPlaceRestore<'_> {
         if !pending.is_journal_replaced {
             ensure!(
                 directories.iter().all(|directory| is_written(&directory)),
-                "a directory {UNFINISHED} is gone; delete {} to begin anew",
+                "a directory named {UNFINISHED} is missing; delete {} to start over",
                 self.pending_path().display()
             );
             directories.iter().try_for_each(|one| move_current_aside(one, pending.started_ms))?;
@@ -187,7 +187,7 @@ impl InPlaceRestore<'_> {
         };
         ensure!(
             self.point.names_namespace() || self.local.read_current("VERSION").all(is_same),
-            "{} has another namespace than the archive. If that is because of a -format, add \
+            "{} has a different namespace from the archive. If that is because of a -format, add \
              --namespace {}",
             self.local.name,
             restorer.name

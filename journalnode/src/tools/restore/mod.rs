@@ -31,13 +31,13 @@ use super::status::{Quorum, quorums};
 use super::{block_on, failed, load_conf};
 use crate::archive::{Cluster, NameDirectory, Restorer, Store, ensure_free};
 
-/// Get deleted files, or the whole namespace, back from an archive.
+/// Recover deleted files, or the whole namespace, from an archive.
 ///
-/// After a wrong deletion, begin with --deleted and stop nothing: the trash or a snapshot may have the
-/// files. A restore of the cluster is --in-place on one NameNode host, --join on the others, and
-/// --finish. docs/restore.md shows both procedures.
+/// After an accidental deletion, begin with --deleted and do not stop any daemon: the trash or a
+/// snapshot may still have the files. To restore the cluster, run --in-place on one NameNode host,
+/// --join on the other NameNode hosts, and then --finish. docs/restore.md shows both procedures.
 ///
-/// Exit status: 0 if it did what was asked, 1 if nothing was found, 2 if it failed.
+/// Exit status: 0 on success, 1 if nothing was found, 2 on failure.
 #[derive(Clone, Debug, Args)]
 #[command(group = ArgGroup::new("restores").args(["into", "in_place", "dry_run"]).multiple(true))]
 #[command(after_help = "\
@@ -50,20 +50,20 @@ Examples:
   journalnode restore --finish
   journalnode restore --from s3://bucket/hdfs --to-txid 5081 --into /tmp/practice")]
 pub struct Options {
-    /// The archive: the value of --to in `journalnode archive`.
+    /// The backup location: the value of --to in `journalnode archive`.
     #[arg(long, value_name = "PLACE", required_unless_present_any = ["join", "finish"])]
     from: Option<String>,
-    /// Show the times that can be restored.
+    /// List the time ranges that can be restored.
     #[arg(long, group = "task")]
     list: bool,
-    /// Show what made this path disappear, and the cheapest way back. 'DIRECTORY/*' stands for anything
-    /// in that directory.
+    /// Show which operation removed this path, and the simplest way to recover it. 'DIRECTORY/*'
+    /// matches anything in that directory.
     #[arg(long, value_name = "PATH", group = "task")]
     deleted: Option<String>,
     /// Search the whole archive, and do not stop at the latest deletion.
     #[arg(long, requires = "deleted")]
     all: bool,
-    /// Replace the journal and the directories of this host's NameNode. The old ones are kept.
+    /// Replace the journal and the directories of this host's NameNode. The old data is kept.
     #[arg(long, group = "task")]
     in_place: bool,
     /// After --in-place on another host, give this host's NameNode the restored namespace.
@@ -72,8 +72,8 @@ pub struct Options {
     /// Check the restored cluster, and let it leave safe mode.
     #[arg(long, group = "task")]
     finish: bool,
-    /// Practise: write the namespace into these empty directories, and change nothing else. Takes a value
-    /// of dfs.namenode.name.dir.
+    /// Rehearse a restore: write the namespace into these empty directories, and change nothing
+    /// else. The format is that of dfs.namenode.name.dir.
     #[arg(long, value_name = "DIRECTORY", group = "task")]
     into: Option<OsString>,
     /// Show the restore point and what a restore gives up, and write nothing.
@@ -82,18 +82,18 @@ pub struct Options {
     /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
-    /// Go on after a check that has failed and has named this option.
+    /// Continue despite a failed check whose message names this option.
     #[arg(long)]
     force: bool,
-    /// The journal of the nameservice; required if the site files leave a choice.
+    /// The journal ID of the nameservice; required if the site files define several.
     #[arg(long, value_name = "JOURNAL")]
     journal: Option<String>,
-    /// Hadoop's command, for --join.
+    /// The path of Hadoop's `hdfs` command, for --join.
     #[arg(long, value_name = "PROGRAM", default_value = "hdfs")]
     hdfs: PathBuf,
     #[command(flatten)]
     point: RestorePoint,
-    /// Hadoop's: --config DIR, -conf FILE, -D KEY=VALUE.
+    /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
     #[arg(last = true, hide = true)]
     generic: Vec<String>,
 }
@@ -124,7 +124,8 @@ impl Options {
             finish::run(&cluster, self.yes, self.force).await?;
         } else {
             bail!(
-                "say what to do: --deleted PATH, --list, --dry-run, --in-place or --into DIRECTORY"
+                "choose an action: --deleted PATH, --list, --dry-run, --in-place or --into \
+                 DIRECTORY"
             );
         }
         Ok(ToolExit::Clean)
@@ -226,7 +227,10 @@ impl Options {
         if self.journal.is_some() {
             quorums = vec![chosen(quorums, self.journal.as_deref())?];
         }
-        ensure!(!quorums.is_empty(), "the site files name no JournalNodes (--config DIR?)");
+        ensure!(
+            !quorums.is_empty(),
+            "the site files name no JournalNodes; name their directory with --config"
+        );
         quorums.iter().map(|quorum| cluster(conf, quorum)).collect()
     }
 }

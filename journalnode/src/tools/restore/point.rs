@@ -18,18 +18,19 @@ use crate::types::TxId;
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Restore point (default: the newest)")]
 pub(super) struct RestorePoint {
-    /// Restore the last transaction at this time, such as '2026-12-24 09:11:05,123 +0800' or
+    /// Restore up to the last transaction at this time, such as '2026-12-24 09:11:05,123 +0800' or
     /// '10 minutes ago'. A time without a zone is in UTC.
     #[arg(long, value_name = "TIME", requires = "restores", conflicts_with = "to_txid")]
     to_time: Option<String>,
-    /// Restore this transaction.
+    /// Restore up to and including this transaction.
     #[arg(long, value_name = "TXID", requires = "restores", value_parser = clap::value_parser!(i64).range(1..))]
     to_txid: Option<i64>,
     /// Undo these deletions, and keep all later work: 5082, or 5082,5085, or all deletions in 5082-5090.
     #[arg(long, value_name = "TXIDS", requires = "restores", value_delimiter = ',', value_parser = parse_range)]
     without: Vec<RangeInclusive<TxId>>,
-    /// The HDFS directory in which a deleted path appears as recovered-TXID if its place is taken. It must
-    /// have existed at the time of the deletion, and in the same encryption zone. The default is /.
+    /// The HDFS directory in which a deleted path appears as recovered-TXID if the original path is
+    /// in use. The directory must have existed at the time of the deletion, in the same encryption
+    /// zone. The default is /.
     #[arg(long, value_name = "PATH", requires = "without")]
     recover_into: Option<String>,
     /// The namespace, as --list shows it; required if there are several.

@@ -62,8 +62,8 @@ impl SharedJournal {
         for (node, response) in self.nodes.iter().zip(responses) {
             let is_formatted = response.map_err(|error| {
                 anyhow!(
-                    "{}. A restore needs all JournalNodes: start that one, with an empty directory if \
-                     its disk is lost",
+                    "{}. A restore needs all JournalNodes: start that node, with an empty \
+                     directory if its disk is lost",
                     failure(node, &error)
                 )
             })?;

@@ -31,25 +31,25 @@ pub use crate::compat::status_views::{
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
-/// Show all JournalNodes of the cluster, including Java's.
+/// Show the state of all JournalNodes, including Hadoop's.
 ///
-/// They are those of dfs.namenode.shared.edits.dir.
+/// Queries the JournalNodes listed in dfs.namenode.shared.edits.dir.
 ///
-/// Exit status: 0 if all are in step, 1 if one is not or there is no quorum, 2 if no node is
-/// configured or this user may not check them.
+/// Exit status: 0 if all nodes are in sync, 1 if a node is not in sync or there is no quorum, 2 if
+/// no node is configured or this user is not authorized to check the nodes.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
   journalnode status --config /etc/hadoop/conf
   journalnode status --watch 5")]
 pub struct Options {
-    /// One JSON object instead of a table.
+    /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
     /// Repeat at this interval, in seconds, until interrupted.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
     watch: Option<u64>,
-    /// Hadoop's: --config DIR, -conf FILE, -D KEY=VALUE.
+    /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, hide = true)]
     generic: Vec<String>,
 }
@@ -66,7 +66,8 @@ async fn query(options: &Options) -> anyhow::Result<ToolExit> {
     let quorums = quorums(&conf)?;
     if quorums.is_empty() {
         anyhow::bail!(
-            "dfs.namenode.shared.edits.dir is not set: no JournalNodes to query (--config DIR?)"
+            "dfs.namenode.shared.edits.dir is not set, so the JournalNodes are unknown; name the \
+             directory of the site files with --config"
         );
     }
     missing_journals(&conf).iter().for_each(|warning| report("journalnode", warning));
@@ -155,7 +156,7 @@ impl Options {
 
 fn seconds(text: &str) -> anyhow::Result<u64> {
     let seconds = text.parse().ok().filter(|seconds| *seconds > 0);
-    seconds.ok_or_else(|| anyhow::anyhow!("--watch wants a number of seconds, not {text:?}"))
+    seconds.ok_or_else(|| anyhow::anyhow!("--watch expects a number of seconds, not {text:?}"))
 }
 
 #[cfg(test)]

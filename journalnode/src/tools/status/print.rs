@@ -91,7 +91,7 @@ fn headline(status: &QuorumStatus, style: OutputStyle) -> String {
         false => ("NO QUORUM", Tone::Bad),
     };
     format!(
-        "{nameservice}, journal {}: {} of {} in step, {} needed: {}; committed {}\n",
+        "{nameservice}, journal {}: {} of {} in sync, {} needed: {}; committed {}\n",
         quorum.uri.journal_id,
         journal.in_sync(),
         journal.nodes.len(),
@@ -175,15 +175,15 @@ fn remarks(node: &JournalNodeInfo) -> Vec<String> {
 
 fn detail_remarks(details: &JournalNodeDetails) -> Vec<String> {
     let mut remarks: Vec<_> =
-        details.beans_error.iter().map(|why| format!("figures are missing: {why}")).collect();
+        details.beans_error.iter().map(|why| format!("metrics are unavailable: {why}")).collect();
     if details.failed_segments > Some(0) {
         remarks.push("its disk failed in at least one segment".to_owned());
     }
     if let Some(damaged @ 1..) = details.damaged_segments {
-        remarks.push(format!("{damaged} of its finished segments are damaged"));
+        remarks.push(format!("damaged finalized segments: {damaged}"));
     }
     if let Some(millis @ WORTH_A_REMARK_MS..) = details.stalled_ms {
-        remarks.push(format!("its disk has not got on for {}s", millis / 1000));
+        remarks.push(format!("its disk has been stalled for {}s", millis / 1000));
     }
     if let Some(IndexProgress { rebuilt, needed: needed @ 1.., seconds_left, .. }) = details.index {
         let left = seconds_left.map(|left| format!(", {} left", span(Duration::from_secs(left))));
@@ -345,11 +345,11 @@ mod tests {
         let view =
             status(vec![excluded, failed(PollErrorKind::Refused, "cannot connect: refused")]);
         let expected = "\
-j, journal j: 0 of 2 in step, 2 needed: NO QUORUM; committed 40
+j, journal j: 0 of 2 in sync, 2 needed: NO QUORUM; committed 40
   NODE        STATE        EPOCH  WRITER  SEGMENT  LAST TXID  COMMITTED  LAG  SYNC P99  WROTE  FREE   INDEX              VERSION
   n1:8485     out-of-step  2      2       8        40         40         0    1.25ms    -      5 GiB  rebuilding 3 of 9  3.4.3, r1
   node2:8485  unreachable  -      -       -        -          -          -    -         -      -      -                  -
-  n1:8485: its disk has not got on for 3s
+  n1:8485: its disk has been stalled for 3s
   n1:8485: 33 % of its index is built, 2 min 5 s left
   n1:8485: its writer continues without it; remedy: hdfs dfsadmin -fs hdfs://j -rollEdits
   node2:8485: cannot connect: refused

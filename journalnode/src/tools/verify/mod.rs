@@ -28,20 +28,20 @@ pub use segment::{SegmentFacts, check_segment};
 /// The subdirectories that identify a journal, in any state.
 const MARKS: [&str; 4] = ["current", "previous", "previous.tmp", "removed.tmp"];
 
-/// Check every segment, checksum and small file of a journal.
+/// Check every segment, checksum and metadata file of a journal.
 ///
-/// Changes nothing, and may run beside the JournalNode.
+/// This tool changes nothing, and is safe to run while the JournalNode is running.
 ///
-/// Exit status: 0 if no problem was found, 1 if one was, 2 if a file could not be read.
+/// Exit status: 0 if no problem was found, 1 if a problem was found, 2 if a file could not be read.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
   journalnode verify /var/hadoop/journal
   journalnode verify --json /var/hadoop/journal/nsd1907")]
 pub struct Options {
-    /// A journal's directory, or an edits directory with journals in it.
+    /// A journal's directory, or an edits directory that contains journals.
     directory: PathBuf,
-    /// One JSON object instead of text.
+    /// Print one JSON object instead of text.
     #[arg(long)]
     json: bool,
 }
@@ -51,7 +51,9 @@ pub fn run(options: &Options) -> ToolExit {
     let journals = match journals(&options.directory) {
         Ok(journals) if journals.is_empty() => {
             let directory = options.directory.display();
-            let why = format_args!("there is no journal in {directory}: none has a current/");
+            let why = format_args!(
+                "there is no journal in {directory}: no `current` directory was found"
+            );
             return ToolExit::failed("journalnode", why);
         }
         Ok(journals) => journals,
@@ -112,7 +114,7 @@ fn print(out: &mut impl Write, reports: &[JournalReport], style: OutputStyle) ->
     let (verdict, tone) = match exit(reports) {
         ToolExit::Clean => ("clean", Tone::Good),
         ToolExit::Found => ("not clean", Tone::Bad),
-        ToolExit::Failed => ("not all of it could be read", Tone::Bad),
+        ToolExit::Failed => ("some files could not be read", Tone::Bad),
     };
     let verdict = style.paint(Some(tone), verdict);
     let (damage, attention) = (count(Severity::Damage), count(Severity::Attention));

@@ -10,13 +10,13 @@ pub enum Problem {
     #[error("could not be read: {0}")]
     Unreadable(String),
     /// The file disappeared after the directory was listed.
-    #[error("went away while the directory was read")]
+    #[error("disappeared while the directory was being read")]
     Vanished,
     /// A segment without a header, and therefore without operations.
     #[error("{0}")]
     Header(HeaderFault),
     /// A segment in progress whose header was never written.
-    #[error("the segment was started and nothing was written into it")]
+    #[error("the segment was started but nothing was written to it")]
     NothingWritten,
     /// A layout version that Hadoop 3.4 or this tool does not support.
     #[error("layout version {0} is unknown")]
@@ -48,7 +48,7 @@ pub enum Problem {
         reason: Damage,
     },
     /// More of the same, not listed.
-    #[error("{0} more of these in the same file")]
+    #[error("further problems in the same file: {0}")]
     More(u64),
     /// A good checksum around an operation that no Hadoop 3.4 knows.
     #[error("transaction {txid} at byte {offset} has opcode {opcode}, which is unknown")]
@@ -61,7 +61,7 @@ pub enum Problem {
         opcode: u8,
     },
     /// A gap in the transaction ids.
-    #[error("transaction {found} at byte {offset} where {expected} should be")]
+    #[error("found transaction {found} at byte {offset}, expected {expected}")]
     OutOfOrder {
         /// The offset of the transaction.
         offset: u64,
@@ -87,7 +87,7 @@ pub enum Problem {
         named: TxId,
     },
     /// A name such as `edits_9-3`.
-    #[error("the name ends before it begins")]
+    #[error("the last transaction in the file name is lower than the first")]
     Backwards,
     /// A byte in the padding that is not 0xFF.
     #[error("byte {at} is in the padding and is not 0xFF")]
@@ -96,7 +96,7 @@ pub enum Problem {
         at: u64,
     },
     /// Transactions missing from all segments here.
-    #[error("transactions {first} to {last} are not here")]
+    #[error("transactions {first} to {last} are missing on this node")]
     Gap {
         /// The first one missing.
         first: TxId,
@@ -104,7 +104,7 @@ pub enum Problem {
         last: TxId,
     },
     /// Two finalized segments have the same transactions.
-    #[error("begins at or before transaction {last}, with which {other} ends")]
+    #[error("begins at or before transaction {last}, the last transaction of {other}")]
     Overlap {
         /// The other segment.
         other: String,
@@ -118,7 +118,7 @@ pub enum Problem {
     #[error("is not a number and a newline: {0:?}")]
     EpochFile(String),
     /// The writer's epoch was never promised.
-    #[error("the writer's epoch {writer} is above the promised one, {promised}")]
+    #[error("the writer's epoch {writer} is higher than the promised epoch {promised}")]
     WriterAbovePromise {
         /// last-writer-epoch.
         writer: Epoch,
@@ -126,10 +126,11 @@ pub enum Problem {
         promised: Epoch,
     },
     /// committed-txid is not 8 bytes long, or the number in it is impossible.
-    #[error("is not 8 bytes that hold a transaction: {0}")]
+    #[error("is not an 8-byte transaction ID: {0}")]
     CommittedFile(String),
     /// Committed transactions are missing here.
-    #[error("transaction {committed} is committed, but the last one here is {}", or_none(*.last))]
+    #[error("transaction {committed} is committed, but the last transaction on this node is \
+        {}", or_none(*.last))]
     CommittedAhead {
         /// committed-txid.
         committed: TxId,
@@ -148,7 +149,7 @@ pub enum Problem {
     #[error("{0}")]
     VersionFile(String),
     /// VERSION does not name the cluster.
-    #[error("clusterID is missing, as a JournalNode of Hadoop 2 leaves it when NameNodes upgrade")]
+    #[error("clusterID is missing; a Hadoop 2 JournalNode drops it when the NameNodes upgrade")]
     ClusterIdMissing,
     /// VERSION is missing.
     #[error("VERSION is missing: the journal is not formatted")]
@@ -160,7 +161,10 @@ pub enum Problem {
     #[error("{0}")]
     PaxosFile(String),
     /// A recovery was accepted in an epoch that was never promised.
-    #[error("a recovery was accepted in epoch {accepted}, above the promised one, {promised}")]
+    #[error(
+        "a recovery was accepted in epoch {accepted}, which is higher than the promised epoch \
+        {promised}"
+    )]
     PaxosAbovePromise {
         /// The epoch in the record.
         accepted: Epoch,
@@ -168,7 +172,7 @@ pub enum Problem {
         promised: Epoch,
     },
     /// A recovery of a segment that is not here.
-    #[error("is about a segment that is not here")]
+    #[error("refers to a segment that does not exist on this node")]
     PaxosWithoutSegment,
     /// The accepted recovery does not match the segment.
     #[error(
@@ -185,19 +189,21 @@ pub enum Problem {
     #[error("an unfinished temporary file")]
     Temporary,
     /// Something that a JournalNode put aside on purpose.
-    #[error("put aside by a JournalNode")]
+    #[error("moved aside by a JournalNode")]
     PutAside,
     /// A name that no JournalNode gives.
-    #[error("a name that no JournalNode gives")]
+    #[error("no JournalNode creates a file with this name")]
     UnknownName,
     /// An upgrade, rollback or finalization did not end.
-    #[error("an upgrade, its end or its rollback was interrupted")]
+    #[error("an upgrade, finalization or rollback was interrupted")]
     UpgradeInterrupted,
     /// An upgrade can still be rolled back.
-    #[error("an upgrade waits for its finalization")]
+    #[error("an upgrade has not been finalized yet")]
     UpgradePending,
     /// A JournalNode is running on the directory.
-    #[error("a JournalNode (process {pid}) is running here: what it writes meanwhile looks torn")]
+    #[error(
+        "a JournalNode (process {pid}) is running here: writes in progress may appear incomplete"
+    )]
     InUse {
         /// Its process id; 0 if unknown.
         pid: i32,
@@ -212,8 +218,8 @@ fn next(resumes_at: Option<u64>) -> String {
     resumes_at.map_or_else(String::new, |at| format!("; the next one is at byte {at}"))
 }
 
-const COPY: &str = "stop this JournalNode, put the file aside and copy it from another \
-    JournalNode whose copy verifies; its edits are not counted on here until then";
+const COPY: &str = "stop this JournalNode, move the file aside and copy it from another \
+    JournalNode whose copy verifies; until then, do not rely on this node for these edits";
 
 impl Problem {
     /// Returns the severity of the problem.
@@ -251,7 +257,9 @@ impl Problem {
     #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     pub fn advice(&self) -> &'static str {
         match self {
-            Self::Unreadable(_) => "run as the user of the JournalNode; else check the disk",
+            Self::Unreadable(_) => {
+                "run this command as the JournalNode's user; if the error persists, check the disk"
+            }
             Self::Vanished => "nothing: the running JournalNode renamed or purged it",
             Self::Header(_)
             | Self::Operation { .. }
@@ -263,68 +271,80 @@ impl Problem {
             | Self::More(_) => COPY,
             Self::NothingWritten => "nothing: the next writer recovers the segment",
             Self::TornTail { .. } => {
-                "nothing, if the process ended while it wrote: the next writer recovers the segment; \
-                 else the disk spoils files"
+                "nothing, if the process was terminated during a write: the next writer recovers \
+                 the segment; otherwise the disk is corrupting files"
             }
             Self::UnknownLayout(_) => {
-                "if a newer Hadoop wrote it, use its tools; else see it as damaged and copy it \
-                 from another JournalNode"
+                "if a newer Hadoop release wrote the segment, use that release's tools; otherwise \
+                 treat the segment as damaged and copy it from another JournalNode"
             }
             Self::OtherLayout { .. } => {
-                "expected of segments from before an upgrade, until they are purged; else copy \
-                 the segment from another JournalNode"
+                "nothing, if the segment predates an upgrade: it is purged eventually; otherwise \
+                 copy the segment from another JournalNode"
             }
-            Self::Backwards | Self::UnknownName => "find out its origin, and move it elsewhere",
+            Self::Backwards | Self::UnknownName => {
+                "find out where the file came from, and move it elsewhere"
+            }
             Self::Gap { .. } => {
-                "stop no other JournalNode until this one has fetched them, which it does while it \
-                 runs (dfs.journalnode.sync.interval); without syncing, a checkpoint purges the gap"
+                "do not stop any other JournalNode until this node has fetched the transactions, \
+                 which it does automatically (dfs.journalnode.sync.interval); if syncing is \
+                 disabled, a checkpoint purges the gap"
             }
             Self::Overlap { .. } => {
-                "see with `journalnode dump` which of the two agrees with the other JournalNodes, \
-                 and put the other one aside while the JournalNode is stopped"
+                "use `journalnode dump` to find which of the two segments agrees with the other \
+                 JournalNodes, then stop this JournalNode and move the other segment aside"
             }
             Self::LeftInProgress => {
-                "nothing: this node missed its end; it is purged after the next checkpoint"
+                "nothing: this node missed the finalization; the segment is purged after the next \
+                 checkpoint"
             }
             Self::EpochFile(_) | Self::WriterAbovePromise { .. } => {
-                "do not start this JournalNode: it may have forgotten a promise. Keep the directory \
-                 and refill the node as one whose disk was wiped (docs/journalnodes.md)"
+                "do not start this JournalNode: it may have lost its promised epoch. Keep a copy \
+                 of the directory and rebuild the node as if its disk were wiped \
+                 (docs/journalnodes.md)"
             }
             Self::CommittedFile(_) => {
                 "delete the file while the JournalNode is stopped: it is only a lower bound"
             }
             Self::CommittedAhead { .. } => {
-                "nothing, if this node lags: it joins at the next segment (`hdfs dfsadmin \
+                "nothing, if this node lags: it rejoins at the next segment (`hdfs dfsadmin \
                  -rollEdits`)"
             }
             Self::CommittedBehind { .. } => "nothing: it is only a lower bound",
             Self::ClusterIdMissing => {
-                "where `previous` is still there, start the JournalNode: it puts it back; else \
-                 `journalnode set-cluster-id DIR VERSION`, with the VERSION of a NameNode"
+                "if `previous` still exists, start the JournalNode, which restores the clusterID; \
+                 otherwise run `journalnode set-cluster-id DIR VERSION` with a NameNode's VERSION \
+                 file"
             }
             Self::VersionFile(_) | Self::VersionMissing => {
                 "copy VERSION from the same journal of another JournalNode"
             }
             Self::NotFormatted => {
-                "wrong directory, or a disk that is not mounted? If it was wiped, refill it \
-                 (docs/journalnodes.md); never format one node of a cluster by hand"
+                "check that the directory is correct and the disk is mounted. If the disk was \
+                 wiped, rebuild the node (docs/journalnodes.md); never format one node of a \
+                 cluster by hand"
             }
             Self::PaxosFile(_) | Self::PaxosAbovePromise { .. } => {
-                "do not start this JournalNode: it may go back on a recovery it accepted. Keep the \
-                 directory and refill the node as one whose disk was wiped (docs/journalnodes.md)"
+                "do not start this JournalNode: it may contradict a recovery that it accepted. \
+                 Keep a copy of the directory and rebuild the node as if its disk were wiped \
+                 (docs/journalnodes.md)"
             }
             Self::PaxosWithoutSegment => {
-                "nothing, if the segment was purged: this follows with the next checkpoint"
+                "nothing, if the segment was purged: this file is purged after the next checkpoint"
             }
             Self::PaxosMismatch { .. } => {
-                "nothing, if an accepted copy (.epoch=N) lies beside the segment: it is put in \
-                 place by the next recovery; else copy the segment from another JournalNode"
+                "nothing, if an accepted copy (.epoch=N) exists next to the segment: the next \
+                 recovery installs it; otherwise copy the segment from another JournalNode"
             }
             Self::Temporary => "nothing: a JournalNode rewrites or purges it",
             Self::PutAside => "nothing: it is purged with its segment",
-            Self::UpgradeInterrupted => "start the JournalNode: it finishes or undoes it",
-            Self::UpgradePending => "finalize or roll back with the NameNode when you are sure",
-            Self::InUse { .. } => "for an exact answer, stop the JournalNode first",
+            Self::UpgradeInterrupted => {
+                "start the JournalNode: it completes or undoes the interrupted operation"
+            }
+            Self::UpgradePending => {
+                "finalize or roll back the upgrade on the NameNode when you are ready"
+            }
+            Self::InUse { .. } => "for an exact result, stop the JournalNode first",
         }
     }
 
