@@ -1,10 +1,11 @@
 //! A drop-in replacement for the HDFS JournalNode.
 //!
-//! [`engine`] makes decisions without I/O; [`storage`] persists them in the file formats of Java's
-//! JournalNode; [`journal`] connects the two. [`rpc`] and [`http`] serve Hadoop, [`inspect`] serves
-//! operators; [`index`] remembers what was read; [`sync`] and [`scrub`] mend segments from peers;
-//! [`tools`] are the command-line tools. [`quorum`] is a client of several nodes; `restart` keeps restarts
-//! from breaking the quorum; `archive` keeps a copy of the namespace elsewhere.
+//! [`engine`] makes decisions without I/O, [`storage`] persists them in the file formats of
+//! Hadoop's JournalNode, and [`journal`] connects the two. [`rpc`] and [`http`] serve Hadoop's
+//! daemons, and [`inspect`] serves operators. [`index`] caches the results of reading segments.
+//! [`sync`] and [`scrub`] fetch missing and damaged segments from peers. [`tools`] contains the
+//! command-line tools. [`quorum`] is a client for a quorum of JournalNodes, `restart` prevents
+//! restarts from breaking the quorum, and `archive` backs up the namespace.
 //!
 //! # Invariants
 //!
@@ -20,13 +21,13 @@
 //! | 8 | every rename is followed by a sync of its directory | `storage` |
 //! | 9 | data that an earlier process may have left in the page cache alone is written again before it is reported | `storage::rewrite_unsynced` |
 //!
-//! The asserts in `State::commit` hold in release builds too. A panic takes the journal out of
-//! service, not the process.
+//! The assertions in `State::commit` are also enabled in release builds. A panic takes the journal
+//! out of service, but does not terminate the process.
 //!
-//! # Damage
+//! # Failure handling
 //!
-//! A refusal is the protocol's answer, and maps to the exception class that Java throws there. A
-//! fault is a failed disk or peer.
+//! A *refusal* is a rejection that the protocol defines, and maps to the exception class that
+//! Hadoop's JournalNode throws in the same case. A *fault* is a failure of a disk or a peer.
 //!
 //! | failed | what stops | what continues |
 //! |---|---|---|
@@ -40,18 +41,19 @@
 //!
 //! # Threads
 //!
-//! One tokio runtime with a worker per core. The number of calls and bytes that wait is bounded
-//! (`hadoop_ipc::server::ServerOptions`). `dfs.journalnode.handler.count` sizes the queue of calls,
-//! as in Java, but no handler threads exist that a slow recovery could use up. Eight further threads
-//! serve up to 128 connections whose clients make one call after the other. The workers take such a
-//! connection back when the client pauses, when a call takes longer than 100 ms, and when the server
-//! stops or hands over. At most eight journals of an edits directory write a batch at a
-//! time.
+//! The daemon runs one tokio runtime with one worker per core. The number of queued calls and bytes
+//! is bounded (`hadoop_ipc::server::ServerOptions`). `dfs.journalnode.handler.count` sizes the call
+//! queue, as in Hadoop, but there are no handler threads that a slow recovery could exhaust. Eight
+//! additional threads serve up to 128 connections whose clients make back-to-back calls. Such a
+//! connection returns to the workers when the client pauses, when a call takes longer than 100 ms,
+//! and when the server stops or hands over. At most eight journals per edits directory write a
+//! batch concurrently.
 //!
-//! The index has one task, which checks the journals every half second (idle ones every five),
-//! and three threads of RocksDB's. No lock of a journal is held while it reads. Events go through a
-//! bounded queue that drops, and counts, rather than waits. The inspection service queues at most
-//! four responses per call; then HTTP/2's flow control holds the call.
+//! The index uses three RocksDB threads and one task, which polls the journals every half second
+//! (every five seconds while they are idle). The task holds no journal lock while it reads. Events
+//! pass through a bounded queue; when the queue is full, events are dropped and counted, so the
+//! sender never waits. The inspection service queues at most four responses per call, after which
+//! HTTP/2 flow control blocks the call.
 
 pub(crate) mod archive;
 mod compat;
@@ -86,12 +88,12 @@ mod throttle;
 #[doc(hidden)]
 pub use archive::check_archive_input;
 
-/// The Hadoop release whose protocols, files and pages these are.
+/// The Hadoop release whose protocols, file formats and web pages this crate implements.
 const COMPATIBLE_WITH: &str = "3.4.3";
 
-/// Returns the version to show. Java shows `3.4.3, r<git revision>`, and tools compare the part
-/// before the comma: so that is the release this is compatible with, and the version of this
-/// program takes the place of the revision.
+/// Returns the version to display. Hadoop shows `3.4.3, r<git revision>`, and tools compare the
+/// part before the comma. That part is therefore the compatible Hadoop release, and this program's
+/// version replaces the revision.
 pub(crate) fn version() -> String {
     format!("{COMPATIBLE_WITH}, r{}", env!("CARGO_PKG_VERSION"))
 }

@@ -13,15 +13,15 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Layer, Registry, reload};
 
-/// Loggers whose level can be set at the same time: names come from the network.
+/// The maximum number of loggers with their own level. Logger names come from the network.
 const MAX_LOGGERS: usize = 256;
 
-/// Libraries that log each connection that Java closes, and each repetition of a request. Failures
-/// reach the log through our own lines.
+/// Libraries that log every connection closed by a Java client, and every retry. This crate logs
+/// the real failures itself.
 const NOISY: [(&str, LevelFilter); 2] =
     [("rustls", LevelFilter::ERROR), ("object_store::client::retry", LevelFilter::WARN)];
 
-/// Levels by name, to be changed while the process runs.
+/// Log levels by logger name, which can be changed at runtime.
 #[derive(Debug, Default)]
 pub struct LogLevels {
     levels: Mutex<Levels>,
@@ -38,13 +38,13 @@ struct Levels {
 /// An error in the setup of logging.
 #[derive(Debug, Error)]
 pub enum LoggingError {
-    /// Something else in this process logs already.
+    /// Another subscriber is already installed in this process.
     #[error("logging is already initialized: {0}")]
     Installed(#[from] tracing_subscriber::util::TryInitError),
-    /// Names are never forgotten, so there is an end to them.
+    /// Logger names are never removed, so their number is limited.
     #[error("cannot set levels for more than {MAX_LOGGERS} loggers")]
     TooMany,
-    /// The subscriber is gone: the process is ending.
+    /// The subscriber was dropped because the process is exiting.
     #[error("the level cannot be changed: {0}")]
     Reload(#[from] reload::Error),
 }
@@ -82,15 +82,15 @@ impl LogLevels {
         Ok(Arc::new(Self { levels, active: Some(handle) }))
     }
 
-    /// Returns the level at which a logger logs, by Hadoop's name or a module's.
+    /// Returns the effective level of a logger, given a Hadoop class name or a module path.
     pub fn effective(&self, logger: &str) -> LevelName {
         let levels = self.levels.lock().unwrap_or_else(PoisonError::into_inner);
-        // Nothing is called this: what remains is the default.
+        // No module has this name, so the lookup returns the default level.
         let target = target_of(logger).unwrap_or("\u{0}");
         LevelName(levels.effective(target))
     }
 
-    /// Sets the level of a logger and of those below it.
+    /// Sets the level of a logger and its descendants.
     pub fn set(&self, logger: &str, level: LevelName) -> Result<(), LoggingError> {
         let mut levels = self.levels.lock().unwrap_or_else(PoisonError::into_inner);
         match target_of(logger) {
@@ -134,7 +134,8 @@ impl Levels {
 pub struct LevelName(pub LevelFilter);
 
 impl LevelName {
-    /// Reads a name in any case. `FATAL` and `ALL`, which `tracing` lacks, become the nearest.
+    /// Parses a level name, ignoring case. `tracing` lacks `FATAL` and `ALL`, so they map to the
+    /// nearest level.
     pub fn parse(name: &str) -> Option<Self> {
         let level = match name.to_ascii_uppercase().as_str() {
             "OFF" => LevelFilter::OFF,
@@ -149,8 +150,8 @@ impl LevelName {
     }
 }
 
-/// Hadoop's loggers and the modules that do their work. The first match wins, and a name also
-/// stands for everything below it.
+/// Maps Hadoop's loggers to the equivalent modules. The first match wins, and a name also matches
+/// its descendants.
 const LOGGERS: [(&str, &str); 15] = [
     ("org.apache.hadoop.hdfs.qjournal.server.JournalNodeRpcServer", "journalnode::rpc"),
     ("org.apache.hadoop.hdfs.qjournal.server.JournalNodeHttpServer", "journalnode::http"),
@@ -175,8 +176,8 @@ const LOGGERS: [(&str, &str); 15] = [
 /// Names that mean every logger.
 const ROOTS: [&str; 5] = ["", "root", "org", "org.apache", "org.apache.hadoop"];
 
-/// Returns the module a logger name stands for: `None` for all of them. A name that is not Hadoop's
-/// is taken as a module's own.
+/// Returns the module for a logger name, or `None` for the root logger. A name that does not belong
+/// to Hadoop is treated as a module path.
 fn target_of(logger: &str) -> Option<&str> {
     if ROOTS.contains(&logger) {
         return None;

@@ -1,4 +1,4 @@
-//! `journalnode`: takes the place of `hdfs journalnode`.
+//! `journalnode`: a drop-in replacement for `hdfs journalnode`.
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -14,7 +14,7 @@ use journalnode::logging::LogLevels;
 use journalnode::tools::Tools;
 use tracing::{error, warn};
 
-/// The variable that asks for lines of JSON.
+/// The environment variable that selects the log format.
 const LOG_FORMAT: &str = "JOURNALNODE_LOG_FORMAT";
 /// Time limit for background work after the daemon has stopped.
 const LAST_TASKS: Duration = Duration::from_millis(500);
@@ -59,12 +59,12 @@ fn run(arguments: &[OsString], logging: Arc<LogLevels>) -> anyhow::Result<Exit> 
     exit
 }
 
-/// Reads Hadoop's generic options. Like Java's JournalNode, ignores all from the first other
-/// argument on.
+/// Parses Hadoop's generic options. Like Hadoop's JournalNode, ignores everything from the first
+/// unknown argument onwards.
 fn parse(arguments: &[OsString]) -> Result<GenericOptions, ConfError> {
     let mut arguments =
         arguments.iter().map(|argument| argument.to_string_lossy().into_owned()).peekable();
-    // Unlike Java's, the options have always been read behind a `--` that comes first.
+    // Unlike Hadoop's JournalNode, every release has accepted options after a leading `--`.
     arguments.next_if(|first| first == "--");
     let options = GenericOptions::parse(arguments)?;
     if let Some(first) = options.remaining.first() {

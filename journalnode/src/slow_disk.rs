@@ -39,7 +39,7 @@ impl SlowDiskWatch {
             for journal in &journals {
                 alarms.entry(journal.id().clone()).or_default().check(journal, Instant::now());
             }
-            // What begins from now on is not slow before the first step.
+            // An operation that starts now cannot need a report before the first threshold.
             let is_busy = alarms.values().any(|alarms| alarms.disk.watched.is_some());
             sleep(if is_busy { POLL_INTERVAL } else { STEPS[0] }).await;
         }
@@ -64,7 +64,8 @@ impl Alarms {
         if let Some(notice) = self.disk.check(running, now) {
             log(journal, notice);
         }
-        // Only if the disk is busy and its current operation was not reported already.
+        // Report the queue only if the disk is busy and its current operation has not been
+        // reported.
         let queued =
             journal.queued_since().filter(|_| running.is_some() && !self.disk.has_warned());
         let queued = queued.map(|since| Running { since, what: WAITING });
@@ -118,7 +119,7 @@ enum Notice {
         /// The writer is about to give up on this node.
         grave: bool,
     },
-    /// An operation that was reported as stuck is done, after this time at most.
+    /// An operation that was reported as stuck has completed. `took` is an upper bound.
     Back { what: &'static str, took: Duration },
 }
 
@@ -129,8 +130,8 @@ impl Alarm {
     }
 
     /// Creates the alarm for requests queued behind disk operations that are each too fast to be
-    /// reported. It starts later, because a request that has waited for a second is reported when
-    /// its turn comes.
+    /// reported. This alarm starts later, because a request that has waited for a second is
+    /// reported when it leaves the queue.
     fn of_queue() -> Self {
         Self { steps: &STEPS[1..], ..Self::of_disk() }
     }
@@ -160,7 +161,7 @@ impl Alarm {
     }
 }
 
-/// The file system that a directory is on, as an operator knows it.
+/// The device and mount point of the file system that contains a directory.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 #[display("{source} mounted at {}", point.display())]
 struct Mount {
@@ -169,13 +170,13 @@ struct Mount {
 }
 
 impl Mount {
-    /// Finds the mount point in the kernel's present list for this process.
+    /// Looks up the mount point in this process's current mount table.
     fn containing(directory: &Path) -> Option<Self> {
         Self::find(&std::fs::read_to_string("/proc/self/mountinfo").ok()?, directory)
     }
 
-    /// Returns the deepest mount point above the directory; of several at one place the last one,
-    /// which covers the others (proc(5), `mountinfo`).
+    /// Returns the deepest mount point that contains the directory. If several mounts share that
+    /// point, returns the last, which hides the others (proc(5), `mountinfo`).
     fn find(mountinfo: &str, directory: &Path) -> Option<Self> {
         let mounts = mountinfo.lines().filter_map(Self::parse);
         let above = mounts.filter(|mount| directory.starts_with(&mount.point));

@@ -5,8 +5,8 @@ const PERIOD: Duration = Duration::from_millis(500);
 /// The number of periods whose unused shares are kept.
 const PERIODS_KEPT: u32 = 3;
 
-/// The bandwidth limit of a transfer: each period allows a share, and a sender that has used it up
-/// waits for the next (`DataTransferThrottler`).
+/// Limits the bandwidth of a transfer (`DataTransferThrottler`). Each period has a quota of bytes,
+/// and a sender that has used up the quota waits for the next period.
 #[derive(Debug)]
 pub(crate) struct Throttle {
     share_bytes: i64,
@@ -15,7 +15,7 @@ pub(crate) struct Throttle {
 }
 
 impl Throttle {
-    /// Creates a throttle with one period's share, in bytes per second.
+    /// Creates a throttle for the given rate, starting with one period's quota.
     pub(crate) fn new(bytes_per_second: u64, now: Instant) -> Self {
         let share = u128::from(bytes_per_second) * PERIOD.as_millis() / 1000;
         // Java waits indefinitely if the share is 0.
@@ -23,8 +23,7 @@ impl Throttle {
         Self { share_bytes, period_start: now, left_bytes: share_bytes }
     }
 
-    /// Returns the largest piece that should be sent at once, in bytes: a larger one would be a
-    /// burst.
+    /// Returns the largest chunk, in bytes, that can be sent at once without causing a burst.
     pub(crate) fn piece_bytes(&self) -> usize {
         usize::try_from(self.share_bytes).unwrap_or(usize::MAX)
     }

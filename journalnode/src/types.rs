@@ -1,11 +1,11 @@
-//! The terms of a journal, as distinct types that cannot be mixed up.
+//! Distinct types for a journal's basic concepts, so that they cannot be mixed up.
 
 use std::fmt;
 
 use derive_more::Display;
 use thiserror::Error;
 
-/// The epoch of a writer. A higher one fences every lower one permanently.
+/// The epoch of a writer. A higher epoch permanently fences all lower epochs.
 ///
 /// Signed as in Java; the first writer has epoch 1, a fresh journal has promised 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
@@ -14,10 +14,10 @@ pub struct Epoch(pub i64);
 /// Java's value for a missing transaction (`HdfsServerConstants.INVALID_TXID`).
 const NONE_ON_THE_WIRE: i64 = -12345;
 
-/// The number of one transaction of an edit log, 1 for the first.
+/// The ID of a transaction in the edit log. The first transaction has ID 1.
 ///
-/// Signed as in Java, whose comparisons decide what a peer gets to see. "No transaction" is
-/// `Option::None` in here and -12345 only at the wire and on disk.
+/// The value is signed as in Hadoop, because signed comparisons determine the responses that peers
+/// see. "No transaction" is `Option::None` in this crate, and -12345 only on the wire and on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct TxId(pub i64);
 
@@ -42,8 +42,8 @@ impl TxId {
         txid.map_or(NONE_ON_THE_WIRE, |txid| txid.0)
     }
 
-    /// Returns the transaction after this one. Saturates: no log gets that long, hostile input
-    /// does.
+    /// Returns the next transaction ID. Saturates, because malicious input can reach the maximum
+    /// even though no real log can.
     #[must_use]
     pub fn next(self) -> Self {
         Self(self.0.saturating_add(1))
@@ -60,17 +60,17 @@ impl TxId {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct JournalId(String);
 
-/// Java answers such an id with `IllegalArgumentException`.
+/// An invalid journal ID. Hadoop's JournalNode responds with `IllegalArgumentException`.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("bad journal id: {0}")]
 pub struct BadJournalId(pub String);
 
-/// Longest file name that Linux takes, in bytes.
+/// The maximum length of a file name on Linux, in bytes.
 const MAX_BYTES: usize = 255;
 
 impl JournalId {
-    /// Takes a name that is safe as a directory: not empty, no `/`, no leading `.`
-    /// (`JournalNode.checkJournalId`); nor longer than a file name, nor with a NUL.
+    /// Accepts a name that is safe to use as a directory name: not empty, no `/` and no leading `.`
+    /// (`JournalNode.checkJournalId`). It must also fit in a file name and contain no NUL.
     pub fn new(name: &str) -> Result<Self, BadJournalId> {
         let bad = name.is_empty()
             || name.contains(['/', '\0'])
@@ -79,32 +79,32 @@ impl JournalId {
         if bad { Err(BadJournalId(name.to_owned())) } else { Ok(Self(name.to_owned())) }
     }
 
-    /// Returns the name as it came.
+    /// Returns the name unchanged.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-/// The version of the edit-log format, negative and counting down: -67 is Hadoop 3.4's.
+/// The version of the edit log format. Versions are negative and decrease: Hadoop 3.4 uses -67.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct LayoutVersion(pub i32);
 
 impl LayoutVersion {
     /// The version that Hadoop 3.4 writes (`NameNodeLayoutVersion.CURRENT_LAYOUT_VERSION`).
     pub const CURRENT: Self = Self(-67);
-    /// The oldest that has a flags word after the version (`ADD_LAYOUT_FLAGS`).
+    /// The oldest version with a flags word after the version (`ADD_LAYOUT_FLAGS`).
     pub const ADD_LAYOUT_FLAGS: Self = Self(-50);
-    /// The oldest whose operations are prefixed with their length (`EDITLOG_LENGTH`).
+    /// The oldest version whose operations are prefixed with their length (`EDITLOG_LENGTH`).
     pub const EDITLOG_LENGTH: Self = Self(-56);
-    /// The oldest that Java reads at all (`Storage.LAST_UPGRADABLE_LAYOUT_VERSION`).
+    /// The oldest version that Hadoop can read (`Storage.LAST_UPGRADABLE_LAYOUT_VERSION`).
     pub const OLDEST_READABLE: Self = Self(-16);
 
-    /// Whether this version has a feature that `since` brought in.
+    /// Whether this version has a feature that was introduced in `since`.
     pub fn supports(self, since: Self) -> bool {
         self <= since
     }
 
-    /// Whether Java reads it: it is neither a future one nor too old.
+    /// Whether Hadoop can read this version, which must be neither too new nor too old.
     pub(crate) fn is_readable(self) -> bool {
         (Self::CURRENT..=Self::OLDEST_READABLE).contains(&self)
     }
@@ -113,13 +113,13 @@ impl LayoutVersion {
 /// An edits file of `current/`, identified by its name: `edits_inprogress_%019d` or
 /// `edits_%019d-%019d` (`FileJournalManager.EditLogFile`).
 ///
-/// Ordered as Java orders them: by first transaction, then an in-progress file before a finalized
-/// one, then by last transaction.
+/// Sorted as in Hadoop: by first transaction, then in-progress files before finalized files, then
+/// by last transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SegmentFile {
-    /// The transaction it starts with.
+    /// The first transaction.
     pub first: TxId,
-    /// The transaction it ends with; `None` while in progress.
+    /// The last transaction; `None` while the segment is in progress.
     pub last: Option<TxId>,
 }
 
@@ -134,12 +134,13 @@ impl SegmentFile {
         Self { first, last: Some(last) }
     }
 
-    /// Whether it is still being written, or was left behind by a writer that died.
+    /// Whether the segment is still being written, or was abandoned by a writer that crashed.
     pub fn is_in_progress(&self) -> bool {
         self.last.is_none()
     }
 
-    /// Returns its first and last transaction; the first twice while it is in progress.
+    /// Returns the first and last transaction. For an in-progress segment, both are the first
+    /// transaction.
     pub(crate) fn bounds(self) -> (TxId, TxId) {
         (self.first, self.last.unwrap_or(self.first))
     }
@@ -157,14 +158,14 @@ impl fmt::Display for SegmentFile {
 
 /// The state of a node's segment during recovery (`SegmentStateProto`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Display)]
-// As Java prints the protobuf on one line: log lines and exception texts carry it.
+// Matches Java's single-line protobuf format, which appears in log lines and exception texts.
 #[display("startTxId: {start} endTxId: {end} isInProgress: {in_progress}")]
 pub struct SegmentState {
-    /// The transaction it starts with.
+    /// The first transaction.
     pub start: TxId,
-    /// The last transaction in it.
+    /// The last transaction.
     pub end: TxId,
-    /// Whether it is in progress there.
+    /// Whether the segment is in progress on that node.
     pub in_progress: bool,
 }
 
@@ -174,7 +175,7 @@ pub struct SegmentState {
 pub struct PaxosRecord {
     /// The segment to recover to.
     pub segment: SegmentState,
-    /// The epoch of the writer that asked for it.
+    /// The epoch of the writer that proposed the recovery.
     pub accepted_in: Epoch,
 }
 

@@ -1,4 +1,4 @@
-//! Conversions between our types and Hadoop's messages.
+//! Conversions between this crate's types and Hadoop's protobuf messages.
 
 use hadoop_proto::hdfs::{RemoteEditLogProto, StorageInfoProto};
 use hadoop_proto::qjournal::{JournalIdProto, RequestInfoProto, SegmentStateProto};
@@ -6,7 +6,7 @@ use hadoop_proto::qjournal::{JournalIdProto, RequestInfoProto, SegmentStateProto
 use crate::engine::{ManifestEntry, RequestInfo};
 use crate::types::{Epoch, JournalId, LayoutVersion, SegmentState, StorageInfo, TxId};
 
-/// Converts a txid that the message must have; Java compares even its "none" as a number.
+/// Converts a required txid field. Hadoop compares even its "no transaction" value as a number.
 pub(crate) fn txid(wire: u64) -> TxId {
     TxId(wire as i64)
 }

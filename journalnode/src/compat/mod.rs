@@ -1,6 +1,6 @@
-//! What a release offered and this crate no longer needs in that form: deprecated names, and views of the
-//! cluster model. Programs written against that release still compile, and each item is reachable at its
-//! old path. New code must not use them.
+//! Released items that this crate no longer needs in their original form: deprecated names, and
+//! views of the cluster model. Each item remains reachable at its old path, so programs written
+//! against an earlier release still compile. New code must not use these items.
 
 pub(crate) mod status_views;
 

@@ -16,8 +16,8 @@ use crate::types::{Epoch, TxId};
 pub struct QuorumView {
     /// The nodes that were queried.
     pub quorum: Quorum,
-    /// The highest transaction that is known to be committed. It is read before the nodes
-    /// that are compared with it, so a node in step never counts as behind.
+    /// The highest transaction that is known to be committed. It is read before the nodes are
+    /// queried, so a node that is in sync never appears to lag.
     pub committed: Option<TxId>,
     /// The nodes, in the order of the configuration.
     pub nodes: Vec<NodeView>,
@@ -36,7 +36,7 @@ impl QuorumView {
         index.and_then(|index| states.get(index).copied()).unwrap_or(NodeState::Unreachable)
     }
 
-    /// Returns the number of nodes in step.
+    /// Returns the number of nodes that are in sync.
     pub fn in_step(&self) -> usize {
         let states = self.nodes.iter().map(|node| self.state(node));
         states.filter(|state| *state == NodeState::Ok).count()
@@ -58,7 +58,7 @@ fn compare<'a>(
     journal.nodes.iter().map(NodeState::from_info).collect()
 }
 
-/// Returns a transaction as the overview has it. Edits start at 1.
+/// Converts a transaction ID to the overview's representation. Valid IDs start at 1.
 fn known(txid: TxId) -> Option<u64> {
     u64::try_from(txid.0).ok().filter(|txid| *txid > 0)
 }
@@ -68,14 +68,14 @@ fn known(txid: TxId) -> Option<u64> {
 pub struct NodeView {
     /// The configured address.
     pub address: HostPort,
-    /// Its answers, or the reason why there are none.
+    /// The node's responses, or the reason why there are none.
     pub answer: Result<Answer, String>,
 }
 
-/// The answers of a JournalNode.
+/// The responses of a JournalNode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
-    /// Whether it has the journal. If not, the other fields are empty.
+    /// Whether the node has the journal. If not, the other fields are empty.
     pub formatted: bool,
     /// Its promised epoch.
     pub promised_epoch: Option<Epoch>,
@@ -93,7 +93,8 @@ pub struct Answer {
     pub refusals: Vec<String>,
 }
 
-/// The metrics of a journal from `/jmx`. Java's JournalNode has no values from `free_bytes` on.
+/// The metrics of a journal from `/jmx`. Hadoop's JournalNode does not report `free_bytes` or the
+/// fields after it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JmxFigures {
     /// The version and revision of Hadoop or of this implementation.
@@ -111,7 +112,7 @@ pub struct JmxFigures {
     pub last_write_ms: Option<u64>,
     /// Free space of the journal's disk, in bytes.
     pub free_bytes: Option<u64>,
-    /// The free space below which it begins no segment, in bytes.
+    /// The free space below which the node starts no segment, in bytes.
     pub reserve_bytes: Option<u64>,
     /// Whether the journal rejects changes.
     pub out_of_service: Option<bool>,
@@ -134,17 +135,17 @@ pub struct JmxFigures {
 /// The state of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeState {
-    /// In step.
+    /// The node is in sync.
     Ok,
-    /// It did not answer, or not enough for a comparison.
+    /// The node did not respond, or its responses are insufficient for a comparison.
     Unreachable,
-    /// It does not have the journal.
+    /// The node does not have the journal.
     NotFormatted,
-    /// Its disk failed or is full; it rejects changes.
+    /// The node's disk has failed or is full, so the node rejects changes.
     OutOfService,
-    /// It has all committed transactions, but its writer ignores it until the next roll.
+    /// The node has all committed transactions, but the writer has excluded it until the next roll.
     OutOfStep,
-    /// It lacks committed transactions.
+    /// The node lacks committed transactions.
     Behind {
         /// The number of missing transactions.
         txns: i64,
@@ -220,7 +221,7 @@ impl NodeState {
     }
 }
 
-/// The index of a node, as shown in `/jmx`. Java's nodes have none.
+/// The index of a node, as shown in `/jmx`. Hadoop's JournalNode has no index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IndexView {
     /// `off`, `opening`, `rebuilding` or `ready`.

@@ -75,8 +75,8 @@ pub(super) async fn bind_rpc(
     bound.map_err(bind_error(address, RPC_ADDRESS, RPC_BIND_HOST))
 }
 
-/// Binds the port of the inspection service. Java has no such port, so a failure must not keep this
-/// node out of its quorum.
+/// Binds the port of the inspection service. Hadoop's JournalNode has no such port, so a failure
+/// must not keep this node out of its quorum.
 pub(super) async fn bind_inspect(
     options: &InspectOptions,
     sockets: &mut Sockets,
@@ -109,8 +109,8 @@ pub(super) async fn bind_inspect(
     }
 }
 
-/// Raises the limit of open files to the hard limit, as Java's virtual machine does. Clients soon
-/// exhaust the usual soft limit of 1024.
+/// Raises the open file limit to the hard limit, as the JVM does. Clients quickly exhaust the usual
+/// soft limit of 1024.
 pub fn raise_descriptor_limit() {
     let limit = getrlimit(Resource::Nofile);
     let raised = Rlimit { current: limit.maximum, maximum: limit.maximum };
@@ -171,8 +171,8 @@ impl StartError {
         }
     }
 
-    /// Returns the key that is to be corrected, and the configuration that it belongs to: the HTTPS
-    /// port has one of its own.
+    /// Returns the key to correct, and the configuration that contains it. The HTTPS port has a
+    /// separate configuration.
     pub fn culprit(&self, conf: &Configuration) -> Option<(Configuration, String)> {
         if let Self::Tls(error) = self
             && let Some(path) = path_of(error)
@@ -184,7 +184,7 @@ impl StartError {
         self.key(conf).map(|key| (conf.clone(), key))
     }
 
-    /// Returns the key that is to be corrected, if it is one.
+    /// Returns the key to correct, if a key caused the error.
     pub fn key(&self, conf: &Configuration) -> Option<String> {
         let key = match self {
             Self::Conf(error) => error.key(),

@@ -40,10 +40,10 @@ use crate::sync::Syncers;
 
 /// Time limit for calls in flight during a stop. Hadoop's scripts kill after 5 s.
 const DRAIN: Duration = Duration::from_secs(3);
-/// Time limit for closing the index. It can be rebuilt; a stop cannot wait.
+/// The timeout for closing the index. The index can be rebuilt, so it must not delay a shutdown.
 const CLOSE_INDEX: Duration = Duration::from_secs(1);
 
-/// The longest time for which the report that the daemon has started waits for the node to be in sync.
+/// How long the readiness notification to the supervisor waits for this node to be in sync.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A JournalNode that is bound to its ports and ready to serve.
@@ -64,7 +64,7 @@ pub struct Daemon {
 }
 
 impl Daemon {
-    /// Checks the edits directories, then binds HTTP, then RPC, in Java's order.
+    /// Checks the edits directories, then binds HTTP, then RPC, in the same order as Hadoop.
     pub async fn start(conf: Configuration, logging: Arc<LogLevels>) -> Result<Self, StartError> {
         let daemon = Self::start_on(conf, logging, Sockets::default()).await?;
         daemon.syncers.serve_at(daemon.rpc_address());
@@ -179,7 +179,7 @@ impl Daemon {
         self.inspect.as_ref().map(InspectServer::local_addr)
     }
 
-    /// Hands over to a new process on request, started with the same command line.
+    /// Enables hand-over on request to a new process, which is started with the same command line.
     #[must_use]
     pub fn replaceable(self, program: Program, requests: HandOverRequests) -> Self {
         Self { replaceable: Some((program, requests)), ..self }
@@ -278,7 +278,8 @@ impl Daemon {
     }
 }
 
-/// Keeps the node in sync until `cause` completes, and then until the quorum can do without the node.
+/// Keeps the node in sync until `cause` completes, and then until the quorum no longer needs this
+/// node.
 async fn await_end(
     (restarts, alone, is_hand_over): (&RestartCoordinator, &SoleOwner, bool),
     cause: impl Future<Output = ShutdownCause>,
@@ -288,7 +289,8 @@ async fn await_end(
         alone.reached().await;
         restarts.request_rolls(is_hand_over).await;
     };
-    // `systemctl restart` returns at this report, and the next host may run Hadoop's JournalNode.
+    // `systemctl restart` returns on this notification, and the next host to be restarted may run
+    // Hadoop's JournalNode.
     let report_start = async {
         if !is_hand_over {
             let _ = timeout(CATCH_UP_TIMEOUT, restarts.caught_up()).await;
@@ -316,10 +318,10 @@ fn edits_directories(settings: &Settings) -> Result<EditsDirectories, StartError
     Ok(directories)
 }
 
-/// Logs what an operator should know of the configuration. Comes after all that may fail: then the
-/// first line of the log gives the reason why there is no daemon.
+/// Logs what an operator should know about the configuration. This runs after every step that can
+/// fail, so that the first line of the log gives the reason for a failed start.
 fn log_configuration(conf: &Configuration, node: &JournalNode) {
-    // Read again when a journal is first used; a misspelled one is to be reported now.
+    // The key is read again when a journal is first used, but a misspelling should be reported now.
     for nameservice in internal_nameservices(conf).unwrap_or_default() {
         let _ = shared_edits_dir(conf, Some(&nameservice));
     }
@@ -330,7 +332,8 @@ fn log_configuration(conf: &Configuration, node: &JournalNode) {
     }
 }
 
-/// Returns the journals, with the two parts that call other servers for them.
+/// Builds the node, and the two components that call other servers: the syncers and the overview
+/// relay.
 fn assemble_node(
     conf: &Configuration,
     settings: &Settings,
@@ -340,8 +343,8 @@ fn assemble_node(
     let ClusterAccess { to_journalnodes: (_, identity), to_namenodes, credentials } = access;
     let syncers = Syncers::new(conf.clone(), settings.sync.clone(), identity.clone());
     let syncers = Arc::new(syncers.with_credentials(credentials));
-    // Recoveries fetch without a reserve of disk space: it is kept for the writer, and there is no
-    // writer without recoveries.
+    // Recovery fetches ignore the disk space reserve. The reserve exists for the writer, and no
+    // writer can start without a recovery.
     let fetcher = SegmentFetcher::new(settings.transfer_timeout).with_credentials(credentials);
     let journals = settings.journals.clone();
     let node = JournalNode::new(directories, Arc::new(RealDisk), Arc::new(fetcher), journals);
@@ -353,7 +356,8 @@ fn assemble_node(
     (node, syncers, overview)
 }
 
-/// Java writes the bound addresses back, and `/conf` shows them.
+/// Writes the bound addresses back to the configuration, as Hadoop does, so that `/conf` shows
+/// them.
 fn set_bound_addresses(conf: &mut Configuration, http: &HttpServer) {
     for listener in http.listeners() {
         let is_https = listener.scheme() == Scheme::HTTPS;
@@ -371,7 +375,8 @@ fn web_addresses(server: &HttpServer) -> String {
     each.collect()
 }
 
-/// Warns of an edits directory in /tmp: it is Java's default, and reboots have deleted edits there.
+/// Warns about an edits directory in /tmp. That is Hadoop's default, and reboots have deleted edits
+/// there.
 fn warn_if_temporary(directory: &Path) {
     if directory.starts_with("/tmp") || directory.starts_with("/var/tmp") {
         warn!(
@@ -381,10 +386,11 @@ fn warn_if_temporary(directory: &Path) {
     }
 }
 
-/// Connects the server to the watchdog, which checks only that NameNodes can connect. It ignores
-/// disks: a hanging disk takes only its own journal out of the quorum, `SlowDiskWatch` reports it,
-/// and a restart would lose writes in progress and wait for the same disk. It ignores HTTP, which
-/// accepts no connections while slow peers hold all of them.
+/// Connects the RPC server to the watchdog, which checks only that NameNodes can connect. The
+/// watchdog ignores disks: a hung disk takes only its own journal out of the quorum,
+/// `SlowDiskWatch` reports it, and a restart would lose writes in progress and then wait for the
+/// same disk. The watchdog also ignores HTTP, which accepts no connections while slow peers occupy
+/// all slots.
 fn watched(rpc: Server) -> Server {
     let mut watchdog = Watchdog::of_process();
     match watchdog.longest_turn() {

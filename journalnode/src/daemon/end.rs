@@ -27,8 +27,8 @@ pub(super) enum ShutdownCause {
 }
 
 impl HandOverTrigger {
-    /// Waits for a request to hand over. The next process waits only for this one to exit, so the
-    /// previous process must have exited before.
+    /// Waits for a hand-over request. The next process waits only for this process to exit, so the
+    /// previous process must have exited first.
     async fn asked(&mut self) {
         self.requests.next().await;
         if !self.alone.is_set() {
@@ -39,7 +39,7 @@ impl HandOverTrigger {
 }
 
 impl ShutdownCause {
-    /// Waits for the cause. A failed hand-over does not count.
+    /// Waits for a stop signal or a successful hand-over.
     pub(super) async fn wait<S: Future<Output = Exit>>(
         replaceable: Option<HandOverTrigger>,
         mut stop: Pin<&mut S>,
@@ -97,8 +97,8 @@ impl ShutdownCause {
         match self {
             Self::Stopped(exit) => exit,
             Self::Replaced(successor) => {
-                // The channel must stay open until this process exits: its end notifies the
-                // successor.
+                // The channel must stay open until this process exits, because closing it notifies
+                // the successor.
                 std::mem::forget(successor);
                 Exit::Replaced
             }
@@ -119,12 +119,12 @@ impl SoleOwner {
         self.0.is_cancelled()
     }
 
-    /// Waits for it.
+    /// Waits until the previous process has released the directories.
     pub(super) async fn reached(&self) {
         self.0.cancelled().await;
     }
 
-    /// Runs `work` once this process is alone, unless it is stopped before.
+    /// Runs `work` once this process is the sole owner, unless the daemon is stopped first.
     pub(super) async fn then(self, stopped: watch::Receiver<bool>, work: impl Future<Output = ()>) {
         tokio::select! {
             biased;
@@ -134,10 +134,10 @@ impl SoleOwner {
     }
 }
 
-/// The reason for the exit, with the exit status of Java's JournalNode.
+/// The reason for the exit, which determines the same exit status as in Hadoop's JournalNode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// It could not start.
+    /// The daemon failed to start.
     StartFailed,
     /// SIGTERM.
     Terminated,

@@ -1,4 +1,5 @@
-//! The daemon process: starts and stops in the same order as Java's JournalNode.
+//! The daemon process. It starts and stops its components in the same order as Hadoop's
+//! JournalNode.
 
 mod bind;
 #[allow(clippy::module_inception, reason = "the type the folder is about")]

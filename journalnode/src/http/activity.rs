@@ -8,7 +8,7 @@ pub(super) struct Activity {
     figures: Mutex<Figures>,
 }
 
-/// The counters at one moment. Times are in milliseconds.
+/// A snapshot of the counters. Times are in milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Figures {
     pub(super) requests: u64,
@@ -17,14 +17,14 @@ pub(super) struct Figures {
     pub(super) time_max: u64,
     pub(super) time_total: u64,
     pub(super) answered: u64,
-    /// The number of answers by the first digit of the status, from 1.
+    /// The number of responses in each status class, from 1xx to 5xx.
     pub(super) responses: [u64; 5],
     pub(super) response_bytes: u64,
     mean: f64,
     squares: f64,
 }
 
-/// A request in progress. If it is dropped without an answer, the client disconnected.
+/// A request in progress. If it is dropped without a response, the client disconnected.
 #[derive(Debug)]
 pub(super) struct Ongoing {
     activity: Arc<Activity>,

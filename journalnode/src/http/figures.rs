@@ -1,14 +1,14 @@
-//! The figures of a journal, each with its names in `/metrics` and in `/jmx`.
+//! The metrics of a journal, with their names in `/metrics` and in `/jmx`.
 
 use std::time::{Duration, Instant};
 
 use crate::journal::{Journal, JournalStatus};
 
-/// One figure.
+/// One metric.
 pub(super) struct Figure<T> {
-    /// Its name behind `journalnode_`.
+    /// The name in `/metrics`, without the `journalnode_` prefix.
     pub(super) metric: &'static str,
-    /// Its attribute in the bean `Journal-<jid>`, if it has one.
+    /// The attribute name in the `Journal-<jid>` bean, if any.
     pub(super) bean: Option<&'static str>,
     pub(super) help: &'static str,
     pub(super) value: T,
@@ -22,7 +22,7 @@ pub(super) enum Reading {
     OfFormatted(i64),
     Flag(bool),
     Age(Duration),
-    /// No value: the metric is left out, and the bean has a stand-in.
+    /// No value. `/metrics` omits the metric, and the bean shows a placeholder.
     Absent {
         bean: i64,
     },
@@ -53,7 +53,7 @@ fn count(value: impl TryInto<i64>) -> Reading {
     Reading::Number(value.try_into().unwrap_or(i64::MAX))
 }
 
-/// Returns the figures that only grow.
+/// Returns the journal's counters.
 pub(super) fn counters(journal: &Journal) -> Vec<Figure<u64>> {
     let (metrics, scrub) = (journal.metrics(), journal.scrub_metrics());
     let (counted, [cache, disk]) = (metrics.counters(), metrics.edits_answers());
@@ -93,7 +93,7 @@ pub(super) fn counters(journal: &Journal) -> Vec<Figure<u64>> {
     ]
 }
 
-/// Returns the figures that go up and down. Reads the free space from a disk that may hang.
+/// Returns the journal's gauges. Reads the free space from a disk that may hang.
 pub(super) fn gauges(journal: &Journal, status: &JournalStatus) -> Vec<Figure<Reading>> {
     use Reading::{Absent, Age, Flag, Number, OfFormatted};
     const STALLED: &str =

@@ -1,5 +1,5 @@
 //! The HTTP server: segments for NameNodes and peers (`/getJournal`), and pages for operators and
-//! monitoring. Paths, statuses, texts and names match Java's JournalNode.
+//! monitoring. Paths, status codes, texts and names match Hadoop's JournalNode.
 
 mod activity;
 mod authentication;

@@ -6,17 +6,17 @@ use axum::http::header::{CACHE_CONTROL, CONNECTION, CONTENT_TYPE, EXPIRES, PRAGM
 use axum::http::{Response, StatusCode, Uri};
 use axum::response::IntoResponse;
 
-/// Returns an answer with status 200 that must not be cached, as all of Hadoop's.
+/// Returns a 200 response that must not be cached, like all of Hadoop's pages.
 pub(super) fn page(content_type: &'static str, body: impl Into<Body>) -> Response<Body> {
     let now = httpdate::fmt_http_date(SystemTime::now());
     let headers = [(CONTENT_TYPE, content_type), (CACHE_CONTROL, "no-cache"), (PRAGMA, "no-cache")];
     (headers, [(EXPIRES, now)], body.into()).into_response()
 }
 
-/// Plain text, as Java calls it.
+/// The plain text content type, as Hadoop spells it.
 pub(super) const TEXT: &str = "text/plain;charset=utf-8";
 
-/// HTML, as Java calls it.
+/// The HTML content type, as Hadoop spells it.
 pub(super) const HTML: &str = "text/html;charset=utf-8";
 
 /// The longest error text that is sent, in bytes: some texts include the client's request.
@@ -26,7 +26,7 @@ const MAX_MESSAGE_BYTES: usize = 8 << 10;
 /// never in the reason phrase.
 pub(super) struct ErrorPage<'a> {
     pub(super) status: StatusCode,
-    /// The error; the status' own phrase where Java gives no other.
+    /// The error text, or the status's reason phrase if Hadoop gives no other text.
     pub(super) message: &'a str,
     /// The path that was asked for.
     pub(super) path: &'a str,
@@ -88,8 +88,8 @@ pub(super) fn escape(text: &str) -> String {
     text.replace('"', "&quot;").replace('\'', "&apos;")
 }
 
-/// The parameters of a request's query, decoded as a servlet container does: `+` is a space,
-/// `%xx` is UTF-8, and of a name that comes twice the first counts.
+/// A request's query parameters, decoded as by a servlet container: `+` is a space, `%xx` is UTF-8,
+/// and the first value of a repeated name wins.
 #[derive(Debug, Default)]
 pub(super) struct Query(BTreeMap<String, String>);
 
@@ -102,7 +102,7 @@ impl Query {
         Self(parameters)
     }
 
-    /// As it came, which may be empty.
+    /// Returns a parameter without trimming it. The value may be empty.
     pub(super) fn value(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str)
     }

@@ -24,7 +24,7 @@ pub(super) struct Readiness {
     ready: bool,
     /// Journals in service.
     journals: Vec<String>,
-    /// Journals in service with an open segment whose writer sent a request lately.
+    /// Journals in service that have an in-progress segment and a recent request from the writer.
     in_step: Vec<String>,
     /// Journals in service without an active writer, here or elsewhere.
     idle: Vec<String>,
@@ -75,7 +75,7 @@ impl Readiness {
         self.journals.push(id);
     }
 
-    /// Journals that were asked for and could not be loaded.
+    /// Adds journals that were requested but could not be loaded.
     pub(super) fn failed(&mut self, journals: Vec<(JournalId, String)>) {
         for (id, why) in journals {
             self.seen.insert(id.to_string());
@@ -128,7 +128,7 @@ fn fault(status: &JournalStatus) -> Option<String> {
     if let Some(reason) = &status.out_of_service {
         return Some(format!("journal {id} is out of service: {reason}"));
     }
-    // Before all that follows from it: no roll makes room.
+    // Report a full disk before its consequences, because rolling the edit log frees no space.
     if let Some(full) = status.full_disk() {
         return Some(format!(
             "journal {id} cannot start a new segment: {full}; free some disk space"
@@ -153,7 +153,7 @@ fn no_cluster_id(journal: &Path) -> Option<StorageError> {
     (matches!(error, StorageError::NoClusterId { .. }) && !is_in_previous).then_some(error)
 }
 
-/// Returns the journals of an edits directory whose node has promised something to a writer.
+/// Returns the journals in an edits directory that have promised an epoch to a writer.
 fn written_before(directory: &Path) -> Vec<String> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     let journals = entries.filter(|entry| {
@@ -169,13 +169,13 @@ fn written_before(directory: &Path) -> Vec<String> {
 
 const JSON: &str = "application/json;charset=utf-8";
 
-/// Serves `/live`: the process answers.
+/// Serves `/live`, which succeeds whenever the process responds.
 pub(super) async fn live() -> Response<Body> {
     page(TEXT, "ok")
 }
 
-/// Serves `/ready`: 200 if this node is in step with the writer, or honestly idle; else 503 with
-/// the reasons.
+/// Serves `/ready`: 200 if this node is in sync with the writer or is known to be idle, otherwise
+/// 503 with the reasons.
 pub(super) async fn ready(State(shared): State<Arc<Shared>>) -> Response<Body> {
     for journal in shared.site.node.loaded() {
         journal.detect_changes().await;
@@ -198,7 +198,7 @@ pub(super) async fn ready(State(shared): State<Arc<Shared>>) -> Response<Body> {
         readiness.finish()
     });
     let readiness = reading.await.unwrap_or_default();
-    // Texts and lists always have a JSON form.
+    // Serializing strings and lists cannot fail.
     let page = page(JSON, serde_json::to_string(&readiness).unwrap_or_default());
     let status =
         if readiness.is_ready() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };

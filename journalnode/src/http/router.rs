@@ -26,7 +26,7 @@ use super::readiness::{live, ready};
 use super::site::Shared;
 use super::ui::{asset, overview_data, overview_page, root};
 
-/// Headers of every answer, unless `hadoop.http.header.*` has others.
+/// Headers added to every response, unless `hadoop.http.header.*` overrides them.
 const SECURITY_HEADERS: [(HeaderName, &str); 2] =
     [(X_CONTENT_TYPE_OPTIONS, "nosniff"), (X_XSS_PROTECTION, "1; mode=block")];
 
@@ -97,8 +97,8 @@ async fn admitted(shared: &Arc<Shared>, request: Request, next: Next) -> Respons
     response
 }
 
-/// Returns the length of a request's head. hyper's limit is one of its buffer, which may take in a
-/// little more before it is checked.
+/// Returns the length of a request's head. hyper only limits its buffer, which may grow slightly
+/// beyond the limit before it is checked.
 fn head_bytes(request: &Request) -> usize {
     let uri = request.uri();
     let target = uri.path().len() + uri.query().map_or(0, str::len);
@@ -107,7 +107,7 @@ fn head_bytes(request: &Request) -> usize {
     target + request.headers().iter().map(header).sum::<usize>()
 }
 
-/// Serves every path that is not listed: a file, or nothing.
+/// Serves every path without a route: a static file, or 404.
 async fn file(request: Request) -> Response<Body> {
     let Some(response) = asset(request.uri()) else {
         return plain_error(StatusCode::NOT_FOUND, request.uri());
@@ -118,8 +118,8 @@ async fn file(request: Request) -> Response<Body> {
     }
 }
 
-/// Answers `OPTIONS`. Hadoop's clients that can authenticate, `daemonlog` among them, ask this
-/// first and give up on any other answer than 200 (`KerberosAuthenticator`).
+/// Handles `OPTIONS`. Hadoop clients that support authentication, such as `daemonlog`, send this
+/// request first and give up on any status other than 200 (`KerberosAuthenticator`).
 fn options() -> Response<Body> {
     let mut response = page(TEXT, Body::empty());
     response.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD, OPTIONS"));
@@ -144,7 +144,7 @@ async fn method_not_allowed(request: Request) -> Response<Body> {
     error_page(StatusCode::METHOD_NOT_ALLOWED, &message, request.uri().path())
 }
 
-/// Returns the length of an answer in bytes, as it is announced.
+/// Returns the declared length of a response, in bytes.
 fn length(response: &Response<Body>) -> u64 {
     let announced = response.headers().get(CONTENT_LENGTH);
     let announced = announced.and_then(|length| length.to_str().ok()?.parse().ok());
@@ -160,8 +160,8 @@ const STATIC_USER: &str = "hadoop.http.staticuser.user";
 /// Whether this page is refused because it is for administrators only
 /// (`HttpServer2.hasAdministratorAccess`).
 ///
-/// `caller` is the authenticated user. Without one the name in `user.name` counts, as with Java's
-/// pseudo authentication. May block while the system looks up the user's groups.
+/// `caller` is the authenticated user. If there is none, the `user.name` parameter is used, as in
+/// Hadoop's pseudo authentication. May block while the system looks up the user's groups.
 fn is_refused(
     conf: &Configuration,
     groups: &dyn GroupMapping,
@@ -181,8 +181,8 @@ fn is_guarded(conf: &Configuration, path: &str) -> bool {
         _ if !is_on(conf, "hadoop.security.authorization") => false,
         "/logLevel" => true,
         "/jmx" | "/conf" | "/stacks" => is_closed(),
-        // They show the same data as `/jmx`. Scrapers have no name, so they can be admitted by
-        // path.
+        // These pages show the same data as `/jmx`. Scrapers send no user name, so they can be
+        // admitted by path.
         "/metrics" | "/prom" | overview::Response::PAGE_PATH | overview::Response::DATA_PATH => {
             is_closed() && !is_open(conf, path)
         }

@@ -32,7 +32,8 @@ use crate::overview::OverviewRelay;
 use crate::restart::RestartCoordinator;
 use crate::tls::ServerTls;
 
-/// Bound ports that do not serve yet: they are needed before the node they belong to.
+/// An HTTP server that is bound but not yet serving. The ports must be bound before the rest of the
+/// node is built.
 #[derive(Debug)]
 pub struct HttpServer {
     /// The listener announced to peers. Always present.
@@ -82,14 +83,14 @@ impl HttpServer {
         &self.first
     }
 
-    /// Returns the address of that listener.
+    /// Returns the address of the listener announced to peers.
     pub fn local_addr(&self) -> SocketAddr {
         self.first.address()
     }
 
-    /// Serves until `shutdown`, then finishes the answers in flight, within limits. Journals
-    /// are served as [`Blocking`](crate::journal::Blocking) prescribes, which usually takes tokio's
-    /// multi-thread runtime.
+    /// Serves until `shutdown` completes, then drains the responses in flight, with a timeout.
+    /// Journals are accessed as [`Blocking`](crate::journal::Blocking) prescribes, which usually
+    /// requires tokio's multi-thread runtime.
     pub async fn serve(self, site: Arc<Site>, shutdown: impl Future<Output = ()>) {
         let tls = self.listeners().find_map(|listener| listener.tls.clone());
         let Self { first, second, options, overview, login, restarts } = self;
@@ -154,12 +155,12 @@ impl HttpListener {
         if self.tls.is_some() { Scheme::HTTPS } else { Scheme::HTTP }
     }
 
-    /// Returns a second descriptor of the listening socket.
+    /// Returns a duplicate of the listening socket's descriptor.
     pub fn listener(&self) -> io::Result<OwnedFd> {
         self.listener.duplicate()
     }
 
-    /// Serves until `stop`, then finishes the answers in flight, within limits.
+    /// Serves until `stop` is cancelled, then drains the responses in flight, with a timeout.
     pub(super) async fn serve(
         self,
         router: Router,
@@ -168,7 +169,7 @@ impl HttpListener {
         stop: CancellationToken,
     ) {
         info!("HTTP server listens on {}://{}", self.scheme(), self.address);
-        // Handlers name the address that they were called by.
+        // Handlers need the scheme to build the URL that the client used.
         let router = router.layer(Extension(self.scheme()));
         let serve = |stream, slot| {
             let (router, options, tls) = (router.clone(), Arc::clone(&options), self.tls.clone());
@@ -183,10 +184,11 @@ impl HttpListener {
     }
 }
 
-/// The part of the idle timeout that a connection has for a request if others wait for its slot.
+/// If other connections are waiting for a slot, a connection must send its request within the idle
+/// timeout divided by this number.
 const REQUEST_PART: u32 = 60;
 
-/// The reasons for which a connection ends after its present request.
+/// The conditions under which a connection is closed after its current request.
 struct End {
     /// The node stops.
     stop: CancellationToken,
@@ -230,7 +232,7 @@ async fn accept_connection(
     match shaken {
         Ok(Ok(stream)) => serve(stream, router, options, end.comes()).await,
         Ok(Err(error)) => debug!("TLS handshake with a client failed: {error}"),
-        // It sent nothing in time.
+        // The handshake timed out.
         Err(_) => {}
     }
 }
@@ -242,15 +244,16 @@ async fn drain(mut connections: JoinSet<()>) {
     }
 }
 
-/// Serves the requests of one connection, until it ends, idles too long, or `stop` and the
-/// request in flight is answered.
+/// Serves the requests of one connection until it closes or times out. After `stop` completes, only
+/// the request in flight is finished.
 pub(super) async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     router: Router,
     options: &HttpOptions,
     stop: impl Future<Output = ()>,
 ) {
-    // hyper times the reads that matter, but no write to a peer that takes nothing.
+    // hyper applies a timeout to the relevant reads, but not to writes to a peer that has stopped
+    // reading.
     let mut stream = TimeoutWriter::new(stream);
     stream.set_timeout(Some(options.idle_timeout));
     let io = TokioIo::new(Box::pin(stream));

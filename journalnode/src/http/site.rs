@@ -74,10 +74,10 @@ pub struct Access {
 /// Java's default, in bytes.
 const DEFAULT_HEADER_BYTES: i32 = 64 << 10;
 
-/// hyper wants at least this much, in bytes.
+/// The minimum buffer size that hyper accepts, in bytes.
 const MIN_HEADER_BYTES: usize = 8 << 10;
 
-/// Some hundred peers and browsers, and an end to it.
+/// Enough for several hundred peers and browsers, but still bounded.
 const DEFAULT_CONNECTIONS: i32 = 1024;
 
 /// Java's default, in milliseconds.
@@ -85,20 +85,20 @@ const DEFAULT_IDLE_MS: i32 = 60_000;
 
 const HEADER_PREFIX: &str = "hadoop.http.header.";
 
-/// Our own key: connections served at the same time.
+/// The maximum number of concurrent connections. Hadoop does not have this key.
 const MAX_CONNECTIONS_KEY: &str = "dfs.journalnode.http.max-connections";
 
 /// Limits of the HTTP server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HttpOptions {
-    /// The longest time for which a client may take to send a request's head, stay silent between
-    /// requests, or take no byte of an answer (`hadoop.http.idle_timeout.ms`).
+    /// How long a client may take to send a request's head, stay idle between requests, or read
+    /// nothing of a response (`hadoop.http.idle_timeout.ms`).
     pub idle_timeout: Duration,
     /// Longest head of a request, in bytes (`hadoop.http.max.request.header.size`).
     pub max_header_bytes: usize,
-    /// Connections served at the same time; further ones wait to be accepted.
+    /// The maximum number of concurrent connections. Further connections wait to be accepted.
     pub max_connections: usize,
-    /// Sent with every answer (`hadoop.http.header.<Name>`).
+    /// Headers added to every response (`hadoop.http.header.<Name>`).
     pub extra_headers: Vec<(HeaderName, HeaderValue)>,
 }
 

@@ -14,7 +14,8 @@ use hadoop_common::overview::{self, Overview};
 use super::page::{TEXT, page};
 use super::site::Shared;
 
-/// The files, each with its path and type. Paths are those of Java's, so that bookmarks keep working.
+/// The static files with their paths and content types. The paths match Hadoop's, so that bookmarks
+/// keep working.
 const ASSETS: [(&str, &str, &str); 5] = [
     ("/index.html", "text/html", include_str!("assets/index.html")),
     ("/journalnode.html", "text/html", include_str!("assets/journalnode.html")),
@@ -23,7 +24,8 @@ const ASSETS: [(&str, &str, &str); 5] = [
     ("/robots.txt", "text/plain", include_str!("assets/robots.txt")),
 ];
 
-/// Redirects `/` to the start page. Java names the whole address, as the client called it.
+/// Redirects `/` to the start page. Like Hadoop, returns an absolute URL with the host that the
+/// client used.
 pub(super) async fn root(
     Extension(scheme): Extension<Scheme>,
     headers: HeaderMap,
@@ -51,7 +53,7 @@ fn shown(overview: overview::Response) -> Response<Body> {
     (overview.headers, overview.body).into_response()
 }
 
-/// Returns a file, if there is one of this path.
+/// Returns the static file at this path, if there is one.
 pub(super) fn asset(uri: &Uri) -> Option<Response<Body>> {
     let (_, content_type, content) = ASSETS.into_iter().find(|(path, ..)| *path == uri.path())?;
     Some(page(content_type, content))

@@ -10,18 +10,18 @@ use super::key::{KeyRange, Keys, SCHEMA, SCHEMA_KEY};
 use super::store::{Batch, Store, StoreError};
 use crate::types::{JournalId, StorageInfo};
 
-/// A store, with the meaning of its keys and values. Cheap to clone.
+/// A typed view of a store's keys and values. Cheap to clone.
 #[derive(Clone, Debug)]
 pub(super) struct Entries(pub(super) Arc<dyn Store>);
 
-/// The rules by which a store was written.
+/// The schema with which a store was written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Schema {
     /// The store is empty.
     Blank,
-    /// The rules of this build.
+    /// This build's schema.
     Ours,
-    /// The rules of another build.
+    /// A different build's schema.
     Other,
 }
 
@@ -43,7 +43,7 @@ impl Entries {
         self.put(SCHEMA_KEY.to_vec(), SCHEMA.to_be_bytes().to_vec())
     }
 
-    /// Returns the journals that it has entries of.
+    /// Returns the journals that have entries in the store.
     pub(super) fn journals(&self) -> Result<Vec<JournalId>, StoreError> {
         let (mut from, to) = key::journals();
         let mut journals = Vec::new();
@@ -69,7 +69,7 @@ impl Entries {
         self.put(Keys::new(journal).known(), known.encode_to_vec())
     }
 
-    /// Forgets the files of a journal, not its history.
+    /// Removes the entries for a journal's files, but keeps its history.
     pub(super) fn forget_files(&self, journal: &JournalId) -> Result<(), StoreError> {
         let (from, to) = Keys::new(journal).files();
         let mut batch = Batch::default();
@@ -77,7 +77,7 @@ impl Entries {
         self.0.write(batch)
     }
 
-    /// Forgets the files of a journal, but still knows the journal.
+    /// Removes the entries for a journal's files, but keeps the journal marked as known.
     pub(super) fn forget_files_if_known(&self, journal: &JournalId) -> Result<(), StoreError> {
         let known = self.known(journal)?;
         self.forget_files(journal)?;
@@ -96,8 +96,8 @@ impl Entries {
         self.0.value(key)?.map(|value| decode(&value)).transpose()
     }
 
-    /// Returns the first messages of a range, each converted together with its key. Those that
-    /// `convert` does not understand are left out.
+    /// Returns the first messages in a range, each converted together with its key. Messages that
+    /// `convert` does not recognize are skipped.
     pub(super) fn messages<M: Message + Default, T, C: FromIterator<T>>(
         &self,
         (from, to): KeyRange,
@@ -130,7 +130,7 @@ fn decode<M: Message + Default>(value: &[u8]) -> Result<M, StoreError> {
     M::decode(value).map_err(|error| StoreError::Broken(format!("invalid value: {error}")))
 }
 
-/// A finished segment that was read from end to end, every transaction in its place.
+/// A finalized segment that was read completely and whose transactions are all in order.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub(super) struct FinishedSegment {
     /// Length of header and operations, in bytes.
@@ -141,8 +141,8 @@ pub(super) struct FinishedSegment {
     pub(super) len_bytes: u64,
 }
 
-/// The namespace of a journal when it was last followed. Entries for files of another namespace do
-/// not apply to files of the same name now.
+/// The namespace of a journal when it was last indexed. If the namespace has changed, the old
+/// entries do not apply to new files with the same names.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct KnownJournal {
     #[prost(sint32, tag = "1")]

@@ -6,16 +6,16 @@ use super::store::{Batch, StoreError};
 use crate::journal::history_event::{HistoryEvent, HistoryKind, HistoryQuery};
 use crate::types::{Epoch, JournalId, TxId};
 
-/// Events that are kept of a journal. At three per roll, every two minutes, that is a month and
-/// a half.
+/// The number of events kept per journal. At three events per roll and one roll every two minutes,
+/// this covers a month and a half.
 pub(super) const MAX_EVENTS: u64 = 100_000;
 
-/// The number of additional events before the oldest are dropped, all at once.
+/// How far the history may exceed the limit before the oldest events are dropped in one batch.
 const SLACK: u64 = 1_000;
 
 /// The history of journals.
 impl Entries {
-    /// Adds events of one journal and numbers them; drops its oldest ones.
+    /// Appends and numbers events of one journal, and drops its oldest events.
     pub(super) fn append_events(
         &self,
         journal: &JournalId,

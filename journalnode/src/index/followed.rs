@@ -15,7 +15,7 @@ use crate::journal::{Journal, JournalSummary};
 use crate::storage::paced_file::{PacedFile, ReadPace, SegmentRecord};
 use crate::types::{SegmentFile, TxId};
 
-/// Delay before a finished segment that cannot be read is tried again. The scrub reports it.
+/// The delay before retrying an unreadable finalized segment. The scrub reports such segments.
 const RETRY: Duration = Duration::from_secs(600);
 
 /// The parts of the index that are needed to follow a journal.
@@ -33,15 +33,15 @@ pub(crate) struct IndexedJournal {
     indexed: BTreeSet<SegmentFile>,
     checkpoints: BTreeMap<TxId, Checkpoint>,
     newest: Option<SegmentFile>,
-    /// Finished segments to be read, the next one last.
+    /// The finalized segments still to be read. The last element is read next.
     missing: Vec<SegmentFile>,
     later: BTreeMap<SegmentFile, Instant>,
-    /// The number of segments that existed when its history began with this index.
+    /// The number of segments that existed when this index began the journal's history.
     seeded: Option<usize>,
 }
 
 impl IndexedJournal {
-    /// Takes up a formatted journal where the index left it.
+    /// Resumes indexing a formatted journal from its stored state.
     pub(crate) fn begin(
         context: IndexContext<'_>,
         journal: &Journal,
@@ -57,7 +57,8 @@ impl IndexedJournal {
         }
         if known.is_none() {
             let segments = journal.finished_segments();
-            // A segment is listed after its event was queued: ask for those only now.
+            // A segment's event is queued before the segment is listed, so read the queue only
+            // after listing.
             let waiting = [waiting, &context.shared.queued()].concat();
             let seeds = seeds(journal, &segments, &waiting);
             seeded = Some(segments.len()).filter(|_| !seeds.is_empty());
@@ -76,17 +77,17 @@ impl IndexedJournal {
         })
     }
 
-    /// Returns the number of finished segments in the index.
+    /// Returns the number of finalized segments in the index.
     pub(crate) fn indexed(&self) -> usize {
         self.indexed.len()
     }
 
-    /// Returns the number of finished segments that the index has yet to read.
+    /// Returns the number of finalized segments that the index has yet to read.
     pub(crate) fn missing(&self) -> usize {
         self.missing.len()
     }
 
-    /// Returns, once, the number of segments with which its history began.
+    /// Returns the number of segments with which the history began. Later calls return `None`.
     pub(crate) fn take_seeded(&mut self) -> Option<usize> {
         self.seeded.take()
     }
@@ -95,7 +96,8 @@ impl IndexedJournal {
         self.seeded.is_some()
     }
 
-    /// Drops segments that are gone, lists missing ones, and reads on in the one being written.
+    /// Removes deleted segments, lists missing segments, and continues reading the in-progress
+    /// segment.
     pub(crate) fn update(
         &mut self,
         context: IndexContext<'_>,
@@ -113,7 +115,7 @@ impl IndexedJournal {
         };
         for first in unfinished {
             match self.read_unfinished(context, journal, first, summary.highest_written) {
-                // It was finished in between, or the scrub will report it.
+                // Either the segment was finalized in the meantime, or the scrub will report it.
                 Err(IndexFault::File(why)) => debug!(journal = %journal.id(), "not indexed: {why}"),
                 read => read?,
             }
@@ -183,7 +185,7 @@ impl IndexedJournal {
         })
     }
 
-    /// Reads one finished segment, the newest that is missing.
+    /// Reads the newest finalized segment that is missing from the index.
     pub(crate) fn index_next(
         &mut self,
         context: IndexContext<'_>,
@@ -206,7 +208,7 @@ impl IndexedJournal {
         Ok(())
     }
 
-    /// Reads a finished segment. Returns false if its content does not match its name.
+    /// Reads a finalized segment. Returns false if its content does not match its name.
     fn read_finished(
         &self,
         context: IndexContext<'_>,
@@ -216,7 +218,7 @@ impl IndexedJournal {
         let (id, entries) = (journal.id(), context.entries);
         let (first, last) = segment.bounds();
         let opened = journal.files().open_segment(segment)?;
-        // The newest one is what standbys are about to read.
+        // Standbys are about to read the newest segment.
         let file = if Some(segment) == self.newest {
             PacedFile::cached(opened.file.as_ref(), context.pace)
         } else {
@@ -226,7 +228,8 @@ impl IndexedJournal {
         walk.read(last, |positions, _| entries.write_positions(id, positions, None))?;
         let Some((finished, digest)) = walk.finish(last)? else { return Ok(false) };
         let len_bytes = finished.len_bytes;
-        // The scrub has not seen it yet: it may have come from the page cache.
+        // The scrub must still check this segment, because the data may have come from the page
+        // cache.
         let checked_at = SystemTime::UNIX_EPOCH;
         let record = SegmentRecord { first, last, len_bytes, digest, checked_at };
         entries.write_finished(id, finished, &record)?;
@@ -234,8 +237,8 @@ impl IndexedJournal {
     }
 }
 
-/// Returns the history of a journal as its files show it: when each segment was finished, up to the
-/// first event that waits to be written.
+/// Reconstructs a journal's history from its files: the time at which each segment was finalized,
+/// up to the first queued event.
 fn seeds(
     journal: &Journal,
     segments: &[SegmentFile],

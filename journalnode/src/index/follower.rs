@@ -29,7 +29,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The longest interval while no journal changes. Each check wakes two threads.
 const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The journals of a process, with the index that is to hold them.
+/// The journals of a process, and the index that covers them.
 pub trait Journals: Debug + Send + Sync {
     /// Returns the index to fill.
     fn index(&self) -> &Index;
@@ -87,13 +87,13 @@ impl Follower {
         }
     }
 
-    /// Ends [`run`](Self::run), in the middle of a segment if need be.
+    /// Stops [`run`](Self::run), even in the middle of a segment.
     pub fn stop(&self) {
         self.pace.stop();
         self.stopping.cancel();
     }
 
-    /// Waits for the next check. The history does not wait longer for an idle node.
+    /// Waits for the next check. History events are not delayed further on an idle node.
     async fn rest(&self, idleness: &mut Idleness) {
         let summaries = self.journals.loaded().iter().map(|journal| journal.summary()).collect();
         let interval = idleness.next_interval(summaries, Instant::now());
@@ -111,7 +111,7 @@ impl Follower {
     }
 }
 
-/// The state of the journals, and the time since which it is the same.
+/// The state of the journals, and when it last changed.
 struct Idleness {
     summaries: Vec<JournalSummary>,
     since: Instant,
@@ -126,10 +126,10 @@ impl Idleness {
     }
 }
 
-/// The longest time spent on finished segments before everything else is checked again.
+/// The maximum time spent on finalized segments before everything else is checked again.
 const TURN: Duration = Duration::from_secs(1);
 
-/// Checks all journals, again and again. Blocking.
+/// Polls all journals in a loop. Blocking.
 #[derive(Debug)]
 struct IndexLoop {
     journals: Arc<dyn Journals>,
@@ -157,7 +157,7 @@ impl IndexLoop {
         }
     }
 
-    /// Writes waiting events, and gives the store back.
+    /// Writes the queued events, and releases the store.
     fn close(self) {
         if let Some(entries) = self.shared.entries()
             && let Err(error) = self.write(&entries, &self.shared.take_queued())
@@ -180,8 +180,8 @@ impl IndexLoop {
         Ok(self.missing() > 0)
     }
 
-    /// Takes up the journals that are new here before their events are written: a history
-    /// begins with what was before them.
+    /// Registers new journals before their events are written, so that each history begins with
+    /// what happened before those events.
     fn update_all(
         &mut self,
         entries: &Entries,
@@ -215,7 +215,7 @@ impl IndexLoop {
             event.journal == *journal.id() && matches!(event.what, HistoryKind::Formatted { .. })
         };
         if waiting.iter().any(formatted) {
-            // Files of the same names may be others now.
+            // Files with the same names may now have different content.
             self.followed.remove(journal.id());
             entries.forget_files_if_known(journal.id())?;
         }
@@ -280,7 +280,7 @@ impl IndexLoop {
                     continue;
                 };
                 let what = HistoryKind::IndexRebuilt { segments: segments as u64 };
-                // Behind the events that wait: a history is in the order of time.
+                // Append after the queued events, to keep the history in chronological order.
                 self.shared.queue(event(journal, SystemTime::now(), what));
             }
         }

@@ -1,27 +1,28 @@
 use crate::types::{JournalId, SegmentFile, TxId};
 
-/// Rises with every change of a key or a value that an older build would misread.
+/// The schema version. Increment it for every change to keys or values that an older build would
+/// misread.
 pub(super) const SCHEMA: u32 = 1;
 /// The key that holds [`SCHEMA`].
 pub(super) const SCHEMA_KEY: &[u8] = b"\0schema";
 
 const JOURNAL: u8 = 1;
 
-/// The kind of entry behind a journal's key. All numbers in keys are big-endian, so that the bytes
-/// sort like the numbers.
+/// The kind of entry, stored after the journal's prefix. All numbers in keys are big-endian, so
+/// that byte order matches numeric order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
-    /// The mark of a journal that was followed before.
+    /// Marks a journal that has been indexed before.
     Known = 0,
-    /// Segment and transaction: where it is.
+    /// The position of a transaction in a segment.
     Position = 1,
-    /// A segment in progress: how far it was read.
+    /// How far an in-progress segment has been read.
     Checkpoint = 2,
-    /// A finished segment whose positions are all there.
+    /// A finalized segment that is fully indexed.
     Segment = 3,
-    /// A finished segment: the record of the scrub.
+    /// The scrub's record of a finalized segment.
     Record = 4,
-    /// One thing that happened.
+    /// One event in the history.
     Event = 5,
 }
 
@@ -29,7 +30,7 @@ enum Kind {
 #[derive(Clone, Debug)]
 pub(super) struct Keys(Vec<u8>);
 
-/// A range of keys, without its end.
+/// A range of keys, excluding its end.
 pub(super) type KeyRange = (Vec<u8>, Vec<u8>);
 
 impl Keys {
@@ -114,7 +115,7 @@ pub(super) fn journals() -> KeyRange {
     between(&[JOURNAL])
 }
 
-/// Returns the journal of a key, and where the keys of the next one begin.
+/// Returns the journal that a key belongs to, and the key at which the next journal begins.
 pub(super) fn journal(key: &[u8]) -> Option<(JournalId, Vec<u8>)> {
     let (len, rest) = key.get(1..)?.split_first()?;
     let name = rest.get(..usize::from(*len))?;
@@ -123,7 +124,7 @@ pub(super) fn journal(key: &[u8]) -> Option<(JournalId, Vec<u8>)> {
     Some((id, next))
 }
 
-/// Returns the finished segment of a key of [`Keys::segment`] or [`Keys::record`].
+/// Returns the finalized segment encoded in a key from [`Keys::segment`] or [`Keys::record`].
 pub(super) fn finished(key: &[u8]) -> Option<SegmentFile> {
     let (rest, last) = split_txid(key)?;
     let (_, first) = split_txid(rest)?;

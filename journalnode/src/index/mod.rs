@@ -1,9 +1,10 @@
 //! The index: results of reading the journals' files, kept so that they need not be read again, and
 //! the history of the journals.
 //!
-//! It follows the journals in the background: no journal waits for it or notices its failure. It
-//! can be deleted at any time: the code that follows the files also rebuilds it from them. It must
-//! not be inside an edits directory, where Java takes every directory for a journal.
+//! The index follows the journals in the background, so no journal waits for it or is affected by
+//! its failure. It can be deleted at any time, because the code that follows the files also
+//! rebuilds the index from them. It must not be inside an edits directory, where Hadoop's
+//! JournalNode treats every subdirectory as a journal.
 
 mod entries;
 mod events;
@@ -38,13 +39,13 @@ pub use follower::{Follower, Journals};
 
 /// The index of all journals of the process. Cheap to clone.
 ///
-/// Whatever is wrong with it, it only answers "not known". Filled by a
-/// [`Follower`].
+/// If the index fails in any way, lookups simply return "not known". A [`Follower`] fills the
+/// index.
 #[derive(Clone, Debug)]
 pub struct Index(Arc<Shared>);
 
 impl Index {
-    /// Creates an index that knows nothing before a follower has opened it.
+    /// Creates an index that is empty until a follower opens it.
     pub fn new(options: IndexOptions) -> Self {
         Self(Arc::new(Shared::new(options)))
     }
@@ -54,7 +55,7 @@ impl Index {
         Self::new(IndexOptions { directory: None, bandwidth: None })
     }
 
-    /// Whether it answers.
+    /// Returns whether the index is available, and how far a rebuild has progressed.
     pub fn state(&self) -> IndexState {
         self.0.state()
     }
@@ -93,8 +94,8 @@ impl Index {
         self.0.counters.asked(self.0.checkpoint(journal, first))
     }
 
-    /// Adds to a history, soon. Never waits: with too many events at once some are dropped, and
-    /// counted.
+    /// Queues an event for a journal's history. Never blocks: if the queue is full, the event is
+    /// dropped and counted.
     pub fn record(&self, event: HistoryEvent) {
         if self.0.options.directory.is_some() {
             self.0.queue(event);
@@ -110,29 +111,29 @@ impl Index {
         self.ask(|entries| entries.events(journal, query))
     }
 
-    /// Returns the record of a finished segment. Reads the index: blocks the thread.
+    /// Returns the record of a finalized segment. Reads the index, which blocks the thread.
     pub fn segment_record(&self, journal: &JournalId, file: SegmentFile) -> Option<SegmentRecord> {
         self.ask(|entries| entries.record(journal, file)).ok().flatten()
     }
 
-    /// Returns the records of all finished segments of a journal. Blocks the thread.
+    /// Returns the records of all finalized segments of a journal. Blocks the thread.
     pub fn segment_records(&self, journal: &JournalId) -> Vec<SegmentRecord> {
         self.ask(|entries| entries.records(journal)).unwrap_or_default()
     }
 
-    /// Writes the record of a finished segment. Blocks the thread.
+    /// Writes the record of a finalized segment. Blocks the thread.
     pub fn put_segment_record(&self, journal: &JournalId, record: &SegmentRecord) {
         // If this fails, the segment is read again later.
         let _ = self.ask(|entries| entries.write_record(journal, record));
     }
 
-    /// Forgets a finished segment: another file has taken its place. Blocks the thread.
+    /// Removes the entries for a finalized segment whose file was replaced. Blocks the thread.
     pub fn forget_segment(&self, journal: &JournalId, file: SegmentFile) {
         let _ = self.ask(|entries| entries.forget_finished(journal, &[file]));
         self.0.generation.fetch_add(1, Relaxed);
     }
 
-    /// Waits until it is known whether there is an index, but no longer than this.
+    /// Waits until the index has opened or has failed to open, or until the timeout expires.
     pub async fn opened(&self, patience: Duration) {
         let mut states = self.0.states();
         let opened = states.wait_for(|state| *state != IndexState::Opening);
@@ -162,13 +163,13 @@ impl Hints for Index {
     }
 }
 
-/// The reason why the index has no answer. The journals do not need one.
+/// The reason why an index lookup failed. Journals work without the index.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum IndexError {
     /// The index is unavailable.
     #[error("there is no index: {0}")]
     Unavailable(String),
-    /// It could not be read.
+    /// The index could not be read.
     #[error("the index cannot be read: {0}; it is rebuilt if the error persists")]
     Failed(String),
 }
@@ -178,27 +179,27 @@ pub enum IndexError {
 pub struct IndexOptions {
     /// `dfs.journalnode.index.dir`; `None` for no index.
     pub directory: Option<PathBuf>,
-    /// `dfs.journalnode.index.bandwidthPerSec`: bytes of edits that are read per second for it;
-    /// `None` for as fast as it goes.
+    /// `dfs.journalnode.index.bandwidthPerSec`: the bytes of edits read per second to build the
+    /// index; `None` for no limit.
     pub bandwidth: Option<u64>,
 }
 
 /// The current state of the index, for operators and monitoring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IndexStatus {
-    /// Whether it answers.
+    /// Whether the index is available.
     pub state: IndexState,
-    /// Its directory; `None` without an index, or if it is in memory only.
+    /// The index directory; `None` if there is no index, or if it is in memory only.
     pub directory: Option<PathBuf>,
-    /// Its approximate size, in bytes.
+    /// The approximate size, in bytes.
     pub size_bytes: u64,
-    /// Its approximate number of keys.
+    /// The approximate number of keys.
     pub entries: u64,
-    /// Finished segments that it knows.
+    /// The number of finalized segments in the index.
     pub segments: u64,
-    /// Questions for a position or a checkpoint that it had an answer to.
+    /// Position and checkpoint lookups that found an entry.
     pub hits: u64,
-    /// Questions for a position or a checkpoint without an answer.
+    /// Position and checkpoint lookups that found no entry.
     pub misses: u64,
     /// The number of rebuilds from scratch since the process started.
     pub rebuilds: u64,
@@ -209,18 +210,18 @@ pub struct IndexStatus {
 /// The state of the index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IndexState {
-    /// It is unavailable, for this reason.
+    /// The index is unavailable for this reason.
     Off(String),
-    /// It is being opened.
+    /// The index is being opened.
     Opening,
-    /// It answers for the segments that it has read so far.
+    /// The index covers only the segments that have been read so far.
     Rebuilding {
-        /// Finished segments that it has read.
+        /// The number of finalized segments read so far.
         done: u64,
-        /// Finished segments that it has to read.
+        /// The total number of finalized segments to read.
         of: u64,
     },
-    /// It is complete, except for edits written a moment ago.
+    /// The index is complete, except for the most recent edits.
     Ready,
 }
 
@@ -235,8 +236,8 @@ impl IndexState {
         }
     }
 
-    /// Returns the number of finished segments that the rebuild under way has read, and that it has
-    /// to read; 0 of 0 without one.
+    /// Returns the number of finalized segments that the current rebuild has read, and the total to
+    /// read. Both are 0 if no rebuild is running.
     pub fn rebuilt(&self) -> [u64; 2] {
         match self {
             Self::Rebuilding { done, of } => [*done, *of],
@@ -252,12 +253,12 @@ struct Counters {
     misses: AtomicU64,
     rebuilds: AtomicU64,
     events_dropped: AtomicU64,
-    /// The number of segments that are known now, unlike the other counters.
+    /// The current number of indexed segments. Unlike the other fields, this is a gauge.
     segments: AtomicU64,
 }
 
 impl Counters {
-    /// Counts a question, and passes its answer on.
+    /// Counts a lookup as a hit or a miss, and returns its result.
     fn asked<T>(&self, answer: Option<T>) -> Option<T> {
         let counter = if answer.is_some() { &self.hits } else { &self.misses };
         counter.fetch_add(1, Relaxed);

@@ -7,7 +7,7 @@ use tracing::info;
 
 use super::IndexState;
 
-/// Fewer missing segments than this are read without a word.
+/// If fewer segments than this are missing, they are read without logging progress.
 const MANY: u64 = 8;
 
 /// The time until progress is first logged: most rebuilds are complete by then.

@@ -46,7 +46,7 @@ impl Entries {
         }))
     }
 
-    /// Notes positions, and how far their segment in progress was read.
+    /// Stores positions, and how far their in-progress segment has been read.
     pub(super) fn write_positions(
         &self,
         journal: &JournalId,
@@ -75,7 +75,8 @@ impl Entries {
         self.messages(Keys::new(journal).checkpoints(), usize::MAX, read)
     }
 
-    /// Forgets a segment in progress; its positions too, unless it was finished.
+    /// Removes an in-progress segment. Also removes its positions, unless the segment was
+    /// finalized.
     pub(super) fn forget_unfinished(
         &self,
         journal: &JournalId,
@@ -91,7 +92,7 @@ impl Entries {
         self.0.write(batch)
     }
 
-    /// Returns the finished segments whose positions are all there.
+    /// Returns the finalized segments that are fully indexed.
     pub(super) fn finished(
         &self,
         journal: &JournalId,
@@ -101,7 +102,7 @@ impl Entries {
         Ok(pairs.iter().filter_map(|(key, _)| key::finished(key)).collect())
     }
 
-    /// Notes that a finished segment was read, and its content if that was not known yet.
+    /// Marks a finalized segment as indexed, and stores its record if there is none yet.
     pub(super) fn write_finished(
         &self,
         journal: &JournalId,
@@ -117,7 +118,7 @@ impl Entries {
         self.0.write(batch)
     }
 
-    /// Forgets all that was noted of finished segments.
+    /// Removes all entries for the given finalized segments.
     pub(super) fn forget_finished(
         &self,
         journal: &JournalId,

@@ -11,7 +11,7 @@ use super::{Counters, HistoryEvent, IndexError, IndexOptions, IndexState};
 use crate::editlog::Checkpoint;
 use crate::types::{JournalId, TxId};
 
-/// Events that wait to be written, at most.
+/// The maximum number of events waiting to be written.
 const MAX_WAITING: usize = 4096;
 
 /// State shared by the readers and the writer of the index. No lock is held during disk I/O.
@@ -25,7 +25,7 @@ pub(super) struct Shared {
     state: watch::Sender<IndexState>,
     rebuild_left: Mutex<Option<Duration>>,
     entries: RwLock<Option<Entries>>,
-    /// A copy in memory, because the owner of a journal asks for them.
+    /// An in-memory copy of the checkpoints, because the owner of a journal looks them up.
     checkpoints: RwLock<BTreeMap<JournalId, BTreeMap<TxId, Checkpoint>>>,
     waiting: Mutex<Vec<HistoryEvent>>,
 }
@@ -69,7 +69,7 @@ impl Shared {
         *self.rebuild_left.lock().unwrap_or_else(PoisonError::into_inner) = left;
     }
 
-    /// Returns the entries, for as long as one question takes.
+    /// Returns the entries. Hold the result only for the duration of one lookup.
     pub(super) fn entries(&self) -> Option<Entries> {
         self.entries.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -83,7 +83,8 @@ impl Shared {
         })
     }
 
-    /// Replaces the entries; the previous ones are returned, for their last user to close them.
+    /// Replaces the entries, and returns the previous entries so that their last user can close
+    /// them.
     pub(super) fn replace_entries(&self, entries: Option<Entries>) -> Option<Entries> {
         let mut now = self.entries.write().unwrap_or_else(PoisonError::into_inner);
         std::mem::replace(&mut now, entries)

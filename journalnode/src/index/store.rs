@@ -21,11 +21,11 @@ pub(super) type Pair = (Vec<u8>, Vec<u8>);
 pub(super) trait Store: Debug + Send + Sync {
     /// Returns the value of a key.
     fn value(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError>;
-    /// Returns the first pairs of a range in order, `limit` at most. The end is not part of it.
+    /// Returns up to `limit` pairs from the start of a range, in order. The range excludes its end.
     fn range(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Pair>, StoreError>;
-    /// Returns the last pair of a range. The end is part of it.
+    /// Returns the last pair in a range. The range includes its end.
     fn last(&self, from: &[u8], through: &[u8]) -> Result<Option<Pair>, StoreError>;
-    /// Makes all changes of a batch, or none of them.
+    /// Applies a batch atomically.
     fn write(&self, batch: Batch) -> Result<(), StoreError>;
     /// Returns its approximate size, in bytes.
     fn size_bytes(&self) -> u64;
@@ -33,15 +33,15 @@ pub(super) trait Store: Debug + Send + Sync {
     fn keys(&self) -> u64;
 }
 
-/// Opens the store in a directory, which is made if it is missing. Without the feature `rocksdb`
-/// the directory is only made, and what the store holds is in memory.
+/// Opens the store in a directory, creating the directory if necessary. Without the `rocksdb`
+/// feature, the directory is still created, but the data is kept in memory.
 #[cfg(feature = "rocksdb")]
 pub(super) fn open(directory: &Path) -> Result<Arc<dyn Store>, StoreError> {
     Ok(Arc::new(rocks::RocksStore::open(directory)?))
 }
 
-/// Opens the store in a directory, which is made if it is missing. Without the feature `rocksdb`
-/// the directory is only made, and what the store holds is in memory.
+/// Opens the store in a directory, creating the directory if necessary. Without the `rocksdb`
+/// feature, the directory is still created, but the data is kept in memory.
 #[cfg(not(feature = "rocksdb"))]
 pub(super) fn open(directory: &Path) -> Result<Arc<dyn Store>, StoreError> {
     std::fs::create_dir_all(directory).map_err(|error| StoreError::Failed(error.to_string()))?;
@@ -88,10 +88,11 @@ impl Batch {
 /// An error of the store.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(super) enum StoreError {
-    /// Its content is unusable: it must be replaced by a new one.
+    /// The store's content is unusable, so the store must be replaced.
     #[error("{0}")]
     Broken(String),
-    /// It does not work now: no space, no permission, in use.
+    /// The store is temporarily unavailable: the disk is full, permission is denied, or the store
+    /// is in use.
     #[error("{0}")]
     Failed(String),
 }

@@ -20,8 +20,8 @@ use crate::types::{JournalId, TxId};
 /// The delay before an index that could not be opened or written is tried again.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// Time for a running `rm -r` of the index to finish: a new index in its place would end it with
-/// "Directory not empty".
+/// How long to wait for a running `rm -r` of the index. Creating a new index too early would make
+/// `rm` fail with "Directory not empty".
 const REMOVAL: Duration = Duration::from_secs(1);
 
 /// The time limit for running queries before the store is closed without waiting for them.
@@ -29,23 +29,23 @@ const LAST_USER: Duration = Duration::from_secs(2);
 
 const POLL: Duration = Duration::from_millis(1);
 
-/// The store is a directory in the index directory, so that nothing is ever moved or removed
-/// that an operator keeps beside it.
+/// The store is a subdirectory of the index directory, so that an operator's files next to it are
+/// never moved or removed.
 const STORE: &str = "rocksdb";
 
-/// The new name of an unusable store. One is kept.
+/// The name to which an unusable store is moved. Only one such store is kept.
 const ASIDE: &str = "rocksdb.bad";
 
 type Checkpoints = Vec<(JournalId, BTreeMap<TxId, Checkpoint>)>;
 
-/// Opens the store, notices when it breaks or vanishes, and begins a new one. Blocking.
+/// Opens the store, detects when it is corrupted or deleted, and creates a new store. Blocking.
 #[derive(Debug)]
 pub(super) struct StoreManager {
     shared: Arc<Shared>,
     store: PathBuf,
     aside: PathBuf,
     retry_at: Instant,
-    /// Logged already.
+    /// The last message logged, to avoid repeating it.
     logged: Option<String>,
 }
 
@@ -71,7 +71,7 @@ impl StoreManager {
         self.shared.entries()
     }
 
-    /// Takes that a question or a change failed.
+    /// Handles a failed read or write of the store.
     pub(super) fn failed(&mut self, error: &StoreError) {
         let is_there = self.is_there();
         self.close();
@@ -111,7 +111,8 @@ impl StoreManager {
         match self.try_open() {
             Ok((entries, checkpoints)) => {
                 self.logged = None;
-                // A journal may ask for them before it is followed: when it is loaded.
+                // A journal may request its checkpoints while it is being loaded, before it is
+                // indexed.
                 for (journal, checkpoints) in checkpoints {
                     self.shared.set_checkpoints(&journal, checkpoints);
                 }
@@ -143,7 +144,7 @@ impl StoreManager {
         Ok((entries, checkpoints))
     }
 
-    /// Moves the unusable store aside. The next check begins a new one.
+    /// Moves the unusable store aside. The next check creates a new store.
     fn set_aside(&mut self, why: &str) {
         let (store, aside) = (self.store.display(), self.aside.display());
         let moved = match fs::remove_dir_all(&self.aside) {

@@ -8,10 +8,10 @@ use crate::types::TxId;
 /// The distance between positions, in bytes: the most that must be read to find a transaction.
 const SPACING_BYTES: u64 = 64 << 10;
 
-/// Positions that are in memory at a time.
+/// The maximum number of positions held in memory.
 const BATCH: usize = 1024;
 
-/// The operations of one edits file, each in its place, up to the first that is not.
+/// Scans the operations of one edits file, up to the first that is invalid or out of order.
 pub(crate) struct SegmentWalk<'a> {
     file: &'a PacedFile<'a>,
     records: Records<'a, PacedFile<'a>>,
@@ -54,7 +54,8 @@ impl<'a> SegmentWalk<'a> {
         Ok(there)
     }
 
-    /// Reads on up to a transaction. `keep` gets the positions found, and the end of the good part.
+    /// Continues reading up to a transaction. `keep` receives the positions found and the end of
+    /// the valid part.
     pub(crate) fn read(
         &mut self,
         through: TxId,
@@ -80,8 +81,8 @@ impl<'a> SegmentWalk<'a> {
         }
     }
 
-    /// Returns the file as a finished segment, with its digest; `None` if it does not end with this
-    /// transaction and padding.
+    /// Returns the file as a finalized segment with its digest; `None` unless the file ends with
+    /// this transaction, followed only by padding.
     pub(crate) fn finish(
         mut self,
         last: TxId,
@@ -120,7 +121,7 @@ pub(crate) enum IndexFault {
     Store(StoreError),
     /// An edits file could not be read, which does not affect the others.
     File(String),
-    /// The process is ending.
+    /// The process is exiting.
     Stopped,
 }
 

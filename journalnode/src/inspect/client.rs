@@ -20,7 +20,7 @@ use crate::fetch::root_cause;
 /// Time limit for connecting to a node.
 const CONNECT: Duration = Duration::from_secs(5);
 
-/// Most data in transit on a stream, which a stopped reader still receives.
+/// The flow control window of a stream, which limits the data in transit to a suspended reader.
 const WINDOW_BYTES: u32 = 256 << 10;
 
 /// A client of a node's inspection service, used by the tools and tests.
@@ -76,7 +76,7 @@ impl InspectClient {
         answer.map(tonic::Response::into_inner).map_err(|status| self.failed("tail", &status))
     }
 
-    /// Checks finished segments.
+    /// Checks finalized segments.
     pub async fn scrub(
         &mut self,
         request: ScrubRequest,

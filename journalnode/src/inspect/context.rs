@@ -42,21 +42,21 @@ impl InspectContext {
     }
 }
 
-/// An answer that continues until the caller cancels it.
+/// A stream of responses that continues until the caller cancels it.
 pub(super) type ResponseStream<A> = ReceiverStream<Result<A, Status>>;
 
-/// The sender for the answers of a long call. A slow caller blocks only the producer of its
-/// answers.
+/// Sends the responses of a streaming call. A slow caller blocks only the producer of its own
+/// responses.
 pub(super) struct ResponseSender<A>(mpsc::Sender<Result<A, Status>>);
 
 impl<A> ResponseSender<A> {
-    /// Waits until the caller has room for the answer; fails if it has disconnected.
+    /// Waits until the caller has room for the response. Fails if the caller has disconnected.
     pub(super) async fn send(&self, answer: A) -> Result<(), Status> {
         self.0.send(Ok(answer)).await.map_err(|_| Status::cancelled("the caller has disconnected"))
     }
 }
 
-/// The calls with an endless answer.
+/// The streaming calls in progress.
 #[derive(Debug)]
 pub(super) struct LongCalls {
     places: Arc<Semaphore>,
@@ -68,8 +68,8 @@ impl LongCalls {
         Self { places: Arc::new(Semaphore::new(MAX_LONG_CALLS)), stopping }
     }
 
-    /// Starts the producer of the answers. It is dropped when the caller disconnects or the process
-    /// stops.
+    /// Starts the task that produces the responses. The task is dropped when the caller disconnects
+    /// or the process stops.
     pub(super) fn start<A, W>(
         &self,
         work: impl FnOnce(ResponseSender<A>) -> W,

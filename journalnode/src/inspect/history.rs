@@ -9,10 +9,10 @@ use super::status::millis_since_epoch;
 use crate::index::{HistoryEvent, HistoryKind, HistoryQuery};
 use crate::types::{Epoch, TxId};
 
-/// Most events in one answer.
+/// The maximum number of events in one response.
 const MAX_EVENTS: usize = 1000;
 
-/// Time limit for an index that is being opened.
+/// How long a request waits for the index to open.
 const OPENING: Duration = Duration::from_secs(5);
 
 /// Returns the history of a journal.
@@ -39,7 +39,8 @@ fn message(event: HistoryEvent) -> v1::HistoryEvent {
     v1::HistoryEvent { seq, at_ms: millis_since_epoch(at), peer, ..to_proto(what) }
 }
 
-/// Returns the words for an event. They must not change: scripts depend on them.
+/// Converts an event to its protobuf form. The event names must not change, because scripts depend
+/// on them.
 fn to_proto(what: HistoryKind) -> v1::HistoryEvent {
     use HistoryKind as K;
     let named = |what: &str| v1::HistoryEvent { what: what.to_owned(), ..Default::default() };

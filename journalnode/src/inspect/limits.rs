@@ -4,25 +4,25 @@ use std::time::Duration;
 
 use crate::editlog::MAX_OP_BYTES;
 
-/// Most simultaneous connections; further ones are closed at once.
+/// The maximum number of concurrent connections. Further connections are closed immediately.
 pub(super) const MAX_CONNECTIONS: usize = 32;
 
-/// Most simultaneous calls of one connection.
+/// The maximum number of concurrent calls per connection.
 pub(super) const MAX_STREAMS_PER_CONNECTION: u32 = 16;
 
-/// Most simultaneous calls with an endless answer, over all connections: watch, tail, scrub.
+/// The maximum number of concurrent streaming calls (watch, tail, scrub) across all connections.
 pub(super) const MAX_LONG_CALLS: usize = 32;
 
-/// Longest request.
+/// The maximum size of a request.
 pub(super) const MAX_REQUEST_BYTES: usize = 64 << 10;
 
-/// Longest header of a request.
+/// The maximum size of a request's headers.
 pub(super) const MAX_HEADER_BYTES: u32 = 16 << 10;
 
-/// Longest answer: has room for any operation and its metadata.
+/// The maximum size of a response, which fits any operation and its metadata.
 pub(super) const MAX_ANSWER_BYTES: usize = MAX_OP_BYTES + (8 << 20);
 
-/// Most answers of a long call that are queued for a slow caller.
+/// The maximum number of responses of a streaming call that are queued for a slow caller.
 pub(super) const MAX_QUEUED_ANSWERS: usize = 4;
 
 /// Time limit for the first bytes of a new connection.
@@ -34,10 +34,10 @@ pub(super) const HANDSHAKE: Duration = Duration::from_secs(10);
 /// Idle time after which a caller is pinged.
 pub(super) const KEEP_ALIVE: Duration = Duration::from_secs(30);
 
-/// Time limit for the answer to a ping.
+/// The timeout for the reply to a ping.
 pub(super) const KEEP_ALIVE_ANSWER: Duration = Duration::from_secs(20);
 
-/// Time limit for sending pending answers at shutdown.
+/// The timeout for sending pending responses at shutdown.
 pub(super) const DRAIN: Duration = Duration::from_millis(500);
 
 /// The range of intervals that a watcher may choose.

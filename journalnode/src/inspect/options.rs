@@ -41,7 +41,7 @@ pub struct TlsFiles {
 }
 
 impl TlsFiles {
-    /// Whether all three can be read.
+    /// Checks that all three files can be read.
     pub fn check(&self) -> Result<(), InspectError> {
         Pem::read(self).map(drop)
     }

@@ -69,7 +69,7 @@ impl InspectServer {
         Ok(Self { listener, local, server })
     }
 
-    /// Returns a second descriptor of the listening socket.
+    /// Returns a duplicate of the listening socket's descriptor.
     pub fn listener(&self) -> io::Result<OwnedFd> {
         self.listener.as_fd().try_clone_to_owned()
     }
@@ -79,7 +79,7 @@ impl InspectServer {
         self.local
     }
 
-    /// Serves until it is stopped; callers then get a moment to receive pending answers.
+    /// Serves until stopped, then briefly waits for callers to receive pending responses.
     pub async fn serve(
         mut self,
         inspected: Arc<InspectContext>,
@@ -98,7 +98,7 @@ impl InspectServer {
             ended = &mut serving => ended,
             () = stop => {
                 stopping.cancel();
-                // Answers not received by then are dropped.
+                // Responses that are still pending after the timeout are dropped.
                 timeout(DRAIN, serving).await.unwrap_or(Ok(()))
             }
         };
@@ -126,8 +126,8 @@ fn with_mutual_tls(server: Server, pem: Pem) -> Result<Server, InspectError> {
     server.tls_config(tls).map_err(|error| InspectError::Tls(root_cause(&error).to_string()))
 }
 
-/// Accepts connections until it is stopped. Closes connections above the limit, and silent ones
-/// after a timeout; neither blocks other callers.
+/// Accepts connections until stopped. Closes connections above the limit, and closes silent
+/// connections after a timeout. Neither case blocks other callers.
 pub(super) fn callers(
     listener: TcpListener,
     stopping: CancellationToken,

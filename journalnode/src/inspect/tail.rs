@@ -14,17 +14,17 @@ use crate::journal::{Journal, Progress};
 use crate::quorum::engine::{Op, OpDecoder};
 use crate::types::TxId;
 
-/// Most transactions in one read.
+/// The maximum number of transactions in one read.
 const MAX_TXNS: u32 = 1000;
 
-/// An answer ends with the operation that exceeds this size.
+/// A response ends with the operation that takes it over this size.
 const ANSWER_BYTES: usize = 1 << 20;
 
-/// Time limit for a missing transaction: a writer may be recovering its segment, or this node
-/// missed it and has to fetch it from a peer.
+/// How long to wait for a missing transaction. A writer may be recovering the segment, or this node
+/// may have to fetch the segment from a peer.
 const MISSING: Duration = Duration::from_secs(300);
 
-/// Longest interval between checks for it.
+/// The maximum interval between checks for a missing transaction.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A caller that follows the committed transactions of a journal.
@@ -139,7 +139,7 @@ fn oldest(journal: &Journal) -> Option<TxId> {
     finished.or_else(|| journal.status().open_segment)
 }
 
-/// Returns the first transaction of the segment that holds this one.
+/// Returns the first transaction of the segment that contains `txid`.
 fn segment_of(journal: &Journal, txid: TxId) -> Option<TxId> {
     let holds = |last: Option<TxId>| last.is_some_and(|last| txid <= last);
     let segments = journal.finished_segments();

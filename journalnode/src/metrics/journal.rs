@@ -26,7 +26,7 @@ pub struct JournalMetrics {
     samples: Mutex<Samples>,
 }
 
-/// The counters at one moment, since the process started.
+/// A snapshot of the counters, which start at 0 when the process starts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct JournalCounters {
     /// `BatchesWritten`.
@@ -47,7 +47,7 @@ pub struct JournalCounters {
     pub edit_logs_synced: u64,
 }
 
-/// The same while they count.
+/// The live values behind [`JournalCounters`].
 #[derive(Debug, Default)]
 struct Counters {
     batches: AtomicU64,
@@ -107,14 +107,15 @@ impl JournalMetrics {
         self.counters.synced_logs.fetch_add(1, Relaxed);
     }
 
-    /// Notes how far a blank node has got on its way back: segments fetched, of how many.
+    /// Records the progress of an empty node that is rejoining: the segments fetched, and the
+    /// total.
     pub fn back_filled(&self, segments: u64, of: u64) {
         self.back_fill[0].store(segments, Relaxed);
         self.back_fill[1].store(of, Relaxed);
     }
 
-    /// Returns the number of segments that a blank node has fetched, and the number that it needs;
-    /// 0 of 0 if it never was one.
+    /// Returns the number of segments that a rejoining node has fetched, and the number that it
+    /// needs. Both are 0 if the node has never had to rejoin.
     pub fn back_fill(&self) -> [u64; 2] {
         [self.back_fill[0].load(Relaxed), self.back_fill[1].load(Relaxed)]
     }
@@ -180,7 +181,7 @@ impl JournalMetrics {
         windows.0.each_mut().map(|window| (window.seconds(), window.quantiles(now)))
     }
 
-    /// Adds a sample to the last hours.
+    /// Adds a sample to the history of recent hours.
     pub(crate) fn take_sample(&self, now_ms: u64, lag_txns: u64) {
         let [(_, last_minute), ..] = self.sync_quantiles();
         let sync_p99 = Some(last_minute.p99).filter(|_| last_minute.count > 0);
@@ -203,7 +204,7 @@ pub struct CacheMissStat {
 }
 
 impl CacheMissStat {
-    /// Counts one miss by that many transactions.
+    /// Counts one miss, and the number of transactions by which the request missed.
     pub fn record(&self, by_txns: u64) {
         self.misses.fetch_add(1, Relaxed);
         self.missed_txns.fetch_add(by_txns, Relaxed);
@@ -214,7 +215,7 @@ impl CacheMissStat {
         self.misses.load(Relaxed)
     }
 
-    /// Returns the average number of transactions that they missed by, 0 without a miss.
+    /// Returns the average number of transactions by which requests missed; 0 if there was no miss.
     pub fn average_txns(&self) -> f64 {
         match self.misses() {
             0 => 0.0,
@@ -227,11 +228,11 @@ impl CacheMissStat {
 /// writer.
 #[derive(Debug, Default)]
 pub struct RequestTimes {
-    /// Writing and syncing a batch. Batches that needed no sync are not in it.
+    /// The time to write and sync a batch. Batches that needed no sync are excluded.
     pub syncs: LatencyHistogram,
-    /// The wait of requests that may change the journal, until their turn comes.
+    /// The queueing time of requests that may change the journal.
     pub waits: LatencyHistogram,
-    /// The time between the answer to a writer's request and the writer's next request.
+    /// The time between the response to a writer's request and the writer's next request.
     pub gaps: LatencyHistogram,
 }
 
@@ -260,7 +261,7 @@ impl ScrubMetrics {
         self.segments.load(Relaxed)
     }
 
-    /// Returns the number of bytes read for it.
+    /// Returns the number of bytes that the scrub has read.
     pub fn bytes_checked(&self) -> u64 {
         self.bytes.load(Relaxed)
     }
@@ -271,7 +272,8 @@ impl ScrubMetrics {
     }
 }
 
-/// The last hours of one journal, for the plots of the overview. In memory: a restart forgets them.
+/// Samples from one journal's recent hours, for the overview's charts. They are kept in memory and
+/// lost on restart.
 #[derive(Debug, Default)]
 struct Samples {
     /// The time of the last sample, and the transactions written until then.
@@ -288,7 +290,7 @@ struct Sample {
 }
 
 impl Samples {
-    /// Adds the sample of this moment. The first only sets where to count from.
+    /// Adds a sample for the current time. The first call only sets the baseline.
     fn take(
         &mut self,
         now_ms: u64,

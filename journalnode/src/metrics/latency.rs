@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use hdrhistogram::Histogram;
 
-/// Upper bounds of the buckets in microseconds, 100 us to 30 s. One is where the patience of a
-/// NameNode ends: 20 s (`dfs.qjournal.write-txns.timeout.ms`).
+/// The upper bounds of the buckets in microseconds, from 100 us to 30 s. One bound equals the
+/// NameNode's timeout of 20 s (`dfs.qjournal.write-txns.timeout.ms`).
 const BOUNDS_MICROS: [u64; 18] = [
     100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000,
     1_000_000, 2_500_000, 5_000_000, 10_000_000, 20_000_000, 30_000_000,
@@ -14,24 +14,25 @@ const BOUNDS_MICROS: [u64; 18] = [
 /// Latencies in fixed buckets, since the process started. Recording takes no lock.
 #[derive(Debug, Default)]
 pub struct LatencyHistogram {
-    /// The number of times in each bucket. The last one counts the times above every bound.
+    /// The number of samples in each bucket. The last bucket counts samples above the highest
+    /// bound.
     buckets: [AtomicU64; BOUNDS_MICROS.len() + 1],
     sum_micros: AtomicU64,
 }
 
-/// A histogram at one moment.
+/// A snapshot of a histogram.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HistogramFigures {
-    /// Upper bound in seconds, and how many were not above it.
+    /// Each upper bound in seconds, with the number of samples at or below it.
     pub up_to: Vec<(f64, u64)>,
     /// The number of timed operations.
     pub count: u64,
-    /// All of them together, in seconds.
+    /// The sum of all samples, in seconds.
     pub sum_seconds: f64,
 }
 
 impl LatencyHistogram {
-    /// Counts one.
+    /// Records one sample.
     pub fn record(&self, latency: Duration) {
         let micros = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX);
         let index = BOUNDS_MICROS.partition_point(|bound| *bound < micros);
@@ -39,7 +40,7 @@ impl LatencyHistogram {
         self.sum_micros.fetch_add(micros, Relaxed);
     }
 
-    /// Returns all buckets, each with those below it, as Prometheus has them.
+    /// Returns cumulative buckets, as Prometheus expects.
     pub fn figures(&self) -> HistogramFigures {
         let mut count = 0;
         let mut up_to = Vec::with_capacity(BOUNDS_MICROS.len());
@@ -53,14 +54,14 @@ impl LatencyHistogram {
     }
 }
 
-/// Latencies above this count as this much: 10 minutes, in microseconds.
+/// Latencies are capped at 10 minutes, expressed in microseconds.
 const MAX_MICROS: u64 = 600_000_000;
 
 /// Two significant digits distinguish a p99 of 20 ms from one of 20.2 ms.
 const PRECISION_DIGITS: u8 = 2;
 
-/// Quantiles over one time window, as Hadoop's `MutableQuantiles` shows them: the figures of
-/// the last full window, until the next one is full.
+/// Quantiles over a time window. Like Hadoop's `MutableQuantiles`, it reports the last complete
+/// window until the next window is complete.
 #[derive(Debug)]
 pub struct LatencyWindow {
     length: Duration,
@@ -69,20 +70,20 @@ pub struct LatencyWindow {
     shown: LatencyQuantiles,
 }
 
-/// The figures of one window, latencies in microseconds.
+/// The quantiles of one window, in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LatencyQuantiles {
     /// The number of timed operations.
     pub count: u64,
     /// The median.
     pub p50: u64,
-    /// Three quarters were not slower.
+    /// The 75th percentile.
     pub p75: u64,
-    /// Nine tenths were not slower.
+    /// The 90th percentile.
     pub p90: u64,
-    /// 95 % were not slower.
+    /// The 95th percentile.
     pub p95: u64,
-    /// 99 % were not slower.
+    /// The 99th percentile.
     pub p99: u64,
 }
 
@@ -98,7 +99,7 @@ impl LatencyWindow {
         self.length.as_secs()
     }
 
-    /// Times one event.
+    /// Records the latency of one event.
     pub fn record(&mut self, latency: Duration, now: Instant) {
         self.roll(now);
         if let Some(histogram) = &mut self.filling {
@@ -106,7 +107,7 @@ impl LatencyWindow {
         }
     }
 
-    /// Returns the figures of the last full window.
+    /// Returns the quantiles of the last complete window.
     pub fn quantiles(&mut self, now: Instant) -> LatencyQuantiles {
         self.roll(now);
         self.shown
@@ -118,7 +119,7 @@ impl LatencyWindow {
             return;
         }
         let Some(histogram) = &mut self.filling else { return };
-        // A window in which nothing happened has passed since: the figures are old.
+        // If a whole window has passed without samples, the recorded values are stale.
         let missed_one = elapsed >= self.length * 2;
         self.shown = if missed_one {
             LatencyQuantiles::default()
@@ -131,7 +132,7 @@ impl LatencyWindow {
 }
 
 impl LatencyQuantiles {
-    /// Returns the latencies, each after its percentile.
+    /// Returns pairs of percentile and latency.
     pub(crate) fn by_percentile(&self) -> [(u8, u64); 5] {
         [(50, self.p50), (75, self.p75), (90, self.p90), (95, self.p95), (99, self.p99)]
     }

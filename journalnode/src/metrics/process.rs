@@ -6,26 +6,26 @@ use rustix::process::{Resource, getrlimit};
 /// Kernel statistics of this process. Values that cannot be read are 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ProcessStatistics {
-    /// Memory it occupies, in bytes.
+    /// Resident memory, in bytes.
     pub resident_bytes: u64,
-    /// The most it occupied so far, in bytes.
+    /// Peak resident memory, in bytes.
     pub peak_resident_bytes: u64,
-    /// Address space it has, in bytes.
+    /// Virtual memory size, in bytes.
     pub virtual_bytes: u64,
-    /// Threads it has.
+    /// The number of threads.
     pub threads: u64,
-    /// Descriptors it has open.
+    /// The number of open file descriptors.
     pub open_files: u64,
-    /// Descriptors it may have open.
+    /// The file descriptor limit.
     pub max_open_files: u64,
-    /// Processor time it used, in user and kernel mode.
+    /// CPU time used, in user and kernel mode.
     pub cpu: Duration,
     /// The number of its threads in each state.
     pub thread_states: ThreadStates,
 }
 
 impl ProcessStatistics {
-    /// As it is now. Reads `/proc/self`.
+    /// Reads the current statistics from `/proc/self`.
     pub fn now() -> Self {
         let status = read("/proc/self/status");
         Self {
@@ -41,8 +41,8 @@ impl ProcessStatistics {
     }
 }
 
-/// Returns the processor time: the sum of the 14th and 15th field. The second field is a name in
-/// parentheses that may hold anything.
+/// Returns the CPU time, which is the sum of fields 14 and 15. Field 2 is a name in parentheses
+/// that may contain any character.
 fn cpu(stat: &str, ticks_per_second: u64) -> Duration {
     let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
     let times = after_name.split_whitespace().skip(11).take(2);
@@ -53,26 +53,26 @@ fn cpu(stat: &str, ticks_per_second: u64) -> Duration {
 /// Kernel statistics of this machine. Values that cannot be read are 0 or empty.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct MachineStatistics {
-    /// Its name, without a domain if it has none.
+    /// The host name, which includes a domain only if the kernel's value does.
     pub hostname: String,
     /// The kernel's version.
     pub kernel: String,
-    /// Processors this process may use.
+    /// The number of CPUs that this process may use.
     pub processors: usize,
-    /// Processes running or waiting to, averaged over a minute.
+    /// The one-minute load average.
     pub load_average: f64,
     /// Memory, in bytes.
     pub memory_bytes: u64,
-    /// Memory that nothing uses, in bytes.
+    /// Free memory, in bytes.
     pub free_memory_bytes: u64,
     /// Swap, in bytes.
     pub swap_bytes: u64,
-    /// Swap that nothing uses, in bytes.
+    /// Free swap, in bytes.
     pub free_swap_bytes: u64,
 }
 
 impl MachineStatistics {
-    /// As it is now. Reads `/proc`.
+    /// Reads the current statistics from `/proc`.
     pub fn now() -> Self {
         let memory = read("/proc/meminfo");
         let load = read("/proc/loadavg");
@@ -101,7 +101,7 @@ pub(super) fn field(content: &str, name: &str) -> u64 {
     number.unwrap_or(0)
 }
 
-/// As [`field`], of a number of kB, in bytes.
+/// Like [`field`], but converts a value in kB to bytes.
 pub(super) fn field_bytes(content: &str, name: &str) -> u64 {
     field(content, name).saturating_mul(1024)
 }
@@ -109,7 +109,7 @@ pub(super) fn field_bytes(content: &str, name: &str) -> u64 {
 /// The number of threads in each kernel state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ThreadStates {
-    /// Threads on a processor, or ready for one.
+    /// Running or runnable threads.
     pub running: u64,
     /// Waiting for a disk.
     pub disk: u64,

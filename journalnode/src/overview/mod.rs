@@ -1,7 +1,8 @@
 //! The overview of the cluster, as a JournalNode serves it.
 //!
-//! A controller puts it together and asks every JournalNode for its report. A JournalNode passes
-//! on the answer of a controller ([`OverviewRelay`]). If none answers, it shows what it can see itself.
+//! A controller assembles the overview from the reports of all JournalNodes. A JournalNode relays
+//! the controller's response ([`OverviewRelay`]). If no controller responds, the JournalNode shows
+//! what it can observe itself.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
@@ -27,20 +28,20 @@ use crate::journal::Journal;
 use crate::node;
 use crate::types::TxId;
 
-/// The overview, from the controller that answers. Controllers see ZooKeeper, and this node does
-/// not. Without one it shows the NameNodes and JournalNodes as it sees them itself.
+/// Relays the overview from a controller, because controllers can see ZooKeeper and this node
+/// cannot. If no controller responds, the relay polls the NameNodes and JournalNodes itself.
 #[derive(derive_more::Debug)]
 #[debug("OverviewRelay({latest:?})")]
 pub struct OverviewRelay {
     node: Arc<node::JournalNode>,
     nameservices: Vec<NameservicePoller>,
-    /// The controller that answered last, counted over all nameservices.
+    /// The index of the controller that responded last, among the controllers of all nameservices.
     preferred: AtomicUsize,
     latest: PollCache<Response>,
 }
 
 impl OverviewRelay {
-    /// Creates a relay. Nothing is asked before the first reader comes.
+    /// Creates a relay. It sends no requests until the first read.
     pub fn new(
         conf: &Configuration,
         node: Arc<node::JournalNode>,
@@ -51,7 +52,7 @@ impl OverviewRelay {
         Self::with_credentials(conf, node, (to_namenodes, to_journalnodes), &credentials)
     }
 
-    /// The same for a node that has to prove its identity to web servers.
+    /// Like [`Self::new`], for a node that must authenticate to web servers.
     pub(crate) fn with_credentials(
         conf: &Configuration,
         node: Arc<node::JournalNode>,
@@ -63,7 +64,7 @@ impl OverviewRelay {
             to_namenodes: to_namenodes.clone(),
             credentials: credentials.clone(),
         };
-        // An invalid key must not stop the node for the sake of its page.
+        // An invalid key that only affects the overview page must not stop the node.
         let names = internal_nameservices(conf).unwrap_or_default();
         Self {
             nameservices: names
@@ -76,7 +77,7 @@ impl OverviewRelay {
         }
     }
 
-    /// Returns the data of the page, one collection for all readers.
+    /// Returns the page's data. All readers share one poll.
     pub async fn read(&self) -> Response {
         Response::clone(&*self.latest.read(self.collect()).await)
     }
@@ -113,7 +114,7 @@ impl OverviewRelay {
         let polls = self.nameservices.iter().map(|one| one.poll(async { None }));
         let mut nameservices = join_all(polls).await;
         if nameservices.is_empty() {
-            // Its configuration names none, and need not.
+            // A JournalNode's configuration does not have to list any nameservices.
             nameservices = self.node.loaded().iter().map(alone).collect();
         }
         let why = "A JournalNode does not contact ZooKeeper; `zkfc-rs status` does.";
@@ -160,7 +161,7 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
     }
 }
 
-/// Returns the overview of a journal of which no nameservice is known.
+/// Returns the overview of a journal whose nameservice is unknown.
 fn alone(journal: &Arc<Journal>) -> NameserviceInfo {
     let report = report(journal);
     let committed_txid = report.committed_txid;

@@ -111,7 +111,7 @@ pub(super) async fn journal_report(
 ) -> Result<JsonProto, CallError> {
     let journal = find(node, &request.jid, request.name_service_id.as_deref()).await?;
     journal.detect_changes().await;
-    // It reads the free space from a disk that may hang.
+    // The report reads the free space from a disk that may hang.
     let reported = Arc::clone(&journal);
     let mut report = spawn_blocking(move || report(&reported)).await.unwrap_or_default();
     report.node.web_address = Some(http.url.as_str().into());

@@ -45,7 +45,8 @@ async fn read<R>(
     journal.read(decide).await.map_err(|failure| exception(journal.id(), &failure))
 }
 
-/// Returns the exception of a journal that refused or failed. Java's texts end with its name.
+/// Converts a journal's refusal or failure to an exception. Hadoop's exception texts end with the
+/// journal ID.
 fn exception(id: &JournalId, failure: &Failure) -> CallError {
     let message = match failure {
         // Java throws this one without a message.

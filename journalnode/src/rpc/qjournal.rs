@@ -245,7 +245,7 @@ impl QJournalProtocol {
         request: AcceptRecoveryRequestProto,
     ) -> Result<AcceptRecoveryResponseProto, CallError> {
         let url = request.from_url;
-        // Java refuses it before it reads the journal.
+        // Hadoop rejects an invalid URL before it reads the journal.
         Url::parse(&url).map_err(|error| {
             RpcException::new("java.net.MalformedURLException", format!("{error}: {url}"))
         })?;
@@ -336,8 +336,8 @@ impl QJournalProtocol {
         let journal = self.find(&request.jid, request.name_service_id.as_deref()).await?;
         let format = engine::Format {
             namespace: wire::storage_info_from(&request.ns_info.storage_info),
-            // NameNodes before 3.2 do not send it. They ask the operator first, and Java's nodes of
-            // their time always format.
+            // NameNodes before 3.2 do not send this field. They ask the operator first, and the
+            // JournalNodes of those releases always format.
             force: request.force.unwrap_or(true),
         };
         journal.format(by, format).await.map_err(|failure| exception(journal.id(), &failure))?;

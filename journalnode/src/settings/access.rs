@@ -16,10 +16,11 @@ use crate::http::{
     Access, Filter, FilterOptions, Kind, KnownCallers, Negotiator, Requestors, Spnego,
 };
 
-/// The path that Java opens to any caller that gives the name of the NameNode's user.
+/// The path that Hadoop's JournalNode opens to any caller that claims to be the NameNode's user.
 const SEGMENTS: &str = "/getJournal";
 
-/// Access rules of the web server. `login` is this node's on a secure cluster.
+/// Returns the access rules of the web server. `login` is this node's Kerberos login on a secure
+/// cluster.
 pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, SettingsError> {
     let options = FilterOptions::from_conf(conf)?.ok_or_else(|| SettingsError::Value {
         key: keys::HTTP_AUTHENTICATION,
@@ -61,8 +62,9 @@ type Keys = Arc<dyn Negotiator>;
 
 /// Returns the keys for all pages, with `hadoop.http.authentication.type=kerberos`.
 ///
-/// Callers ask for `HTTP/host`, whatever the principal is, and Java's JournalNode finds the key in
-/// the keytab. Without one it does not start. This one does, as edits matter more than pages.
+/// Clients request a ticket for `HTTP/host` regardless of the configured principal, and Hadoop's
+/// JournalNode looks for that key in the keytab. Hadoop's JournalNode does not start without the
+/// key. `journalnode` does, because edits matter more than web pages.
 fn filter_keys(conf: &Configuration, users: &AuthToLocal) -> Result<Keys, SettingsError> {
     let principal = conf.required(keys::HTTP_PRINCIPAL)?;
     let keytab = PathBuf::from(conf.required(keys::HTTP_KEYTAB)?);
@@ -80,9 +82,10 @@ fn filter_keys(conf: &Configuration, users: &AuthToLocal) -> Result<Keys, Settin
     Ok(Arc::new(spnego))
 }
 
-/// Returns the keys for segments. Java gives segments to any caller that gives the right name,
-/// unless all pages are closed. Where this node has a key for its web server, NameNodes and peers
-/// use it anyway, and others get nothing.
+/// Returns the keys that protect segment downloads. Unless all pages require Kerberos, Hadoop's
+/// JournalNode serves segments to any caller that claims the right user name. If this node has a
+/// key for its web server, it requires Kerberos for segments anyway: NameNodes and peers
+/// authenticate, and other callers are rejected.
 fn segment_keys(
     conf: &Configuration,
     login: &Login,
@@ -103,7 +106,8 @@ fn segment_keys(
         (Some(principal), Some(keytab)) => {
             let has_key =
                 |principal: &String| Spnego::new(principal, keytab.as_ref(), users.clone()).is_ok();
-            // Operators for Kubernetes give all pods the keys of one service's name, which no caller uses.
+            // Kubernetes operators give all pods the keys for one service name, which no caller
+            // uses.
             let is_for_this_host = principal.starts_with("HTTP/")
                 || web_principals(conf, login, names)?.iter().any(has_key);
             match Spnego::with_all_keys(keytab.as_ref(), users.clone()) {

@@ -12,8 +12,8 @@ use crate::restart::RestartOptions;
 use crate::scrub::ScrubOptions;
 use crate::sync::SyncOptions;
 
-/// Java's default is half its heap. There is no heap here, and no need for more: older edits are
-/// read from the segments.
+/// Hadoop's default is half the JVM heap. This daemon has no such heap, and needs no larger cache
+/// because it reads older edits from the segments.
 const DEFAULT_BYTES: usize = 64 << 20;
 
 /// Returns the size of the edits cache of each journal, in bytes; `None` without in-progress
@@ -35,8 +35,8 @@ pub(super) fn cache_bytes(conf: &Configuration) -> Result<Option<usize>, Setting
     Ok(Some(DEFAULT_BYTES))
 }
 
-/// Refuses the fractions that Java refuses to start with, although they are meaningless without a
-/// heap.
+/// Rejects the fractions that Hadoop's JournalNode rejects, although the key has no effect without
+/// a JVM heap.
 fn check_fraction(conf: &Configuration) -> Result<(), SettingsError> {
     if conf.trimmed(keys::CACHE_FRACTION)?.is_none() {
         return Ok(());
@@ -58,8 +58,8 @@ const LOG_ROLL_PERIOD_SECONDS: u64 = 120;
 /// The standby checks the clock about once a minute.
 const PERIODS: u32 = 2;
 
-/// Returns the silence of all writers after which a journal counts as idle. If no standby asks for
-/// rolls, no value is right; Hadoop's default is as good as any.
+/// Returns how long a journal must receive no writer requests to count as idle. If no standby
+/// requests rolls, there is no correct value, so Hadoop's default roll period is used.
 pub(super) fn idle_after(conf: &Configuration) -> Result<Duration, ConfError> {
     let set = conf.trimmed(keys::LOG_ROLL_PERIOD)?.filter(|text| !text.is_empty());
     let seconds = match set {
@@ -119,10 +119,10 @@ pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, Co
     })
 }
 
-/// A week: bits rot in months, and a checkpoint purges most segments before they are a week old.
+/// One week. Bit rot takes months, and checkpoints purge most segments before they are a week old.
 const DEFAULT_SCRUB_INTERVAL: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// 8 MiB: a disk that takes edits does not feel it, and 600 GiB are read in a day.
+/// 8 MiB/s does not noticeably slow down edit log writes, and covers 600 GiB per day.
 const SCRUB_BANDWIDTH: i64 = 8 << 20;
 
 pub(super) fn scrub_options(conf: &Configuration) -> Result<ScrubOptions, ConfError> {
@@ -134,8 +134,8 @@ pub(super) fn scrub_options(conf: &Configuration) -> Result<ScrubOptions, ConfEr
     })
 }
 
-/// 16 MiB: an hour of a busy NameNode's edits is read in seconds, and a disk that takes edits
-/// hardly feels it.
+/// At 16 MiB/s, an hour of a busy NameNode's edits is read in seconds, with little effect on edit
+/// log writes.
 const INDEX_BANDWIDTH: i64 = 16 << 20;
 const OFF: &str = "off";
 const SUFFIX: &str = "-index";
@@ -157,8 +157,9 @@ pub(super) fn index_options(
     Ok(IndexOptions { directory, bandwidth })
 }
 
-/// Returns the default directory of the index: `/data/jn` gets `/data/jn-index`. The root of a file
-/// system has nothing beside it, and an edits directory that is not absolute is refused later.
+/// Returns the default index directory: `/data/jn-index` for `/data/jn`. Returns `None` for the
+/// root directory, which has no siblings, and for a relative edits directory, which is rejected
+/// later.
 fn beside(edits_dir: &Path) -> Option<PathBuf> {
     let mut name = OsString::from(edits_dir.file_name()?);
     name.push(SUFFIX);

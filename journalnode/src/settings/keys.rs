@@ -1,4 +1,5 @@
-//! Names of the keys, as Hadoop's `DFSConfigKeys` has them; those of our own are marked.
+//! Configuration keys. They match Hadoop's `DFSConfigKeys`, except for those marked "Not in
+//! Hadoop".
 
 /// The directory of the edits; also with `.<nameservice>`.
 pub const EDITS_DIR: &str = "dfs.journalnode.edits.dir";
@@ -22,7 +23,7 @@ pub(super) const CLIENT_NEEDS_CERTIFICATE: &str = "dfs.client.https.need-auth";
 pub(super) const HANDLER_COUNT: &str = "dfs.journalnode.handler.count";
 pub(super) const CACHE_SIZE: &str = "dfs.journalnode.edit-cache-size.bytes";
 pub(super) const CACHE_FRACTION: &str = "dfs.journalnode.edit-cache-size.fraction";
-/// The interval at which a standby asks for edits: a key of the NameNode, from the same file.
+/// The interval at which a standby polls for edits. This is a NameNode key in the same site file.
 pub(super) const TAIL_PERIOD: &str = "dfs.ha.tail-edits.period";
 pub(super) const TAIL_IN_PROGRESS: &str = "dfs.ha.tail-edits.in-progress";
 pub(super) const NO_CHANNEL_FLUSH: &str = "dfs.namenode.edits.noeditlogchannelflush";
@@ -49,45 +50,45 @@ pub(super) const ENABLE_SYNC: &str = "dfs.journalnode.enable.sync";
 pub(super) const SYNC_INTERVAL: &str = "dfs.journalnode.sync.interval";
 pub(super) const EDITS_TRANSFER_TIMEOUT: &str = "dfs.edit.log.transfer.timeout";
 pub(super) const EDITS_TRANSFER_BANDWIDTH: &str = "dfs.edit.log.transfer.bandwidthPerSec";
-/// A key of Hadoop 3.5.0, where it is off: there one peer's word is enough.
+/// A Hadoop 3.5.0 key. It is off by default in Hadoop, which trusts the response of a single peer.
 pub(super) const SYNC_FORMAT: &str = "dfs.journalnode.enable.sync.format";
 pub(super) const NEW_EPOCH_TIMEOUT: &str = "dfs.qjournal.new-epoch.timeout.ms";
 pub(super) const ACCEPT_RECOVERY_TIMEOUT: &str = "dfs.qjournal.accept-recovery.timeout.ms";
 
-/// Our own: the time for which a blank node waits before it asks its peers for the epoch that it
-/// may have promised. By default as long as a writer waits for the answers to an election or a
-/// recovery.
+/// Not in Hadoop: how long an empty node waits before it asks its peers for the epoch that it may
+/// have promised. The default is the writer's timeout for an election or a recovery.
 pub(super) const SYNC_FORMAT_WAIT: &str = "dfs.journalnode.sync.format.wait";
 
 pub(super) const LOG_ROLL_PERIOD: &str = "dfs.ha.log-roll.period";
-/// Our own: the silence of all writers after which a journal counts as idle. By default twice the
-/// time after which a standby has the writer start a new segment on all nodes.
+/// Not in Hadoop: how long a journal must receive no writer requests to count as idle. The default
+/// is twice the period after which a standby makes the writer roll the edit log.
 pub(super) const IDLE_AFTER: &str = "dfs.journalnode.ready.idle-after";
 
-/// Our own: the longest time between two checks of a finished segment; 0 for no checks.
+/// Not in Hadoop: the maximum interval between checks of a finalized segment; 0 disables the
+/// checks.
 pub(super) const SCRUB_INTERVAL: &str = "dfs.journalnode.scrub.interval";
-/// Our own: the bandwidth limit of all checks of the process, in bytes per second; 0 for no limit.
+/// Not in Hadoop: the total bandwidth limit for scrubbing, in bytes per second; 0 for no limit.
 pub(super) const SCRUB_BANDWIDTH: &str = "dfs.journalnode.scrub.bandwidthPerSec";
 
-/// Our own: the directory of the index, or `off`. By default beside the edits directory.
+/// Not in Hadoop: the index directory, or `off`. The default is next to the edits directory.
 pub(super) const INDEX_DIR: &str = "dfs.journalnode.index.dir";
-/// Our own: the bandwidth limit for building the index, in bytes per second; 0 for no limit.
+/// Not in Hadoop: the bandwidth limit for building the index, in bytes per second; 0 for no limit.
 pub(super) const INDEX_BANDWIDTH: &str = "dfs.journalnode.index.bandwidthPerSec";
 
-/// Our own: the address of the inspection service, or `off`.
+/// Not in Hadoop: the address of the inspection service, or `off`.
 pub const INSPECT_ADDRESS: &str = "dfs.journalnode.inspect-address";
-/// Our own: PEM files of the inspection service's mutual TLS; all three or none.
+/// Not in Hadoop: the PEM files for the inspection service's mutual TLS. Set all three or none.
 pub const INSPECT_TLS_CERTIFICATE: &str = "dfs.journalnode.inspect.tls.certificate";
 pub(super) const INSPECT_TLS_KEY: &str = "dfs.journalnode.inspect.tls.key";
 pub(super) const INSPECT_TLS_CLIENT_CA: &str = "dfs.journalnode.inspect.tls.client-ca";
 
-/// Our own: the space that must stay free in an edits directory for a new segment to start, in
-/// bytes.
+/// Not in Hadoop: the free space, in bytes, that an edits directory needs for a new segment to
+/// start.
 pub(super) const RESERVE: &str = "dfs.journalnode.free-space.reserve.bytes";
-/// 64 MiB: some segments' worth, so that those that are open can still grow.
+/// 64 MiB holds several segments, so in-progress segments can still grow.
 pub(super) const DEFAULT_RESERVE_BYTES: i64 = 64 << 20;
 
-/// Our own: whether a node that the writer has excluded requests a roll of the edit log.
+/// Not in Hadoop: whether a node that the writer has excluded requests a roll of the edit log.
 pub(crate) const REQUEST_ROLL: &str = "dfs.journalnode.restart.request-roll";
-/// Our own: the longest time for which a shutdown waits for the quorum; 0 for no wait.
+/// Not in Hadoop: the maximum time that a shutdown waits for the quorum; 0 for no wait.
 pub(super) const SHUTDOWN_WAIT: &str = "dfs.journalnode.restart.shutdown-wait";

@@ -12,7 +12,7 @@ use super::{SettingsError, keys};
 use crate::fetch::{Credentials, KerberosLogin};
 use crate::restart::ClusterAccess;
 
-/// Returns the credentials of a node or a tool towards JournalNodes, from this configuration.
+/// Returns the configured credentials with which a node or a tool connects to JournalNodes.
 pub fn credentials(conf: &Configuration) -> Credentials {
     Credentials::from_conf(conf)
 }
@@ -62,7 +62,7 @@ pub(crate) fn user_access(conf: &Configuration) -> Result<ClusterAccess, Setting
     })
 }
 
-/// A node serves without calling NameNodes, so an invalid principal of theirs must not stop it.
+/// A node can serve without calling NameNodes, so an invalid NameNode principal must not stop it.
 fn to_namenodes(conf: &Configuration, login: Option<&Login>, own: &Identity) -> Identity {
     Identity::of(conf, login.cloned(), keys::NAMENODE_PRINCIPAL).unwrap_or_else(|_| own.clone())
 }
@@ -79,7 +79,7 @@ pub(super) fn kerberos_options(
     let required = |key| conf.trimmed(key)?.ok_or(SettingsError::Missing { key });
     let principal = required(keys::PRINCIPAL)?;
     let principal = PrincipalPattern::new(&principal);
-    // Java takes the host that the configuration gives, not the one that it listens on.
+    // Hadoop uses the configured host, not the bind host.
     let host = conf.socket_address(keys::RPC_ADDRESS, 0)?.host;
     Ok(Some(KerberosOptions {
         principal: principal.on_host(&host, names),

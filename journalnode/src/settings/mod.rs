@@ -45,7 +45,7 @@ pub(crate) use login::{node_access, user_access};
 pub use servers::{HttpsOptions, WebOptions, inspect_host_port, inspect_tls};
 pub use ssl::server_store;
 
-/// The default of a NameNode for the interval at which standbys ask for edits.
+/// The NameNode's default interval at which standbys poll for edits.
 const TAIL_PERIOD: Duration = Duration::from_secs(60);
 
 /// Everything the daemon takes from its configuration.
@@ -55,7 +55,7 @@ pub struct Settings {
     pub edits_dir: PathBuf,
     /// `dfs.journalnode.edits.dir.<nameservice>`, where set.
     pub edits_dirs_by_nameservice: BTreeMap<String, PathBuf>,
-    /// The edits directories to make and check before serving; the others when first used.
+    /// The edits directories to create and check at startup. The others are created on first use.
     pub edits_dirs_at_start: Vec<Option<String>>,
     /// The address of the RPC server.
     pub rpc_address: SocketAddr,
@@ -90,7 +90,8 @@ impl Settings {
         let edits_dirs_by_nameservice = suffixed_edits_dirs(conf)?;
         let edits_dir = PathBuf::from(conf.required(keys::EDITS_DIR)?);
         let index = index_options(conf, &edits_dir, &edits_dirs_by_nameservice)?;
-        // Only checked here: this struct is released, and cannot gain a field.
+        // These options are only validated here, because this struct is released and cannot gain a
+        // field.
         restart_options(conf)?;
         Ok(Self {
             edits_dir,
@@ -118,7 +119,7 @@ impl Settings {
         })
     }
 
-    /// Returns the edits directories, none of them touched yet.
+    /// Returns the edits directories, without accessing them.
     pub fn directories(&self) -> EditsDirectories {
         EditsDirectories::new(self.edits_dir.clone(), self.edits_dirs_by_nameservice.clone())
     }
@@ -139,8 +140,8 @@ fn suffixed_edits_dirs(conf: &Configuration) -> Result<BTreeMap<String, PathBuf>
     Ok(directories)
 }
 
-/// Returns the nameservices whose edits directories are made at the start. With one nameservice it
-/// is made then, with several each when first used (`JournalNode.start`).
+/// Returns the nameservices whose edits directories are created at startup. With several
+/// nameservices, each directory is created on first use instead (`JournalNode.start`).
 fn edits_dirs_at_start(conf: &Configuration) -> Result<Vec<Option<String>>, ConfError> {
     let nameservices = internal_nameservices(conf)?;
     Ok(match nameservices.as_slice() {
@@ -174,8 +175,8 @@ fn reserve_bytes(conf: &Configuration) -> Result<u64, SettingsError> {
     })
 }
 
-/// Returns the interval at which standbys ask for edits. An unreadable value keeps the NameNode
-/// from starting, not this daemon.
+/// Returns the interval at which standbys poll for edits. An invalid value prevents the NameNode
+/// from starting, but not this daemon.
 fn tail_period(conf: &Configuration) -> Duration {
     conf.duration_or(keys::TAIL_PERIOD, TimeUnit::Seconds, TAIL_PERIOD).unwrap_or(TAIL_PERIOD)
 }
@@ -215,7 +216,7 @@ pub enum SettingsError {
     /// A security setting that cannot be used.
     #[error(transparent)]
     Security(#[from] SecurityError),
-    /// This node's principal has no name on this machine.
+    /// This node's principal does not map to a local user.
     #[error("hadoop.security.auth_to_local: {0}")]
     Name(#[from] NameError),
     /// A secure cluster needs this key.

@@ -12,9 +12,9 @@ use crate::tls::ServerTlsOptions;
 /// The addresses where pages and segments are served: over HTTP, HTTPS or both.
 #[derive(Clone, Debug)]
 pub struct WebOptions {
-    /// `dfs.journalnode.http-address`, if the policy has it.
+    /// `dfs.journalnode.http-address`, if `dfs.http.policy` enables HTTP.
     pub http: Option<SocketAddr>,
-    /// `dfs.journalnode.https-address`, if the policy has it.
+    /// `dfs.journalnode.https-address`, if `dfs.http.policy` enables HTTPS.
     pub https: Option<HttpsOptions>,
 }
 
@@ -54,7 +54,7 @@ impl WebOptions {
     }
 }
 
-/// Returns the address to listen on: that of `key`, with the host replaced by that of
+/// Returns the address to listen on: the value of `key`, with the host replaced by the value of
 /// `bind_host_key`.
 pub(super) fn listen_address(
     conf: &Configuration,
@@ -71,7 +71,7 @@ fn resolve(address: &HostPort, key: &'static str) -> Result<SocketAddr, Settings
     address.listen_address().map_err(unresolved)
 }
 
-/// Java falls back to this too when the key is 0 or less.
+/// The default handler count. Hadoop also uses it if the configured value is 0 or less.
 const DEFAULT_HANDLERS: i32 = 5;
 
 /// Java counts a connection as idle after twice the client's limit.
@@ -123,16 +123,18 @@ fn idle_rules(conf: &Configuration) -> Result<IdleRules, ConfError> {
     })
 }
 
-/// A port beside Hadoop's own; Java has nothing there.
+/// The default port of the inspection service. It is next to Hadoop's RPC port, and Hadoop does not
+/// use it.
 const DEFAULT_PORT: u16 = 8486;
 const DEFAULT_HOST: &str = "127.0.0.1";
 const OFF: &str = "off";
 const NEEDS_TLS: &str = "it needs mutual TLS on a secure cluster: set \
      dfs.journalnode.inspect.tls.certificate, .key and .client-ca";
 
-/// Returns the address of the inspection service and its access rules. Java's JournalNode has no
-/// such service, so it must not keep ours from starting on the site files of a secure cluster:
-/// there it is off until client authentication is configured.
+/// Returns the address and the access rules of the inspection service. Hadoop's JournalNode has no
+/// such service, so the service must not prevent `journalnode` from starting with the site files of
+/// a secure cluster. On such a cluster, the service is disabled until client authentication is
+/// configured.
 pub(super) fn inspect_options(
     conf: &Configuration,
     secure: bool,
@@ -151,8 +153,8 @@ pub(super) fn inspect_options(
     Ok(InspectOptions::On(InspectAddress { address, tls }))
 }
 
-/// Returns the address at which a node with this configuration offers the service; also when it is
-/// off.
+/// Returns the configured address of the inspection service, or the default address if the service
+/// is disabled.
 pub fn inspect_host_port(conf: &Configuration) -> Result<HostPort, SettingsError> {
     let text = conf.trimmed(keys::INSPECT_ADDRESS)?.filter(|text| text != OFF);
     let Some(text) = text else {

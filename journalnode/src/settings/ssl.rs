@@ -6,7 +6,7 @@ use crate::tls::{CipherRules, IdentitySource, ServerTlsOptions, TrustSource};
 
 const SERVER_PREFIX: &str = "ssl.server";
 
-/// Returns the TLS options of the HTTPS port: our own PEM keys, or else the contents of
+/// Returns the TLS options of the HTTPS port, from the PEM keys of `journalnode` or else from
 /// `ssl-server.xml`.
 pub(super) fn server_tls(conf: &Configuration) -> Result<ServerTlsOptions, SettingsError> {
     let resource = SslResource::read(conf, keys::SSL_SERVER_RESOURCE, SERVER_PREFIX)?;

@@ -1,4 +1,4 @@
-//! `journalnode archive`: keeps a copy of the namespace elsewhere.
+//! `journalnode archive`: backs up the namespace for point-in-time restore.
 
 use std::cell::RefCell;
 use std::fs::{self, Permissions};
@@ -85,26 +85,29 @@ pub struct Options {
     generic: Vec<String>,
 }
 
-/// The time between two passes. What is acknowledged in it is lost with the whole cluster.
+/// The interval between passes. If the whole cluster is lost, edits acknowledged since the last
+/// pass are lost too.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// The time between two passes, in multiples of what Java's JournalNodes took to send known edits again.
+/// The interval between passes, as a multiple of the time that Hadoop's JournalNodes spent
+/// resending known edits.
 const REST: u32 = 10;
 
-/// The length of a pass from which it is logged.
+/// A pass that takes longer than this is logged.
 const SLOW: Duration = Duration::from_secs(15);
 
-/// The longest time before another try. It lists the archive anew.
+/// The maximum delay before a retry. Each retry lists the archive again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The longest time between two passes.
 const LONGEST_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The archived segments that one pass reads again: few in the service, so that new edits do not wait.
+/// The number of archived segments that one pass rechecks. The service checks only a few, so that
+/// new edits are not delayed.
 const CHECKED_IN_SERVICE: usize = 8;
 const CHECKED_ONCE: usize = 200;
 
-/// Hadoop allows 65,536 snapshots of a directory, and becomes slow long before.
+/// Hadoop allows 65,536 snapshots per directory, but becomes slow well below that number.
 const MAX_SNAPSHOTS: u32 = 10_000;
 
 /// The time after which a snapshot that has failed is tried again.
@@ -151,7 +154,8 @@ impl Options {
             (Archiver::new(&cluster, store, options), self.snapshot_policy()?);
         let name = nameservice.unwrap_or(&quorum.uri.journal_id);
         LogLevels::install(LogFormat::of_process("JOURNALNODE_LOG_FORMAT"))?;
-        // An archive has every name in HDFS, and the keys that sign tokens.
+        // An archive contains every path in HDFS and the keys that sign tokens, so deny access to
+        // other users.
         umask(umask(Mode::RWXO) | Mode::RWXO);
         let snapshots = RefCell::default();
         if self.is_once() {
@@ -219,7 +223,7 @@ impl Options {
         }
     }
 
-    /// Copies all that is new, and reports it.
+    /// Copies all new data, and reports the result.
     async fn pass(
         &self,
         archiver: &mut Archiver,
@@ -328,7 +332,8 @@ async fn verify(store: &Store) -> Result<ToolExit> {
     Ok(exit)
 }
 
-/// The metric has the controllers' name, so that the same alert holds beside Java's daemons.
+/// Uses the same metric name as the controllers, so that the same alert also works with the Java
+/// daemons.
 fn write_metrics(
     file: &Path,
     nameservice: &str,
@@ -362,7 +367,7 @@ fn keep_time(conf: &Configuration, text: &str) -> Result<Duration> {
     let mut conf = conf.clone();
     conf.set(NAME, text, "the command line");
     let keep = conf.duration(NAME, TimeUnit::Days)?;
-    // What is deleted for a mistaken unit does not come back.
+    // Backups that are deleted because of a mistaken unit cannot be recovered.
     ensure!(
         keep >= Duration::from_secs(3600),
         "{NAME} {text} is less than an hour (m means minutes); give a number of days, such as \
@@ -371,7 +376,8 @@ fn keep_time(conf: &Configuration, text: &str) -> Result<Duration> {
     Ok(keep)
 }
 
-/// Returns the journal to archive or to follow: the named one, or the only one.
+/// Returns the journal to archive or to follow: the named journal, or else the only configured
+/// journal.
 pub(super) fn chosen(quorums: Vec<Quorum>, journal: Option<&str>) -> Result<Quorum> {
     let names: Vec<_> = quorums.iter().map(|quorum| quorum.uri.journal_id.clone()).collect();
     let is_meant = |quorum: &Quorum| journal.is_none_or(|name| quorum.uri.journal_id == name);

@@ -34,7 +34,7 @@ use crate::settings::{
 };
 use crate::tls::ServerTls;
 
-/// Longest wait for the name service.
+/// The timeout for DNS lookups.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Check whether a JournalNode can start on this host, and suggest fixes.
@@ -85,7 +85,7 @@ async fn examine(conf: &Configuration) -> Vec<Finding> {
     [site_files::check(conf), findings].concat()
 }
 
-/// Checks the addresses that the daemon listens on, but for those whose keys are wrong.
+/// Checks the addresses that the daemon listens on, except those whose keys are invalid.
 fn ports(checked: &Checked, settings: &Settings) -> Vec<Finding> {
     let addresses = [
         (RPC_ADDRESS, Some(settings.rpc_address)),
@@ -107,7 +107,7 @@ fn ports(checked: &Checked, settings: &Settings) -> Vec<Finding> {
                 format!("give them different ports; {}", checked.conf.advice_on(key)),
             ),
         };
-        // Without the inspection service everything else is served.
+        // The daemon runs even if the inspection service cannot start.
         if *key == INSPECT_ADDRESS { found.at_most(Verdict::Doubtful) } else { found }
     };
     addresses.iter().enumerate().map(row).collect()
@@ -127,25 +127,25 @@ fn peers(conf: &Configuration) -> Vec<Finding> {
 
 const SECURITY: &str = "security";
 
-/// The settings as far as they are right.
+/// The valid part of the settings.
 struct Checked {
-    /// The configuration without the values that are wrong.
+    /// The configuration without the invalid values.
     conf: Configuration,
-    /// `None` if something is wrong that cannot be left out.
+    /// `None` if an invalid value cannot be omitted.
     settings: Option<Settings>,
     findings: Vec<Finding>,
     wrong: BTreeSet<String>,
 }
 
 impl Checked {
-    /// Whether the value of a key was left out: values derived from it mean nothing.
+    /// Whether the key's value was omitted as invalid. Values derived from it are then meaningless.
     fn is_wrong(&self, key: &str) -> bool {
         self.wrong.contains(key)
     }
 }
 
-/// Reads the settings as the daemon does. That stops at the first mistake; here each is left out,
-/// so that the next is found.
+/// Reads the settings as the daemon does. The daemon stops at the first error, but this function
+/// omits each invalid value and continues, so that it finds all errors.
 fn read_settings(conf: &Configuration) -> Checked {
     let mut checked = Checked {
         conf: conf.clone(),
@@ -177,7 +177,7 @@ fn read_settings(conf: &Configuration) -> Checked {
     }
 }
 
-/// Returns a failure of the daemon's start as a row.
+/// Converts a startup error to a row of the report.
 fn bad(area: &'static str, conf: &Configuration, error: &StartError) -> Finding {
     match error.culprit(conf) {
         Some((conf, key)) => Finding::bad(area, &key, error, remedy(&conf, &key)),
@@ -267,8 +267,8 @@ fn check_directories(checked: &Checked, settings: &Settings) -> Vec<Finding> {
     findings
 }
 
-/// Returns the edits directories in use. The default one has the journals of all nameservices
-/// without one of their own.
+/// Returns the edits directories in use. The default directory holds the journals of all
+/// nameservices that have no directory of their own.
 fn edits_directories(checked: &Checked, settings: &Settings) -> BTreeSet<PathBuf> {
     let own = &settings.edits_dirs_by_nameservice;
     let nameservices = internal_nameservices(&checked.conf).unwrap_or_default();
@@ -305,8 +305,8 @@ fn check_edits(checked: &Checked, settings: &Settings, directory: &Path) -> Find
     Finding::good(DIRECTORIES, subject, found)
 }
 
-/// Checks a journal. One that another process has, or whose files belong to another user, is not
-/// served.
+/// Checks a journal. The daemon cannot serve a journal that another process has locked, or whose
+/// files belong to another user.
 fn check_journal(journal: &Path) -> Finding {
     let subject = journal.display();
     if let Some(pid) = holder(journal) {

@@ -47,8 +47,8 @@ pub fn run(options: &Options) -> ToolExit {
     ToolExit::of("journalnode", done)
 }
 
-/// Whether the list goes into a file. On a terminal, or in a pager there, it shows itself how far
-/// it is.
+/// Whether standard output is a file. On a terminal or in a pager, the listing itself shows the
+/// progress.
 fn is_into_file() -> bool {
     let stat = fstat(io::stdout());
     stat.is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode) == FileType::RegularFile)
@@ -87,7 +87,7 @@ impl<W: Write> Dump<'_, W> {
         &self.options.file
     }
 
-    /// Prints a message in the place of the progress line.
+    /// Clears the progress line and prints a message.
     fn report(&self, text: impl fmt::Display) {
         self.progress.clear();
         report("journalnode", text);

@@ -44,8 +44,8 @@ impl NodeArguments {
         HostPort::parse(text, own.port).context("--node")
     }
 
-    /// Returns the journal to query: the named one, else the only one of the node, else the only
-    /// one of the configuration.
+    /// Returns the journal to query: the value of `--journal`, otherwise the node's only journal,
+    /// otherwise the only journal in the configuration.
     pub(super) async fn journal(
         &self,
         conf: &Configuration,
@@ -71,8 +71,8 @@ impl NodeArguments {
     }
 }
 
-/// Moves Hadoop's options, which may stand anywhere behind the program's name, behind those of the
-/// tool.
+/// Moves Hadoop's generic options, which may appear anywhere after the program name, after the
+/// tool's own options.
 pub(super) fn sort_arguments(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let mut arguments = arguments.into_iter();
     let mut sorted: Vec<OsString> = arguments.by_ref().take(1).collect();

@@ -1,7 +1,9 @@
-//! The tools in the daemon's binary. All leave a cluster as it is, except that `scrub` makes a node
-//! replace damaged segments and `set-cluster-id` repairs a VERSION file.
+//! The command-line tools in the daemon's binary. Most are read-only. `scrub` makes a node replace
+//! damaged segments, `set-cluster-id` repairs a VERSION file, `archive --snapshot` manages HDFS
+//! snapshots, and `restore` can replace the namespace.
 //!
-//! Each consists of three parts: the result (values, without I/O), the queries and the output.
+//! Each tool consists of three parts: the result (plain values, without I/O), the queries and the
+//! output.
 
 pub mod archive;
 pub mod check;
@@ -113,7 +115,7 @@ const NAMES: [&str; 13] = [
     "man-pages",
 ];
 
-/// The requests for help and for the version, as `java` spells them.
+/// The help and version flags, as `java` spells them.
 const JAVAS_QUESTIONS: [&str; 2] = ["-help", "-version"];
 
 /// Returns the command line of the whole binary, with or without a tool.
@@ -148,7 +150,7 @@ fn meant_by(arguments: &[OsString]) -> Option<String> {
     }
 }
 
-/// Whether a tool takes Hadoop's generic options, behind its own.
+/// Whether a tool accepts Hadoop's generic options after its own options.
 fn reads_configuration(tool: &Command) -> bool {
     tool.get_positionals().any(|generic| generic.is_trailing_var_arg_set() || generic.is_last_set())
 }
@@ -156,8 +158,8 @@ fn reads_configuration(tool: &Command) -> bool {
 impl Tools {
     /// Whether the arguments, without the program's name, are to be parsed by [`Tools::of`].
     ///
-    /// They are the daemon's only if they consist of Hadoop's generic options and of what start scripts
-    /// pass. An operator who mistypes a command must not get another JournalNode.
+    /// The daemon starts only if the arguments consist of Hadoop's generic options and the
+    /// arguments that start scripts pass. A mistyped command must not start another JournalNode.
     pub fn accepts(arguments: &[OsString]) -> bool {
         let (_, own) = GenericOptions::split(arguments.iter().cloned());
         !after_ignored(&own).is_empty()
@@ -216,7 +218,7 @@ impl Tools {
     }
 }
 
-/// Parses Hadoop's options behind those of `tool`, and refuses any other argument.
+/// Parses the generic options that follow the options of `tool`, and rejects any other argument.
 fn parse_generic(arguments: &[String], tool: &str) -> anyhow::Result<GenericOptions> {
     let generic = GenericOptions::parse(arguments.iter().cloned())?;
     if let Some(argument) = generic.remaining.first() {
@@ -225,7 +227,7 @@ fn parse_generic(arguments: &[String], tool: &str) -> anyhow::Result<GenericOpti
     Ok(generic)
 }
 
-/// Returns the configuration, found as the daemon finds it, and prints its warnings.
+/// Loads the configuration in the same way as the daemon, and prints its warnings.
 fn load_conf(arguments: &[String], tool: &str) -> anyhow::Result<Configuration> {
     let conf = parse_generic(arguments, tool)?.load(Environment::of_process())?;
     conf.warnings().iter().for_each(|warning| eprintln!("journalnode: {warning}"));

@@ -11,10 +11,10 @@ use crate::editlog::ReadAt;
 /// Interval between updates of the line.
 const REDRAW: Duration = Duration::from_millis(100);
 
-/// Before this, rate and remaining time are guesses.
+/// The rate and the remaining time are not shown until this much time has passed.
 const KNOWN_AFTER: Duration = Duration::from_secs(1);
 
-/// A bar that is narrower is of no use.
+/// A narrower bar is not drawn.
 const MIN_BAR_WIDTH: usize = 10;
 
 const MAX_BAR_WIDTH: usize = 40;
@@ -22,25 +22,25 @@ const MAX_BAR_WIDTH: usize = 40;
 /// The assumed width of a terminal that does not report it.
 const USUAL_WIDTH: usize = 80;
 
-/// The progress of long work: a line on standard error, if that is a terminal, until the work
-/// ends.
+/// A progress line for a long operation. It is shown on standard error, if that is a terminal,
+/// until the operation completes.
 #[derive(Debug)]
 pub struct Progress {
     shown: bool,
     begun: Instant,
     total_bytes: Cell<u64>,
     done_bytes: Cell<u64>,
-    /// The time at which the line was drawn, while it is there.
+    /// When the line was last drawn; `None` if it is not on the screen.
     drawn: Cell<Option<Instant>>,
 }
 
 impl Progress {
-    /// Creates a progress line if standard error is a terminal, else nothing.
+    /// Creates a progress line that is shown only if standard error is a terminal.
     pub fn on_terminal() -> Self {
         Self { shown: can_erase(&stderr()), ..Self::hidden() }
     }
 
-    /// Creates no progress line.
+    /// Creates a progress line that is never shown.
     pub fn hidden() -> Self {
         let (total_bytes, done_bytes, drawn) = Default::default();
         Self { shown: false, begun: Instant::now(), total_bytes, done_bytes, drawn }
@@ -86,18 +86,18 @@ impl Progress {
     }
 }
 
-/// A state of the work.
+/// A snapshot of the progress.
 struct Work {
     done: u64,
     of: u64,
-    /// The same in words.
+    /// `done` and `of`, formatted with their unit.
     amount: String,
-    /// The bytes read for it.
+    /// The number of bytes read so far.
     bytes: u64,
 }
 
 impl Work {
-    /// Returns one line for a terminal of this width, which may have no room for all of it.
+    /// Returns one line for a terminal of this width, omitting the parts that do not fit.
     fn line(&self, elapsed: Duration, width: usize) -> String {
         let done = self.done.min(self.of);
         // Without any work the bar is full.
@@ -141,7 +141,7 @@ impl<S: ReadAt + ?Sized> ReadAt for ProgressReader<'_, S> {
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> Result<usize, S::Error> {
         let read = self.source.read_at(buffer, offset)?;
-        // Behind damage a reader searches ahead and comes back.
+        // After damage, a reader scans ahead and then seeks back, so progress can decrease.
         self.progress.reached(self.before + offset + read as u64);
         Ok(read)
     }

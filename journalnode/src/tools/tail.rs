@@ -172,9 +172,10 @@ async fn follow(
     }
 }
 
-/// Shortest interval between queries of the quorum.
+/// The minimum interval between polls of the quorum.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// Files are read from the beginning each time, so reading is limited to a tenth of the time.
+/// The pause after a read, as a multiple of its duration. Each read starts at the beginning of the
+/// file, so reading is limited to a tenth of the time.
 const REST: u32 = 9;
 
 /// Follows the transactions that a majority of a journal's nodes have.
@@ -200,8 +201,8 @@ impl QuorumTail {
         let journal = JournalId::new(&quorum.uri.journal_id)?;
         let nodes = quorum.uri.journal_nodes.iter();
         let nodes: Vec<_> = nodes.map(|node| Target::new(&node.host, node.port)).collect();
-        // The call that returns the namespace is open only to JournalNodes, the one that returns
-        // edits only to NameNodes.
+        // Only JournalNodes may make the call that returns the namespace, and only NameNodes may
+        // make the call that returns edits.
         let reader = QuorumReader::of_any_namespace(&journal, &nodes, options);
         Ok(Self { reader, describer: TransactionDescriber::default(), notice: String::new() })
     }

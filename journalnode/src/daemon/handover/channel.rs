@@ -22,13 +22,13 @@ use crate::journal::ExportedJournal;
 use crate::storage::ExportedSegment;
 use crate::types::{BadJournalId, Epoch, JournalId, LayoutVersion, StorageInfo, TxId};
 
-/// Longest message, in bytes.
+/// The maximum size of a message, in bytes.
 const MAX_MESSAGE_BYTES: usize = 4 * 1024 * 1024;
 
-/// Longest attachment of a message, in bytes: a partly read request.
+/// The maximum size of a message's attachment (a partly read request), in bytes.
 const MAX_BODY_BYTES: usize = 1024 * 1024 * 1024;
 
-/// Most descriptors in one message: the listening sockets.
+/// The maximum number of descriptors in one message: one per listening socket.
 const MAX_DESCRIPTORS: usize = 4;
 
 /// Length of the message and length of its attachment.
@@ -134,18 +134,19 @@ fn length(bytes: usize) -> io::Result<[u8; 4]> {
 /// The messages between the two processes.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Message {
-    /// Old to new, first, with the listening sockets. Every version starts with it and keeps these
-    /// fields.
+    /// Old to new: the first message, sent with the listening sockets. Every protocol version
+    /// starts with this message and keeps these fields.
     Hello {
         /// The version of the messages that follow.
         version: u32,
         /// The RPC address in the configuration of the old process.
         rpc: SocketAddr,
-        /// The same for HTTP, if it is served.
+        /// The configured HTTP address, if HTTP is served.
         http: Option<SocketAddr>,
-        /// The same for the inspection service, if it is served.
+        /// The configured address of the inspection service, if it is served.
         inspect: Option<SocketAddr>,
-        /// The same for HTTPS, if it is served. The first versions did not have it.
+        /// The configured HTTPS address, if HTTPS is served. The first releases did not send this
+        /// field.
         #[serde(default)]
         https: Option<SocketAddr>,
         /// Whether the old process hands over connections with protected packets. The first
@@ -155,9 +156,9 @@ pub(super) enum Message {
     },
     /// New to old: ready for the journals and connections.
     Ready,
-    /// The same, from a process that also accepts protected connections.
+    /// New to old: like `Ready`, from a process that also accepts protected connections.
     ReadyForProtected,
-    /// New to old: it exits, for this reason.
+    /// New to old: the new process is exiting for this reason.
     Refused(String),
     /// Old to new, with the lock.
     Journal(WireJournal),
@@ -187,7 +188,7 @@ pub(super) struct WireConnection {
     protection: Option<WireProtection>,
 }
 
-/// The protection of its packets. Unwrapped bytes are at the end of the bytes already read.
+/// The protection state of a connection. Unwrapped bytes are at the end of the bytes already read.
 #[derive(Serialize, Deserialize)]
 struct WireProtection {
     /// The keys, in base64.
@@ -257,7 +258,7 @@ impl WireConnection {
         Self { greeted: carried.greeted, proved: carried.proved.clone(), caller, protection }
     }
 
-    /// Converts it, or returns the reason why it is invalid.
+    /// Rebuilds the connection, or returns the reason why the message is invalid.
     pub(super) fn passed(
         self,
         stream: OwnedFd,

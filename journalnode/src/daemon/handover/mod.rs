@@ -1,8 +1,9 @@
 //! Hand-over to a new process of the same node. Sockets, connections and open segments move without
 //! an interruption for writers (docs/decisions.md).
 //!
-//! [`Predecessor`] is the new process's view of the old one, [`Successor`] the old one's view of
-//! the new. They exchange [`Message`](channel::Message)s through a [`Channel`](channel::Channel).
+//! [`Predecessor`] represents the old process in the new process, and [`Successor`] represents the
+//! new process in the old process. The two exchange [`Message`](channel::Message)s through a
+//! [`Channel`](channel::Channel).
 
 mod channel;
 mod predecessor;
@@ -41,7 +42,7 @@ pub(super) const PREDECESSOR: &str = "JOURNALNODE_PREDECESSOR";
 /// A failed hand-over. The old process continues to serve.
 #[derive(Debug, Error)]
 pub enum HandOverError {
-    /// A supervisor that waits for PID 1 would take its exit for the end of the service.
+    /// This process is PID 1, so a supervisor would interpret its exit as the end of the service.
     #[error(
         "this process is PID 1, so its exit would stop the container; restart the container \
          instead, when the other nodes are in sync"
@@ -50,7 +51,7 @@ pub enum HandOverError {
     /// The binary cannot be run.
     #[error("{program} cannot be started: {source}", program = program.display())]
     Start {
-        /// Its path.
+        /// The path of the binary.
         program: PathBuf,
         /// The error reported by the system.
         source: io::Error,
@@ -71,7 +72,7 @@ pub enum HandOverError {
     /// An unknown message from the other process.
     #[error("unexpected message from the other process: {0}")]
     Language(String),
-    /// A call in flight did not end in time.
+    /// A call in flight did not finish in time.
     #[error(
         "calls in flight did not finish within {0:?}, possibly because of a slow disk or \
         peer; try again later"
@@ -98,7 +99,7 @@ pub(crate) struct HandOverState {
     node: Arc<JournalNode>,
     control: HandOverControl,
     addresses: Addresses,
-    /// Second descriptors of the listening sockets, in the order of the addresses.
+    /// Duplicates of the listening sockets' descriptors, in the order of the addresses.
     sockets: Vec<OwnedFd>,
 }
 
@@ -111,8 +112,8 @@ impl HandOverState {
     }
 }
 
-/// The command line of this process, used to start a new one from the same path, which may contain
-/// a new version by then.
+/// The command line of this process. A hand-over starts the new process from the same path, which
+/// may contain a new version by then.
 #[derive(Clone, Debug)]
 pub struct Program {
     path: PathBuf,
@@ -133,7 +134,7 @@ impl Program {
         Ok(Self { path, name, arguments: arguments.collect() })
     }
 
-    /// Starts it with one end of a channel as standard input.
+    /// Starts the program with one end of a channel as its standard input.
     fn start(&self) -> Result<(Child, Channel), HandOverError> {
         let (ours, theirs) = UnixStream::pair()?;
         let mut command = Command::new(&self.path);
@@ -141,7 +142,7 @@ impl Program {
             .arg0(&self.name)
             .args(&self.arguments)
             .env(PREDECESSOR, std::process::id().to_string())
-            // It contains the PID of this process; the watchdog follows the new one after the
+            // `WATCHDOG_PID` names this process, but the watchdog follows the new process after the
             // hand-over.
             .env_remove("WATCHDOG_PID")
             .stdin(Stdio::from(std::os::fd::OwnedFd::from(theirs)));

@@ -20,7 +20,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub struct Predecessor(Channel);
 
-/// The same process during the hand-over.
+/// The previous process, after its first message was received.
 #[derive(Debug)]
 pub(crate) struct GreetedPredecessor {
     channel: Channel,
@@ -29,8 +29,9 @@ pub(crate) struct GreetedPredecessor {
 }
 
 impl Predecessor {
-    /// Returns the process that started this one to take over, if any. It is detected by standard
-    /// input, even if it has already exited: then this process must not serve.
+    /// Returns the process that started this process for a hand-over, if any. The predecessor is
+    /// detected through standard input even if it has already exited, in which case this process
+    /// must not serve.
     pub fn of_process() -> io::Result<Option<Self>> {
         if std::env::var_os(PREDECESSOR).is_none() {
             return Ok(None);
@@ -44,7 +45,7 @@ impl Predecessor {
         Ok(Some(Self(Channel::new(stream))))
     }
 
-    /// Waits for its first message, which contains the listening sockets.
+    /// Waits for the predecessor's first message, which carries the listening sockets.
     pub(crate) async fn greeted(self) -> Result<(GreetedPredecessor, Sockets), HandOverError> {
         let (channel, incoming) = receive(self.0).await?;
         let ReceivedMessage { message, descriptors, .. } = incoming;
@@ -75,9 +76,9 @@ impl GreetedPredecessor {
     /// Takes over the journals and the connections, and confirms them to the old process. When this
     /// returns, they belong to this process.
     ///
-    /// Until then nothing is changed. If the old process exits without cancelling the hand-over, it
-    /// was killed, because it kills this process before it continues itself. In that case, too,
-    /// they belong to this process.
+    /// Nothing is changed before that point. The old process always kills this process before it
+    /// resumes, so if the old process exits without cancelling the hand-over, it must have been
+    /// killed. In that case, too, this process takes ownership.
     pub(crate) async fn take_over(
         self,
         node: &JournalNode,

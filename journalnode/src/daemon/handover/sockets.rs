@@ -1,4 +1,4 @@
-//! The listening sockets, which go from one process to the next.
+//! The listening sockets, which a hand-over passes from one process to the next.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -22,7 +22,7 @@ pub(crate) trait Listener: Sized {
     /// Opens a new socket.
     async fn listen(address: SocketAddr, options: Self::Options) -> Result<Self, Self::Error>;
 
-    /// Returns a second descriptor of its socket.
+    /// Returns a duplicate of the listening socket's descriptor.
     fn pack(&self) -> io::Result<OwnedFd>;
 
     /// Uses the socket that another process has packed.
@@ -33,7 +33,7 @@ pub(crate) trait Listener: Sized {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Addresses {
     pub(crate) rpc: SocketAddr,
-    /// `None` if not served, like those that follow.
+    /// This and the following addresses are `None` if they are not served.
     pub(crate) http: Option<SocketAddr>,
     pub(crate) inspect: Option<SocketAddr>,
     pub(crate) https: Option<SocketAddr>,
@@ -48,18 +48,18 @@ pub(crate) enum Endpoint {
     Https,
 }
 
-/// The listening sockets of a process that starts.
+/// The listening sockets of a starting process.
 #[derive(Debug, Default)]
 pub(crate) struct Sockets {
-    /// Those of the previous process, if there is one.
+    /// The sockets inherited from the previous process, if any.
     inherited: Vec<(Endpoint, SocketAddr, OwnedFd)>,
-    /// Those in use, for the next process.
+    /// The sockets in use, to be passed to the next process.
     packed: BTreeMap<Endpoint, (SocketAddr, io::Result<OwnedFd>)>,
 }
 
 impl Addresses {
-    /// Returns the addresses in the order in which their sockets are sent. Versions that do not
-    /// know the last one ignore it.
+    /// Returns the addresses in the order in which their sockets are sent. Releases without HTTPS
+    /// ignore the last address.
     fn endpoints(&self) -> impl Iterator<Item = (Endpoint, SocketAddr)> {
         let endpoints = [
             (Endpoint::Rpc, Some(self.rpc)),
@@ -78,7 +78,7 @@ impl Sockets {
         Self { inherited: inherited.collect(), ..Self::default() }
     }
 
-    /// Returns a server on the previous process's socket for this address, or else on a new one.
+    /// Creates a server on the inherited socket for this address, or else on a new socket.
     pub(crate) async fn open<L: Listener>(
         &mut self,
         endpoint: Endpoint,
@@ -93,7 +93,7 @@ impl Sockets {
         Ok(listener)
     }
 
-    /// Returns what the next process gets, and closes inherited sockets that no server uses.
+    /// Returns the addresses and sockets for the next process, and closes unused inherited sockets.
     pub(crate) fn pack(mut self) -> io::Result<(Addresses, Vec<OwnedFd>)> {
         let address = |endpoint| self.packed.get(&endpoint).map(|(address, _)| *address);
         let addresses = Addresses {

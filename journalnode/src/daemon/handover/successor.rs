@@ -16,12 +16,12 @@ use crate::journal::{ExportedJournal, FrozenJournal, Journal};
 
 /// Time limit for the new process to get ready. This process serves meanwhile.
 const READY: Duration = Duration::from_secs(30);
-/// Time limit for calls in flight once no new ones are read. A NameNode waits 20 seconds for an
-/// answer, and [`VERIFIED`] comes on top.
+/// The timeout for calls in flight after the server stops reading new calls. Together with
+/// [`VERIFIED`], it must stay below the NameNode's timeout of 20 seconds.
 const IDLE: Duration = Duration::from_secs(4);
 /// Time limit for a killed process to exit.
 const KILLED: Duration = Duration::from_secs(2);
-/// Interval between checks for that.
+/// The interval between checks for the exit of a killed process.
 const POLL: Duration = Duration::from_millis(1);
 /// Time limit for the new process to receive and verify everything.
 const VERIFIED: Duration = Duration::from_secs(4);
@@ -40,10 +40,10 @@ pub(crate) struct Successor {
 /// The new process, while this one can still cancel the hand-over.
 struct Candidate {
     child: Child,
-    /// Stays open for as long as this process may continue, even if a step fails: the new process
-    /// takes a closed channel for the end of this one.
+    /// Stays open as long as this process might resume, even if a step fails, because the new
+    /// process interprets a closed channel as the exit of this process.
     channel: Arc<Channel>,
-    /// Whether it accepts connections with protected packets.
+    /// Whether the new process accepts connections with protected packets.
     takes_protected: bool,
     killed: bool,
 }
@@ -209,9 +209,9 @@ impl Candidate {
         Ok(done.await.map_err(io::Error::other)??)
     }
 
-    /// Kills the new process before this one continues. If it hangs in the kernel, it will never
-    /// run again, so the wait is limited. The channel then stays open, so that it does not see this
-    /// process as gone.
+    /// Kills the new process before this process resumes. A killed process that hangs in the kernel
+    /// never runs again, so the wait is limited. In that case the channel stays open, so that the
+    /// new process cannot conclude that this process has exited.
     async fn kill(&mut self) {
         if std::mem::replace(&mut self.killed, true) {
             return;

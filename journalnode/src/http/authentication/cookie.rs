@@ -19,9 +19,9 @@ const NAME: &str = "hadoop.auth";
 /// The attributes of the authentication cookie.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct CookieRules {
-    /// `cookie.domain`: the hosts that receive it.
+    /// `cookie.domain`: the hosts that receive the cookie.
     pub(super) domain: Option<String>,
-    /// `cookie.persistent`: whether it survives the end of the browser session.
+    /// `cookie.persistent`: whether the cookie outlives the browser session.
     pub(super) is_persistent: bool,
 }
 
@@ -34,7 +34,7 @@ pub(super) fn shown(headers: &HeaderMap) -> Option<&str> {
 }
 
 impl CookieRules {
-    /// Returns the header that sets it; an empty value deletes it
+    /// Returns the header that sets the cookie. An empty value deletes the cookie
     /// (`AuthenticationFilter.createAuthCookie`).
     pub(super) fn header(&self, value: &str, expires: i64, is_https: bool) -> String {
         let quote = if value.is_empty() { "" } else { "\"" };
@@ -169,9 +169,9 @@ impl Signer {
     }
 }
 
-/// Returns the secret as Java reads it: as text, although many are random bytes. It replaces
-/// invalid UTF-8 by the same character as Rust, but half a surrogate pair is one error in Java and
-/// three in Rust.
+/// Decodes the secret as Hadoop does: as text, although many secrets are random bytes. Java and
+/// Rust replace invalid UTF-8 with the same character, but half of a surrogate pair counts as one
+/// error in Java and as three in Rust.
 fn as_java_reads(secret: &[u8]) -> Vec<u8> {
     let mut text = Vec::new();
     let mut rest = secret;

@@ -32,9 +32,9 @@ pub trait Negotiator: fmt::Debug + Send + Sync {
 /// An authenticated client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Accepted {
-    /// Its principal.
+    /// The client's principal.
     pub principal: String,
-    /// Its local name (`hadoop.security.auth_to_local`).
+    /// The client's local user name (`hadoop.security.auth_to_local`).
     pub user: String,
     /// The token that authenticates this node to the client.
     pub answer: Vec<u8>,
@@ -62,7 +62,8 @@ impl Spnego {
         Self::of_service(WEB_SERVICE, keytab, names)
     }
 
-    /// The same for the principals of any service. Clients of the web ask for `HTTP/` alone.
+    /// Like [`Self::with_all_keys`], for the principals of any service. Web clients only request
+    /// `HTTP/`.
     pub(crate) fn of_service(
         service: &str,
         keytab: &Path,
@@ -88,16 +89,16 @@ impl Negotiator for Spnego {
 
 /// The time for which a caller is remembered after its last call.
 const KNOWN_FOR: Duration = Duration::from_secs(600);
-/// Time limit for an answer of the KDC.
+/// The timeout for checking whether the KDC is reachable.
 const KDC_PATIENCE: Duration = Duration::from_secs(2);
-/// The time for which an answer of the KDC is valid: segments are requested in quick succession.
+/// How long a successful KDC check is cached. Segments are requested in quick succession.
 const ANSWERED_FOR: Duration = Duration::from_secs(1);
-/// The time for which the KDC is considered unavailable.
+/// How long a failed KDC check is cached.
 const AWAY_FOR: Duration = Duration::from_secs(30);
 
 /// The Kerberos server that issues tickets.
 pub trait Kdc: fmt::Debug + Send + Sync {
-    /// Whether it is reachable. May block.
+    /// Whether the KDC is reachable. May block.
     fn answers(&self) -> bool;
 }
 
@@ -109,8 +110,9 @@ impl Kdc for Login {
 
 /// Callers that have authenticated to the RPC server and received a list of segments.
 ///
-/// While the KDC is unavailable, no caller gets a ticket for the web server, and a standby NameNode
-/// that cannot fetch segments exits. Only then may such a caller fetch them from the same address.
+/// While the KDC is unavailable, no caller can get a ticket for the web server, and a standby
+/// NameNode that cannot fetch segments exits. Only during such an outage may a known caller fetch
+/// segments without a ticket, from the address at which it authenticated.
 #[derive(Debug)]
 pub struct KnownCallers {
     kdc: Arc<dyn Kdc>,

@@ -54,7 +54,7 @@ pub(super) async fn get_journal(
     }
 }
 
-/// Opens a segment after Java's checks, in the same order.
+/// Opens a segment after running the same checks as Hadoop, in the same order.
 async fn open(
     shared: &Shared,
     request: &SegmentRequest<'_>,
@@ -77,8 +77,8 @@ async fn open(
     journal.open_segment(first, request.in_progress_ok())?.ok_or(DownloadRefusal::NoSegment(first))
 }
 
-/// Returns `N` of `Range: bytes=N-`, by which a reader follows a growing segment. Other ranges are
-/// ignored, as Java ignores all.
+/// Returns `N` from `Range: bytes=N-`, which readers use to follow a growing segment. Other ranges
+/// are ignored; Hadoop ignores all ranges.
 fn first_byte(headers: &HeaderMap) -> Option<u64> {
     headers.get(RANGE)?.to_str().ok()?.strip_prefix("bytes=")?.strip_suffix('-')?.parse().ok()
 }
@@ -110,7 +110,7 @@ fn send(
 enum DownloadRefusal {
     /// This caller is not allowed to fetch segments.
     Forbidden(String),
-    /// No segment starts there, or only one in progress.
+    /// No segment starts at this transaction, or the only such segment is in progress.
     #[display("No edit log found starting at txid {_0}")]
     NoSegment(TxId),
     /// Any other error: Java handles all exceptions in the same way.
@@ -151,8 +151,8 @@ impl From<NodeError> for DownloadRefusal {
     }
 }
 
-/// The parameters of a request, read in Java's order, which decides which of two errors is
-/// reported.
+/// The parameters of a request. They are read in the same order as in Hadoop, because the order
+/// determines which of two errors is reported.
 struct SegmentRequest<'a>(&'a Query);
 
 impl SegmentRequest<'_> {

@@ -15,7 +15,7 @@ const NOT_PERMITTED: &str = "Only Namenode and another JournalNode may access th
 pub struct Requestors {
     /// Principals of the NameNodes.
     pub principals: BTreeSet<String>,
-    /// The user of this JournalNode; the other ones have the same.
+    /// The user of this JournalNode. The other JournalNodes run as the same user.
     pub own_user: String,
 }
 
@@ -28,8 +28,8 @@ impl Requestors {
         }
     }
 
-    /// Whether the caller may fetch segments. Where a name is enough, a NameNode gives its whole
-    /// principal as that.
+    /// Whether the caller may fetch segments. With simple authentication, a NameNode sends its full
+    /// principal as its user name.
     fn admit(&self, caller: &Caller) -> bool {
         let is_namenode = match caller {
             Caller::Proven { principal, .. } | Caller::Claimed(principal) => {

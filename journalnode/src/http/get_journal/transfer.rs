@@ -20,11 +20,11 @@ use crate::storage::OpenedSegment;
 use crate::storage::disk::DiskFile;
 use crate::throttle::Throttle;
 
-/// Most segments sent at the same time, over all journals; further requests wait.
+/// The maximum number of concurrent segment transfers across all journals. Further requests wait.
 pub(in crate::http) const MAX_TRANSFERS: usize = 64;
 
-/// Most memory used for one segment. Each piece costs two thread switches, which dominated at 64
-/// KiB.
+/// The buffer size for one transfer. Each chunk costs two thread switches, which dominated the cost
+/// at 64 KiB.
 const PIECE_BYTES: usize = 512 << 10;
 
 /// The padding at the end of a segment in progress.
@@ -134,7 +134,7 @@ impl Transfer {
     }
 }
 
-/// Most bytes of a file sent at a time.
+/// The maximum number of bytes of a file sent at a time.
 pub(super) const MAX_PIECE_BYTES: usize = 256 << 10;
 
 /// A placeholder for the bytes of a file: hyper counts and frames it, but it is never read, so it
@@ -166,7 +166,7 @@ impl FileQueue {
         STAND_IN.as_ptr_range().contains(&slice.as_ptr())
     }
 
-    /// Sends the piece behind the next placeholder, or the beginning of it.
+    /// Sends all or part of the file range that the next placeholder represents.
     pub(in crate::http) fn poll_send(
         &self,
         socket: &impl SendFile,

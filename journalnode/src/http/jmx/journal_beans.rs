@@ -81,7 +81,7 @@ fn journal_bean(journal: &Journal, host: &str) -> Bean {
         .plain("LastWriter", writer.unwrap_or_default())
 }
 
-/// Java shows -1 for what is not known.
+/// Converts a gauge to a bean attribute. Hadoop shows -1 for unknown values.
 fn attribute(reading: Reading, is_formatted: bool) -> Value {
     match reading {
         Reading::OfFormatted(_) if !is_formatted => Value::Integer(-1),
@@ -93,7 +93,7 @@ fn attribute(reading: Reading, is_formatted: bool) -> Value {
     }
 }
 
-/// `JournalNodeInfo` (`JournalNodeMXBean`); Java's has no index.
+/// `JournalNodeInfo` (`JournalNodeMXBean`), with additional attributes for the index.
 fn node_info_bean(site: &Site) -> Bean {
     let name = [("service", "JournalNode"), ("name", "JournalNodeInfo")];
     let index = site.node.index().state();

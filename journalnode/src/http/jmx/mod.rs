@@ -109,12 +109,12 @@ struct MalformedName;
 struct ObjectName {
     domain: String,
     properties: BTreeMap<String, String>,
-    /// Whether further properties may be there.
+    /// Whether the pattern allows additional properties.
     open: bool,
 }
 
 impl ObjectName {
-    /// Creates the name of a bean. Nothing in it is taken for a wildcard.
+    /// Creates the name of a bean. No character is treated as a wildcard.
     fn new(domain: &str, properties: &[(&str, &str)]) -> Self {
         let properties = properties
             .iter()
@@ -123,7 +123,7 @@ impl ObjectName {
         Self { domain: domain.to_owned(), properties, open: false }
     }
 
-    /// Reads a name or a pattern. The empty one is `*:*`.
+    /// Parses a name or a pattern. An empty string means `*:*`.
     fn parse(text: &str) -> Result<Self, MalformedName> {
         if text.is_empty() {
             return Self::parse("*:*");

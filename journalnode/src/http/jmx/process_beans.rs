@@ -10,8 +10,8 @@ use crate::http::site::Shared;
 use crate::metrics::{MachineStatistics, ProcessStatistics};
 use crate::version;
 
-/// Returns the beans of `java.lang` that scrapers read, with the figures of `/proc` in place of
-/// Java's. The types are the classes behind them in Java 17.
+/// Returns the `java.lang` beans that scrapers read, with values from `/proc` instead of the JVM.
+/// The modeler types are the implementing classes in Java 17.
 pub(super) fn java_lang_beans(
     site: &Site,
     machine: &MachineStatistics,
@@ -142,7 +142,7 @@ pub(super) fn metrics_stats(sources: usize, host: &str) -> Bean {
         .rate("Snapshot", Default::default())
 }
 
-/// `MetricsSystem,sub=Control`: Java's has operations only, which `/jmx` does not show.
+/// `MetricsSystem,sub=Control`: Hadoop's bean has only operations, which `/jmx` does not show.
 pub(super) fn metrics_control() -> Bean {
     metrics_system_bean("Control", "org.apache.hadoop.metrics2.impl.MetricsSystemImpl", None)
 }
@@ -156,7 +156,7 @@ fn metrics_system_bean(sub: &str, modeler_type: &str, record: Option<&'static st
 /// calls, and no lock shared by all handlers.
 pub(super) fn rpc_activity_bean(shared: &Shared, rpc: &MetricsSnapshot, host: &str) -> Bean {
     let port = shared.site.rpc_address.port();
-    // A map of names and numbers always has a JSON form.
+    // Serializing a map of names to numbers cannot fail.
     let users = serde_json::to_string(&rpc.open_connections_per_user).unwrap_or_default();
     let lock_wait = RateSnapshot { count: rpc.processing_time.count, total_ns: 0 };
     let per_second = shared.rpc_rate.per_second(rpc.total_requests, Instant::now());

@@ -3,7 +3,7 @@ use heck::ToSnakeCase;
 
 use crate::http::jmx::{Attribute, Bean, Kind, Value};
 
-/// A tag that would make a new time series of every change.
+/// This tag is omitted, because every change of its value would create a new time series.
 const LEFT_OUT: &str = "NumOpenConnectionsPerUser";
 
 /// Renders the metrics of the beans, as Hadoop's sink writes them (`PrometheusMetricsSink`).
@@ -62,7 +62,7 @@ fn prometheus_name(record: &str, metric: &str) -> String {
 mod tests {
     use super::*;
 
-    /// The first four are what Hadoop's own test of its sink expects.
+    /// The first four cases come from Hadoop's own test of its sink.
     #[test]
     fn names_are_those_of_hadoops_sink() {
         for (record, metric, expected) in [

@@ -1,5 +1,5 @@
-//! Metrics for Prometheus, twice: `/prom` under the names that Hadoop's sink gives, for
-//! dashboards that exist already, and `/metrics` under our own.
+//! Prometheus metrics in two forms. `/prom` uses the names of Hadoop's sink, for existing
+//! dashboards. `/metrics` uses the native names of `journalnode`.
 
 mod hadoop;
 mod own;
@@ -21,7 +21,7 @@ const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset
 
 const ENABLED: &str = "hadoop.prometheus.endpoint.enabled";
 
-/// The origin of Hadoop's own default, false.
+/// The file that sets Hadoop's default, which is false.
 const BUILT_IN: &str = "core-default.xml";
 
 /// Serves `/prom`.
@@ -43,8 +43,8 @@ pub(super) async fn metrics(State(shared): State<Arc<Shared>>) -> Response<Body>
     page(OPEN_METRICS, text.unwrap_or_default())
 }
 
-/// Whether `/prom` is disabled. Java serves it only if enabled; this server does unless a site file
-/// disables it.
+/// Whether `/prom` is disabled. Hadoop serves it only if it is enabled; this server serves it
+/// unless a site file disables it.
 fn is_refused(conf: &Configuration) -> bool {
     let explicit = conf.raw(ENABLED).is_some() && conf.origin(ENABLED) != BUILT_IN;
     explicit && !conf.boolean_or(ENABLED, false).unwrap_or(false)

@@ -10,8 +10,9 @@ use crate::index::IndexStatus;
 use crate::journal::{Journal, JournalStatus, WriterRelation};
 use crate::metrics::{HistogramFigures, LatencyQuantiles, ProcessStatistics};
 
-/// Renders our own metrics in the OpenMetrics text format: base units, one name per quantity, the
-/// journal as a label. The ends of certificate and ticket are Unix times, or 0.
+/// Renders the native metrics in the OpenMetrics text format: base units, one name per quantity,
+/// and the journal as a label. The expiry times of the certificate and the ticket are Unix times,
+/// or 0.
 pub(super) fn render(site: &Site, certificate_end: f64, ticket_end: f64) -> String {
     let mut own = Own(Exposition::default());
     for journal in site.node.loaded() {
@@ -204,7 +205,7 @@ fn unix_seconds(at: SystemTime) -> f64 {
     at.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64()
 }
 
-/// Returns the seconds since then by this machine's clock; 0 if it was set back.
+/// Returns the seconds elapsed since `at`; 0 if the system clock was set back.
 fn age_seconds(at: SystemTime) -> f64 {
     SystemTime::now().duration_since(at).unwrap_or_default().as_secs_f64()
 }

@@ -4,7 +4,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::{Batch, Change, Pair, Store, StoreError};
 
-/// A store that is gone with the process.
+/// An in-memory store, which is lost when the process exits.
 #[derive(Debug, Default)]
 pub(in crate::index) struct MemoryStore(Mutex<BTreeMap<Vec<u8>, Vec<u8>>>);
 

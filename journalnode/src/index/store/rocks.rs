@@ -21,7 +21,7 @@ const OPEN_FILES: i32 = 32;
 /// One thread to flush and one to compact.
 const BACKGROUND_JOBS: i32 = 2;
 
-/// RocksDB, tuned to be small, not fast: nothing waits for it.
+/// RocksDB, tuned for a small footprint rather than speed, because nothing waits for it.
 #[derive(Debug)]
 pub(super) struct RocksStore(DB);
 
@@ -59,7 +59,7 @@ impl Store for RocksStore {
         Ok(last.filter(|(key, _)| from <= key.as_slice() && key.as_slice() <= through))
     }
 
-    /// Writes without a sync: after a power cut a little is missing, and is read again.
+    /// Writes without a sync. Entries lost in a power failure are rebuilt from the edits.
     fn write(&self, batch: Batch) -> Result<(), StoreError> {
         let mut changes = WriteBatch::default();
         for change in batch.into_changes() {
@@ -122,10 +122,10 @@ fn judge(error: Error) -> StoreError {
     judge_text(error.kind(), error.to_string())
 }
 
-/// Separates passing errors from damage: a full disk, a missing permission or another process
-/// causes an error that passes; everything else that RocksDB complains of is in the data that it
-/// has read. Only the end of an `IOError` is the error reported by the system: before it come file
-/// names and RocksDB's own words, such as "block" and "quota".
+/// Distinguishes transient errors from corruption. A full disk, a missing permission or another
+/// process causes a transient error; any other RocksDB error concerns the data that it has read.
+/// Only the end of an `IOError` is the operating system's message. The text before it contains file
+/// names and RocksDB's own terms, such as "block" and "quota".
 fn judge_text(kind: ErrorKind, text: String) -> StoreError {
     const PASSING: [&str; 9] = [
         "No space left on device",

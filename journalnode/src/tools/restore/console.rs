@@ -14,17 +14,18 @@ use crate::tools::progress_bar::Progress;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Prints a line without control characters. A closed pipe must not end a restore halfway.
+/// Prints a line without control characters. Ignores errors, because a closed pipe must not abort a
+/// restore halfway.
 pub(super) fn say(text: impl Display) {
     let _ = io::stdout().write_all(line(text).as_bytes());
 }
 
-/// Returns a time together with its distance from now.
+/// Formats a time together with its age.
 pub(super) fn time_and_age(at_ms: u64) -> String {
     format!("{} ({})", utc(at_ms), ago(at_ms, now_ms()))
 }
 
-/// Returns a size in the largest unit that leaves a whole number before the point.
+/// Formats a size in the largest unit in which the value is at least 1.
 pub(super) fn size(bytes: u64) -> String {
     let power = bytes.checked_ilog2().unwrap_or(0) / 10;
     match ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"].get((power as usize).wrapping_sub(1)) {
@@ -33,7 +34,7 @@ pub(super) fn size(bytes: u64) -> String {
     }
 }
 
-/// Fails unless the operator agrees, now or with `--yes`.
+/// Fails unless the operator confirms, interactively or with `--yes`.
 pub(super) fn confirm(question: &str, has_agreed: bool) -> Result<()> {
     if has_agreed {
         return Ok(());

@@ -1,4 +1,4 @@
-//! `journalnode restore --deleted`: finds a deletion, and prints the cheapest way back.
+//! `journalnode restore --deleted`: finds a deletion, and prints the simplest way to undo it.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -31,14 +31,14 @@ pub(super) struct RunningHdfs {
     created: BTreeSet<String>,
 }
 
-/// A way back that needs no restore.
+/// A way to recover a path without a restore.
 struct Recovery {
     source: String,
     /// The time of the snapshot to copy from; `None` if the path was only moved.
     snapshot_ms: Option<u64>,
 }
 
-/// Reads a path as `hdfs dfs` takes it.
+/// Parses a path in the forms that `hdfs dfs` accepts.
 pub(super) fn parse_query(text: &str) -> Result<PathQuery> {
     let path =
         text.split_once("://").map_or(text, |(_, rest)| rest.trim_start_matches(|c| c != '/'));
@@ -73,7 +73,7 @@ pub(super) async fn search(
     Ok(result)
 }
 
-/// Prints the ways back. `restore` is the command line up to the restore point.
+/// Prints the recovery options. `restore` is the command line without the restore point.
 pub(super) async fn advise(
     query: &PathQuery,
     found: &SearchResult,
@@ -110,7 +110,8 @@ pub(super) async fn advise(
     ToolExit::Clean
 }
 
-/// Returns the path that the operator misses, and its new place if the operation has only moved it.
+/// Returns the path that the operator is looking for, and its new location if the operation only
+/// moved it.
 fn affected(query: &PathQuery, change: &Change) -> (String, Option<String>) {
     let (from, to) = match change {
         Change::Deleted(path) => (path, None),
@@ -124,7 +125,8 @@ fn affected(query: &PathQuery, change: &Change) -> (String, Option<String>) {
     (path.clone(), to.map(|to| format!("{to}{}", &path[from.len().min(path.len())..])))
 }
 
-/// A move needs no restore, even if HDFS cannot confirm the new place.
+/// Advises on a move without checking HDFS. A move needs no restore, even if the new location
+/// cannot be confirmed.
 fn advise_blindly(query: &PathQuery, operation: &Disappearance) -> bool {
     let (path, Some(moved_to)) = affected(query, &operation.change) else { return false };
     say(format_args!("{} was only moved. If it is still there, move it back:", quote(&path)));
@@ -168,7 +170,7 @@ impl RunningHdfs {
         Self { client, command, snapshots: HashMap::new(), created: BTreeSet::new() }
     }
 
-    /// Prints the commands that bring a path back. Returns false if there are none.
+    /// Prints the commands that recover a path. Returns false if there are none.
     async fn advise(
         &mut self,
         query: &PathQuery,
@@ -196,7 +198,7 @@ impl RunningHdfs {
         {
             say(format_args!("  {} -mkdir -p {}", self.command, quote_hdfs_path(parent)));
         }
-        // If a job has recreated the path, its files stay.
+        // If a job has recreated the path, do not overwrite its files.
         let target = match self.client.exists(&path).await? {
             true => format!("{path}.recovered-{}", operation.txid),
             false => path,

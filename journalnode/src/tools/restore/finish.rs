@@ -88,7 +88,8 @@ async fn poll(cluster: &Cluster) -> (Vec<RunningNameNode<'_>>, Vec<String>) {
     (running, problems)
 }
 
-/// The active NameNode writes nothing in safe mode, so a NameNode that is ahead of it has another history.
+/// The active NameNode writes nothing in safe mode, so a NameNode that is ahead of it must be on a
+/// different timeline.
 async fn ensure_one_timeline(
     running: &[RunningNameNode<'_>],
     active: &RunningNameNode<'_>,

@@ -1,8 +1,9 @@
 //! `journalnode restore --in-place`: replaces the namespace of this host's NameNode, and the journal.
 //!
-//! The restore first writes complete directories beside the old ones, which changes nothing. Then it stores
-//! a [`PendingRestore`] and replaces things. Every step of that second stage can be repeated, and the
-//! NameNode of this host has no `current` until the journal is complete.
+//! The restore has two stages. The first writes complete directories next to the old directories,
+//! which changes nothing. The second stores a [`PendingRestore`], and then replaces the journal and
+//! the directories. Every step of the second stage can be repeated, and this host's NameNode has no
+//! `current` directory until the journal is complete.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
@@ -31,8 +32,9 @@ use crate::types::TxId;
 const PENDING_FILE: &str = "restore-pending.json";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The transactions that the old active NameNode may have numbered without getting them into the archive,
-/// if the last edits were copied and if they were not.
+/// Safety margins for transaction IDs that the old active NameNode may have assigned but that are
+/// not in the archive. The first margin applies if the last edits were copied, and the second if
+/// they were not.
 const UNCOMMITTED_TXNS: i64 = 1000;
 const UNARCHIVED_TXNS: i64 = 100_000;
 
@@ -88,7 +90,7 @@ impl InPlaceRestore<'_> {
         Ok(())
     }
 
-    /// Writes the new directories beside the old ones.
+    /// Writes the new directories next to the old directories.
     async fn prepare(&self, has_journal: bool) -> Result<PendingRestore> {
         let copied = if has_journal { self.copy_last_edits().await? } else { None };
         let restorer = self.point.open(&self.store).await?;
@@ -114,7 +116,7 @@ impl InPlaceRestore<'_> {
             say(format_args!("Writing {}", other.join(UNFINISHED).display()));
             written.directory.copy_to(other, index < self.local.image_directories)?;
         }
-        // The question and the download may have taken long.
+        // The confirmation and the download may have taken a long time.
         self.ensure_namenodes_stopped().await?;
         if let Some(last) = copied {
             ensure!(

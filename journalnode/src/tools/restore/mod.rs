@@ -1,4 +1,4 @@
-//! `journalnode restore`: gets deleted files, or the whole namespace, back from an archive.
+//! `journalnode restore`: recovers deleted files, or the whole namespace, from an archive.
 
 mod console;
 mod deleted;
@@ -98,7 +98,7 @@ pub struct Options {
     generic: Vec<String>,
 }
 
-/// Does what was asked and prints to standard output.
+/// Runs the requested action and prints to standard output.
 pub fn run(options: &Options) -> ToolExit {
     block_on(options.run()).unwrap_or_else(failed)
 }

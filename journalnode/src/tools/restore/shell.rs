@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-/// Returns one word for bash. A control character is written as an escape, so it reaches no terminal.
+/// Quotes text as one bash word. Control characters are escaped, so they never reach the terminal.
 pub(super) fn quote(text: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._-:=,@+".contains(c);
     if !text.is_empty() && text.chars().all(is_plain) {
@@ -24,7 +24,7 @@ pub(super) fn quote(text: &str) -> String {
     word + "'"
 }
 
-/// Returns the word for exactly this HDFS path. `hdfs dfs` takes every path as a glob pattern.
+/// Quotes a literal HDFS path. `hdfs dfs` treats every path as a glob pattern.
 pub(super) fn quote_hdfs_path(path: &str) -> String {
     let escaped =
         path.chars().flat_map(|c| r"\*?[]{}".contains(c).then_some('\\').into_iter().chain([c]));

@@ -1,4 +1,4 @@
-//! Says what an archive has, what a restore gives up, and what to do next.
+//! Describes what an archive contains, what a restore discards, and what to do next.
 
 use hadoop_common::tools::time::{span, utc};
 
@@ -74,7 +74,7 @@ fn describe_loss(loss: &Loss) -> String {
     )
 }
 
-/// The steps that follow `--in-place`. docs/restore.md has the same ones, which a test checks.
+/// The steps that follow `--in-place`. A test checks that docs/restore.md lists the same steps.
 pub(super) const NEXT_STEPS: [&str; 4] = [
     "Start the NameNode and the controller on this host.",
     "On each other NameNode host, run `journalnode restore --join`. Then start its NameNode and controller.",

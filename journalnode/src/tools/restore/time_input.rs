@@ -60,7 +60,7 @@ fn absolute(text: &str, now_ms: u64) -> Option<GivenTime> {
     let (date, clock) = (part("date").unwrap_or("2000-01-01"), part("clock")?);
     let millis: u64 = format!("{:0<3.3}", part("fraction").unwrap_or_default()).parse().ok()?;
     let at_ms = parse_utc(&format!("{date} {clock}{}", offset.unwrap_or_default()))? + millis;
-    // A time without a date is the last such time.
+    // A time without a date means its most recent occurrence.
     let at_ms = match part("date") {
         Some(_) => at_ms,
         None => now_ms - now_ms.checked_sub(at_ms)? % DAY_MS,

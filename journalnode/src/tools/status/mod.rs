@@ -1,4 +1,4 @@
-//! `journalnode status`: shows all JournalNodes of a cluster, including Java's.
+//! `journalnode status`: shows all JournalNodes of a cluster, including Hadoop's JournalNodes.
 
 mod print;
 mod quorums;
@@ -113,7 +113,7 @@ impl QuorumPoller {
 }
 
 impl Options {
-    /// Extracts the tool's own options from those after the first generic one.
+    /// Extracts the tool's own options from the arguments that follow the first generic option.
     fn with_trailing(mut self) -> anyhow::Result<Self> {
         let mut arguments = std::mem::take(&mut self.generic).into_iter();
         while let Some(argument) = arguments.next() {

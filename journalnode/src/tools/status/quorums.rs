@@ -8,14 +8,14 @@ use hadoop_common::journal_nodes::SharedJournal;
 /// The JournalNodes of one journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Quorum {
-    /// The nameservice of the edits; none in a cluster without nameservices. It is part of each
-    /// request, because JournalNodes may keep each nameservice in its own directory.
+    /// The nameservice that owns the journal; `None` in a cluster without nameservices. Every
+    /// request includes it, because JournalNodes may keep each nameservice in its own directory.
     pub nameservice: Option<String>,
     /// The JournalNodes and the journal.
     pub uri: QuorumJournalUri,
 }
 
-/// Returns all configured quorums, in the order of the nameservices. May ask the name server.
+/// Returns all configured quorums, in the order of the nameservices. May perform DNS lookups.
 pub fn quorums(conf: &Configuration) -> Result<Vec<Quorum>, SharedEditsError> {
     let mut nameservices: Vec<_> = internal_nameservices(conf)?.into_iter().map(Some).collect();
     if nameservices.is_empty() {

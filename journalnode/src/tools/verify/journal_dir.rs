@@ -25,9 +25,9 @@ const INTERRUPTED: [&str; 4] =
 pub struct JournalReport {
     /// The journal's directory.
     pub directory: PathBuf,
-    /// The process that uses it.
+    /// The PID of the process that holds the journal's lock.
     pub holder: Option<i32>,
-    /// Its content.
+    /// The journal's content.
     pub facts: JournalFacts,
     /// The problems found.
     pub findings: Vec<Finding>,
@@ -235,7 +235,7 @@ pub(super) enum FileName {
 const EXPECTED: [&str; 5] =
     ["VERSION", "last-promised-epoch", "last-writer-epoch", "committed-txid", "paxos"];
 
-/// Java's syncer downloads into the directory of this name.
+/// The directory into which Hadoop's syncer downloads segments.
 const SYNC_DIRECTORY: &str = "edits.sync";
 
 const PUT_ASIDE: [&str; 4] = [".empty", ".stale", ".corrupt", ".trash"];
@@ -297,8 +297,8 @@ pub(in crate::tools) fn holder(root: &Path) -> Option<i32> {
     if lock.l_type == libc::F_UNLCK as libc::c_short {
         return None;
     }
-    // The kernel reports no process for a lock that belongs to an open file, as ours does, nor for
-    // one held in another process namespace.
+    // The kernel reports no PID for an open file description lock, which `journalnode` uses, or for
+    // a lock held in another PID namespace.
     Some(if lock.l_pid > 0 { lock.l_pid } else { named_in(&path).unwrap_or(0) })
 }
 

@@ -6,7 +6,7 @@ use crate::types::{Epoch, LayoutVersion, TxId};
 /// A problem or remark about a journal's directory.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum Problem {
-    /// The operating system refused.
+    /// The operating system returned an error.
     #[error("could not be read: {0}")]
     Unreadable(String),
     /// The file disappeared after the directory was listed.
@@ -47,17 +47,17 @@ pub enum Problem {
         /// The kind of damage.
         reason: Damage,
     },
-    /// More of the same, not listed.
+    /// The number of further problems in the file that are not listed.
     #[error("further problems in the same file: {0}")]
     More(u64),
-    /// A good checksum around an operation that no Hadoop 3.4 knows.
+    /// An operation has a valid checksum, but an opcode that Hadoop 3.4 does not define.
     #[error("transaction {txid} at byte {offset} has opcode {opcode}, which is unknown")]
     UnknownOpcode {
         /// The offset of the operation.
         offset: u64,
-        /// Its number.
+        /// The transaction ID.
         txid: i64,
-        /// Its opcode.
+        /// The unknown opcode.
         opcode: u8,
     },
     /// A gap in the transaction ids.
@@ -137,7 +137,7 @@ pub enum Problem {
         /// The last transaction of all segments.
         last: Option<TxId>,
     },
-    /// Less was committed than lies before the first segment.
+    /// The committed transaction ID lags behind the start of the first segment.
     #[error("transaction {committed} is committed, but the first segment begins at {first}")]
     CommittedBehind {
         /// committed-txid.
@@ -185,16 +185,16 @@ pub enum Problem {
         /// The last transaction in the segment.
         found: Option<TxId>,
     },
-    /// Something that was being written when the process ended.
+    /// A file that was being written when the process exited.
     #[error("an unfinished temporary file")]
     Temporary,
-    /// Something that a JournalNode put aside on purpose.
+    /// A file that a JournalNode moved aside on purpose.
     #[error("moved aside by a JournalNode")]
     PutAside,
-    /// A name that no JournalNode gives.
+    /// A file name that no JournalNode uses.
     #[error("no JournalNode creates a file with this name")]
     UnknownName,
-    /// An upgrade, rollback or finalization did not end.
+    /// An upgrade, rollback or finalization did not complete.
     #[error("an upgrade, finalization or rollback was interrupted")]
     UpgradeInterrupted,
     /// An upgrade can still be rolled back.
@@ -205,7 +205,7 @@ pub enum Problem {
         "a JournalNode (process {pid}) is running here: writes in progress may appear incomplete"
     )]
     InUse {
-        /// Its process id; 0 if unknown.
+        /// The JournalNode's PID; 0 if unknown.
         pid: i32,
     },
 }
@@ -226,7 +226,7 @@ impl Problem {
     pub fn severity(&self) -> Severity {
         match self {
             Self::Unreadable(_) => Severity::Unreadable,
-            // Nothing is to be done about these.
+            // These problems require no action.
             Self::Vanished
             | Self::NothingWritten
             | Self::LeftInProgress
@@ -248,7 +248,7 @@ impl Problem {
         }
     }
 
-    /// Whether a writer that is in the middle of it explains it.
+    /// Whether a write in progress could explain this problem.
     pub fn is_explained_by_writer(&self) -> bool {
         matches!(self, Self::NothingWritten | Self::TornTail { .. } | Self::StrayPadding { .. })
     }
@@ -348,7 +348,7 @@ impl Problem {
         }
     }
 
-    /// Returns a name for scripts, which does not change.
+    /// Returns a stable identifier for scripts.
     pub fn code(&self) -> &'static str {
         match self {
             Self::Unreadable(_) => "unreadable",
@@ -395,29 +395,29 @@ impl Problem {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 #[display(rename_all = "lowercase")]
 pub enum Severity {
-    /// Good to know.
+    /// Informational only.
     Note,
-    /// It may heal by itself, or be as it should: check it.
+    /// May be harmless or resolve itself, but should be checked.
     Attention,
-    /// It was not written by a JournalNode.
+    /// Corruption: no JournalNode would have written this.
     Damage,
-    /// Not known, since it could not be read.
+    /// The file could not be read, so its state is unknown.
     Unreadable,
 }
 
 /// A problem, and where it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// The file, from the journal's directory on; empty for the directory itself.
+    /// The path relative to the journal's directory; empty for the directory itself.
     pub path: String,
     /// The problem.
     pub problem: Problem,
-    /// Its severity here: a running JournalNode makes some problems harmless.
+    /// The effective severity. Some problems are harmless while a JournalNode is running.
     pub severity: Severity,
 }
 
 impl Finding {
-    /// Creates a problem at a file.
+    /// Creates a finding for a file.
     pub fn new(path: impl Into<String>, problem: Problem) -> Self {
         let severity = problem.severity();
         Self { path: path.into(), problem, severity }

@@ -2,27 +2,27 @@ use super::Problem;
 use crate::editlog::{HeaderFault, ReadAt, Record, Records, opcode_name};
 use crate::types::{LayoutVersion, SegmentFile, TxId};
 
-/// Problems of one file that are listed one by one; noise is not worth a line per byte.
+/// The maximum number of problems listed per file, so that random data does not flood the report.
 const MAX_LISTED: usize = 16;
 
 /// The readable content of a segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SegmentFacts {
-    /// Its file name.
+    /// The file name.
     pub name: String,
     /// The segment that the name stands for.
     pub file: SegmentFile,
-    /// The version in its header; `None` without one.
+    /// The version in the header; `None` if there is no header.
     pub layout_version: Option<LayoutVersion>,
-    /// The first transaction in it.
+    /// The first transaction in the file.
     pub first: Option<TxId>,
-    /// The last transaction in it.
+    /// The last transaction in the file.
     pub last: Option<TxId>,
     /// The number of valid operations.
     pub operations: u64,
 }
 
-/// Reads a whole segment, checks every checksum, and the content against the name.
+/// Reads a whole segment, verifies every checksum, and checks the content against the file name.
 pub fn check_segment<S: ReadAt + ?Sized>(
     name: &str,
     file: SegmentFile,
@@ -45,7 +45,8 @@ struct Check {
     facts: SegmentFacts,
     problems: Vec<Problem>,
     unlisted: u64,
-    /// A damaged stretch explains a missing number behind it.
+    /// Whether the previous record was a damaged range, which explains a gap in the transaction
+    /// IDs.
     after_damage: bool,
 }
 
