@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_store_that_is_away_does_not_fill_the_log() {
+    fn object_store_retries_are_not_logged() {
         let levels = LogLevels::default();
         assert_eq!(levels.effective("object_store::client::retry").to_string(), "WARN");
         assert_eq!(levels.effective("journalnode::tools::archive").to_string(), "INFO");

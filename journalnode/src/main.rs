@@ -17,7 +17,7 @@ use tracing::{error, warn};
 /// The environment variable that selects the log format.
 const LOG_FORMAT: &str = "JOURNALNODE_LOG_FORMAT";
 /// Time limit for background work after the daemon has stopped.
-const LAST_TASKS: Duration = Duration::from_millis(500);
+const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
 
 fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
@@ -55,7 +55,7 @@ fn run(arguments: &[OsString], logging: Arc<LogLevels>) -> anyhow::Result<Exit> 
         Ok(daemon.replaceable(program, requests).serve(stop).await)
     });
     // A hanging disk must not delay the exit indefinitely.
-    runtime.shutdown_timeout(LAST_TASKS);
+    runtime.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
     exit
 }
 

@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_names_nothing() {
+    fn malformed_mountinfo_yields_no_mount() {
         assert_eq!(Mount::find("a b c\n\n1 2 3 - 4", Path::new("/var")), None);
         assert!(Mount::containing(Path::new("/")).is_some());
     }

@@ -39,9 +39,9 @@ use crate::storage::disk::RealDisk;
 use crate::sync::Syncers;
 
 /// Time limit for calls in flight during a stop. Hadoop's scripts kill after 5 s.
-const DRAIN: Duration = Duration::from_secs(3);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout for closing the index. The index can be rebuilt, so it must not delay a shutdown.
-const CLOSE_INDEX: Duration = Duration::from_secs(1);
+const INDEX_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long the readiness notification to the supervisor waits for this node to be in sync.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -120,7 +120,7 @@ impl Daemon {
         let options = ServerOptions {
             auth: secure.map_or(Auth::Simple, |secure| secure.auth()),
             authorize: ServiceLevel::from_conf(&conf, Arc::clone(&groups))?,
-            shutdown_grace: DRAIN,
+            shutdown_grace: DRAIN_TIMEOUT,
             ..settings.rpc
         };
         let asked = settings.rpc_address;
@@ -232,8 +232,8 @@ impl Daemon {
         end.while_stopping(wind_up, stop).await;
         // Last, so that the history includes the events of the shutdown.
         self.follower.stop();
-        if timeout(CLOSE_INDEX, index).await.is_err() {
-            warn!("the index was not closed within {CLOSE_INDEX:?}; part of it will be rebuilt");
+        if timeout(INDEX_CLOSE_TIMEOUT, index).await.is_err() {
+            warn!("the index did not close in {INDEX_CLOSE_TIMEOUT:?}; part of it will be rebuilt");
         }
         watch.abort();
         samples.abort();

@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_a_writer_may_do_without_is_not_ready_and_one_without_a_writer_is() {
+    fn a_possibly_excluded_node_is_not_ready_but_an_idle_node_is() {
         let standing = |name: &str, standing| JournalStatus { standing, ..status(name, true) };
         for (standing, hint) in [
             (standing("a", WriterRelation::OutOfStep), "continues without this node"),

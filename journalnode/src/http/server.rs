@@ -123,7 +123,7 @@ impl HttpServer {
 const BACKLOG: u32 = 128;
 
 /// Time limit for answers in flight at shutdown. Hadoop's scripts kill after 5 s.
-const DRAIN: Duration = Duration::from_secs(3);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// One of the addresses that the HTTP server listens on, with TLS or without.
 #[derive(Debug)]
@@ -238,7 +238,8 @@ async fn accept_connection(
 }
 
 async fn drain(mut connections: JoinSet<()>) {
-    let drained = timeout(DRAIN, async { while connections.join_next().await.is_some() {} }).await;
+    let drained =
+        timeout(DRAIN_TIMEOUT, async { while connections.join_next().await.is_some() {} }).await;
     if drained.is_err() {
         warn!("HTTP connections aborted at shutdown: {}", connections.len());
     }
@@ -283,7 +284,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_peer_that_takes_nothing_is_given_up() {
+    async fn a_peer_that_stops_reading_is_disconnected() {
         let (ours, mut theirs) = tokio::io::duplex(64);
         theirs.write_all(b"GET / HTTP/1.1\r\n\r\n").await.unwrap();
         let router = Router::new().fallback(async || vec![0_u8; 1 << 20]);

@@ -16,7 +16,7 @@ use crate::storage::paced_file::{PacedFile, ReadPace, SegmentRecord};
 use crate::types::{SegmentFile, TxId};
 
 /// The delay before retrying an unreadable finalized segment. The scrub reports such segments.
-const RETRY: Duration = Duration::from_secs(600);
+const RETRY_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The parts of the index that are needed to follow a journal.
 #[derive(Clone, Copy)]
@@ -203,7 +203,7 @@ impl IndexedJournal {
         if done {
             self.indexed.insert(file);
         } else {
-            self.later.insert(file, Instant::now() + RETRY);
+            self.later.insert(file, Instant::now() + RETRY_INTERVAL);
         }
         Ok(())
     }

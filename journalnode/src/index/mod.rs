@@ -134,10 +134,10 @@ impl Index {
     }
 
     /// Waits until the index has opened or has failed to open, or until the timeout expires.
-    pub async fn opened(&self, patience: Duration) {
+    pub async fn opened(&self, max_wait: Duration) {
         let mut states = self.0.states();
         let opened = states.wait_for(|state| *state != IndexState::Opening);
-        let _ = timeout(patience, opened).await;
+        let _ = timeout(max_wait, opened).await;
     }
 
     fn ask<T>(

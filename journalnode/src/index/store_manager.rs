@@ -18,16 +18,16 @@ use crate::editlog::Checkpoint;
 use crate::types::{JournalId, TxId};
 
 /// The delay before an index that could not be opened or written is tried again.
-const RETRY: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How long to wait for a running `rm -r` of the index. Creating a new index too early would make
 /// `rm` fail with "Directory not empty".
-const REMOVAL: Duration = Duration::from_secs(1);
+const REMOVAL_DELAY: Duration = Duration::from_secs(1);
 
 /// The time limit for running queries before the store is closed without waiting for them.
-const LAST_USER: Duration = Duration::from_secs(2);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-const POLL: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// The store is a subdirectory of the index directory, so that an operator's files next to it are
 /// never moved or removed.
@@ -88,9 +88,9 @@ impl StoreManager {
         self.shared.counters.segments.store(0, Relaxed);
         self.shared.generation.fetch_add(1, Relaxed);
         let Some(entries) = self.shared.replace_entries(None) else { return };
-        let deadline = Instant::now() + LAST_USER;
+        let deadline = Instant::now() + CLOSE_TIMEOUT;
         while !entries.is_last() && Instant::now() < deadline {
-            std::thread::sleep(POLL);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -104,7 +104,7 @@ impl StoreManager {
             self.store.display()
         );
         self.shared.set_state(IndexState::Opening);
-        self.retry_at = Instant::now() + REMOVAL;
+        self.retry_at = Instant::now() + REMOVAL_DELAY;
     }
 
     fn open(&mut self) {
@@ -167,13 +167,13 @@ impl StoreManager {
     }
 
     fn off(&mut self, why: &str) {
-        self.retry_at = Instant::now() + RETRY;
+        self.retry_at = Instant::now() + RETRY_INTERVAL;
         self.shared.set_state(IndexState::Off(why.to_owned()));
         if self.logged.as_deref() != Some(why) {
             warn!(
                 "no index: {why}. Journals are served without the index, but more slowly after a \
                  restart; make {} writable, or set dfs.journalnode.index.dir to another \
-                 directory, or to off. Retrying every {RETRY:?}",
+                 directory, or to off. Retrying every {RETRY_INTERVAL:?}",
                 self.store.display()
             );
             self.logged = Some(why.to_owned());

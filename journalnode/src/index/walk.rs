@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_was_replaced_is_walked_from_its_begin() {
+    fn a_replaced_file_is_scanned_from_the_start() {
         let mut other = segment(1..=4);
         other.extend(encode_op(3, TxId(5), b"another"));
         for wrong in [behind(5), Checkpoint { header: LayoutVersion(-66), ..behind(4) }] {

@@ -12,13 +12,13 @@ use thiserror::Error;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
 use tonic::{Code, Status, Streaming};
 
-use super::limits::{KEEP_ALIVE, KEEP_ALIVE_ANSWER, MAX_ANSWER_BYTES};
+use super::limits::{KEEP_ALIVE_INTERVAL, KEEP_ALIVE_TIMEOUT, MAX_ANSWER_BYTES};
 use super::options::Pem;
 use super::{InspectError, TlsFiles};
 use crate::fetch::root_cause;
 
 /// Time limit for connecting to a node.
-const CONNECT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The flow control window of a stream, which limits the data in transit to a suspended reader.
 const WINDOW_BYTES: u32 = 256 << 10;
@@ -96,11 +96,11 @@ fn endpoint(node: &HostPort, tls: Option<&TlsFiles>) -> Result<Endpoint, Inspect
     let scheme = if tls.is_some() { "https" } else { "http" };
     let endpoint = Endpoint::from_shared(format!("{scheme}://{node}")).map_err(failed)?;
     let endpoint = endpoint
-        .connect_timeout(CONNECT)
+        .connect_timeout(CONNECT_TIMEOUT)
         .initial_stream_window_size(WINDOW_BYTES)
         .initial_connection_window_size(WINDOW_BYTES)
-        .http2_keep_alive_interval(KEEP_ALIVE)
-        .keep_alive_timeout(KEEP_ALIVE_ANSWER);
+        .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
+        .keep_alive_timeout(KEEP_ALIVE_TIMEOUT);
     let Some(files) = tls else { return Ok(endpoint) };
     let Pem { identity, authorities } = Pem::read(files)?;
     let tls = ClientTlsConfig::new().identity(identity).ca_certificate(authorities);
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_is_not_known_is_that_of_an_older_node() {
+    fn an_unimplemented_call_is_reported_as_an_older_node() {
         let error = |status| InspectClientError::of_status(&node(), "history", &status).to_string();
         assert!(error(Status::unimplemented("")).contains("does not support history: it is older"));
         assert_eq!(error(Status::not_found("no such journal")), "jn1:8486: no such journal");

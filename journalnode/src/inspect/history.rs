@@ -13,7 +13,7 @@ use crate::types::{Epoch, TxId};
 const MAX_EVENTS: usize = 1000;
 
 /// How long a request waits for the index to open.
-const OPENING: Duration = Duration::from_secs(5);
+const INDEX_OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the history of a journal.
 pub(super) async fn read(
@@ -27,7 +27,7 @@ pub(super) async fn read(
     };
     let query = HistoryQuery { after: request.after_seq, limit };
     let index = inspected.node.index().clone();
-    index.opened(OPENING).await;
+    index.opened(INDEX_OPEN_TIMEOUT).await;
     let read = spawn_blocking(move || index.history(&journal, query)).await;
     let events = read.map_err(|panic| Status::internal(panic.to_string()))?;
     let events = events.map_err(|error| Status::failed_precondition(error.to_string()))?;

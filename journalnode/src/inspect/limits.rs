@@ -26,19 +26,19 @@ pub(super) const MAX_ANSWER_BYTES: usize = MAX_OP_BYTES + (8 << 20);
 pub(super) const MAX_QUEUED_ANSWERS: usize = 4;
 
 /// Time limit for the first bytes of a new connection.
-pub(super) const FIRST_BYTES: Duration = Duration::from_secs(10);
+pub(super) const FIRST_BYTES_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time limit for the TLS handshake.
-pub(super) const HANDSHAKE: Duration = Duration::from_secs(10);
+pub(super) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Idle time after which a caller is pinged.
-pub(super) const KEEP_ALIVE: Duration = Duration::from_secs(30);
+pub(super) const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The timeout for the reply to a ping.
-pub(super) const KEEP_ALIVE_ANSWER: Duration = Duration::from_secs(20);
+pub(super) const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The timeout for sending pending responses at shutdown.
-pub(super) const DRAIN: Duration = Duration::from_millis(500);
+pub(super) const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The range of intervals that a watcher may choose.
 pub(super) const WATCH_INTERVAL_MS: std::ops::RangeInclusive<u32> = 100..=60_000;

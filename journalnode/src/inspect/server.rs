@@ -21,8 +21,9 @@ use tonic::transport::{Server, ServerTlsConfig};
 use tracing::error;
 
 use super::limits::{
-    DRAIN, FIRST_BYTES, HANDSHAKE, KEEP_ALIVE, KEEP_ALIVE_ANSWER, MAX_ANSWER_BYTES,
-    MAX_CONNECTIONS, MAX_HEADER_BYTES, MAX_REQUEST_BYTES, MAX_STREAMS_PER_CONNECTION,
+    DRAIN_TIMEOUT, FIRST_BYTES_TIMEOUT, HANDSHAKE_TIMEOUT, KEEP_ALIVE_INTERVAL, KEEP_ALIVE_TIMEOUT,
+    MAX_ANSWER_BYTES, MAX_CONNECTIONS, MAX_HEADER_BYTES, MAX_REQUEST_BYTES,
+    MAX_STREAMS_PER_CONNECTION,
 };
 use super::options::Pem;
 use super::service::InspectService;
@@ -99,7 +100,7 @@ impl InspectServer {
             () = stop => {
                 stopping.cancel();
                 // Responses that are still pending after the timeout are dropped.
-                timeout(DRAIN, serving).await.unwrap_or(Ok(()))
+                timeout(DRAIN_TIMEOUT, serving).await.unwrap_or(Ok(()))
             }
         };
         if let Err(failure) = ended {
@@ -112,8 +113,8 @@ fn limited() -> Server {
     Server::builder()
         .max_concurrent_streams(MAX_STREAMS_PER_CONNECTION)
         .http2_max_header_list_size(MAX_HEADER_BYTES)
-        .http2_keepalive_interval(Some(KEEP_ALIVE))
-        .http2_keepalive_timeout(Some(KEEP_ALIVE_ANSWER))
+        .http2_keepalive_interval(Some(KEEP_ALIVE_INTERVAL))
+        .http2_keepalive_timeout(Some(KEEP_ALIVE_TIMEOUT))
 }
 
 /// Requires a certificate from both sides; callers without a valid one cannot send a call.
@@ -122,7 +123,7 @@ fn with_mutual_tls(server: Server, pem: Pem) -> Result<Server, InspectError> {
         .identity(pem.identity)
         .client_ca_root(pem.authorities)
         .client_auth_optional(false)
-        .timeout(HANDSHAKE);
+        .timeout(HANDSHAKE_TIMEOUT);
     server.tls_config(tls).map_err(|error| InspectError::Tls(root_cause(&error).to_string()))
 }
 
@@ -146,7 +147,7 @@ async fn accept_connection(
     slot: Slot,
     callers: mpsc::Sender<io::Result<Connection>>,
 ) {
-    let spoke = timeout(FIRST_BYTES, stream.peek(&mut [0])).await;
+    let spoke = timeout(FIRST_BYTES_TIMEOUT, stream.peek(&mut [0])).await;
     if matches!(spoke, Ok(Ok(1..))) {
         let _ = stream.set_nodelay(true);
         let _ = callers.send(Ok(Connection { stream, _slot: slot })).await;

@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn clocks_and_other_peoples_files_are_no_news() {
+    fn clock_and_free_space_changes_trigger_no_update() {
         let at = |uptime_ms, age_ms, free| StatusResponse {
             uptime_ms,
             journals: vec![JournalStatus {

@@ -22,7 +22,7 @@ const ANSWER_BYTES: usize = 1 << 20;
 
 /// How long to wait for a missing transaction. A writer may be recovering the segment, or this node
 /// may have to fetch the segment from a peer.
-const MISSING: Duration = Duration::from_secs(300);
+const MISSING_TXN_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The maximum interval between checks for a missing transaction.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -63,7 +63,7 @@ impl Tail {
                 Ok(_) => self.wait().await?,
                 Err(failure) => {
                     let since = *missing_since.get_or_insert_with(Instant::now);
-                    if self.is_purged() || since.elapsed() > MISSING {
+                    if self.is_purged() || since.elapsed() > MISSING_TXN_TIMEOUT {
                         return Err(not_had(&failure));
                     }
                     let _ = timeout(POLL_INTERVAL, self.wait()).await;

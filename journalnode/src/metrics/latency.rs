@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn figures_older_than_a_window_are_not_shown() {
+    fn stale_quantiles_are_not_shown() {
         let start = Instant::now();
         let mut window = LatencyWindow::new(MINUTE, start);
         window.record(Duration::from_millis(1), start);

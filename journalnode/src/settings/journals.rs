@@ -72,7 +72,7 @@ pub(super) fn idle_after(conf: &Configuration) -> Result<Duration, ConfError> {
 }
 
 /// The default of `DFSConfigKeys`, for a key that Hadoop's files do not set.
-const WRITER_PATIENCE: Duration = Duration::from_secs(120);
+const DEFAULT_WRITER_TIMEOUT: Duration = Duration::from_secs(120);
 
 const DEFAULT_SYNC_INTERVAL: Duration = Duration::from_secs(120);
 
@@ -88,8 +88,8 @@ pub(super) fn sync_options(
     let millis =
         |key: &str, default: Duration| conf.duration_or(key, TimeUnit::Milliseconds, default);
     let bandwidth = bandwidth(conf, keys::EDITS_TRANSFER_BANDWIDTH, 0)?;
-    let elections = millis(keys::NEW_EPOCH_TIMEOUT, WRITER_PATIENCE)?;
-    let recoveries = millis(keys::ACCEPT_RECOVERY_TIMEOUT, WRITER_PATIENCE)?;
+    let elections = millis(keys::NEW_EPOCH_TIMEOUT, DEFAULT_WRITER_TIMEOUT)?;
+    let recoveries = millis(keys::ACCEPT_RECOVERY_TIMEOUT, DEFAULT_WRITER_TIMEOUT)?;
     let enabled = conf.boolean_or(keys::ENABLE_SYNC, true)?;
     if enabled {
         check_journal_addresses(conf)?;
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn two_rolls_that_did_not_come_are_silence() {
+    fn a_journal_is_idle_after_two_roll_periods() {
         assert_eq!(seconds(&[]), 240);
         assert_eq!(seconds(&[(keys::LOG_ROLL_PERIOD, "600")]), 1200);
         assert_eq!(seconds(&[(keys::LOG_ROLL_PERIOD, "3m")]), 360);
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_blank_node_waits_as_long_as_the_most_patient_writer() {
+    fn an_empty_node_waits_for_the_longest_writer_timeout() {
         let settle = |key, value| sync(&[(key, value)]).settle;
         assert_eq!(settle("dfs.qjournal.new-epoch.timeout.ms", "200000").as_secs(), 200);
         assert_eq!(settle("dfs.qjournal.accept-recovery.timeout.ms", "1000").as_secs(), 120);

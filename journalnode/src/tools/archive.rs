@@ -91,10 +91,10 @@ const INTERVAL: Duration = Duration::from_secs(2);
 
 /// The interval between passes, as a multiple of the time that Hadoop's JournalNodes spent
 /// resending known edits.
-const REST: u32 = 10;
+const PAUSE_FACTOR: u32 = 10;
 
 /// A pass that takes longer than this is logged.
-const SLOW: Duration = Duration::from_secs(15);
+const SLOW_PASS_THRESHOLD: Duration = Duration::from_secs(15);
 
 /// The maximum delay before a retry. Each retry lists the archive again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
@@ -207,7 +207,7 @@ impl Options {
                     if failure.take().is_some() {
                         info!("archiving again, up to transaction {}", progress.last);
                     }
-                    pause = (progress.reading * REST).clamp(INTERVAL, LONGEST_INTERVAL);
+                    pause = (progress.reading * PAUSE_FACTOR).clamp(INTERVAL, LONGEST_INTERVAL);
                 }
                 Err(error) => {
                     let text = format!("{error:#}");
@@ -232,7 +232,7 @@ impl Options {
     ) -> Result<Progress> {
         let begun_ms = now_ms();
         let done = {
-            let (mut copy, mut limit) = (pin!(archiver.copy()), SLOW);
+            let (mut copy, mut limit) = (pin!(archiver.copy()), SLOW_PASS_THRESHOLD);
             loop {
                 match timeout(limit, &mut copy).await {
                     Ok(done) => break done,
@@ -405,7 +405,7 @@ mod tests {
     use crate::settings::conf_of;
 
     #[test]
-    fn the_time_to_keep_is_a_duration_in_days() {
+    fn keep_defaults_to_days() {
         let keep = |text| keep_time(&conf_of(&[]), text);
         assert_eq!(keep("30d").unwrap(), keep("30").unwrap());
         assert_eq!(keep("12h").unwrap(), Duration::from_secs(12 * 3600));
@@ -414,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn months_and_no_limit_are_not_taken_for_minutes_and_no_time() {
+    fn keep_rejects_minutes_zero_and_negative_values() {
         for text in ["6m", "12M", "0", "0d", "-1"] {
             let error = keep_time(&conf_of(&[]), text).unwrap_err().to_string();
             assert!(error.contains("--keep"), "{text}: {error}");

@@ -35,7 +35,7 @@ use crate::settings::{
 use crate::tls::ServerTls;
 
 /// The timeout for DNS lookups.
-const PATIENCE: Duration = Duration::from_secs(5);
+const DNS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Check whether a JournalNode can start on this host, and suggest fixes.
 ///
@@ -121,7 +121,7 @@ fn peers(conf: &Configuration) -> Vec<Finding> {
     for journal in nameservices.filter_map(|name| shared_journal(conf, name).ok().flatten()) {
         journal.journal_nodes.iter().for_each(|node| hosts.add(&node.host, "JournalNode"));
     }
-    let rows = hosts.check(PATIENCE).into_iter();
+    let rows = hosts.check(DNS_TIMEOUT).into_iter();
     rows.map(|row| row.at_most(Verdict::Doubtful)).collect()
 }
 

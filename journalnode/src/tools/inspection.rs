@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn hadoops_options_go_last_wherever_they_were() {
+    fn generic_options_are_moved_to_the_end() {
         let sorted = |arguments: &[&str]| {
             let arguments = ["journalnode", "tail"].iter().chain(arguments);
             let sorted = sort_arguments(arguments.map(OsString::from));

@@ -116,7 +116,7 @@ const NAMES: [&str; 13] = [
 ];
 
 /// The help and version flags, as `java` spells them.
-const JAVAS_QUESTIONS: [&str; 2] = ["-help", "-version"];
+const JAVA_STYLE_FLAGS: [&str; 2] = ["-help", "-version"];
 
 /// Returns the command line of the whole binary, with or without a tool.
 fn definition() -> Command {
@@ -179,7 +179,7 @@ impl Tools {
         let (mut definition, arguments) = (definition(), arguments.into_iter().collect::<Vec<_>>());
         let (_, mut own) = GenericOptions::split(arguments.clone());
         if let Some(first) =
-            own.get_mut(1).filter(|first| JAVAS_QUESTIONS.iter().any(|q| first == q))
+            own.get_mut(1).filter(|first| JAVA_STYLE_FLAGS.iter().any(|q| first == q))
         {
             *first = format!("-{}", first.display()).into();
         }
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn hadoops_options_may_stand_before_and_behind_every_tool() {
+    fn generic_options_are_accepted_before_and_after_every_tool() {
         let same = |lines: &[&str]| {
             let first = parsed(lines[0]).unwrap();
             lines.iter().for_each(|line| assert_eq!(parsed(line).unwrap(), first, "{line}"));
@@ -386,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn help_and_version_are_answered_behind_hadoops_options() {
+    fn help_and_version_work_after_generic_options() {
         for line in ["-h", "--help", "-help", "--config d -h", "-D a=b --help"] {
             let help = parsed(line).unwrap_err();
             assert_eq!(help.exit_code(), 0, "{line}");

@@ -9,7 +9,7 @@ use hadoop_proto::inspect::v1::ScrubProgress;
 use crate::editlog::ReadAt;
 
 /// Interval between updates of the line.
-const REDRAW: Duration = Duration::from_millis(100);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The rate and the remaining time are not shown until this much time has passed.
 const KNOWN_AFTER: Duration = Duration::from_secs(1);
@@ -71,7 +71,7 @@ impl Progress {
     }
 
     fn draw(&self, work: impl FnOnce() -> Work) {
-        if self.shown && self.drawn.get().is_none_or(|drawn| drawn.elapsed() >= REDRAW) {
+        if self.shown && self.drawn.get().is_none_or(|drawn| drawn.elapsed() >= REDRAW_INTERVAL) {
             self.drawn.set(Some(Instant::now()));
             let width = columns(stderr()).unwrap_or(USUAL_WIDTH);
             let _ = write!(stderr(), "\r{}\x1b[K", work().line(self.begun.elapsed(), width));
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_says_how_much_how_fast_and_how_long_yet() {
+    fn a_line_shows_amount_rate_and_remaining_time() {
         let line = |seconds, width| work(1, 4).line(Duration::from_secs(seconds), width);
         assert_eq!(line(0, 50), "[######                  ]  25 %, 1 of 4 segments");
         assert_eq!(line(2, 50), " 25 %, 6 s left, 1 of 4 segments, 0.5 MiB/s");
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn no_work_is_all_done_and_more_than_all_is_all() {
+    fn empty_and_excess_work_show_100_percent() {
         assert!(work(0, 0).line(Duration::ZERO, 80).contains("#] 100 %"));
         assert!(work(9, 4).line(Duration::ZERO, 80).contains("#] 100 %"));
     }

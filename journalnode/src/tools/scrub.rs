@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_finding_says_what_became_of_it() {
+    fn a_finding_reports_whether_it_was_repaired() {
         let text = |verdict, why| text(&finding(verdict, why), OutputStyle::default());
         let healed = text(Verdict::Healed, None);
         assert!(healed.starts_with("healed: journal j, segment 4-9: the checksum is wrong; "));

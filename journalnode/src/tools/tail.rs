@@ -176,7 +176,7 @@ async fn follow(
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause after a read, as a multiple of its duration. Each read starts at the beginning of the
 /// file, so reading is limited to a tenth of the time.
-const REST: u32 = 9;
+const PAUSE_FACTOR: u32 = 9;
 
 /// Follows the transactions that a majority of a journal's nodes have.
 struct QuorumTail {
@@ -228,7 +228,7 @@ impl QuorumTail {
                         return Ok(());
                     }
                     if edits.is_empty() {
-                        sleep(POLL_INTERVAL.max(asked.elapsed() * REST)).await;
+                        sleep(POLL_INTERVAL.max(asked.elapsed() * PAUSE_FACTOR)).await;
                     }
                 }
                 Err(ReadError::Gone { since, oldest }) => {
@@ -284,7 +284,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_left_out_is_said() {
+    fn purged_transactions_are_reported() {
         let notice = skipped(TxId(1), TxId(21)).unwrap();
         assert_eq!(notice, "transactions 1 to 20 are purged: continuing with 21");
         assert_eq!(skipped(TxId(21), TxId(21)), None);

@@ -384,7 +384,7 @@ mod tests {
 
     use super::*;
 
-    const LIMIT: Duration = Duration::from_secs(10);
+    const MESSAGE_TIMEOUT: Duration = Duration::from_secs(10);
 
     fn pair() -> (Channel, Channel) {
         let (one, other) = UnixStream::pair().unwrap();
@@ -399,26 +399,26 @@ mod tests {
         let sender = std::thread::spawn({
             let (listener, body) = (listener.try_clone().unwrap(), body.clone());
             move || {
-                from.send_plain(&Message::Ready, LIMIT).unwrap();
-                from.send(&Message::Verified, &body, &[listener.as_fd()], LIMIT).unwrap();
-                from.send(&Message::Go, &[], &[listener.as_fd(); 4], LIMIT).unwrap();
+                from.send_plain(&Message::Ready, MESSAGE_TIMEOUT).unwrap();
+                from.send(&Message::Verified, &body, &[listener.as_fd()], MESSAGE_TIMEOUT).unwrap();
+                from.send(&Message::Go, &[], &[listener.as_fd(); 4], MESSAGE_TIMEOUT).unwrap();
             }
         });
-        let incoming = to.receive(Some(LIMIT)).unwrap();
+        let incoming = to.receive(Some(MESSAGE_TIMEOUT)).unwrap();
         assert!(matches!(incoming.message, Message::Ready) && incoming.descriptors.is_empty());
-        let mut incoming = to.receive(Some(LIMIT)).unwrap();
+        let mut incoming = to.receive(Some(MESSAGE_TIMEOUT)).unwrap();
         assert!(matches!(incoming.message, Message::Verified) && incoming.body == body);
         let passed = TcpListener::from(incoming.descriptors.remove(0));
         assert_eq!(passed.local_addr().unwrap(), listener.local_addr().unwrap());
-        assert_eq!(to.receive(Some(LIMIT)).unwrap().descriptors.len(), 4);
+        assert_eq!(to.receive(Some(MESSAGE_TIMEOUT)).unwrap().descriptors.len(), 4);
         sender.join().unwrap();
-        assert_eq!(to.receive(Some(LIMIT)).unwrap_err().kind(), ErrorKind::UnexpectedEof);
+        assert_eq!(to.receive(Some(MESSAGE_TIMEOUT)).unwrap_err().kind(), ErrorKind::UnexpectedEof);
     }
 
     #[test]
     fn an_implausible_length_is_refused() {
         let (from, to) = pair();
         (&from.0).write_all(&[0xff; HEAD_BYTES]).unwrap();
-        assert!(to.receive(Some(LIMIT)).unwrap_err().to_string().contains("too long"));
+        assert!(to.receive(Some(MESSAGE_TIMEOUT)).unwrap_err().to_string().contains("too long"));
     }
 }

@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_link_stays_a_link_and_a_name_is_looked_for() {
+    fn symlinks_are_kept_and_bare_names_are_searched_in_path() {
         assert_eq!(found(&"/proc/self/exe".into()), Some("/proc/self/exe".into()));
         let sh = found(&"sh".into()).unwrap();
         assert!(sh.is_absolute() && sh.ends_with("sh"));

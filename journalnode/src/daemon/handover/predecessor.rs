@@ -14,7 +14,7 @@ use super::{Addresses, HandOverError, PREDECESSOR, Sockets};
 use crate::node::JournalNode;
 
 /// Time limit for a message from the old process, whose own limits are shorter.
-const LIMIT: Duration = Duration::from_secs(60);
+const MESSAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The process that this one takes over from, before its first message.
 #[derive(Debug)]
@@ -177,7 +177,7 @@ fn is_gone(error: &io::Error) -> bool {
 
 async fn receive(channel: Channel) -> Result<(Channel, ReceivedMessage), HandOverError> {
     let received = spawn_blocking(move || {
-        let received = channel.receive(Some(LIMIT));
+        let received = channel.receive(Some(MESSAGE_TIMEOUT));
         received.map(|incoming| (channel, incoming))
     });
     let received = received.await.map_err(io::Error::other)?;
@@ -185,7 +185,8 @@ async fn receive(channel: Channel) -> Result<(Channel, ReceivedMessage), HandOve
 }
 
 async fn send_plain(channel: Channel, message: Message) -> Result<Channel, HandOverError> {
-    let sent = spawn_blocking(move || channel.send_plain(&message, LIMIT).map(|()| channel));
+    let sent =
+        spawn_blocking(move || channel.send_plain(&message, MESSAGE_TIMEOUT).map(|()| channel));
     Ok(sent.await.map_err(io::Error::other)??)
 }
 

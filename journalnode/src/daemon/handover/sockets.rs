@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_socket_is_for_the_address_that_was_asked_for_and_for_one_thing() {
+    fn an_inherited_socket_must_match_address_and_endpoint() {
         let open = || std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let sockets = [open(), open()];
         let [rpc, http] = sockets.each_ref().map(|socket| socket.local_addr().unwrap());

@@ -15,16 +15,16 @@ use super::{HandOverError, HandOverState, Program};
 use crate::journal::{ExportedJournal, FrozenJournal, Journal};
 
 /// Time limit for the new process to get ready. This process serves meanwhile.
-const READY: Duration = Duration::from_secs(30);
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout for calls in flight after the server stops reading new calls. Together with
-/// [`VERIFIED`], it must stay below the NameNode's timeout of 20 seconds.
-const IDLE: Duration = Duration::from_secs(4);
+/// [`VERIFY_TIMEOUT`], it must stay below the NameNode's timeout of 20 seconds.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(4);
 /// Time limit for a killed process to exit.
-const KILLED: Duration = Duration::from_secs(2);
+const KILL_TIMEOUT: Duration = Duration::from_secs(2);
 /// The interval between checks for the exit of a killed process.
-const POLL: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// Time limit for the new process to receive and verify everything.
-const VERIFIED: Duration = Duration::from_secs(4);
+const VERIFY_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// A connection with the protection of its packets, if any.
 type Connection = (ExportedConnection, Option<CarriedProtection>);
@@ -109,12 +109,12 @@ impl Candidate {
                 protected: true,
             };
             let sockets: Vec<_> = sockets.iter().map(AsFd::as_fd).collect();
-            channel.send(&hello, &[], &sockets, READY)
+            channel.send(&hello, &[], &sockets, READY_TIMEOUT)
         });
         let sent = sent.await;
         let is_ready =
             |message: &Message| matches!(message, Message::Ready | Message::ReadyForProtected);
-        let ready = self.expect("get ready", READY, is_ready).await?;
+        let ready = self.expect("get ready", READY_TIMEOUT, is_ready).await?;
         self.takes_protected = matches!(ready, Message::ReadyForProtected);
         sent
     }
@@ -134,15 +134,16 @@ impl Candidate {
 
     async fn pass(&mut self, offer: &HandOverState) -> Result<(), HandOverError> {
         let began = Instant::now();
-        let mut connections = offer.control.halt_all(IDLE).await.map_err(|error| match error {
-            HaltError::Busy => HandOverError::Busy(IDLE),
-            HaltError::Socket(error) => HandOverError::Channel(error),
-        })?;
+        let mut connections =
+            offer.control.halt_all(DRAIN_TIMEOUT).await.map_err(|error| match error {
+                HaltError::Busy => HandOverError::Busy(DRAIN_TIMEOUT),
+                HaltError::Socket(error) => HandOverError::Channel(error),
+            })?;
         connections.retain(|(_, protection)| self.takes_protected || protection.is_none());
         let halted = began.elapsed();
         let journals = offer.node.loaded();
-        let all_frozen = timeout(IDLE, freeze(&journals)).await;
-        let mut frozen = all_frozen.map_err(|_| HandOverError::Busy(IDLE))?;
+        let all_frozen = timeout(DRAIN_TIMEOUT, freeze(&journals)).await;
+        let mut frozen = all_frozen.map_err(|_| HandOverError::Busy(DRAIN_TIMEOUT))?;
         let passed = pass_all(&journals, &mut frozen)?;
         let counts = format!("connections: {}, journals: {}", connections.len(), passed.len());
         if let Err(error) = self.transfer(passed, connections).await {
@@ -166,13 +167,13 @@ impl Candidate {
         journals: Vec<ExportedJournal>,
         connections: Vec<Connection>,
     ) -> Result<(), HandOverError> {
-        let deadline = Instant::now() + VERIFIED;
+        let deadline = Instant::now() + VERIFY_TIMEOUT;
         let send = move |channel: &Channel| send_all(channel, &journals, &connections, deadline);
         let sent = self.with_channel(send).await;
-        let limit = deadline.saturating_duration_since(Instant::now()).max(POLL);
+        let limit = deadline.saturating_duration_since(Instant::now()).max(POLL_INTERVAL);
         self.expect("verify", limit, |message| matches!(message, Message::Verified)).await?;
         sent?;
-        self.with_channel(|channel| channel.send_plain(&Message::Go, VERIFIED)).await
+        self.with_channel(|channel| channel.send_plain(&Message::Go, VERIFY_TIMEOUT)).await
     }
 
     /// Waits for an answer. Call this before checking for send errors: a process that exited early
@@ -217,10 +218,10 @@ impl Candidate {
             return;
         }
         let _ = self.child.kill();
-        let deadline = Instant::now() + KILLED;
+        let deadline = Instant::now() + KILL_TIMEOUT;
         loop {
             match self.child.try_wait() {
-                Ok(None) if Instant::now() < deadline => sleep(POLL).await,
+                Ok(None) if Instant::now() < deadline => sleep(POLL_INTERVAL).await,
                 Ok(Some(_)) => return,
                 Ok(None) | Err(_) => break,
             }

@@ -193,7 +193,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_header_is_javas() {
+    fn the_cookie_header_matches_hadoop() {
         let plain = CookieRules::default();
         assert_eq!(plain.header("", 0, false), "hadoop.auth=; Path=/; HttpOnly");
         assert_eq!(plain.header("u=a", 5, true), "hadoop.auth=\"u=a\"; Path=/; Secure; HttpOnly");
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn the_text_is_javas_both_ways() {
+    fn the_token_text_round_trips_in_hadoops_format() {
         let token = AuthToken::issue(&namenode(), 1_795_397_753_847, None).unwrap();
         assert_eq!(token.text(), JAVA);
         assert_eq!(AuthToken::parse(JAVA), Some(token.clone()));
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_ends_and_so_does_one_that_is_not_shown() {
+    fn a_token_expires_by_age_and_by_inactivity() {
         let token = AuthToken::parse("u=a&p=a&t=simple&i=10&e=20").unwrap();
         assert_eq!([5, 15, 25].map(|now| token.is_expired(now)), [false, true, true]);
         assert!(!AuthToken::parse("u=a&p=a&t=simple&e=-1").unwrap().is_expired(i64::MAX));

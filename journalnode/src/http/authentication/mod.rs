@@ -88,13 +88,13 @@ impl Negotiator for Spnego {
 }
 
 /// The time for which a caller is remembered after its last call.
-const KNOWN_FOR: Duration = Duration::from_secs(600);
+const KNOWN_CALLER_TTL: Duration = Duration::from_secs(600);
 /// The timeout for checking whether the KDC is reachable.
-const KDC_PATIENCE: Duration = Duration::from_secs(2);
+const KDC_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a successful KDC check is cached. Segments are requested in quick succession.
-const ANSWERED_FOR: Duration = Duration::from_secs(1);
+const KDC_UP_TTL: Duration = Duration::from_secs(1);
 /// How long a failed KDC check is cached.
-const AWAY_FOR: Duration = Duration::from_secs(30);
+const KDC_DOWN_TTL: Duration = Duration::from_secs(30);
 
 /// The Kerberos server that issues tickets.
 pub trait Kdc: fmt::Debug + Send + Sync {
@@ -132,7 +132,7 @@ impl KnownCallers {
     pub fn remember(&self, address: IpAddr, principal: &str) {
         let now = Instant::now();
         let mut known = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
-        known.retain(|_, (since, _)| now.duration_since(*since) < KNOWN_FOR);
+        known.retain(|_, (since, _)| now.duration_since(*since) < KNOWN_CALLER_TTL);
         known.insert(address.to_canonical(), (now, principal.to_owned()));
     }
 
@@ -153,19 +153,19 @@ impl KnownCallers {
     fn principal_at(&self, address: IpAddr) -> Option<String> {
         let known = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
         let (since, principal) = known.get(&address.to_canonical())?;
-        (since.elapsed() < KNOWN_FOR).then(|| principal.clone())
+        (since.elapsed() < KNOWN_CALLER_TTL).then(|| principal.clone())
     }
 
     async fn is_kdc_away(&self) -> bool {
         // One request queries the KDC; the others wait for its result.
         let mut known = self.kdc_is_away.lock().await;
         if let Some((asked, is_away)) = *known
-            && asked.elapsed() < if is_away { AWAY_FOR } else { ANSWERED_FOR }
+            && asked.elapsed() < if is_away { KDC_DOWN_TTL } else { KDC_UP_TTL }
         {
             return is_away;
         }
         let kdc = Arc::clone(&self.kdc);
-        let answered = timeout(KDC_PATIENCE, spawn_blocking(move || kdc.answers())).await;
+        let answered = timeout(KDC_TIMEOUT, spawn_blocking(move || kdc.answers())).await;
         let is_away = match answered {
             Ok(Ok(answers)) => !answers,
             // A failed check proves nothing.

@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn our_options_may_come_before_and_behind_those_of_hadoop() {
+    fn tool_options_can_be_mixed_with_generic_options() {
         let taken = options(&["--config", "d", "--json", "-D", "a=b", "--watch", "3"]).unwrap();
         assert_eq!((taken.json, taken.watch), (true, Some(3)));
         assert_eq!(taken.generic, ["--config", "d", "-D", "a=b"]);

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::quorums::Quorum;
 
 /// A disk that hangs for this long, in milliseconds, is reported.
-const WORTH_A_REMARK_MS: u64 = 1000;
+const STALL_THRESHOLD_MS: u64 = 1000;
 
 const HEAD: [&str; 13] = [
     "NODE",
@@ -182,7 +182,7 @@ fn detail_remarks(details: &JournalNodeDetails) -> Vec<String> {
     if let Some(damaged @ 1..) = details.damaged_segments {
         remarks.push(format!("damaged finalized segments: {damaged}"));
     }
-    if let Some(millis @ WORTH_A_REMARK_MS..) = details.stalled_ms {
+    if let Some(millis @ STALL_THRESHOLD_MS..) = details.stalled_ms {
         remarks.push(format!("its disk has been stalled for {}s", millis / 1000));
     }
     if let Some(IndexProgress { rebuilt, needed: needed @ 1.., seconds_left, .. }) = details.index {
