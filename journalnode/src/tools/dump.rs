@@ -211,9 +211,9 @@ impl Summary {
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { operations, damaged, padding_bytes, .. } = self;
-        write!(f, "{operations} operations")?;
+        write!(f, "operations: {operations}")?;
         if let (Some(first), Some(last)) = (self.first, self.last) {
-            write!(f, ", {first} to {last}")?;
+            write!(f, ", transactions {first} to {last}")?;
         }
         write!(f, "; damaged ranges: {damaged}; {padding_bytes} bytes of padding")
     }

@@ -130,7 +130,7 @@ fn head(out: &mut impl Write, report: &JournalReport) -> io::Result<()> {
     write!(out, "{}", line(report.directory.display()))?;
     writeln!(
         out,
-        "  {} segments, {} operations, transactions {} to {}, committed {}",
+        "  segments: {}, operations: {}, transactions {} to {}, committed {}",
         facts.segments.len(),
         operations(report),
         or_none(facts.first()),
