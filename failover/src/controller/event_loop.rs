@@ -279,7 +279,9 @@ impl EventLoop {
         });
         tokio::spawn(async move {
             if let Err(problem) = session.ledger().note_failure(failure).await {
-                debug!("the history will lack a reason: {problem}");
+                debug!(
+                    "cannot record the state of the NameNode for the failover history: {problem}"
+                );
             }
         });
     }
@@ -310,7 +312,7 @@ impl EventLoop {
     }
 
     async fn wind_down(mut self, ended: ControllerExit) -> ControllerExit {
-        debug!("ending: {}", ended.text);
+        debug!("exiting: {}", ended.text);
         // Fencing and transitions end here, with every process.
         self.executor.calls.clear();
         if timeout(WIND_DOWN, self.executor.sessions.closed()).await.is_err() {
@@ -357,7 +359,7 @@ impl EventLoop {
     fn health_reported(&mut self, report: Option<HealthReport>) {
         let Some(report) = report else {
             self.health = None;
-            let why = "the health monitor has ended".to_owned();
+            let why = "the health monitor has terminated".to_owned();
             return self.step(Event::HealthMonitorFailed(why));
         };
         // The health monitor does not know which of its timeouts the engine has counted.

@@ -238,7 +238,9 @@ impl ForcedFencing {
         };
         let Some(report) = expiry.fence_or_await_lease(methods).await else {
             self.peer.stop_watching_host();
-            let text = "its lease has expired, so its controller has suspended it".to_owned();
+            let text =
+                "the lease has expired, so the old active NameNode's controller has suspended it"
+                    .to_owned();
             return (FenceOutcome::Fenced { by: "self-fencing".to_owned() }, text);
         };
         let text = report.to_string();
@@ -262,7 +264,7 @@ fn weigh(found: Result<Evidence, String>, tried: &str) -> (FenceOutcome, String)
             (FenceOutcome::Evident(evidence), text)
         }
         Err(missing) => {
-            let text = format!("{tried}; no evidence of its death yet: {missing}");
+            let text = format!("{tried}; no evidence yet that the NameNode is down: {missing}");
             (FenceOutcome::Failed(text.clone()), text)
         }
     }

@@ -98,10 +98,10 @@ impl LedgerWriter {
                 match ledger.record(record.clone()).await {
                     Ok(()) => report_amendment(ledger.as_ref(), &record, &inputs).await,
                     Err(problem) if problem.is_lost_contact() => {
-                        debug!("the failover is not in the history yet: {problem}");
+                        debug!("cannot add the failover to the history yet, will retry: {problem}");
                         let _ = inputs.send(Input::Unwritten(record));
                     }
-                    Err(problem) => warn!("the failover is not in the history: {problem}"),
+                    Err(problem) => warn!("cannot add the failover to the history: {problem}"),
                 }
             }
         });
@@ -137,6 +137,6 @@ pub(super) async fn take_confirmation(ledger: Arc<dyn Ledger>, version: i32, inp
             let _ = inputs.send(Input::Confirmed(confirmation));
         }
         Ok(None) => debug!("there is no confirmation for the breadcrumb"),
-        Err(problem) => warn!("cannot take the confirmation: {problem}"),
+        Err(problem) => warn!("cannot use the operator's fencing confirmation: {problem}"),
     }
 }

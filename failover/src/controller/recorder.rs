@@ -164,7 +164,7 @@ impl Recorder {
             Reason::Harmless { state, .. } => running.fenced_by = Some(format!("being {state}")),
             Reason::Confirmed { node, caller } => {
                 running.from.get_or_insert_with(|| node.clone());
-                running.fenced_by = Some(format!("the word of {caller}"));
+                running.fenced_by = Some(format!("confirmation from {caller}"));
             }
             Reason::WritingBreadcrumb => running.fenced = Some(now),
             Reason::Activating => running.written = Some(now),
@@ -257,7 +257,7 @@ impl fmt::Display for Timeline {
         let FailoverRecord { from, to, why, outcome, phases, .. } = &self.record;
         match from {
             Some(_) if self.record.is_own() => {
-                write!(f, "return of {to}, the last active itself,")?;
+                write!(f, "reactivation of {to}, which was also the last active NameNode,")?;
             }
             Some(from) => write!(f, "failover from {from} to {to}")?,
             None => write!(f, "failover to {to}")?,
@@ -350,7 +350,7 @@ mod tests {
             (12, Reason::Activated { took: Duration::ZERO }),
         ]);
         assert_eq!(timelines[0].record.from, Some(node));
-        assert_eq!(timelines[0].fenced_by.as_deref(), Some("the word of ann"));
+        assert_eq!(timelines[0].fenced_by.as_deref(), Some("confirmation from ann"));
     }
 
     #[test]

@@ -195,7 +195,9 @@ pub(super) async fn mark(session: Arc<dyn LockSession>, data: Bytes) {
     match session.mark_lock(data).await {
         // Already marked, or lost since; a loss is reported as an event.
         Ok(()) | Err(LockError::BadVersion | LockError::NoNode) => {}
-        Err(error) => warn!("the lock is not marked for the next process: {error}"),
+        Err(error) => warn!(
+            "cannot mark the lock, so a restart of this controller may cause a failover: {error}"
+        ),
     }
 }
 

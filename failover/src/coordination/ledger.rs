@@ -108,7 +108,7 @@ pub enum LedgerError {
         source: LockError,
     },
     /// Others changed the znode at each attempt.
-    #[error("{path} is written by others all the time; try again")]
+    #[error("cannot write {path}, because other clients keep changing it; try again")]
     Contended {
         /// Its path.
         path: String,

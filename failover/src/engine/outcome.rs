@@ -115,7 +115,7 @@ pub enum Refusal {
     #[error("the controller of {0} is stopping")]
     Stopping(NameNodeId),
     /// No failed fencing waits for a confirmation.
-    #[error("nothing waits for {node} to be fenced{}", .waiting.as_ref().map(|w| format!("; it is {w} that is waited for")).unwrap_or_default())]
+    #[error("no failover is waiting for {node} to be fenced{}", .waiting.as_ref().map(|w| format!("; the failover is waiting for {w}")).unwrap_or_default())]
     NothingToConfirm {
         /// The node that the operator named.
         node: NameNodeId,
@@ -150,7 +150,7 @@ pub struct Fault {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Error)]
 pub enum LockError {
     /// The znode exists already.
-    #[error("the znode exists already")]
+    #[error("the znode already exists")]
     NodeExists,
     /// The znode does not exist. For a creation: its parent does not exist.
     #[error("the znode does not exist")]
@@ -162,18 +162,19 @@ pub enum LockError {
     #[error("no answer from ZooKeeper")]
     ConnectionLoss,
     /// The session is over. A [`SessionEvent`](super::SessionEvent) reports this too.
-    #[error("the session is over")]
+    #[error("the session has ended")]
     SessionExpired,
     /// The ensemble refuses our credentials.
     #[error(
-        "ZooKeeper does not take our credentials: those of ha.zookeeper.auth, or of the login by \
-         SASL (dfs.ha.zkfc.rs.zookeeper.jaas-file); the log of its servers says which and why"
+        "ZooKeeper rejected the credentials from ha.zookeeper.auth or from the SASL login \
+         (dfs.ha.zkfc.rs.zookeeper.jaas-file); see the logs of the ZooKeeper servers for the \
+         reason"
     )]
     AuthFailed,
     /// The ACL of the znode does not permit the request.
     #[error(
-        "the ACL of the znode does not allow it: check ha.zookeeper.acl, ha.zookeeper.auth, \
-         the login by SASL, and `getAcl` in zkCli"
+        "the ACL of the znode does not allow it: check ha.zookeeper.acl, ha.zookeeper.auth, the \
+         SASL login, and `getAcl` in zkCli"
     )]
     NoAuth,
     /// Another error.

@@ -291,21 +291,24 @@ impl fmt::Display for Reason {
             }
             Self::SessionNotOpened { fault, again_in } => write!(
                 f,
-                "cannot open a ZooKeeper session ({fault}); out of the election, next try in {}",
+                "cannot open a ZooKeeper session ({fault}); not in the election, retrying in {}",
                 ms(*again_in)
             ),
-            Self::Disconnected => {
-                f.write_str("disconnected from ZooKeeper: neutral, the NameNode is left as it is")
-            }
+            Self::Disconnected => f.write_str(
+                "disconnected from ZooKeeper: entering neutral mode, in which the NameNode \
+                 keeps its state",
+            ),
             Self::Reconnected => f.write_str("connected to ZooKeeper"),
-            Self::Expired => f.write_str("the ZooKeeper session has expired: neutral"),
+            Self::Expired => {
+                f.write_str("the ZooKeeper session has expired: entering neutral mode")
+            }
             Self::StaleSession(SessionSeq(no)) => {
                 write!(f, "ignored an event of old session number {no}")
             }
-            Self::StaleAnswer(CallId(no)) => write!(f, "ignored a late answer to call {no}"),
+            Self::StaleAnswer(CallId(no)) => write!(f, "ignored a late response to call {no}"),
             Self::HealthChanged { from, to } => write!(f, "health: {from} -> {to}"),
             Self::Joining => f.write_str("joining the election"),
-            Self::AlreadyJoined => f.write_str("in the election already"),
+            Self::AlreadyJoined => f.write_str("already in the election"),
             Self::JoinDelayed { left } => {
                 write!(f, "healthy, but not joining the election for another {}", ms(*left))
             }
@@ -326,12 +329,16 @@ impl fmt::Display for Reason {
             Self::LockElsewhere => f.write_str("another node holds the lock"),
             Self::LockFree => f.write_str("the lock is free"),
             Self::LockUnknown { fault, again_in } => {
-                write!(f, "cannot see who holds the lock ({fault}); next try in {}", ms(*again_in))
+                write!(
+                    f,
+                    "cannot determine which node holds the lock ({fault}); retrying in {}",
+                    ms(*again_in)
+                )
             }
             Self::Flapping { recent, wait } => write!(
                 f,
-                "became active {recent} times of late: lets others go first for {}; find out \
-                 why it does not stay active",
+                "this node is flapping (recent activations: {recent}), so it lets others go first \
+                 for {}. Find out why its NameNode does not stay active",
                 ms(*wait)
             ),
             Self::RestoringLock => f.write_str(
@@ -340,16 +347,17 @@ impl fmt::Display for Reason {
             ),
             Self::ParentMissing { again_in } => write!(
                 f,
-                "ZooKeeper has lost its data, and with it who is active: waiting for the \
-                 controller of the active NameNode. If that has ended, or no NameNode is active, \
-                 make sure that those that do not answer are off, run `zkfc-rs -formatZK`, and \
-                 start the controllers that have ended; next check in {}",
+                "ZooKeeper has lost its data, including the record of which NameNode is active: \
+                 waiting for the controller of the active NameNode. If that controller has \
+                 exited, or if no NameNode is active, make sure that every unresponsive NameNode \
+                 is down, run `zkfc-rs -formatZK`, and start the controllers that have exited; \
+                 next check in {}",
                 ms(*again_in)
             ),
             Self::OtherActive { node, again_in } => write!(
                 f,
                 "there is no breadcrumb, but {node} says that it is active: leaving the lock to \
-                 its controller. Start that if it does not run; next try in {}",
+                 its controller. Start that controller if it is not running; retrying in {}",
                 ms(*again_in)
             ),
             Self::NoBreadcrumb => f.write_str("no breadcrumb: no previous active to fence"),
@@ -357,37 +365,38 @@ impl fmt::Display for Reason {
                 f.write_str("the breadcrumb names this node: no previous active to fence")
             }
             Self::OwnBreadcrumb { differs: true } => f.write_str(
-                "the breadcrumb names this node in another spelling: no previous active to \
-                 fence, rewriting it",
+                "the breadcrumb names this node with different data: no previous active to fence, \
+                 rewriting it",
             ),
             Self::Namesake(node) => write!(
                 f,
-                "the breadcrumb names {node}, and this node has the name: looking whether that is \
-                 this host"
+                "the breadcrumb names {node}, which has the same NameNode ID as this node: \
+                 checking whether that is this host"
             ),
             Self::ForeignBreadcrumb(node) => {
                 write!(f, "the breadcrumb names {node}: fencing it before anything else")
             }
             Self::BadBreadcrumb { mismatch, again_in } => write!(
                 f,
-                "cannot fence whom the breadcrumb names: {mismatch}. Make the configuration name \
-                 that NameNode again, or, once it is surely not running, run `zkfc-rs \
-                 confirm-fenced` for it or delete the ActiveBreadCrumb znode; next try in {}",
+                "cannot fence the NameNode that the breadcrumb names: {mismatch}. Add that \
+                 NameNode to the configuration again. Alternatively, make sure that it is not \
+                 running, then run `zkfc-rs confirm-fenced` for it or delete the ActiveBreadCrumb \
+                 znode; retrying in {}",
                 ms(*again_in)
             ),
             Self::UnreadableBreadcrumb { why, again_in } => write!(
                 f,
                 "cannot determine which NameNode to fence: {why}. Make sure that no NameNode is \
-                 active, then \
-                 delete the ActiveBreadCrumb znode (`zkfc-rs confirm-fenced` needs a name); next \
-                 try in {}",
+                 active, then delete the ActiveBreadCrumb znode (`zkfc-rs confirm-fenced` needs a \
+                 NameNode ID); retrying in {}",
                 ms(*again_in)
             ),
             Self::Fenced { node, by } => write!(f, "fenced {node} by {by}"),
             Self::Harmless { node, state } => write!(f, "{node} is {state}: no need to fence it"),
             Self::StillStarting { node, patience } => write!(
                 f,
-                "{node} is still starting and cannot be active: no force for another {}",
+                "{node} is still starting and cannot be active: the fencing methods will not run \
+                 for another {}",
                 ms(*patience)
             ),
             Self::NotFenced { node, why, attempts } => {
@@ -395,22 +404,26 @@ impl fmt::Display for Reason {
             }
             Self::Stuck { node, stuck_for, attempts } => write!(
                 f,
-                "FAILOVER STUCK for {}: {node} could not be fenced in {attempts} attempts and no \
-                 NameNode is active. Make sure that it is not running (power it off), then run \
-                 `zkfc-rs confirm-fenced {}`",
+                "FAILOVER STUCK for {}: {node} could not be fenced (attempts: {attempts}) and no \
+                 NameNode is active. Make sure that this old active NameNode is not running \
+                 (power it off), then run `zkfc-rs confirm-fenced {}`",
                 ms(*stuck_for),
                 node.id.namenode
             ),
             Self::FencingAborted(node) => {
-                write!(f, "gave up fencing {node}: the lock may not be ours any more")
+                write!(f, "gave up fencing {node}: this node may have lost the lock")
             }
             Self::Confirmed { node, caller } => {
-                write!(f, "{caller} vouches that {node} is not running: counts as fenced")
+                write!(
+                    f,
+                    "{caller} has confirmed that {node} is not running, so it counts as fenced"
+                )
             }
             Self::Evident { node } => write!(
                 f,
-                "no method could fence {node}; taking evidence instead, as configured: if it \
-                 still runs it may serve stale reads until it writes. Make sure that it is off"
+                "no method could fence {node}; relying on evidence that it is down, as \
+                 configured. If that NameNode is still running, it may serve stale reads until it \
+                 tries to write. Make sure that it is down"
             ),
             Self::WritingBreadcrumb => f.write_str("writing the breadcrumb"),
             Self::BreadcrumbFailed(fault) => {
@@ -418,7 +431,7 @@ impl fmt::Display for Reason {
             }
             Self::Activating => f.write_str("transitioning the NameNode to active"),
             Self::Activated { took } => {
-                write!(f, "the NameNode is active, {} after the lock was ours", ms(*took))
+                write!(f, "the NameNode is active, {} after this node acquired the lock", ms(*took))
             }
             Self::ActivationFailed(why) => {
                 write!(f, "the NameNode did not become active: {why}")
@@ -428,17 +441,18 @@ impl fmt::Display for Reason {
                  of the lock is known",
             ),
             Self::LostWhileActivating => {
-                f.write_str("the lock was lost while the NameNode became active")
+                f.write_str("the lock was lost while the NameNode was becoming active")
             }
             Self::Demoting => f.write_str("transitioning the NameNode to standby"),
             Self::Demoted => f.write_str("the NameNode is standby"),
             Self::NotDemoted(why) => {
                 write!(f, "the NameNode did not confirm that it is standby: {why}")
             }
-            Self::Rejoining { wait } => write!(f, "joining again in {}", ms(*wait)),
+            Self::Rejoining { wait } => write!(f, "rejoining in {}", ms(*wait)),
             Self::Stalled { gap } => write!(
                 f,
-                "this process stood still for {}: neutral until the owner of the lock is known",
+                "this process was stalled for {}: staying in neutral mode until the owner of the \
+                 lock is known",
                 ms(*gap)
             ),
             Self::Mismatch { expected, reported, again: false } => {
@@ -446,7 +460,8 @@ impl fmt::Display for Reason {
             }
             Self::Mismatch { expected, reported, again: true } => write!(
                 f,
-                "the NameNode is {reported} again, expected {expected}: another program ordered it"
+                "the NameNode is {reported} again, expected {expected}: another program has \
+                 changed its state"
             ),
             Self::CedeAsked { caller, period_ms } => {
                 write!(f, "{caller} asks this node to leave the election for {period_ms} ms")
@@ -454,11 +469,12 @@ impl fmt::Display for Reason {
             Self::FailoverAsked { caller } => {
                 write!(f, "{caller} requests a graceful failover to this node")
             }
-            Self::FailoverNotNeeded => f.write_str("this node is active already"),
+            Self::FailoverNotNeeded => f.write_str("this node is already active"),
             Self::AskingToCede { active, others } => {
                 write!(
                     f,
-                    "asking {others} others and then the active {active} to leave the election"
+                    "asking the other nodes ({others}) and then the active {active} to leave the \
+                     election"
                 )
             }
             Self::PeerNotCeded { peer, why } => {
@@ -468,17 +484,25 @@ impl fmt::Display for Reason {
             Self::FailoverEnded(Ok(())) => f.write_str("graceful failover done"),
             Self::FailoverEnded(Err(why)) => write!(f, "graceful failover failed: {why}"),
             Self::Paused { caller } => {
-                write!(f, "paused by {caller}: neither joins nor leaves the election until resumed")
+                write!(
+                    f,
+                    "paused by {caller}: this node neither joins nor leaves the election until it \
+                     is resumed"
+                )
             }
             Self::Resumed { caller } => write!(f, "resumed by {caller}"),
-            Self::IdleWhilePaused => f.write_str("paused: does not act on it"),
+            Self::IdleWhilePaused => {
+                f.write_str("taking no action, because this controller is paused")
+            }
             Self::Stopping { hand_over: true } => {
                 f.write_str("stopping: handing over to another node")
             }
             Self::Stopping { hand_over: false } => f.write_str("stopping"),
-            Self::StopTimedOut => f.write_str("stopping without having handed over: time is up"),
+            Self::StopTimedOut => f.write_str(
+                "stopping without having handed over to another node: the stop timeout has expired",
+            ),
             Self::Detached => {
-                f.write_str("stopping; the ZooKeeper session stays for the next process")
+                f.write_str("stopping; the ZooKeeper session stays open for the next process")
             }
             Self::Fatal(why) => write!(f, "cannot continue: {why}"),
         }
@@ -505,6 +529,6 @@ pub enum LeaveReason {
     #[display("asked to leave the election")]
     Ceding,
     /// The process ends.
-    #[display("the controller stops")]
+    #[display("the controller is stopping")]
     Stopping,
 }

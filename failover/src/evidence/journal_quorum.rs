@@ -133,7 +133,7 @@ impl JournalQuorum {
         let mut failure = String::new();
         for _ in 0..ROUNDS {
             let before = this.highest_promise().await?;
-            let epoch = before.checked_add(1).ok_or("no epoch is left")?;
+            let epoch = before.checked_add(1).ok_or("the epoch has reached its maximum value")?;
             may_go_on()?;
             match this.new_epoch(namespace, epoch).await {
                 Ok(()) => return Ok(EpochPromise { before, epoch }),
@@ -149,7 +149,8 @@ impl JournalQuorum {
         let states: Vec<GetJournalStateResponseProto> =
             self.majority("getJournalState", &request).await?;
         let highest = states.iter().map(|state| state.last_promised_epoch).max();
-        i64::try_from(highest.unwrap_or(0)).map_err(|_| "no epoch is left".to_owned())
+        i64::try_from(highest.unwrap_or(0))
+            .map_err(|_| "the epoch has reached its maximum value".to_owned())
     }
 
     fn state_request(&self) -> GetJournalStateRequestProto {

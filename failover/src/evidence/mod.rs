@@ -108,9 +108,11 @@ async fn keep_probing(
 fn log(endpoints: &[HostPort], probe: &ProbeResult) {
     let host = endpoints.first().map_or("no host", |endpoint| endpoint.host.as_str());
     match probe {
-        ProbeResult::Silent => info!("{host} answers on none of its {} ports", endpoints.len()),
+        ProbeResult::Silent => {
+            info!("{host} does not respond on any port (ports probed: {})", endpoints.len())
+        }
         ProbeResult::Answered(why) | ProbeResult::Unclear(why) => {
-            info!("{host} is not silent any more: {why}");
+            info!("{host} no longer counts as unreachable: {why}");
         }
     }
 }
@@ -206,14 +208,14 @@ async fn probe(endpoint: &HostPort, patience: Duration) -> ProbeResult {
             worst(join_all(probes).await)
         }
         Ok(Err(error)) => ProbeResult::Unclear(error.to_string()),
-        Err(_) => ProbeResult::Unclear(format!("cannot resolve {} in time", endpoint.host)),
+        Err(_) => ProbeResult::Unclear(format!("the DNS lookup of {} timed out", endpoint.host)),
     }
 }
 
 async fn probe_address(address: SocketAddr, patience: Duration) -> ProbeResult {
     match timeout(patience, TcpStream::connect(address)).await {
         Err(_) => ProbeResult::Silent,
-        Ok(Ok(_)) => ProbeResult::Answered(format!("{address} takes connections")),
+        Ok(Ok(_)) => ProbeResult::Answered(format!("{address} accepts connections")),
         Ok(Err(error)) => failed(address, &error),
     }
 }
@@ -224,7 +226,7 @@ fn failed(address: SocketAddr, error: &io::Error) -> ProbeResult {
             ProbeResult::Silent
         }
         ErrorKind::ConnectionRefused | ErrorKind::ConnectionReset => {
-            ProbeResult::Answered(format!("{address} answers: {error}"))
+            ProbeResult::Answered(format!("{address} responds: {error}"))
         }
         _ => ProbeResult::Unclear(format!("cannot probe {address}: {error}")),
     }
@@ -256,7 +258,7 @@ mod tests {
         let watch = HostWatch::start(vec![nowhere(), answering]);
         let silence = watch.outlast(PAUSE).await;
         assert_eq!(silence.lasted(), Duration::ZERO);
-        assert!(silence.broken().unwrap().contains("takes connections"), "{silence:?}");
+        assert!(silence.broken().unwrap().contains("accepts connections"), "{silence:?}");
     }
 
     fn after(probes: &[(u64, ProbeResult)]) -> Silence {
@@ -341,7 +343,7 @@ mod tests {
         let (_kept, silent) = silent_port().await;
         let open = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let open = open.local_addr().unwrap().port();
-        for (port, expected) in [(REFUSING_PORT, "refused"), (open, "takes connections")] {
+        for (port, expected) in [(REFUSING_PORT, "refused"), (open, "accepts connections")] {
             let endpoints = [endpoint("127.0.0.1", silent), endpoint("127.0.0.1", port)];
             let ProbeResult::Answered(text) = probe_all(&endpoints, PATIENCE).await else {
                 panic!("{port} did not answer")

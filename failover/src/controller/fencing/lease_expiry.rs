@@ -70,8 +70,12 @@ impl LeaseExpiry<'_> {
     async fn cut_off(&self) -> Result<(), String> {
         let settings = &self.namenodes.settings;
         let journal = self_fencing(&settings.conf, &settings.local.id.nameservice);
-        let journal = journal.map_err(|error| error.to_string())?.ok_or("it is switched off")?;
-        let store = self.session.and_then(LockSession::lease_store).ok_or("the session is over")?;
+        let journal =
+            journal.map_err(|error| error.to_string())?.ok_or("self-fencing is disabled")?;
+        let store = self
+            .session
+            .and_then(LockSession::lease_store)
+            .ok_or("the ZooKeeper session has ended")?;
         let port = u16::try_from(self.node.zkfc_port).ok();
         if !self.is_host_silent && self.peer.has_dead_controller(port).await {
             return Err("its host is up, and its controller is not running".to_owned());

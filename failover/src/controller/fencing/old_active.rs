@@ -58,7 +58,10 @@ impl OldActive {
         let (ours, its) = (ours.ok()?.storage_info, its.ok()?.storage_info);
         let is_ours = (&ours.cluster_id, ours.namespce_id) == (&its.cluster_id, its.namespce_id);
         (!is_ours).then(|| {
-            format!("the NameNode at {there} belongs to another namespace, of {}", its.cluster_id)
+            format!(
+                "the NameNode at {there} belongs to another namespace, with cluster ID {}",
+                its.cluster_id
+            )
         })
     }
 }

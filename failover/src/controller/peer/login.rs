@@ -82,7 +82,10 @@ impl PeerLogin {
         if !keeps_logins(conf) || !fencer.begins_with_login() {
             return;
         }
-        info!(peer = %peer.id, "it does not answer: logging in to its host, in case it is fenced");
+        info!(
+            peer = %peer.id,
+            "the NameNode does not respond: logging in to its host, in case it must be fenced"
+        );
         let (conf, peer) = (conf.clone(), peer.clone());
         // As for an open login: its shell runs no kill that arrives late.
         let logging_in = async move { (log_in(&conf, &peer).await, Instant::now()) };

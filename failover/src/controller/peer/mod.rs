@@ -105,7 +105,7 @@ impl Peer {
             silence = self.host_silent_for(limit) => Err(namenode::Fault {
                 target: client.address().to_string(),
                 kind: FaultKind::ConnectTimedOut,
-                message: format!("it has not answered for {:.1} s", silence.as_secs_f32()),
+                message: format!("no response for {:.1} s", silence.as_secs_f32()),
             }),
         }
     }

@@ -51,7 +51,7 @@ impl Administration {
 
     /// Deletes the znode of the nameservice and everything below it.
     pub async fn clear(&self) -> Result<(), LockError> {
-        info!("deleting {} and all below it from ZooKeeper", self.paths().parent);
+        info!("deleting {} and its descendants from ZooKeeper", self.paths().parent);
         let mut to_do = vec![(self.paths().parent.clone(), false)];
         while let Some((path, is_emptied)) = to_do.pop() {
             if is_emptied {
@@ -104,10 +104,13 @@ impl Administration {
         }
         let shown = found.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
         if !is_ours {
-            warn!("{path} was there before with ACL {shown}, not ha.zookeeper.acl; it keeps it");
+            warn!(
+                "{path} already exists with ACL {shown}, which differs from ha.zookeeper.acl; \
+                 leaving the ACL unchanged"
+            );
             return Ok(());
         }
-        info!("{path} has ACL {shown}; it gets that of ha.zookeeper.acl");
+        info!("{path} has ACL {shown}; replacing it with ha.zookeeper.acl");
         self.client().set_acl(path, wanted, Some(stat.aversion)).await
     }
 
@@ -163,8 +166,8 @@ fn without_root(path: &str, root: &str) -> LockError {
     match root {
         "" => at(path, "create", LockError::NoNode),
         root => LockError::Other(format!(
-            "cannot create {root}{path}: {root}, the path behind the servers in \
-             ha.zookeeper.quorum, does not exist. Create it in zkCli.sh, or correct the key"
+            "cannot create {root}{path}: {root}, the chroot path in ha.zookeeper.quorum, does not \
+             exist. Create it in zkCli.sh, or correct the key"
         )),
     }
 }
@@ -189,6 +192,9 @@ mod tests {
     #[test]
     fn a_missing_root_is_named_and_not_what_is_below_it() {
         let message = without_root("/hadoop-ha", "/prod").to_string();
-        assert!(message.starts_with("cannot create /prod/hadoop-ha: /prod, the path"), "{message}");
+        assert!(
+            message.starts_with("cannot create /prod/hadoop-ha: /prod, the chroot"),
+            "{message}"
+        );
     }
 }

@@ -165,7 +165,7 @@ impl ZooKeeperLedger {
         };
         if breadcrumb.mzxid != confirmation.breadcrumb_mzxid {
             warn!(
-                "{} confirmed the fencing for an older breadcrumb; that no longer counts",
+                "{} confirmed the fencing for an older breadcrumb; ignoring that confirmation",
                 confirmation.by
             );
             return Ok(None);
@@ -207,7 +207,7 @@ impl ZooKeeperLedger {
 /// Returns the confirmation in a znode. An unreadable one does not count.
 fn readable(path: &str, znode: &Znode) -> Option<Confirmation> {
     let read = serde_json::from_slice(&znode.data);
-    read.map_err(|error| warn!("{path} is ignored, since it cannot be read: {error}")).ok()
+    read.map_err(|error| warn!("ignoring {path}, because it cannot be parsed: {error}")).ok()
 }
 
 impl Ledger for ZooKeeperLedger {

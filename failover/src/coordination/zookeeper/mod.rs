@@ -110,7 +110,7 @@ impl Ensemble {
             warn!(
                 "session {id} with ZooKeeper: its timeout is {negotiated:?}, not the {asked:?} of \
                  ha.zookeeper.session-timeout.ms, because of the servers' tickTime and \
-                 min/maxSessionTimeout; failover takes accordingly"
+                 min/maxSessionTimeout; this changes how long a failover takes"
             );
         }
         Ok(client)

@@ -107,7 +107,7 @@ impl Controller {
                 self.breadcrumb_written(activation, expected, result);
             }
             (Stage::Promoting(_), answer) => self.promoted(&activation, transition_result(answer)),
-            (_, other) => self.fail(format!("a call was answered by something else: {other:?}")),
+            (_, other) => self.fail(format!("unexpected type of response to a call: {other:?}")),
         }
     }
 
@@ -179,7 +179,9 @@ impl Controller {
             return self.lease_out();
         }
         if let Some(broken) = self.broken_invariant(&activation) {
-            return self.fail(format!("about to break an invariant: {broken}"));
+            return self.fail(format!(
+                "refusing to promote the NameNode, because an invariant is violated: {broken}"
+            ));
         }
         self.out.explain(Reason::Activating);
         self.namenode.has_stepped_down = false;
@@ -212,7 +214,7 @@ impl Controller {
             Ok(()) if self.holds_lease(activation) => self.activated(activation),
             Ok(()) => {
                 self.out.explain(Reason::LostWhileActivating);
-                self.attempt_ended(Err("the lock was lost meanwhile".to_owned()));
+                self.attempt_ended(Err("the lock was lost during the transition".to_owned()));
                 self.elector.state = ElectorState::Neutral;
                 self.demote();
                 self.monitor();

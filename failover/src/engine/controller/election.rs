@@ -367,7 +367,7 @@ impl Controller {
             return self.out.explain(Reason::StaleSession(session));
         }
         if fault == LockError::AuthFailed {
-            return self.fail("ZooKeeper does not take the credentials".to_owned());
+            return self.fail("ZooKeeper rejected the credentials".to_owned());
         }
         self.failover_cannot_read(&fault);
         self.elector.session = None;
@@ -404,7 +404,7 @@ impl Controller {
             }
             SessionEvent::Expired => self.expired(),
             SessionEvent::AuthFailed => {
-                self.fail("ZooKeeper does not take the credentials".to_owned());
+                self.fail("ZooKeeper rejected the credentials".to_owned());
             }
             SessionEvent::LockDeleted => self.lock_deleted(),
             SessionEvent::LockChanged => self.monitor(),

@@ -108,7 +108,7 @@ impl Controller {
     /// written.
     pub(super) fn objection_to(&self, evidence: &Evidence) -> Option<String> {
         let Some(policy) = self.settings.evidence else {
-            return Some("evidence does not count: the policy is off".to_owned());
+            return Some("evidence cannot replace fencing: the policy is off".to_owned());
         };
         let Evidence { silent_for, written_epoch, promised_epoch } = evidence;
         if *silent_for < policy.silent_for {
@@ -117,8 +117,8 @@ impl Controller {
         }
         (promised_epoch <= written_epoch).then(|| {
             format!(
-                "the JournalNodes have promised epoch {promised_epoch}, and it may write with \
-                 {written_epoch}"
+                "the JournalNodes have promised epoch {promised_epoch}, but the old active \
+                 NameNode may still write with epoch {written_epoch}"
             )
         })
     }

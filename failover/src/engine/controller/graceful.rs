@@ -208,7 +208,7 @@ impl Controller {
             return;
         };
         for peer in waiting.values().cloned().collect::<Vec<_>>() {
-            let why = "no answer in time".to_owned();
+            let why = "the request timed out".to_owned();
             self.out.explain(Reason::PeerNotCeded { peer, why });
         }
         self.ask_active();

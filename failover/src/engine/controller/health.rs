@@ -166,6 +166,6 @@ impl Controller {
 pub(super) fn transition_result(answer: &Answer) -> Result<(), String> {
     match answer {
         Answer::Transition(result) => result.clone(),
-        other => Err(format!("answered by something else: {other:?}")),
+        other => Err(format!("unexpected type of response: {other:?}")),
     }
 }

@@ -77,11 +77,11 @@ impl Controller {
                     self.work.task = Some(Task::DeleteBreadcrumb(call, after));
                     return;
                 }
-                "its bytes are not those of this node".to_owned()
+                "its data differs from the data of this node".to_owned()
             }
-            (Answer::Breadcrumb(Ok(None)), _) => "there is none".to_owned(),
+            (Answer::Breadcrumb(Ok(None)), _) => "no breadcrumb was found".to_owned(),
             (Answer::Breadcrumb(Err(fault)), _) => fault.to_string(),
-            _ => "the session is gone".to_owned(),
+            _ => "the session has ended".to_owned(),
         };
         self.out.explain(Reason::BreadcrumbKept(kept));
         self.lock_released(after);
@@ -91,7 +91,7 @@ impl Controller {
         self.out.explain(match answer {
             Answer::BreadcrumbDeleted(Ok(()) | Err(LockError::NoNode)) => Reason::BreadcrumbDeleted,
             Answer::BreadcrumbDeleted(Err(fault)) => Reason::BreadcrumbKept(fault.to_string()),
-            other => Reason::BreadcrumbKept(format!("answered by something else: {other:?}")),
+            other => Reason::BreadcrumbKept(format!("unexpected type of response: {other:?}")),
         });
         self.lock_released(after);
     }
@@ -100,7 +100,7 @@ impl Controller {
     pub(super) fn abort_release(&mut self) {
         match self.work.task.take() {
             Some(Task::ReadOwnBreadcrumb(_, after) | Task::DeleteBreadcrumb(_, after)) => {
-                self.out.explain(Reason::BreadcrumbKept("the session is gone".to_owned()));
+                self.out.explain(Reason::BreadcrumbKept("the session has ended".to_owned()));
                 self.lock_released(after);
             }
             other => self.work.task = other,

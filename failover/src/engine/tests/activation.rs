@@ -25,7 +25,7 @@ fn fences_again(sim: &mut Sim, wait: Duration) {
 #[test]
 fn fc_038_this_nodes_breadcrumb_needs_no_fencing_whatever_its_bytes() {
     let other_port = ActiveNode { zkfc_port: 18019, ..node("nn1") };
-    for (own, text) in [(node("nn1"), "names this node:"), (other_port, "in another spelling")] {
+    for (own, text) in [(node("nn1"), "names this node:"), (other_port, "with different data")] {
         let mut sim = Sim::joining();
         sim.created(Ok(()));
         sim.crumb(Ok(Some(crumb(&own, 3)))).does(["write crumb 3"]).logs(text);
@@ -41,7 +41,7 @@ fn a_node_of_the_same_name_on_another_host_is_looked_into() {
         sim.crumb(Ok(Some(crumb(&moved, 3)))).does(["fence ns1/nn1"]).logs("is this host");
         sim
     };
-    looking().fenced(FenceOutcome::Ourselves).does(["write crumb 3"]).logs("in another spelling");
+    looking().fenced(FenceOutcome::Ourselves).does(["write crumb 3"]).logs("with different data");
     let mut elsewhere = looking();
     elsewhere.fenced(FenceOutcome::Mismatched("another host".to_owned()));
     elsewhere.does(["close 0", "Rejoin in 1000 ms"]).logs("confirm-fenced");
@@ -98,10 +98,10 @@ fn a_dead_host_is_said_to_be_stuck_once() {
 fn a_starting_old_active_is_not_forced_before_it_had_its_time() {
     let mut sim = Sim::fencing();
     sim.fenced(FenceOutcome::StillStarting).does(["close 0", "Rejoin in 1000 ms"]);
-    sim.logs("no force for another 60000 ms");
+    sim.logs("will not run for another 60000 ms");
     fences_again(&mut sim, SECOND);
     sim.does(["fence ns1/nn2"]);
-    sim.fenced(FenceOutcome::StillStarting).logs("no force for another 59000 ms");
+    sim.fenced(FenceOutcome::StillStarting).logs("will not run for another 59000 ms");
     fences_again(&mut sim, Duration::from_secs(60));
     sim.does(["fence ns1/nn2 by force"]);
 }

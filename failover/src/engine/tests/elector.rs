@@ -29,7 +29,7 @@ fn fc_034_a_second_join_is_nothing() {
             period_ms: 0,
             caller: "x".to_owned(),
         });
-        sim.does(["reply"]).logs("in the election already").is(before);
+        sim.does(["reply"]).logs("already in the election").is(before);
     }
 }
 
@@ -58,7 +58,9 @@ fn fc_020_create_is_repeated_and_then_looked_at_later() {
     for _ in 0..3 {
         sim.created(loses()).does(["create"]);
     }
-    sim.created(loses()).does(["RetryLock in 1000 ms"]).logs("cannot see who holds the lock");
+    sim.created(loses())
+        .does(["RetryLock in 1000 ms"])
+        .logs("cannot determine which node holds the lock");
     sim.rings(Timer::RetryLock, Duration::from_secs(1)).does(["stat"]);
     for _ in 0..3 {
         sim.owner(loses()).does(["stat"]);
@@ -168,7 +170,7 @@ fn fc_019_an_outage_is_waited_for_with_a_back_off() {
     sim.session(SessionEvent::Expired);
     for (seconds, session) in [(1, 2), (2, 3), (4, 4), (8, 5), (16, 6), (30, 7), (30, 8)] {
         sim.not_opened().does([&format!("Reopen in {seconds}000 ms")]);
-        sim.logs("out of the election, next try");
+        sim.logs("not in the election, retrying");
         sim.rings(Timer::Reopen, Duration::from_secs(seconds)).does([&format!("open {session}")]);
     }
     sim.opened(false).does(["create"]);
@@ -201,7 +203,7 @@ fn fc_033_changed_data_is_looked_at() {
 fn fc_022_what_belongs_to_an_old_session_is_dropped() {
     let mut sim = Sim::joining();
     sim.session(SessionEvent::Expired);
-    sim.created(Ok(())).does([]).logs("ignored a late answer");
+    sim.created(Ok(())).does([]).logs("ignored a late response");
     sim.on(Event::Session(SessionSeq::FIRST, SessionEvent::LockDeleted)).does([]);
     sim.logs("old session");
     let contact = sim.now;

@@ -55,7 +55,7 @@ fn fc_076_fc_077_fc_080_others_cede_first_the_active_last_and_all_come_back() {
 fn fc_073_an_active_node_answers_at_once() {
     let mut sim = Sim::active();
     sim.on(ask(1));
-    sim.lock_data(Ok(Some(data("nn1")))).does(["reply"]).logs("active already");
+    sim.lock_data(Ok(Some(data("nn1")))).does(["reply"]).logs("already active");
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
 }
 
@@ -151,7 +151,7 @@ fn other_controllers_may_be_down_or_silent() {
     sim.on(ask(1));
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.rings(Timer::CedePeers, Duration::from_secs(5)).does(["cede ns1/nn2 10000"]);
-    sim.logs("no answer in time");
+    sim.logs("the request timed out");
 }
 
 #[test]

@@ -61,7 +61,7 @@ fn a_session_that_ends_while_fencing_ends_the_fencing() {
     let mut sim = Sim::fencing();
     sim.session(SessionEvent::Expired).does(["close 0", "abort fence", "open 1"]);
     sim.logs("gave up fencing ns1/nn2");
-    sim.fenced(FenceOutcome::Fenced { by: "x".to_owned() }).does([]).logs("late answer");
+    sim.fenced(FenceOutcome::Fenced { by: "x".to_owned() }).does([]).logs("late response");
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn a_stalled_process_is_neutral_before_anything_else() {
         sim.on(Event::Tick).does([]);
         sim.now = sim.now.after(seconds(4));
         sim.on(Event::Reported(ServiceState::Active)).does(["stat"]);
-        sim.logs("stood still for 4000 ms").is(ElectorState::Neutral);
+        sim.logs("was stalled for 4000 ms").is(ElectorState::Neutral);
         sim.owner(Ok(Some(OTHER))).does(["to standby"]);
     }
     let mut sim = Sim::fencing();
@@ -96,9 +96,12 @@ fn a_person_can_vouch_for_a_failed_and_for_a_running_fencing() {
     };
     let mut sim = Sim::fencing();
     sim.on(confirm("nn3"));
-    let text = "nothing waits for ns1/nn3 to be fenced; it is ns1/nn2 that is waited for";
+    let text =
+        "no failover is waiting for ns1/nn3 to be fenced; the failover is waiting for ns1/nn2";
     assert!(sim.replies[0].1.as_ref().unwrap_err().contains(text), "{:?}", sim.replies);
-    sim.on(confirm("nn2")).does(["abort fence", "write crumb 4", "reply"]).logs("root vouches");
+    sim.on(confirm("nn2"))
+        .does(["abort fence", "write crumb 4", "reply"])
+        .logs("root has confirmed");
     assert!(!sim.logged.iter().any(|line| line.contains("gave up")), "{:?}", sim.logged);
 
     let mut sim = Sim::fencing();
@@ -147,7 +150,7 @@ fn evidence_counts_only_with_the_policy_a_higher_epoch_and_long_silence() {
     };
     let given_up = ["close 0", "Rejoin in 1000 ms"];
     on(None, 6, 99).does(given_up).logs("the policy is off");
-    on(Some(30), 5, 99).does(given_up).logs("it may write with 5");
+    on(Some(30), 5, 99).does(given_up).logs("may still write with epoch 5");
     on(Some(30), 6, 29).does(given_up).logs("has been silent for 29 s of 30 s");
     on(Some(30), 6, 30).does(["write crumb 4"]).logs("may serve stale reads");
     on(Some(30), 6, 30).logs("by evidence: its host has been silent for 30 s");
@@ -164,7 +167,7 @@ fn evidence_that_comes_without_a_lease_is_not_used() {
 fn evidence_that_comes_too_late_is_not_used() {
     let mut sim = fencing_with(Some(30));
     sim.session(SessionEvent::Expired).does(["close 0", "abort fence", "open 1"]);
-    sim.fenced(evidence(6, 30)).does([]).logs("late answer");
+    sim.fenced(evidence(6, 30)).does([]).logs("late response");
 }
 
 #[test]
@@ -177,7 +180,7 @@ fn a_flapping_node_lets_others_go_first_for_a_limited_time() {
         sim.on(Event::Health(Health::Healthy));
         sim.opened(false);
     }
-    sim.does(["FlapGuard in 5000 ms"]).logs("became active 4 times of late");
+    sim.does(["FlapGuard in 5000 ms"]).logs("flapping (recent activations: 4)");
     sim.rings(Timer::FlapGuard, seconds(5)).does(["create"]);
     sim.activates();
     sim.session(SessionEvent::LockDeleted).does(["FlapGuard in 10000 ms"]);
@@ -212,7 +215,9 @@ fn a_paused_node_neither_joins_nor_leaves() {
 
     let mut sim = Sim::standby();
     sim.on(pause());
-    sim.session(SessionEvent::LockDeleted).does([]).logs("paused: does not act on it");
+    sim.session(SessionEvent::LockDeleted)
+        .does([])
+        .logs("taking no action, because this controller is paused");
     sim.on(Event::Resume { caller: "root".to_owned() }).does(["stat"]);
     sim.owner(Ok(None)).does(["create"]);
 }

@@ -88,7 +88,9 @@ fn fc_061_an_observer_that_becomes_standby_joins_again() {
 fn fc_062_two_mismatches_quit_and_join_again() {
     let mut sim = Sim::active();
     sim.on(report(ServiceState::Standby)).does([]).logs("is standby, expected active");
-    sim.on(report(ServiceState::Standby)).does(["close 0"]).logs("another program ordered it");
+    sim.on(report(ServiceState::Standby))
+        .does(["close 0"])
+        .logs("another program has changed its state");
     sim.on(report(ServiceState::Standby)).does(["Recheck in 1000 ms"]);
     sim.logs("not joining the election for another 1000 ms");
     sim.rings(Timer::Recheck, Duration::from_secs(1)).does(["open 1"]);

@@ -50,7 +50,7 @@ fn failures_with_this_nodes_breadcrumb_only_keep_it() {
     sim.deleted(Err(LockError::BadVersion)).logs("kept the breadcrumb");
     let mut sim = ceding();
     sim.transitioned(Ok(()));
-    sim.session(SessionEvent::Expired).logs("kept the breadcrumb (the session is gone)");
+    sim.session(SessionEvent::Expired).logs("kept the breadcrumb (the session has ended)");
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
 }
 

@@ -101,7 +101,7 @@ impl Connection {
     pub(super) async fn record(&mut self) -> io::Result<Fields> {
         let frame = self.frames.next().await;
         let frame = frame.ok_or_else(|| {
-            io::Error::new(ErrorKind::UnexpectedEof, "the server ended the connection")
+            io::Error::new(ErrorKind::UnexpectedEof, "the server closed the connection")
         })?;
         self.received = Instant::now();
         Ok(Fields(frame?.freeze()))
@@ -152,7 +152,7 @@ impl Connection {
     }
 
     pub(super) fn silence(&self) -> io::Error {
-        let text = format!("the server has been silent for {:?}", self.patience);
+        let text = format!("the server has not responded for {:?}", self.patience);
         io::Error::new(ErrorKind::TimedOut, text)
     }
 }

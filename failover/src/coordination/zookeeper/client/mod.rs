@@ -273,7 +273,7 @@ fn stat(answer: Result<Fields, LockError>) -> Result<Option<Stat>, LockError> {
 /// Returns the content of an answer. An unreadable answer counts as lost.
 fn read<T>(read: io::Result<T>) -> Result<T, LockError> {
     read.map_err(|error| {
-        warn!("an answer of ZooKeeper cannot be read: {error}");
+        warn!("cannot decode a response from ZooKeeper: {error}");
         LockError::ConnectionLoss
     })
 }

@@ -46,14 +46,14 @@ pub(super) mod fault {
             AUTH_FAILED | LOGIN_REQUIRED => return LockError::AuthFailed,
             // Inconsistency, connection loss, timeout, expiry, session moved, throttled.
             -2 | -4 | -7 | SESSION_EXPIRED | -118 | -127 => return LockError::ConnectionLoss,
-            -6 => "ZooKeeper does not know this operation",
-            -8 => "ZooKeeper does not take the path, or another argument",
-            -108 => "an ephemeral znode has no children",
+            -6 => "ZooKeeper does not support this operation",
+            -8 => "ZooKeeper rejected the path or another argument",
+            -108 => "an ephemeral znode cannot have children",
             -111 => "the znode has children",
-            -114 => "ZooKeeper does not take the ACL: `auth` in it needs a login",
+            -114 => "ZooKeeper rejected the ACL: the `auth` scheme requires a login",
             -119 => "the server is read-only",
-            -125 => "a quota of ZooKeeper is exceeded",
-            code => return LockError::Other(format!("ZooKeeper answers with error {code}")),
+            -125 => "a ZooKeeper quota is exceeded",
+            code => return LockError::Other(format!("ZooKeeper returned error code {code}")),
         };
         LockError::Other(text.to_owned())
     }
@@ -169,7 +169,9 @@ pub(super) fn outcome(answer: &mut Fields) -> io::Result<Result<(), LockError>> 
                 0 => {}
                 error => return Ok(Err(fault::of_code(error))),
             },
-            other => return Err(io::Error::other(format!("a result of operation {other}"))),
+            other => {
+                return Err(io::Error::other(format!("unexpected result of operation {other}")));
+            }
         }
     }
 }

@@ -80,7 +80,7 @@ impl Fields {
         let Ok(length) = usize::try_from(self.int()?) else { return Ok(None) };
         if length > self.0.len() {
             let has = self.0.len();
-            return Err(io::Error::other(format!("a field of {length} bytes in the last {has}")));
+            return Err(io::Error::other(format!("field length {length} exceeds remainder {has}")));
         }
         Ok(Some(self.0.split_to(length)))
     }

@@ -73,7 +73,7 @@ impl Servers {
         match root {
             "" | "/" => Ok((servers, String::new())),
             root if root.ends_with('/') || root.contains("//") => {
-                Err(bad(root, "is not the path of a znode"))
+                Err(bad(root, "is not a valid znode path"))
             }
             root => Ok((servers, root.to_owned())),
         }

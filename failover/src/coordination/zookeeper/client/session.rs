@@ -75,7 +75,7 @@ impl Session {
                     // Nothing reads them from now on, and they may explain a slow start.
                     let refusals = self.ensemble.refusals.take().map(|refusals| refusals.text());
                     if let Some(refusals) = refusals.filter(|text| !text.is_empty()) {
-                        warn!("no session with some servers of ZooKeeper: {refusals}");
+                        warn!("some ZooKeeper servers could not be used: {refusals}");
                     }
                     return Ok(connection);
                 }
@@ -122,7 +122,7 @@ impl Session {
         let (patience, name) = (patience(self.timeout), &server.name);
         let transport = timeout(patience, self.ensemble.talk(&name.host, stream)).await;
         let transport = transport.map_err(|_| {
-            io::Error::new(io::ErrorKind::TimedOut, format!("no TLS within {patience:?}"))
+            io::Error::new(io::ErrorKind::TimedOut, format!("no TLS handshake within {patience:?}"))
         })??;
         // Before the session starts or resumes, because a KDC can be slow.
         let login = match &self.ensemble.sasl {
@@ -175,7 +175,7 @@ impl Session {
             return Err(ServerRefusal::Final(LockError::SessionExpired));
         }
         if answer.flag().unwrap_or(false) {
-            return Err(io::Error::other("it is read-only: it has lost the majority").into());
+            return Err(io::Error::other("the server is read-only: it has no quorum").into());
         }
         let timeout = Duration::from_millis(timeout_ms);
         connection.set_patience(patience(timeout));

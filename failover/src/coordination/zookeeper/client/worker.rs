@@ -92,7 +92,7 @@ impl Worker {
                     LockError::AuthFailed => SessionEvent::AuthFailed,
                     _ => SessionEvent::Expired,
                 };
-                warn!("session {id} with ZooKeeper is over: {last}");
+                warn!("session {id} with ZooKeeper has ended: {last}");
                 self.report(last);
             }
         }
@@ -189,7 +189,9 @@ impl Worker {
                 return Err(ServerRefusal::Final(LockError::AuthFailed));
             }
             // The next server decides whether it is true.
-            fault::SESSION_EXPIRED => return Err(io::Error::other("the session is over").into()),
+            fault::SESSION_EXPIRED => {
+                return Err(io::Error::other("the session has expired").into());
+            }
             _ => {}
         }
         match answer.xid {
@@ -204,7 +206,7 @@ impl Worker {
         }
         let Some(Sent { at, request, .. }) = sent.pop_front_if(|sent| sent.xid == answer.xid)
         else {
-            let text = format!("an answer to request {}, which is not due", answer.xid);
+            let text = format!("unexpected response to request {}", answer.xid);
             return Err(io::Error::other(text).into());
         };
         self.session.zxid = self.session.zxid.max(answer.zxid);

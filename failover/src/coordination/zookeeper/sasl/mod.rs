@@ -91,16 +91,17 @@ async fn by_password(
     let challenge = String::from_utf8_lossy(&challenge);
     let cnonce = format!("{:032x}", rand::random::<u128>());
     let response = credentials.respond(&challenge, URI, &cnonce);
-    let response = response.ok_or_else(|| failure("its challenge is not valid DIGEST-MD5"))?;
+    let response =
+        response.ok_or_else(|| failure("the server's challenge is not valid DIGEST-MD5"))?;
     let Some(proof) = connection.log_in(response.text.as_bytes()).await? else { return Ok(false) };
     match value(&String::from_utf8_lossy(&proof), "rspauth") {
         Some(proof) if proof == response.proof => Ok(true),
-        _ => Err(failure("it does not know the password itself")),
+        _ => Err(failure("the server did not prove that it knows the password")),
     }
 }
 
 fn failure(why: impl ToString) -> ServerRefusal {
-    ServerRefusal::Login(LockError::Other(format!("login by SASL: {}", why.to_string())))
+    ServerRefusal::Login(LockError::Other(format!("SASL login failed: {}", why.to_string())))
 }
 
 /// The service that ZooKeeper's clients log in to, whatever the server's name.
