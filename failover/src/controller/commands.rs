@@ -21,7 +21,8 @@ use crate::engine::{
 use crate::namenode::ThreadDump;
 use crate::types::ServiceState;
 
-/// The time limit for the local NameNode to report its state; the failover continues without it.
+/// The timeout for the local NameNode to report its state. After it, the failover continues without
+/// that state.
 const OWN_STATE_LIMIT: Duration = Duration::from_secs(1);
 
 /// The executor of the engine's commands. Each call runs in its own task.
@@ -48,7 +49,7 @@ impl Executor {
         }
     }
 
-    /// Executes a command. `is_stuck`: an old active could not be fenced.
+    /// Executes a command. `is_stuck` is true if an old active NameNode could not be fenced.
     pub(super) fn carry_out(&mut self, command: Command, is_stuck: bool) {
         match command {
             Command::OpenSession(no) => self.sessions.start_opening(no),
@@ -151,12 +152,13 @@ impl Executor {
         });
     }
 
-    /// Reads the breadcrumb, and the state of the local NameNode: it may have become an observer
-    /// since its last health check, and whether it is active decides what a missing breadcrumb
-    /// means.
+    /// Reads the breadcrumb and the state of the local NameNode. The state is needed for two
+    /// reasons: the NameNode may have become an observer since its last health check, and the
+    /// meaning of a missing breadcrumb depends on whether the NameNode is active.
     ///
-    /// An operator may have confirmed that an unfenced old active is gone. An attempt that fails at
-    /// once ends its session before the ledger reports that.
+    /// If fencing is stuck, this also checks whether an operator has confirmed that the old active
+    /// NameNode is down. An attempt that fails immediately closes its session before the watch on
+    /// the ledger can report such a confirmation.
     fn read_breadcrumb(&mut self, no: CallId, session: SessionSeq, is_stuck: bool) {
         let (namenodes, inputs) = (Arc::clone(&self.namenodes), self.inputs.clone());
         self.ask(no, session, Answer::Breadcrumb, async move |session| {
@@ -175,7 +177,8 @@ impl Executor {
         });
     }
 
-    /// Makes a request in a session. One that was closed meanwhile counts as expired.
+    /// Sends a request in a session. A session that has been closed in the meantime counts as
+    /// expired.
     fn ask<T: 'static, R>(
         &mut self,
         no: CallId,
@@ -206,7 +209,7 @@ impl Executor {
         let task = tokio::spawn(async move {
             let _ = inputs.send(match call.await {
                 Ok(input) => input,
-                // The call will never be answered. This is fatal, as in Java.
+                // The call will never get a response. This is fatal, as in Hadoop's ZKFC.
                 Err(died) => {
                     Input::Event(Event::HealthMonitorFailed(format!("call {}: {died}", no.0)))
                 }
@@ -224,11 +227,12 @@ impl Executor {
         self.dump = Some(AbortOnDropHandle::new(task));
     }
 
-    /// Sends the answer once the lock is free: callers of `cedeActive` rely on that.
+    /// Sends the reply after the lock has been released, because callers of `cedeActive` rely on
+    /// that order.
     fn reply(&mut self, request: RequestId, result: Result<(), Refusal>) {
         let Some(reply) = self.requests.take(request) else { return };
         if !self.sessions.is_closing() {
-            // A caller that has hung up needs no answer.
+            // A caller that has disconnected needs no reply.
             return drop(reply.send(result));
         }
         let closed = self.sessions.closed();
@@ -239,7 +243,7 @@ impl Executor {
     }
 }
 
-/// The callers that wait for an answer, by number.
+/// The callers that are waiting for a reply, by request ID.
 #[derive(Default)]
 pub(super) struct PendingRequests {
     last: u64,

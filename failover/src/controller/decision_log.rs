@@ -5,7 +5,7 @@ use tracing::{Level, debug, error, info, warn};
 use crate::engine::{CallId, Note, Reason};
 use crate::types::NameNodeId;
 
-/// Logs a decision: one line for each, always with the same fields.
+/// Logs a decision as a single line. All such lines have the same fields.
 pub(super) fn log_decision(
     own: &NameNodeId,
     session: &dyn Display,
@@ -42,8 +42,8 @@ fn log(
     }
 }
 
-/// Returns the level of a line. Errors need an operator; warnings may help to explain an error
-/// later.
+/// Returns the log level of a decision. An error requires action by an operator. A warning may help
+/// to explain a later error.
 fn level(reason: &Reason) -> Level {
     match reason {
         Reason::Stuck { .. }

@@ -28,11 +28,12 @@ use crate::namenode::{HealthReport, TimedOutCheck};
 use crate::self_fencing::ElectionState;
 use crate::types::{ActiveNode, Health, ServiceState};
 
-/// The time limit for closing sessions and answering callers at the end.
+/// The timeout for closing sessions and replying to callers at shutdown.
 const WIND_DOWN: Duration = Duration::from_millis(1500);
 
-/// The event loop around the engine. It owns the engine, passes one event after the other to it and
-/// executes its commands. It never blocks: calls run in their own tasks and return as events.
+/// The event loop around the engine. The loop owns the engine, passes events to it one at a time
+/// and executes its commands. The loop never blocks: calls run in their own tasks, and their
+/// results come back as events.
 pub struct EventLoop {
     engine: Controller,
     own: ActiveNode,
@@ -48,20 +49,21 @@ pub struct EventLoop {
     session_tries: Option<u32>,
     /// The number of consecutive failures to open a session.
     failed_sessions: u32,
-    /// Whether a health check has timed out, without an excuse, since the last health report.
+    /// Whether a health check has timed out since the last health report, and the engine has
+    /// counted that as a failure.
     has_timed_out: bool,
     ended: Option<ControllerExit>,
 }
 
 impl EventLoop {
-    /// Creates a controller that does nothing yet.
+    /// Creates a controller without starting it.
     pub fn new(parts: EventLoopParts, mailbox: Mailbox) -> Self {
         let Mailbox { inputs, received, latest } = mailbox;
         let own = parts.settings.own.clone();
         let engine = Controller::new(parts.settings);
         let engine = if parts.namenodes.has_surveys { engine.with_surveys() } else { engine };
         let start = parts.session.last_contact().min(Instant::now());
-        // The queue is empty and its receiver is here.
+        // The send cannot fail, because this function owns the receiver. The queue is still empty.
         let _ = inputs.send(Input::Opened(SessionSeq::FIRST, Ok(parts.session)));
         let suspensions = inputs.clone();
         parts.namenodes.enforcer.on_suspension(move |is_suspended| {
@@ -69,7 +71,8 @@ impl EventLoop {
                 if is_suspended { EngineInput::Suspended } else { EngineInput::SuspensionEnded };
             let _ = suspensions.send(Input::Engine(input));
         });
-        // A hung NameNode loses its lock after a health check, and a lost host after its session.
+        // A hung NameNode loses the lock when a health check times out. A lost host loses the lock
+        // when its session expires.
         let detection_timeout =
             parts.namenodes.settings.health.rpc_timeout + parts.session_timeout * 2;
         Self {
@@ -90,7 +93,7 @@ impl EventLoop {
         }
     }
 
-    /// Runs until it is stopped or fails. `turned` is called on each iteration.
+    /// Runs until the controller is stopped or fails. `turned` is called on each iteration.
     pub async fn run(mut self, mut turned: impl FnMut()) -> ControllerExit {
         let _watch = self.executor.namenodes.watch_peers();
         if let Some(paused) = self.ledger.operator_requests.paused.clone() {
@@ -156,7 +159,8 @@ impl EventLoop {
         self.handle(EngineInput::Event(event));
     }
 
-    /// Passes an input to the engine, after the last contact with the ensemble.
+    /// Passes an input to the engine. If there was a new contact with the ensemble, that is
+    /// reported first.
     fn handle(&mut self, input: EngineInput) {
         if let Some((session, at)) = self.executor.sessions.new_contact() {
             self.note_contact(at);
@@ -195,7 +199,8 @@ impl EventLoop {
         for reason in &output.step.reasons {
             self.note(now, call, reason);
         }
-        // Before the commands: self-fencing must not count on a lock that is being released.
+        // This precedes the commands, because self-fencing must not rely on a lock that is being
+        // released.
         self.update_self_fencing();
         for command in output.step.commands {
             self.carry_out(command);
@@ -266,7 +271,8 @@ impl EventLoop {
         }
     }
 
-    /// Notes a failure of the local NameNode in ZooKeeper, if that is active, or that it is well.
+    /// Records a failure of the local NameNode in ZooKeeper, or clears the record if `failure` is
+    /// `None`. Does nothing unless the NameNode is active.
     fn note_failure(&self, failure: Option<(String, Duration)>) {
         let is_active = self.engine.status().service_state == ServiceState::Active;
         let Some(session) = self.executor.sessions.current().filter(|_| is_active) else {
@@ -313,7 +319,7 @@ impl EventLoop {
 
     async fn wind_down(mut self, ended: ControllerExit) -> ControllerExit {
         debug!("exiting: {}", ended.text);
-        // Fencing and transitions end here, with every process.
+        // Dropping the calls cancels fencing and transitions, and terminates their child processes.
         self.executor.calls.clear();
         if timeout(WIND_DOWN, self.executor.sessions.closed()).await.is_err() {
             warn!("ZooKeeper did not confirm in time that the session is closed");
@@ -334,7 +340,8 @@ impl EventLoop {
                 self.executor.takeover_delay.note_contact(session.last_contact(), timeout);
                 self.executor.sessions.opened(no, session);
                 self.timers.set_session_timeout(timeout);
-                // The lock of a previous process comes by `LockTakeover`, not with its session.
+                // The lock of a previous process is acquired by `LockTakeover`, not by resuming its
+                // session.
                 let resumed = false;
                 self.step(Event::SessionOpened { session: no, owner, timeout, contact, resumed });
             }
@@ -347,7 +354,7 @@ impl EventLoop {
         }
     }
 
-    /// Ends the process after too many failures to open a session, if this is configured.
+    /// Makes the process exit after too many failures to open a session, if this is configured.
     fn give_up_on_ensemble(&mut self) {
         let failed = self.failed_sessions;
         if self.session_tries.is_some_and(|tries| failed >= tries.max(1)) {
@@ -393,7 +400,7 @@ impl EventLoop {
         let since = self.timers.at(check.since);
         if self.engine.counts_timeout(since) {
             self.outage.observe_own(check.since, Observation::Down);
-            // Before the engine closes the session.
+            // The failure must be recorded before the engine closes the session.
             if !std::mem::replace(&mut self.has_timed_out, true) {
                 let what = format!("{} failed: {}", self.own.id.namenode, check.why);
                 warn!(namenode = %self.own.id, "{what}");
@@ -467,7 +474,8 @@ impl EventLoop {
         }
     }
 
-    /// Takes an operator's confirmation, only if this node needs it: it can be used once.
+    /// Takes an operator's fencing confirmation, but only if this node needs it, because a
+    /// confirmation can be used only once.
     fn use_confirmation(&mut self) {
         let Some(confirmation) = &self.ledger.operator_requests.confirmation else {
             return;
@@ -495,17 +503,17 @@ fn caller_of(paused: &Pause) -> String {
     }
 }
 
-/// The parts of a controller.
+/// The components from which an [`EventLoop`] is built.
 pub struct EventLoopParts {
     /// The engine's configuration.
     pub settings: Settings,
     /// The service that opens sessions.
     pub lock: Arc<dyn LockService>,
-    /// The session that start-up opened.
+    /// The session that was opened at start-up.
     pub session: Arc<dyn LockSession>,
-    /// The requested session timeout; sets the tick while there is no session.
+    /// The requested session timeout. It determines the tick interval while there is no session.
     pub session_timeout: Duration,
-    /// The longest time between two iterations, if a watchdog needs one.
+    /// The maximum interval between two iterations, if a watchdog requires such a limit.
     pub longest_turn: Option<Duration>,
     /// The NameNodes and their controllers.
     pub namenodes: NameNodes,
@@ -513,11 +521,12 @@ pub struct EventLoopParts {
     pub health: mpsc::Receiver<HealthReport>,
     /// The pause that was in effect when this process started, if any.
     pub paused: Option<Pause>,
-    /// End after this many consecutive failures to open a session, as Java does; `None`: never.
+    /// The number of consecutive failures to open a session after which the controller exits, as
+    /// Hadoop's ZKFC does. With `None`, the controller keeps trying.
     pub session_tries: Option<u32>,
 }
 
-/// The end of a controller.
+/// The exit status of a controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ControllerExit {
     /// The exit code; 0 if the controller was asked to stop.

@@ -27,19 +27,20 @@ use crate::types::{ActiveNode, ServiceState};
 /// The name of the graceful step in the history.
 const GRACEFUL: &str = "transitionToStandby";
 
-/// The interval between two connects to an old active whose host is silent.
+/// The interval between two connection attempts to an old active NameNode whose host does not
+/// respond.
 const RECONNECT_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Fencing of one old active (`ZKFailoverController.doFence`).
 ///
-/// The graceful step comes first: query the state and call `transitionToStandby`, on a separate
-/// connection. The fencing methods run, in order, only if that fails: a node that obeys is never
-/// killed, even if a login is ready by then. Evidence comes last, if it is enabled. Dropping the
-/// future ends all processes.
+/// The graceful step comes first: it queries the state and calls `transitionToStandby`, on a
+/// separate connection. The fencing methods run, in order, only if that step fails. A NameNode that
+/// steps down is therefore never killed, even if an SSH login is ready by then. Evidence is
+/// considered last, if it is enabled. Dropping the future terminates all child processes.
 pub(super) struct Fencing {
     pub(super) namenodes: Arc<NameNodes>,
     pub(super) node: ActiveNode,
-    /// Whether to use force even if it reports that it is still starting.
+    /// Whether to run the fencing methods even if the NameNode reports that it is still starting.
     pub(super) force_starting: bool,
     /// The session that holds the lock.
     pub(super) session: Option<Arc<dyn LockSession>>,
@@ -102,7 +103,7 @@ impl Fencing {
         }
     }
 
-    /// Runs the graceful step. The error is the reason why force is needed.
+    /// Runs the graceful step. The error is the reason why the fencing methods are needed.
     async fn ask(&self, old: &OldActive, peer: &Peer) -> Result<FenceOutcome, Fault> {
         let limit = self.namenodes.settings.transitions.graceful_fence_timeout;
         let namenode = peer.client_at(&old.namenode.service_address);
@@ -168,12 +169,13 @@ fn describe(outcome: &FenceOutcome) -> String {
     }
 }
 
-/// The time after which the fencing methods are prepared. A healthy old active has answered by
-/// then. For one that hangs, the login runs during its time limit and does not delay the failover.
+/// The delay after which the fencing methods are prepared. A healthy old active NameNode has
+/// responded by then. If the NameNode hangs, the SSH login runs while the graceful step waits for
+/// its timeout, so the login does not delay the failover.
 const SUSPICIOUS_AFTER: Duration = Duration::from_millis(150);
 
-/// The fencing methods of one old active. They run only if the graceful step fails, but a slow
-/// login starts earlier. Dropping this ends every process.
+/// The fencing methods for one old active NameNode. They run only if the graceful step fails, but
+/// the slow SSH login starts earlier. Dropping this value terminates all child processes.
 struct ForcedFencing {
     peer: Arc<Peer>,
     ready: AbortOnDropHandle<Result<Ready, String>>,
@@ -199,7 +201,8 @@ impl ForcedFencing {
         let needed = Arc::new(Notify::new());
         let (begin, old_active) = (Arc::clone(&needed), Arc::clone(&peer));
         let ready = tokio::spawn(async move {
-            // The login starts in either case.
+            // The login starts when it is needed or when the delay has passed, whichever comes
+            // first.
             let _ = timeout(SUSPICIOUS_AFTER, begin.notified()).await;
             prepare(&namenodes, node, &namenode, &old_active).await
         });

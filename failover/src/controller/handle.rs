@@ -40,7 +40,7 @@ impl ControllerHandle {
         (Self { inputs, latest, own }, mailbox)
     }
 
-    /// Returns the last state that the local NameNode was ordered into or reported.
+    /// Returns the state that the local NameNode was last told to enter, or has last reported.
     pub(crate) fn service_state(&self) -> ServiceState {
         self.latest.read().status.service_state
     }
@@ -88,7 +88,7 @@ impl ControllerHandle {
     }
 
     fn send(&self, event: Event) {
-        // A controller that has ended ignores it.
+        // A controller that has exited ignores the event.
         let _ = self.inputs.send(Input::Event(event));
     }
 
@@ -97,7 +97,7 @@ impl ControllerHandle {
         event: impl FnOnce(RequestId) -> Event + Send + 'static,
     ) -> Result<(), Refusal> {
         let (reply, answer) = oneshot::channel();
-        // If the controller has ended, the reply is dropped.
+        // If the controller has exited, the reply channel is dropped.
         let _ = self.inputs.send(Input::Request(Box::new(event), reply));
         answer.await.unwrap_or_else(|_| Err(Refusal::Stopping(self.own.clone())))
     }
@@ -130,7 +130,7 @@ impl StatusSource for ControllerHandle {
 
 /// The inputs of the event loop.
 pub(super) enum Input {
-    /// An attempt to open a session ended.
+    /// An attempt to open a session has finished.
     Opened(SessionSeq, Result<Arc<dyn LockSession>, LockError>),
     /// An event that only the engine handles.
     Event(Event),
@@ -138,30 +138,31 @@ pub(super) enum Input {
     Engine(EngineInput),
     /// A health check got no response in time.
     CheckTimedOut(TimedOutCheck),
-    /// An event for a caller that waits for an answer. The event needs the number of the request.
+    /// An event whose caller waits for a reply. The event is built from the request ID.
     Request(Box<dyn FnOnce(RequestId) -> Event + Send>, Reply),
-    /// A call was answered. Fencing adds a description of its attempts.
+    /// A call has returned. Fencing adds a description of its attempts.
     Answered(CallId, Answer, Option<String>),
     /// The holder that the lock names.
     LockRead(Option<ActiveNode>),
     /// The operators' requests have changed.
     OperatorRequests(OperatorRequests),
-    /// An operator's confirmation that the old active is gone, taken for this node.
+    /// An operator's confirmation that the old active NameNode is down. This node has taken it from
+    /// the ledger.
     Confirmed(Confirmation),
     /// A failover that could not be recorded because ZooKeeper was unreachable.
     Unwritten(FailoverRecord),
     /// A failover to which the history has added the report of the old active's controller.
     Amended(FailoverRecord),
-    /// A health report; `None`: the health monitor has ended.
+    /// A health report, or `None` if the health monitor has terminated.
     Health(Option<HealthReport>),
-    /// A timer, or the tick.
+    /// A timer or the periodic tick is due.
     Woken,
 }
 
 pub(super) type Reply = oneshot::Sender<Result<(), Refusal>>;
 
-/// The sender of inputs. It is unbounded, because the senders are limited: calls by the RPC server,
-/// events by their session, answers by the calls of the engine.
+/// The sender of inputs. The channel is unbounded, because each source is already limited: requests
+/// by the RPC server, events by their session, and responses by the number of the engine's calls.
 pub(super) type Inputs = mpsc::UnboundedSender<Input>;
 
 /// Returns the exception for the caller of a refused request.

@@ -11,7 +11,7 @@ use super::recorder::Timeline;
 use crate::coordination::LockSession;
 use crate::coordination::ledger::{FailoverRecord, Ledger, OperatorRequests, Pause};
 
-/// The pause after a failure to read the ledger.
+/// The delay before the ledger is read again after a failure.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
 /// The maximum number of failovers that wait to be recorded.
@@ -63,7 +63,7 @@ impl LedgerWriter {
         self.watch = Some(AbortOnDropHandle::new(watch));
     }
 
-    /// Adds a failover to be recorded, unless it repeats the last one.
+    /// Queues a failover for the history, unless it repeats the previous record.
     pub(super) fn add(&mut self, timeline: &Timeline) {
         if self.last.as_ref().is_some_and(|last| timeline.repeats(last)) {
             return;
@@ -85,7 +85,7 @@ impl LedgerWriter {
         self.unwritten.push_back(record);
     }
 
-    /// Records the waiting failovers.
+    /// Writes the queued failovers to the history.
     pub(super) fn write(&mut self, session: &dyn LockSession) {
         if self.unwritten.is_empty() {
             return;

@@ -1,9 +1,10 @@
 //! The event loop that owns the [`engine`](crate::engine), passes events to it and executes its
 //! decisions.
 //!
-//! Each call runs in its own numbered task and ends with the loop or when the engine cancels it;
-//! this also ends the processes of a fencing attempt. The loop never blocks, so the engine always
-//! learns of lost sessions, health changes and the time.
+//! Each call has an ID and runs in its own task. The task is cancelled when the loop exits or when
+//! the engine aborts the call, which also terminates the child processes of a fencing attempt. The
+//! loop never blocks, so the engine always learns of lost sessions, health changes and the passage
+//! of time.
 
 mod commands;
 mod decision_log;

@@ -18,16 +18,17 @@ use crate::self_fencing::LeaseEnforcer;
 use crate::settings::{ControllerSettings, NameNodeSettings};
 use crate::types::{NameNodeId, ServiceState, locked};
 
-/// The longest wait for another NameNode to report its state, where the configuration sets no limit.
+/// The maximum timeout for another NameNode to report its state, even if the configured timeout is
+/// unlimited.
 const LONGEST_STATE_LIMIT: Duration = Duration::from_secs(60);
 
-/// The NameNodes of the nameservice and their controllers, as they are called.
+/// The clients for the NameNodes of the nameservice and for their controllers.
 pub struct NameNodes {
     pub(super) settings: Arc<ControllerSettings>,
     pub(super) options: CallOptions,
     own: NameNode,
     peers: Peers,
-    /// The NameNodes that a breadcrumb has named, and the configuration does not.
+    /// The NameNodes that a breadcrumb has named but that are not in the configuration.
     former: Mutex<Vec<Arc<Peer>>>,
     /// The self-fencing of the local NameNode.
     pub(crate) enforcer: LeaseEnforcer,
@@ -38,7 +39,7 @@ pub struct NameNodes {
 
 /// The reason why the local NameNode was not promoted.
 pub(super) enum PromotionError {
-    /// The NameNode refused, or the call was not sent or broke off.
+    /// The NameNode refused, or the call was not sent or was interrupted.
     Failed(String),
     /// The NameNode did not respond in time, and may still be in the transition.
     TimedOut(String),
@@ -58,7 +59,8 @@ impl From<namenode::Fault> for PromotionError {
 pub(crate) struct Peers(Arc<[Arc<Peer>]>);
 
 impl Peers {
-    /// Keeps a login open on the host of each while it is needed, until dropped.
+    /// Keeps an SSH login open on the host of each NameNode while it is needed. Runs until the
+    /// future is dropped.
     pub(crate) async fn keep_logins(self, is_needed: impl Fn() -> bool) {
         join_all(self.0.iter().map(|peer| peer.keep_login(&is_needed))).await;
     }
@@ -72,7 +74,8 @@ impl NameNodes {
     /// Creates the clients without calling any NameNode. `options` apply to every call.
     pub fn new(settings: Arc<ControllerSettings>, options: CallOptions) -> Self {
         let local = &settings.local;
-        // A NameNode that refuses connects is not active, and the health monitor checks again.
+        // A NameNode that refuses connections is not active, and the health monitor checks it
+        // again.
         let once = options.clone().without_retries();
         let own = NameNode::new(local.id.clone(), rpc_target(&local.service_address), &once);
         let peers = settings.peers.iter().map(|peer| Peer::new(&settings, peer.clone(), &options));
@@ -112,7 +115,7 @@ impl NameNodes {
         self.peers.clone()
     }
 
-    /// Watches which of the other NameNodes answer, until the handle is dropped.
+    /// Polls the other NameNodes until the handle is dropped.
     pub(super) fn watch_peers(&self) -> AbortOnDropHandle<()> {
         AbortOnDropHandle::new(tokio::spawn(self.peers().watch()))
     }
@@ -122,8 +125,8 @@ impl NameNodes {
         self.peers.0.iter().map(|peer| (&peer.namenode().id, peer.activity())).collect()
     }
 
-    /// Returns the owner of all that concerns another NameNode. One that is not configured stays known
-    /// from its first fencing on.
+    /// Returns the [`Peer`] for another NameNode. If the NameNode is not configured, its `Peer` is
+    /// created when it is first fenced, and is kept from then on.
     pub(super) fn peer(&self, namenode: &NameNodeSettings) -> Arc<Peer> {
         let is_it = |peer: &&Arc<Peer>| peer.namenode().id == namenode.id;
         let mut former = locked(&self.former);
@@ -135,7 +138,8 @@ impl NameNodes {
         peer
     }
 
-    /// Promotes the local NameNode, and waits for as long as it works on that.
+    /// Promotes the local NameNode, and waits for as long as the NameNode is working on the
+    /// transition.
     pub(super) async fn activate(
         &self,
         session: Option<Arc<dyn LockSession>>,
@@ -174,7 +178,7 @@ impl NameNodes {
         Answer::Transition(transition.map_err(|fault| fault.to_string()))
     }
 
-    /// Returns the state of the local NameNode, if it answers.
+    /// Returns the state of the local NameNode, if it responds.
     pub(super) async fn own_state(&self) -> Option<ServiceState> {
         if self.enforcer.suspension().is_some() {
             return None;
@@ -201,7 +205,7 @@ impl NameNodes {
         Some(active)
     }
 
-    /// Asks another controller to leave the election, or to come back.
+    /// Asks another controller to leave the election, or to rejoin it.
     pub(super) async fn ask_to_cede(
         &self,
         peer: &NameNodeId,

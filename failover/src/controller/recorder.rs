@@ -16,14 +16,15 @@ pub(super) struct Recorder {
     /// The host of this controller.
     host: String,
     pub(super) counters: Counters,
-    /// The timelines, the newest last.
+    /// The timelines, oldest first.
     pub(super) timelines: Vec<Timeline>,
-    /// The first sign of a possible failover.
+    /// The first indication of a possible failover, with its time.
     sign: Option<(Time, String)>,
     /// The NameNode that stepped down for a planned failover. It leaves no breadcrumb.
     ceded: Option<NameNodeId>,
     running: Option<Running>,
-    /// Whether it has left the election since the last failover began.
+    /// Whether this controller has left the election, or has seen another lock holder, since the
+    /// last failover began.
     has_left: bool,
 }
 
@@ -113,7 +114,8 @@ impl Recorder {
         match reason {
             Reason::LockFree | Reason::Joining | Reason::FailoverAsked { .. } => {
                 if self.running.is_none() {
-                    // The first sign counts: a join follows a lock that became free.
+                    // The earliest indication is kept, because a join follows when the lock becomes
+                    // free.
                     let text = reason.to_string();
                     self.sign.get_or_insert((now, text));
                 }
@@ -122,14 +124,14 @@ impl Recorder {
                 self.sign = None;
                 self.has_left = true;
             }
-            // A request that was refused explains nothing that happens later.
+            // A refused request must not be recorded as the cause of a later failover.
             Reason::FailoverEnded(Err(_)) if self.running.is_none() => {
                 (self.sign, self.ceded) = (None, None);
             }
             Reason::ActiveCeded(active) => self.ceded = Some(active.clone()),
             Reason::FailoverEnded(_) => self.ceded = None,
             Reason::LockTaken | Reason::LockOurs => self.begin(now, reason),
-            // It found its own lock again, and no activation follows.
+            // The paused controller has found its own lock again, and no activation follows.
             Reason::IdleWhilePaused => {
                 self.running.take_if(|running| running.locked == now);
             }
@@ -157,7 +159,8 @@ impl Recorder {
                 running.from = Some(node.id.clone());
             }
             Reason::Fenced { node, by } => {
-                // With an operator's confirmation at hand, nothing else names the old active.
+                // If an operator's confirmation is used, no other decision names the old active
+                // NameNode.
                 running.from.get_or_insert_with(|| node.id.clone());
                 running.fenced_by.get_or_insert_with(|| by.clone());
             }
@@ -233,7 +236,7 @@ fn millis(from: Time, to: Time) -> u64 {
     u64::try_from(to.since(from).as_millis()).unwrap_or(u64::MAX)
 }
 
-/// One failover to the local NameNode, from its first sign to its end.
+/// One failover to the local NameNode, from its first indication to its outcome.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timeline {
     /// The record for the ledger.
@@ -243,8 +246,8 @@ pub struct Timeline {
 }
 
 impl Timeline {
-    /// Whether this adds nothing to `last`: repeated failures of one fencing must not push all
-    /// other failovers out of the history.
+    /// Whether this timeline only repeats `last`. Repeated failures to fence one NameNode must not
+    /// push all other failovers out of the history.
     pub(super) fn repeats(&self, last: &FailoverRecord) -> bool {
         !self.record.outcome.is_activated()
             && !last.outcome.is_activated()

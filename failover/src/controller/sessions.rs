@@ -12,7 +12,8 @@ use super::namenodes::NameNodes;
 use crate::coordination::{self, LockService, LockSession};
 use crate::engine::{Event, LockError, SessionEvent, SessionSeq};
 
-/// The sessions with the ensemble: the one in use, one on its way, and those being closed.
+/// The sessions with the ensemble: the current session, a session that is being opened, and those
+/// that are being closed.
 pub(super) struct Sessions {
     lock: Arc<dyn LockService>,
     inputs: Inputs,
@@ -24,7 +25,7 @@ pub(super) struct Sessions {
 struct Open {
     session: Arc<dyn LockSession>,
     opened: Instant,
-    /// The last contact that the engine was given.
+    /// The last contact that was reported to the engine.
     reported_contact: Instant,
     _events: AbortOnDropHandle<()>,
 }
@@ -44,8 +45,8 @@ impl Sessions {
         self.opening.insert(no, AbortOnDropHandle::new(task));
     }
 
-    /// Adds an open session, even one that was given up meanwhile: the engine then asks to close
-    /// it.
+    /// Adds an open session. If the engine has abandoned the session in the meantime, the engine
+    /// will ask to close it.
     pub(super) fn opened(&mut self, no: SessionSeq, session: Arc<dyn LockSession>) {
         self.opening.remove(&no);
         let (mut events, inputs) = (session.events(), self.inputs.clone());
@@ -74,8 +75,8 @@ impl Sessions {
         });
     }
 
-    /// Forgets the session without ending it: its lock stays until the ensemble expires it. Only
-    /// the end of the process follows, so nothing of it is given back here.
+    /// Abandons the session without closing it, so its lock stays until the ensemble expires the
+    /// session. The session is leaked deliberately, because the process is about to exit.
     pub(super) fn detach(&mut self, no: SessionSeq) {
         if let Some(open) = self.open.remove(&no) {
             std::mem::forget(open.session);
@@ -91,7 +92,7 @@ impl Sessions {
         self.current_with_start().map(|(session, _)| session)
     }
 
-    /// The same with the time when it was opened.
+    /// Returns the session in use, and the time when it was opened.
     pub(super) fn current_with_start(&self) -> Option<(Arc<dyn LockSession>, Instant)> {
         let (_, open) = self.open.last_key_value()?;
         Some((Arc::clone(&open.session), open.opened))
@@ -189,11 +190,11 @@ impl LockTakeover {
     }
 }
 
-/// Marks the lock, so that the next process can take it over. Without the mark it costs a
-/// failover.
+/// Marks the lock, so that the next process can take it over. Without the mark, a restart of the
+/// controller causes a failover.
 pub(super) async fn mark(session: Arc<dyn LockSession>, data: Bytes) {
     match session.mark_lock(data).await {
-        // Already marked, or lost since; a loss is reported as an event.
+        // The lock is already marked, or has been lost. A loss is reported as an event.
         Ok(()) | Err(LockError::BadVersion | LockError::NoNode) => {}
         Err(error) => warn!(
             "cannot mark the lock, so a restart of this controller may cause a failover: {error}"

@@ -124,8 +124,8 @@ impl Snapshot {
         }
     }
 
-    /// Returns the age of the breadcrumb while this node is active: only then it is certainly its
-    /// own.
+    /// Returns the age of the breadcrumb while this node is active. Only then is it certain that
+    /// this node wrote the breadcrumb.
     fn breadcrumb_age(&self) -> Option<f64> {
         let is_ours = self.status.elector == ElectorState::Active;
         let written = self.breadcrumb_written.filter(|_| is_ours)?;

@@ -7,8 +7,8 @@ use crate::engine::{Time, Timer};
 /// a stall.
 const TICKS_PER_TIMEOUT: u32 = 8;
 
-/// The times of the loop's next iterations: for the engine's timers, one of each kind, and for the
-/// ticks in between.
+/// The schedule of the event loop: the engine's timers, at most one of each kind, and the periodic
+/// ticks between them.
 #[derive(Debug)]
 pub(super) struct Timers {
     /// The start of the engine's clock. No time that the engine receives is older.
@@ -33,7 +33,7 @@ impl Timers {
         self.tick = timeout / TICKS_PER_TIMEOUT;
     }
 
-    /// Converts a moment to the engine's time.
+    /// Converts an [`Instant`] to the engine's time.
     pub(super) fn at(&self, instant: Instant) -> Time {
         Time::from_start(instant.saturating_duration_since(self.start))
     }

@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{NameNodeId, as_text};
 
-/// The start of the list of delays in the reason of a record. This text and the next one are part of the
-/// stored format: as remarks in the reason, earlier releases show them too.
+/// The start of the list of delays in the reason of a record. This text and [`LOWER_BOUND_SUFFIX`]
+/// are part of the stored format. They are stored as remarks in the reason, so that earlier
+/// releases show them too.
 const DELAYS_PREFIX: &str = " (delayed by ";
 
 /// The end of the reason of a record whose total time is a lower bound.
@@ -16,8 +17,8 @@ const LOWER_BOUND_SUFFIX: &str = "; the outage may have begun earlier";
 /// The longest time for which a failed NameNode is assumed to keep reporting that it is active.
 const MAX_REPORT_LEAD_MS: u64 = 60_000;
 
-/// The failover history of a nameservice: one JSON object per line, the latest last. A single znode
-/// holds all records, so that the limits hold even if a writer dies.
+/// The failover history of a nameservice: one JSON object per line, oldest first. A single znode
+/// holds all records, so that the limits hold even if a writer crashes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct History {
     lines: VecDeque<String>,
@@ -31,7 +32,8 @@ impl History {
     /// The maximum length of a text in a record, in bytes.
     pub const MAX_TEXT_BYTES: usize = 2 << 10;
 
-    /// Reads the data of the znode. Lines that cannot be read are kept: a newer program wrote them.
+    /// Parses the data of the znode. Lines that cannot be parsed are kept, because a newer release
+    /// may have written them.
     pub fn read(data: &[u8]) -> Self {
         let text = String::from_utf8_lossy(data);
         Self {
@@ -47,7 +49,7 @@ impl History {
     /// Adds a failover and removes the oldest ones beyond the limits. Returns whether that changed
     /// anything.
     pub fn add(&mut self, record: FailoverRecord) -> bool {
-        // A record is made of texts and numbers: it always has a JSON form.
+        // Serialization cannot fail, because a record contains only strings and numbers.
         let line = serde_json::to_string(&record.shortened(Self::MAX_TEXT_BYTES));
         let line = line.unwrap_or_default();
         if line.is_empty() || self.lines.contains(&line) {
@@ -70,10 +72,11 @@ impl History {
     }
 }
 
-/// One failover, as its winner recorded it.
+/// One failover, as recorded by the controller that won the election.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailoverRecord {
-    /// The time of its end, in milliseconds since 1970, by the clock of the winner's host.
+    /// The time at which the failover ended, in milliseconds since 1970, by the clock of the
+    /// winner's host.
     pub at_ms: u64,
     /// The previous active; `None` if there was none or it is unknown.
     #[serde(with = "as_text::optional", default)]
@@ -83,21 +86,21 @@ pub struct FailoverRecord {
     pub to: NameNodeId,
     /// The reason for the failover.
     pub why: String,
-    /// Its outcome.
+    /// The outcome of the failover.
     pub outcome: Outcome,
-    /// Host of the controller that recorded it.
+    /// The host of the controller that recorded the failover.
     pub by: String,
-    /// The duration of its phases.
+    /// The duration of each phase.
     pub phases: Phases,
-    /// The fencing of the old active, or the reason for its failure; `None` if there was nothing to
-    /// fence.
+    /// How the old active NameNode was fenced, or why fencing failed; `None` if there was nothing
+    /// to fence.
     #[serde(default)]
     pub fencing: Option<String>,
 }
 
 impl FailoverRecord {
-    /// Whether the breadcrumb was its own: the same NameNode became active again, as after a
-    /// restart of its controller.
+    /// Whether the same NameNode became active again, for example after a restart of its
+    /// controller.
     pub fn is_own(&self) -> bool {
         self.from.as_ref() == Some(&self.to)
     }
@@ -146,7 +149,8 @@ impl FailoverRecord {
         self.why.ends_with(LOWER_BOUND_SUFFIX)
     }
 
-    /// Takes away the part of the wait for the lock in which the old active still served.
+    /// Subtracts from the wait for the lock the time during which the old active NameNode was still
+    /// serving.
     pub(crate) fn limit(&mut self, outage_ms: u64) {
         let Phases { lock_ms: Some(lock_ms), total_ms, .. } = &mut self.phases else { return };
         let served_ms = total_ms.saturating_sub(outage_ms).min(*lock_ms);
@@ -173,14 +177,14 @@ fn shorten(text: &mut String, limit_bytes: usize) {
     }
 }
 
-/// The duration of each phase of a failover, in milliseconds. `None`: the phase was not reached, or
-/// the recording node cannot know.
+/// The duration of each phase of a failover, in milliseconds. A value is `None` if the phase was
+/// not reached, or if the recording node cannot know its duration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Phases {
-    /// The time to holding the lock: from the last moment at which the old active served, as far as
-    /// that is known, else from learning that the lock is free or from the request to take over.
-    /// It includes earlier attempts that failed during the same outage.
+    /// The time until the lock was acquired. It starts when the old active NameNode last served, if
+    /// that is known. Otherwise it starts when the controller learned that the lock is free, or was
+    /// asked to take over. It includes earlier attempts that failed during the same outage.
     pub lock_ms: Option<u64>,
     /// The time for fencing.
     pub fence_ms: Option<u64>,
@@ -340,7 +344,8 @@ mod tests {
         assert!(history.text().starts_with("{\"at\":\"noon\"}\n"));
     }
 
-    /// Found by fuzzing (`znode`): the carriage return was lost at the second reading.
+    /// Found by fuzzing (`znode`): the carriage return was lost when the data was parsed a second
+    /// time.
     #[test]
     fn a_line_that_ends_in_a_carriage_return_stays_as_it_is() {
         let history = History::read(b"{\r\n{\r");

@@ -1,8 +1,8 @@
-//! Data that controllers and operators keep in ZooKeeper beside the lock: the failover history, a
-//! pause, and an operator's confirmation that an old active is gone.
+//! The ledger is the data that controllers and operators keep in ZooKeeper next to the lock: the
+//! failover history, a pause, and an operator's confirmation that an old active NameNode is down.
 //!
-//! All of it is below `zkfc-rs` in the znode of the nameservice, with the ACL of the lock. Java's
-//! controllers do not read it.
+//! The ledger is stored below `zkfc-rs` in the znode of the nameservice, with the same ACL as the
+//! lock. Hadoop's ZKFC does not read it.
 
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -15,17 +15,17 @@ pub use super::history::{FailoverRecord, History, Outcome, Phases};
 
 /// The data that is kept beside the lock of a nameservice.
 ///
-/// A failover does not need it and continues if it is unreachable.
+/// A failover does not depend on the ledger, and continues if the ledger is unreachable.
 pub trait Ledger: Send + Sync + 'static {
-    /// Adds a failover to the history, and removes the oldest one if it is full. Recording the same
-    /// one again changes nothing.
+    /// Adds a failover to the history, and removes the oldest record if the history is full.
+    /// Recording the same failover again has no effect.
     fn record(&self, failover: FailoverRecord) -> BoxFuture<'_, Result<(), LedgerError>>;
 
     /// Returns the recorded failovers, the latest first.
     fn history(&self) -> BoxFuture<'_, Result<Vec<FailoverRecord>, LedgerError>>;
 
-    /// Pauses all controllers of this kind until an operator resumes them. Replaces an existing
-    /// pause.
+    /// Pauses all `zkfc-rs` controllers of the nameservice until an operator resumes them. Replaces
+    /// an existing pause.
     fn pause(&self, paused: Pause) -> BoxFuture<'_, Result<(), LedgerError>>;
 
     /// Ends the pause. Returns whether there was one.
@@ -34,22 +34,23 @@ pub trait Ledger: Send + Sync + 'static {
     /// Returns the pause, if there is one.
     fn paused(&self) -> BoxFuture<'_, Result<Option<Pause>, LedgerError>>;
 
-    /// Stores an operator's confirmation that a NameNode is gone.
-    /// [`BreadcrumbChanged`](LedgerError::BreadcrumbChanged): it is not for the current breadcrumb.
+    /// Stores an operator's confirmation that a NameNode is down. Fails with
+    /// [`BreadcrumbChanged`](LedgerError::BreadcrumbChanged) if the confirmation is not for the
+    /// current breadcrumb.
     fn confirm_fenced(&self, confirmation: Confirmation) -> BoxFuture<'_, Result<(), LedgerError>>;
 
     /// Returns the unused confirmation, if there is one; it may be for an old breadcrumb.
     fn confirmation(&self) -> BoxFuture<'_, Result<Option<Confirmation>, LedgerError>>;
 
     /// Takes the confirmation for this version of the breadcrumb, so that no other node can use it.
-    /// Never takes one for another breadcrumb.
+    /// A confirmation for another breadcrumb is never taken.
     fn take_confirmation(
         &self,
         breadcrumb_version: i32,
     ) -> BoxFuture<'_, Result<Option<Confirmation>, LedgerError>>;
 
-    /// Notes why and when the active NameNode failed, for the record of the next failover; `None`: it
-    /// is well again.
+    /// Records why and when the active NameNode failed, for the record of the next failover. `None`
+    /// means that the NameNode is healthy again.
     fn note_failure(
         &self,
         _failure: Option<NameNodeFailure>,
@@ -57,25 +58,27 @@ pub trait Ledger: Send + Sync + 'static {
         Box::pin(async { Ok(()) })
     }
 
-    /// Promises that the controller of the active NameNode stops it if both are cut off. Renew it
-    /// every few seconds.
-    /// [`BreadcrumbChanged`](LedgerError::BreadcrumbChanged): another NameNode is in the breadcrumb.
+    /// Offers a lease: the controller of the active NameNode commits to suspending the NameNode if
+    /// their host is partitioned. Renew the lease every few seconds. Fails with
+    /// [`BreadcrumbChanged`](LedgerError::BreadcrumbChanged) if the breadcrumb names another
+    /// NameNode.
     fn promise_self_fencing(&self, _own: &ActiveNode) -> BoxFuture<'_, Result<(), LedgerError>> {
         Box::pin(async { Ok(()) })
     }
 
-    /// Takes that back. Once this has succeeded, no other controller relies on it.
+    /// Withdraws the self-fencing lease. Once this has succeeded, no other controller relies on the
+    /// lease.
     fn withdraw_self_fencing(&self) -> BoxFuture<'_, Result<(), LedgerError>> {
         Box::pin(async { Ok(()) })
     }
 
-    /// Whether that was promised for a NameNode, even long ago.
+    /// Whether a self-fencing lease was offered for this NameNode, however long ago.
     fn is_self_fencing(&self, _node: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
         Box::pin(async { Ok(false) })
     }
 
-    /// Whether the holder of the lock can rely on that for the NameNode in the breadcrumb. If so, each
-    /// later holder can too.
+    /// Whether the holder of the lock can rely on the self-fencing lease of the NameNode in the
+    /// breadcrumb. If so, every later holder can rely on it too.
     fn rely_on_self_fencing(&self, _old: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
         Box::pin(async { Ok(false) })
     }
@@ -94,23 +97,23 @@ pub enum LedgerError {
     /// The znode of the nameservice does not exist.
     #[error("{parent} is not in ZooKeeper: run `zkfc-rs -formatZK` once, on one NameNode host")]
     NotFormatted {
-        /// Its path.
+        /// The path of the znode.
         parent: String,
     },
-    /// ZooKeeper refused the request or did not answer.
+    /// ZooKeeper refused the request or did not respond.
     #[error("cannot {what} {path} in ZooKeeper: {source}")]
     Znode {
         /// The attempted operation.
         what: &'static str,
-        /// Its path.
+        /// The path of the znode.
         path: String,
         /// The reason.
         source: LockError,
     },
-    /// Others changed the znode at each attempt.
+    /// Other clients changed the znode during every attempt.
     #[error("cannot write {path}, because other clients keep changing it; try again")]
     Contended {
-        /// Its path.
+        /// The path of the znode.
         path: String,
     },
     /// The breadcrumb of a confirmation no longer exists.
@@ -139,8 +142,8 @@ pub struct OperatorRequests {
     pub confirmation: Option<Confirmation>,
 }
 
-/// An operator's confirmation that a NameNode is gone. It is valid for one breadcrumb, until a node
-/// becomes active after that was written.
+/// An operator's confirmation that a NameNode is down. The confirmation is valid for one
+/// breadcrumb, so it expires when the next node becomes active.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Confirmation {
     /// The user and host.
@@ -154,11 +157,13 @@ pub struct Confirmation {
     pub namenode: NameNodeId,
     /// The version of the breadcrumb.
     pub breadcrumb_version: i32,
-    /// The transaction that wrote it: versions restart when a breadcrumb is deleted.
+    /// The transaction that wrote the breadcrumb. The version alone is ambiguous, because versions
+    /// restart when a breadcrumb is deleted.
     pub breadcrumb_mzxid: i64,
 }
 
-/// The failure of an active NameNode, as its own controller saw it. The next one cannot know.
+/// The failure of an active NameNode, as its own controller observed it. The controller that takes
+/// over has no other source for these details.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NameNodeFailure {
     /// The NameNode.
@@ -166,7 +171,8 @@ pub struct NameNodeFailure {
     pub namenode: NameNodeId,
     /// The description of the failure.
     pub why: String,
-    /// The time from its last sign of life to this note, in milliseconds.
+    /// The time from the NameNode's last sign of life until this record was written, in
+    /// milliseconds.
     pub noticed_ms: u64,
 }
 
@@ -182,8 +188,8 @@ pub struct Pause {
 }
 
 impl Pause {
-    /// Reads the data of the znode. Its existence is what counts: unreadable data was written by
-    /// hand.
+    /// Parses the data of the znode. The pause is in effect whenever the znode exists. Data that
+    /// cannot be parsed was written by hand, and is used as the reason.
     pub(crate) fn read(data: &[u8], written_ms: u64) -> Self {
         serde_json::from_slice(data).unwrap_or_else(|_| Self {
             by: "somebody".to_owned(),

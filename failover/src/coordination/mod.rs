@@ -1,6 +1,7 @@
 //! The lock and the breadcrumb of an election, and the services that store them.
 //!
-//! [`LockService`] opens sessions; a [`LockSession`] holds the lock for as long as it lives.
+//! A [`LockService`] opens sessions. A [`LockSession`] that has taken the lock holds it until the
+//! session ends.
 
 pub(crate) mod history;
 pub mod ledger;
@@ -25,33 +26,34 @@ pub use crate::settings::acl::{AclEntry, AuthEntry, BadAcl, BadAuth};
 pub trait LockService: Send + Sync + 'static {
     /// Opens a session, within one session timeout.
     ///
-    /// It makes one attempt: the caller decides whether to repeat it. `ConnectionLoss`: the
-    /// ensemble was not reached in time.
+    /// This makes a single attempt, and the caller decides whether to retry. `ConnectionLoss` means
+    /// that the ensemble was not reached in time.
     fn open(&self) -> BoxFuture<'_, Result<Arc<dyn LockSession>, LockError>>;
 }
 
-/// One session with the ensemble. A lock that it creates is deleted when it ends.
+/// One session with the ensemble. A lock that the session creates is deleted when the session ends.
 ///
-/// Every request is answered within [`LockSession::timeout`]. `ConnectionLoss` means that the
-/// request could not be sent or its answer was lost. It may have been executed, or may still be:
-/// check the owner or the version before you continue. Dropping a future does not undo its request.
+/// Every request completes within [`LockSession::timeout`]. `ConnectionLoss` means that the request
+/// could not be sent or that its response was lost. Such a request may have been executed, or may
+/// still be executed, so check the owner or the version before you continue. Dropping a future does
+/// not undo its request.
 pub trait LockSession: Send + Sync + 'static {
-    /// Returns its number.
+    /// Returns the session ID.
     fn id(&self) -> SessionId;
 
-    /// Returns the session timeout that the ensemble granted: the time for which it lives without
-    /// contact.
+    /// Returns the session timeout that the ensemble granted. The session expires after this long
+    /// without contact.
     fn timeout(&self) -> Duration;
 
-    /// Returns the time at which the last request was sent that the leader of the ensemble
-    /// answered.
+    /// Returns the send time of the last request to which the leader of the ensemble has responded.
     ///
-    /// The session lives for [`LockSession::timeout`] from then, less a margin: a server reports
-    /// its live sessions to the leader only every half tick (1 s by default), and may die before.
+    /// The session is valid for [`LockSession::timeout`] from that time, minus a margin. The margin
+    /// is needed because a server reports its live sessions to the leader only every half tick (1 s
+    /// by default), and may crash before it does.
     fn last_contact(&self) -> Instant;
 
-    /// Returns the time that is certainly left of the session: until then no other one can have the
-    /// lock.
+    /// Returns the time for which the session is guaranteed to stay valid. Until then, no other
+    /// session can take a lock that this session holds.
     fn lease_left(&self) -> Duration {
         time::lease_left(self.timeout(), clock::elapsed(self.last_contact()))
     }
@@ -59,18 +61,18 @@ pub trait LockSession: Send + Sync + 'static {
     /// Whether the parent znode of lock and breadcrumb exists.
     fn parent_exists(&self) -> BoxFuture<'_, Result<bool, LockError>>;
 
-    /// Takes the lock. `NodeExists`: it is taken, perhaps by this session if the answer to an
-    /// earlier attempt was lost.
+    /// Takes the lock. Fails with `NodeExists` if the lock is already taken. The holder may be this
+    /// session, if the response to an earlier attempt was lost.
     fn create_lock(&self, data: Bytes) -> BoxFuture<'_, Result<(), LockError>>;
 
-    /// Creates the parent znode, which the ensemble has lost, together with lock and breadcrumb in
-    /// one step: there is never a free lock without a breadcrumb. If the parent znode exists, only
-    /// takes the lock.
+    /// Recreates the parent znode after the ensemble has lost it. The lock and the breadcrumb are
+    /// created in the same transaction, so that there is never a free lock without a breadcrumb. If
+    /// the parent znode exists, this only takes the lock.
     fn restore_lock(&self, data: Bytes) -> BoxFuture<'_, Result<(), LockError>> {
         self.create_lock(data)
     }
 
-    /// Returns the owner of the lock, if any. Its next change is reported as an event.
+    /// Returns the owner of the lock, if any. The next change of the lock is reported as an event.
     fn stat_lock(&self) -> BoxFuture<'_, Result<Option<LockOwner>, LockError>>;
 
     /// Returns the data that the holder wrote into the lock.
@@ -89,13 +91,13 @@ pub trait LockSession: Send + Sync + 'static {
     /// Deletes that version of the breadcrumb.
     fn delete_breadcrumb(&self, version: i32) -> BoxFuture<'_, Result<(), LockError>>;
 
-    /// Writes this session's lock again, with the same data. This marks it as not fresh, which
-    /// [`LockSession::take_over`] needs.
+    /// Marks this session's lock by writing the same data again. [`LockSession::take_over`] accepts
+    /// only a marked lock, which distinguishes it from a newly created lock.
     fn mark_lock(&self, data: Bytes) -> BoxFuture<'_, Result<(), LockError>>;
 
     /// Takes a marked lock from another session and writes the breadcrumb in one transaction, so
-    /// that the lock is never free. `BadVersion`, `NoNode`: the lock is not marked, or the
-    /// breadcrumb has changed. No watch notifies this session of the change.
+    /// that the lock is never free. Fails with `BadVersion` or `NoNode` if the lock is not marked
+    /// or the breadcrumb has changed. No watch notifies this session of the change.
     fn take_over(
         &self,
         data: Bytes,
@@ -105,11 +107,12 @@ pub trait LockSession: Send + Sync + 'static {
     /// Returns the session's events. Only the first call returns a receiver with events.
     fn events(&self) -> mpsc::UnboundedReceiver<SessionEvent>;
 
-    /// Returns the ledger beside the lock. It uses this session and ends with it.
+    /// Returns the ledger of the nameservice. The ledger uses this session, and is unusable after
+    /// the session ends.
     fn ledger(&self) -> Arc<dyn Ledger>;
 
-    /// Returns the znodes of self-fencing, if this is a session with ZooKeeper. Unsupported: only
-    /// the daemon uses it.
+    /// Returns the znodes of self-fencing, if this is a session with ZooKeeper. This method is not
+    /// part of the supported API; only the daemon uses it.
     #[doc(hidden)]
     fn lease_store(&self) -> Option<zookeeper::lease_store::LeaseStore> {
         None
@@ -122,7 +125,7 @@ pub trait LockSession: Send + Sync + 'static {
 /// The owner of the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct LockOwner {
-    /// The session that the lock lives with.
+    /// The session that owns the lock.
     pub session: SessionId,
     /// The version of the lock: the number of writes since its creation.
     pub version: i32,
@@ -141,17 +144,17 @@ pub enum SessionEvent {
     /// The ensemble is unreachable. The session may still be alive: only the ensemble knows.
     #[display("disconnected")]
     Disconnected,
-    /// The ensemble can be reached again and the session is alive. Changes in the meantime must be
-    /// queried.
+    /// The ensemble is reachable again and the session is alive. The caller must query any changes
+    /// that it has missed.
     #[display("connected")]
     Connected,
     /// The ensemble has ended the session and deleted its lock.
     #[display("session expired")]
     Expired,
-    /// The ensemble refuses our credentials. The session is over.
+    /// The ensemble rejected the credentials. The session has ended.
     #[display("authentication failed")]
     AuthFailed,
-    /// The lock is gone.
+    /// The lock was deleted.
     #[display("lock deleted")]
     LockDeleted,
     /// The lock was written, or the watch on it was lost: query it again.

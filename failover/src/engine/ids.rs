@@ -1,15 +1,15 @@
-//! The numbers by which the engine tells calls, requests and sessions apart.
+//! The IDs by which the engine distinguishes calls, requests and sessions.
 
-/// The number of a call. An answer is dropped if its call is no longer pending.
+/// The ID of a call. A response is dropped if its call is no longer pending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct CallId(pub u64);
 
-/// The number of a request by a caller or an operator.
+/// The ID of a request from an RPC caller or an operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct RequestId(pub u64);
 
-/// The number of a session with ZooKeeper, assigned by the engine. Events of other sessions are
-/// dropped.
+/// The sequence number of a ZooKeeper session, assigned by the engine. Events of any session other
+/// than the current session are dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct SessionSeq(pub u64);
 

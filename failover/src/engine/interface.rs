@@ -8,23 +8,25 @@ use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 /// An input of the engine.
 ///
-/// Before each event the event loop sends [`Event::Contact`] if the ensemble has answered since the
-/// last one. It sends [`Event::Tick`] at least every sixth of the session timeout: the engine
-/// treats a longer silence as a stall of the whole process.
+/// Before each event, the event loop sends [`Event::Contact`] if the ensemble has responded since
+/// the previous event. The loop sends [`Event::Tick`] at least every sixth of the session timeout,
+/// because the engine treats a much longer gap as a stall of the whole process.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
     /// A session is open. [`SessionSeq::FIRST`] is opened at start-up and reported first.
     SessionOpened {
         /// The session.
         session: SessionSeq,
-        /// The owner that its znodes show.
+        /// The session ID, which its ephemeral znodes show as their owner.
         owner: SessionId,
         /// The negotiated session timeout.
         timeout: Duration,
-        /// The last time when the ensemble confirmed it; before now if this process has stalled.
+        /// The last time at which the ensemble confirmed the session. It lies in the past if this
+        /// process has stalled.
         contact: Time,
-        /// Whether it is the session of the previous process, which may hold the lock. Only for
-        /// other users of the engine: `zkfc-rs` opens a new session and takes the lock over.
+        /// Whether the session was inherited from the previous process, and may hold the lock. This
+        /// is only for other users of the engine: `zkfc-rs` opens a new session and takes over the
+        /// lock.
         resumed: bool,
     },
     /// A session could not be opened.
@@ -38,32 +40,32 @@ pub enum Event {
     Contact {
         /// The session.
         session: SessionSeq,
-        /// The time at which the answered request was sent. The lease starts then.
+        /// The send time of the confirmed request. The lease starts at that time.
         at: Time,
     },
     /// A session or its watch reported an event.
     Session(SessionSeq, SessionEvent),
-    /// A call was answered.
+    /// A call has returned.
     Answered(CallId, Answer),
     /// The health of the local NameNode has changed.
     Health(Health),
-    /// A task that the controller cannot do without has ended: the health monitor, or one that owed
-    /// the answer to a call. The text names it. The controller ends, as in Java.
+    /// An essential task has terminated: the health monitor, or a task that was executing a call.
+    /// The text names the task. The controller exits, as Hadoop's ZKFC does.
     HealthMonitorFailed(String),
     /// The local NameNode reported its state. Sent at every check, before the health.
     Reported(ServiceState),
     /// A request to give up the active role (`cedeActive`).
     CedeActive {
-        /// The request to answer.
+        /// The request to reply to.
         request: RequestId,
-        /// The time to stay out; zero or less: rejoin.
+        /// The time to stay out of the election. Zero or less means to rejoin.
         period_ms: i32,
         /// The caller and its address.
         caller: String,
     },
     /// A request to make the local NameNode active (`gracefulFailover`).
     GracefulFailover {
-        /// The request to answer.
+        /// The request to reply to.
         request: RequestId,
         /// The caller and its address.
         caller: String,
@@ -82,9 +84,9 @@ pub enum Event {
         /// The caller.
         caller: String,
     },
-    /// An operator confirms that this old active is gone.
+    /// An operator confirms that this old active NameNode is down.
     ConfirmFenced {
-        /// The request to answer.
+        /// The request to reply to.
         request: RequestId,
         /// The old active.
         node: NameNodeId,
@@ -95,29 +97,29 @@ pub enum Event {
     Stop(Stop),
 }
 
-/// The answer to a [`Call`].
+/// The response to a [`Call`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Answer {
-    /// The answer to `CreateLock` and `RestoreLock`.
+    /// The response to `CreateLock` and `RestoreLock`.
     LockCreated(Result<(), LockError>),
-    /// The answer to `StatLock`: the owner, if any.
+    /// The response to `StatLock`: the owner, if any.
     LockOwner(Result<Option<SessionId>, LockError>),
-    /// The answer to `ReadLock`.
+    /// The response to `ReadLock`.
     LockData(Result<Option<Bytes>, LockError>),
-    /// The answer to `ReadBreadcrumb`.
+    /// The response to `ReadBreadcrumb`.
     Breadcrumb(Result<Option<Breadcrumb>, LockError>),
-    /// The answer to `WriteBreadcrumb`.
+    /// The response to `WriteBreadcrumb`.
     BreadcrumbWritten(Result<(), LockError>),
-    /// The answer to `DeleteBreadcrumb`.
+    /// The response to `DeleteBreadcrumb`.
     BreadcrumbDeleted(Result<(), LockError>),
-    /// The answer to `FindActive`: a NameNode that reports that it is active, if any.
+    /// The response to `FindActive`: a NameNode that reports that it is active, if any.
     OtherActive(Option<NameNodeId>),
-    /// The answer to `Fence`.
+    /// The response to `Fence`.
     Fence(FenceOutcome),
-    /// The answer to `TransitionToActive` and `TransitionToStandby`: success, or the reason for the
-    /// failure.
+    /// The response to `TransitionToActive` and `TransitionToStandby`: success, or the reason for
+    /// the failure.
     Transition(Result<(), String>),
-    /// The answer to `CedeActive`.
+    /// The response to `CedeActive`.
     Ceded(Result<(), Fault>),
 }
 
@@ -138,16 +140,17 @@ pub enum SessionEvent {
     LockChanged,
 }
 
-/// The way to stop.
+/// How the controller stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Stop {
     /// Give the lock to another controller at once (SIGTERM).
     HandOver,
-    /// Leave the session to be resumed by the next process; the NameNode stays as it is.
+    /// Leave the session open for the next process to resume. The NameNode keeps its state.
     Detach,
 }
 
-/// The purpose of a timer. There is one of each: a new setting replaces the previous one.
+/// The purpose of a timer. There is at most one timer for each purpose, so setting it again
+/// replaces it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Timer {
     /// Check again whether to be in the election.
@@ -156,15 +159,15 @@ pub enum Timer {
     Rejoin,
     /// Try again to open a session.
     Reopen,
-    /// Ask again for the lock after lost connections.
+    /// Request the lock again after lost connections.
     RetryLock,
-    /// Request the lock after others had their chance.
+    /// Request the lock after the head start of the other nodes.
     FlapGuard,
     /// Stop waiting for controllers of NameNodes that are not active.
     CedePeers,
-    /// A graceful failover takes too long.
+    /// A graceful failover has timed out.
     Graceful,
-    /// A stop takes too long.
+    /// A stop has timed out.
     Stop,
 }
 
@@ -173,21 +176,21 @@ pub enum Timer {
 pub enum Command {
     /// Open a session with ZooKeeper, answered by `SessionOpened` or `SessionNotOpened`.
     OpenSession(SessionSeq),
-    /// Close a session, or stop opening it. Its lock is free at once.
+    /// Close a session, or stop opening it. Its lock is released immediately.
     CloseSession(SessionSeq),
     /// Detach a session without ending it, so that the next process can resume it.
     DetachSession(SessionSeq),
-    /// Make a call. Its answer carries the number.
+    /// Make a call. The response carries the same ID.
     Call(CallId, Call),
-    /// Stop fencing and end its processes. No answer is expected.
+    /// Abort fencing and terminate its child processes. No response is expected.
     AbortFence(CallId),
-    /// Log a thread dump of the local NameNode. No answer is expected.
+    /// Log a thread dump of the local NameNode. No response is expected.
     DumpStacks,
     /// Send [`Event::Timer`] at this time.
     SetTimer(Timer, Time),
-    /// Answer a caller.
+    /// Reply to a caller.
     Reply(RequestId, Result<(), Refusal>),
-    /// End the process.
+    /// Exit the process.
     Exit {
         /// The exit code.
         code: u8,
@@ -196,7 +199,7 @@ pub enum Command {
     },
 }
 
-/// A call of the engine, which is answered by an event.
+/// A call that the engine requests. Its result comes back as an event.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Call {
     /// Create the ephemeral lock with this data.
@@ -213,14 +216,14 @@ pub enum Call {
         session: SessionSeq,
         /// The data, which names the next active.
         data: Bytes,
-        /// The version to replace; `None` to create it.
+        /// The version to replace, or `None` to create the breadcrumb.
         expected: Option<i32>,
     },
     /// Delete the breadcrumb.
     DeleteBreadcrumb {
         /// The session to use.
         session: SessionSeq,
-        /// The version that it must still have.
+        /// The version that the breadcrumb must still have.
         version: i32,
     },
     /// Make sure that this NameNode is not active: check whether it is already standby or observer,
@@ -231,11 +234,13 @@ pub enum Call {
         /// Whether to run the methods even on a NameNode that reports that it is still starting.
         force_starting: bool,
     },
-    /// Ask the other NameNodes whether one of them is active. This changes none of them.
+    /// Query the other NameNodes to find out whether one of them is active. This does not change
+    /// their state.
     FindActive,
-    /// Create the znode of the nameservice, which ZooKeeper has lost, with breadcrumb and lock in
-    /// the same transaction; only the lock if the znode exists by now. `NoNode`: nothing was
-    /// created, because the local NameNode is not active, or not the only active one.
+    /// Recreate the znode of the nameservice after ZooKeeper has lost it, with the breadcrumb and
+    /// the lock in the same transaction. If the znode exists by now, create only the lock. `NoNode`
+    /// means that nothing was created, because the local NameNode is not active or is not the only
+    /// active NameNode.
     RestoreLock(SessionSeq, Bytes),
     /// Transition the local NameNode to active. The event loop checks the lease again just before.
     TransitionToActive,
@@ -243,11 +248,11 @@ pub enum Call {
     TransitionToStandby,
     /// Ask another controller to leave the election (`cedeActive`).
     CedeActive {
-        /// Its NameNode.
+        /// The NameNode of that controller.
         peer: NameNodeId,
-        /// The port in the lock; `None` for the configured one.
+        /// The controller's port as recorded in the lock, or `None` for the configured port.
         zkfc_port: Option<i32>,
-        /// The time to stay out; negative: rejoin.
+        /// The time to stay out of the election. A negative value means to rejoin.
         period_ms: i32,
     },
 }
@@ -257,16 +262,16 @@ pub enum Call {
 pub struct Step {
     /// The commands, in order.
     pub commands: Vec<Command>,
-    /// The decisions and their reasons, in order: lines of the log.
+    /// The decisions and their reasons, in order. Each becomes a log line.
     pub reasons: Vec<Reason>,
 }
 
 /// The state of a controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Status {
-    /// Its state in the election.
+    /// The state of this node in the election.
     pub elector: ElectorState,
-    /// Whether it is in the election.
+    /// Whether this node is in the election.
     pub in_election: bool,
     /// The session with ZooKeeper, if there is one.
     pub session: Option<SessionId>,
@@ -278,9 +283,9 @@ pub struct Status {
     pub service_state: ServiceState,
     /// The last reported state.
     pub reported: Option<ServiceState>,
-    /// The time for which it stays out of the election.
+    /// The remaining time for which this node stays out of the election.
     pub delay_left: Duration,
-    /// Whether an operator paused it.
+    /// Whether an operator has paused the controller.
     pub paused: bool,
     /// The old active that cannot be fenced.
     pub stuck: Option<Stuck>,
@@ -288,7 +293,7 @@ pub struct Status {
     pub recent_activations: usize,
 }
 
-/// A fencing that fails repeatedly.
+/// A NameNode whose fencing fails repeatedly.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stuck {
     /// The old active.
@@ -297,7 +302,7 @@ pub struct Stuck {
     pub stuck_for: Duration,
     /// The number of failed attempts.
     pub attempts: u32,
-    /// Whether it has lasted so long that an operator should intervene.
+    /// Whether fencing has failed so often that an operator should intervene.
     pub alarm: bool,
 }
 
@@ -305,9 +310,9 @@ pub struct Stuck {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 #[display(rename_all = "UPPERCASE")]
 pub enum ElectorState {
-    /// It is not in the election.
+    /// The node is not in the election.
     Init,
-    /// It holds the lock, and its NameNode was promoted.
+    /// The node holds the lock, and its NameNode was promoted.
     Active,
     /// Another node holds the lock, and this node's NameNode was demoted.
     Standby,

@@ -1,38 +1,43 @@
-//! The election logic of the failover controller, without I/O: it decides what to do on each event,
-//! and why.
+//! The election logic of the failover controller. It performs no I/O: it decides what to do on each
+//! event, and gives the reason.
 //!
-//! [`Controller::step`] takes one [`Event`] and returns a [`Step`]: commands to execute in order,
-//! and reasons to log. Calls are numbered, and an answer to a call that is no longer pending is
-//! dropped.
+//! [`Controller::step`] takes one [`Event`] and returns a [`Step`], which holds the commands to
+//! execute in order and the reasons to log. Each call has an ID, and the response to a call that is
+//! no longer pending is dropped.
 //!
-//! # How two active NameNodes are prevented
+//! # How split-brain is prevented
 //!
-//! The order is lock, fence, breadcrumb, `transitionToActive`. Each step needs a *lease*: the
-//! ensemble has confirmed the session less than its timeout, minus a margin, ago, so it cannot have
-//! given the lock to another node. The call to the NameNode itself carries no lease. It goes to the
-//! same host, so it is assumed to arrive within the margin; another node that wins later fences
-//! this NameNode after that. If the answer arrives after the lease has expired, the NameNode is
-//! transitioned to standby at once, and after every promotion the owner of the lock is checked. One
-//! case remains: a whole host that stalls between decision and call for longer than a session. Only
-//! the epochs of the JournalNodes cover it.
+//! A controller takes the lock, fences the old active NameNode, writes the breadcrumb and calls
+//! `transitionToActive`, in that order. Each step requires a *lease*. The lease is valid if the
+//! time since the ensemble last confirmed the session is less than the session timeout minus a
+//! margin. During that time, the ensemble cannot have given the lock to another node.
 //!
-//! Without a breadcrumb there was no active, or ZooKeeper has lost its data. Then the other
-//! NameNodes are asked first, and the lock is left to one that reports that it is active.
+//! The call to the NameNode itself carries no lease. The call goes to the same host, so it is
+//! assumed to arrive within the margin. Another node that wins the election later fences this
+//! NameNode after that. If the response arrives after the lease has expired, the NameNode is
+//! transitioned to standby immediately. The owner of the lock is also checked after every
+//! promotion. One case remains: the whole host stalls for longer than the session timeout between
+//! the decision and the call. Only the epochs of the JournalNodes protect against that case.
+//!
+//! A missing breadcrumb means that no NameNode was active, or that ZooKeeper has lost its data. In
+//! that case the other NameNodes are queried first. If one of them reports that it is active, the
+//! lock is left to its controller.
 //!
 //! # How healthy NameNodes are protected
 //!
 //! A NameNode does not respond while self-fencing has suspended it, or while it is becoming active.
-//! The engine caused both states or knows of them, so it does not count that silence as a failure.
+//! The engine has caused these states or knows of them, so it does not count the missing responses
+//! as a failure.
 //!
-//! Both transitions abort a NameNode that cannot reach a majority of JournalNodes. So the daemon
-//! surveys the JournalNodes before it requests the lock for a standby, and before an active NameNode
-//! steps down on request.
+//! In both transitions, a NameNode aborts if it cannot reach a majority of JournalNodes. The daemon
+//! therefore checks the JournalNodes (a *survey*) before it requests the lock for a standby, and
+//! before an active NameNode steps down on request.
 //!
 //! # Duties of the event loop
 //!
-//! It sends [`Event::Contact`] before an answer, [`Event::Tick`] in time, and [`Event::Reported`]
-//! before [`Event::Health`] at each check. It checks the lease again right before it sends
-//! `transitionToActive`. A timer that was replaced may still fire.
+//! The event loop must send [`Event::Contact`] before a response, [`Event::Tick`] on time, and
+//! [`Event::Reported`] before [`Event::Health`] at each health check. It must check the lease again
+//! immediately before it sends `transitionToActive`. A timer that was replaced may still fire.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod controller;

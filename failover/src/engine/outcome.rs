@@ -9,31 +9,31 @@ use crate::types::{Health, NameNodeId, ServiceState};
 /// The outcome of fencing the old active.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum FenceOutcome {
-    /// It accepted `transitionToStandby`, or a method proved that it is gone.
+    /// The NameNode accepted `transitionToStandby`, or a fencing method proved that it is down.
     Fenced {
         /// The successful step: `transitionToStandby`, or the method as configured.
         by: String,
     },
-    /// It is this node by another name of its host.
+    /// The breadcrumb names this node, under another name of its host.
     Ourselves,
-    /// It reports that it is standby or observer. It needs no force.
+    /// The NameNode reports that it is standby or observer, so no fencing method is needed.
     Harmless(ServiceState),
-    /// It reports that it is still starting. No method was run.
+    /// The NameNode reports that it is still starting. No fencing method was run.
     StillStarting,
-    /// No method proved that it is gone, but this evidence indicates it.
+    /// No fencing method succeeded, but this evidence indicates that the NameNode is down.
     Evident(Evidence),
-    /// Nothing proved that it is gone.
+    /// Nothing proved that the NameNode is down.
     Failed(String),
     /// The breadcrumb contradicts the configuration in this way.
     Mismatched(String),
 }
 
-/// Evidence that an old active is dead that no method could fence.
+/// Evidence that an old active NameNode is down, collected when no method could fence it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Evidence {
-    /// The time for which none of the host's ports has answered.
+    /// The time for which none of the host's ports has responded.
     pub silent_for: Duration,
-    /// The highest epoch promised before: no writer can have a higher one.
+    /// The highest epoch that was promised before. No writer can have a higher epoch.
     pub written_epoch: i64,
     /// The epoch that a majority of JournalNodes has promised after the silence.
     pub promised_epoch: i64,
@@ -69,7 +69,7 @@ pub enum Refusal {
     NotHealthy {
         /// This node's NameNode.
         node: NameNodeId,
-        /// Its health.
+        /// The health of the NameNode.
         health: Health,
     },
     /// The NameNode is an observer, which cannot become active.
@@ -89,7 +89,7 @@ pub enum Refusal {
     NotCeded {
         /// The NameNode of that controller.
         peer: NameNodeId,
-        /// Its answer.
+        /// The error that the controller returned.
         fault: Fault,
     },
     /// The NameNode did not become active.
@@ -105,16 +105,16 @@ pub enum Refusal {
     TimedOut {
         /// This node's NameNode.
         node: NameNodeId,
-        /// The time limit.
+        /// The timeout.
         after: Duration,
     },
     /// An operator has paused this controller.
     #[error("the controller of {0} is paused. Resume it first")]
     Paused(NameNodeId),
-    /// The process is about to end.
+    /// The process is about to exit.
     #[error("the controller of {0} is stopping")]
     Stopping(NameNodeId),
-    /// No failed fencing waits for a confirmation.
+    /// No failed fencing attempt is waiting for a confirmation for this node.
     #[error("no failover is waiting for {node} to be fenced{}", .waiting.as_ref().map(|w| format!("; the failover is waiting for {w}")).unwrap_or_default())]
     NothingToConfirm {
         /// The node that the operator named.
@@ -125,7 +125,7 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// Returns the exception class with which Java's controller answers.
+    /// Returns the exception class that Hadoop's ZKFC throws in this case.
     pub fn java_class(&self) -> &str {
         match self {
             Self::LockUnreadable(_) => "java.io.IOException",
@@ -158,13 +158,13 @@ pub enum LockError {
     /// The znode no longer has the version that the request names.
     #[error("the znode was changed concurrently")]
     BadVersion,
-    /// There was no answer. The request may have been carried out, or may still be.
+    /// There was no response. The request may have been executed, or may still be executed.
     #[error("no answer from ZooKeeper")]
     ConnectionLoss,
-    /// The session is over. A [`SessionEvent`](super::SessionEvent) reports this too.
+    /// The session has ended. A [`SessionEvent`](super::SessionEvent) reports this too.
     #[error("the session has ended")]
     SessionExpired,
-    /// The ensemble refuses our credentials.
+    /// The ensemble rejected the credentials.
     #[error(
         "ZooKeeper rejected the credentials from ha.zookeeper.auth or from the SASL login \
          (dfs.ha.zkfc.rs.zookeeper.jaas-file); see the logs of the ZooKeeper servers for the \

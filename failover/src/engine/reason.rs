@@ -6,9 +6,9 @@ use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 /// A decision and its reason. Its text is the log line for the operator.
 ///
-/// It is more than a log line: the controller makes its history, its metrics and `/status` of these
-/// values and their order, and marks the lock on `Activated`. A text may change freely; when one is
-/// given may not.
+/// A reason is more than a log line. The controller builds its history, its metrics and `/status`
+/// from these values and their order, and marks the lock on `Activated`. The text of a reason may
+/// change, but the conditions under which it is emitted must not.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Reason {
     /// A session is open.
@@ -17,7 +17,7 @@ pub enum Reason {
         owner: SessionId,
         /// The negotiated session timeout.
         timeout: Duration,
-        /// Whether the previous process left it.
+        /// Whether the session was inherited from the previous process.
         resumed: bool,
     },
     /// A session could not be opened.
@@ -35,7 +35,7 @@ pub enum Reason {
     Expired,
     /// An event of an older session was dropped.
     StaleSession(SessionSeq),
-    /// An answer to a call that has ended was dropped.
+    /// The response to a call that is no longer pending was dropped.
     StaleAnswer(CallId),
     /// The health of the NameNode has changed.
     HealthChanged {
@@ -46,9 +46,9 @@ pub enum Reason {
     },
     /// This node joins the election.
     Joining,
-    /// This node is in the election already.
+    /// This node is already in the election.
     AlreadyJoined,
-    /// The NameNode is healthy, but this node must not try for the lock yet.
+    /// The NameNode is healthy, but this node must not request the lock yet.
     JoinDelayed {
         /// The remaining time.
         left: Duration,
@@ -64,7 +64,7 @@ pub enum Reason {
         /// Whether the next winner fences this node.
         fence: bool,
     },
-    /// A deferred quit could not delete the breadcrumb.
+    /// The breadcrumb could not be deleted while this node left the election.
     BreadcrumbKept(String),
     /// The breadcrumb is deleted: this node needs no fencing.
     BreadcrumbDeleted,
@@ -97,21 +97,21 @@ pub enum Reason {
         /// The time until the next attempt.
         again_in: Duration,
     },
-    /// This node has won too often and lets others go first.
+    /// This node has won the election too often, and gives the other nodes a head start.
     Flapping {
         /// The number of activations within the window.
         recent: usize,
-        /// The time that the others have.
+        /// The head start of the other nodes.
         wait: Duration,
     },
-    /// There was no active.
+    /// There is no breadcrumb, so there is no previous active NameNode to fence.
     NoBreadcrumb,
     /// This node was active last.
     OwnBreadcrumb {
-        /// Whether its data differs from what this node would write now.
+        /// Whether the breadcrumb's data differs from what this node would write now.
         differs: bool,
     },
-    /// A node of this name on another host was active last.
+    /// A node with the same NameNode ID but another host name was active last.
     Namesake(ActiveNode),
     /// Another node was active last.
     ForeignBreadcrumb(ActiveNode),
@@ -124,33 +124,33 @@ pub enum Reason {
     },
     /// The breadcrumb cannot be read.
     UnreadableBreadcrumb {
-        /// The error in its data.
+        /// The error in the breadcrumb's data.
         why: String,
         /// The time until the next attempt.
         again_in: Duration,
     },
-    /// The old active is gone.
+    /// The old active NameNode is fenced.
     Fenced {
         /// The NameNode.
         node: ActiveNode,
         /// The successful step or method.
         by: String,
     },
-    /// The old active is not active.
+    /// The old active NameNode is no longer active.
     Harmless {
         /// The NameNode.
         node: ActiveNode,
-        /// Its state.
+        /// The state that the NameNode reports.
         state: ServiceState,
     },
     /// The old active is starting.
     StillStarting {
         /// The NameNode.
         node: ActiveNode,
-        /// The time until force is used.
+        /// The time until the fencing methods are run anyway.
         patience: Duration,
     },
-    /// Nothing proved that the old active is gone.
+    /// Nothing proved that the old active NameNode is down.
     NotFenced {
         /// The NameNode.
         node: ActiveNode,
@@ -170,7 +170,7 @@ pub enum Reason {
     },
     /// Fencing was aborted.
     FencingAborted(ActiveNode),
-    /// An operator confirmed that the old active is gone.
+    /// An operator confirmed that the old active NameNode is down.
     Confirmed {
         /// The old active.
         node: NameNodeId,
@@ -207,7 +207,7 @@ pub enum Reason {
     NotDemoted(String),
     /// This node rejoins later.
     Rejoining {
-        /// The time until then.
+        /// The time until this node rejoins.
         wait: Duration,
     },
     /// The whole process stalled.
@@ -221,14 +221,14 @@ pub enum Reason {
         expected: ServiceState,
         /// The reported state.
         reported: ServiceState,
-        /// Whether it is the second time.
+        /// Whether this is the second consecutive mismatch.
         again: bool,
     },
     /// A request to give up the active role (`cedeActive`).
     CedeAsked {
         /// The caller.
         caller: String,
-        /// The time to stay out, in milliseconds.
+        /// The time to stay out of the election, in milliseconds.
         period_ms: i32,
     },
     /// A request to make this node's NameNode active (`gracefulFailover`).
@@ -270,14 +270,14 @@ pub enum Reason {
     IdleWhilePaused,
     /// The process is asked to stop.
     Stopping {
-        /// Whether another NameNode takes over because this one is active.
+        /// Whether this node hands over to another node because its NameNode is active.
         hand_over: bool,
     },
     /// The stop took too long.
     StopTimedOut,
-    /// The session stays for the next process.
+    /// The session stays open for the next process.
     Detached,
-    /// A fatal error: the process ends.
+    /// A fatal error has occurred, and the process exits.
     Fatal(String),
 }
 
@@ -516,19 +516,19 @@ fn ms(duration: Duration) -> String {
 /// The reason why a node leaves the election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum LeaveReason {
-    /// Its NameNode is not healthy.
+    /// The node's NameNode is not healthy.
     #[display("the NameNode is {_0}")]
     Health(Health),
-    /// Its NameNode is an observer.
+    /// The node's NameNode is an observer.
     #[display("the NameNode is an observer")]
     Observer,
-    /// Its NameNode is not in the expected state.
+    /// The node's NameNode is not in the expected state.
     #[display("the NameNode is not in the expected state")]
     Mismatch,
-    /// It was asked to cede.
+    /// The node was asked to cede.
     #[display("asked to leave the election")]
     Ceding,
-    /// The process ends.
+    /// The process is exiting.
     #[display("the controller is stopping")]
     Stopping,
 }

@@ -13,14 +13,15 @@ pub struct Settings {
     /// The number of retries after a lost connection
     /// (`ha.failover-controller.active-standby-elector.zk.op.retries`).
     pub lock_retries: u32,
-    /// The time limit of the graceful step
+    /// The timeout of the graceful fencing step
     /// (`ha.failover-controller.graceful-fence.rpc-timeout.ms`).
     pub graceful_fence_timeout: Duration,
-    /// The time limit of `transitionToActive` (`ha.failover-controller.new-active.rpc-timeout.ms`).
+    /// The timeout of `transitionToActive` (`ha.failover-controller.new-active.rpc-timeout.ms`).
     pub new_active_timeout: Duration,
     /// The time after which a stop leaves the election even if the hand-over is not complete.
     pub stop_timeout: Duration,
-    /// The time for which an old active may report that it is still starting before force is used.
+    /// The time for which an old active NameNode may report that it is still starting before the
+    /// fencing methods are run.
     pub start_patience: Duration,
     /// The number of failed fencing attempts after which a failover counts as stuck.
     pub stuck_after: u32,
@@ -35,15 +36,16 @@ pub struct Settings {
 /// The conditions under which evidence replaces fencing.
 ///
 /// Evidence counts only if every configured method has failed and this node holds the lock. The
-/// order is fixed: the old active's host has answered on none of its ports for `silent_for`; then a
-/// majority of JournalNodes promises a higher epoch than any before. Silence comes first, so that
-/// an active that answers is never cut off from its journal. Anything that an old active behind a
-/// broken network writes in between was acknowledged by a majority, and the next active recovers
-/// it; after the promise it can write nothing.
+/// order is fixed. First, the host of the old active NameNode must not respond on any port for
+/// `silent_for`. Then a majority of JournalNodes promises an epoch that is higher than all earlier
+/// epochs. This order ensures that an active NameNode that responds never loses access to its
+/// journal. If a partitioned NameNode writes edits between the two steps, a majority has
+/// acknowledged them, and the next active NameNode recovers them. After the promise, the old
+/// NameNode cannot write.
 ///
-/// The risk: a host that is silent here may still be reachable from elsewhere. An old active that
-/// still runs keeps answering *reads* from its memory until it next tries to write and ends itself.
-/// Its clients may see stale state. No acknowledged write is lost.
+/// The risk is that a host that is unreachable from here may still be reachable from elsewhere. An
+/// old active NameNode that is still running keeps serving *reads* from memory until it next tries
+/// to write and aborts. Its clients may see stale reads. No acknowledged write is lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct EvidencePolicy {
     /// The time for which the host must have been silent.
@@ -51,7 +53,8 @@ pub struct EvidencePolicy {
 }
 
 impl Settings {
-    /// Returns Java's defaults, and this project's where Java has none.
+    /// Returns the defaults of Hadoop's ZKFC, and this project's defaults for settings that Hadoop
+    /// does not have.
     pub fn new(own: ActiveNode, peers: Vec<NameNodeId>) -> Self {
         Self {
             own,
@@ -69,8 +72,9 @@ impl Settings {
         }
     }
 
-    /// Returns the period for which controllers are asked to cede. They rejoin after it even if
-    /// this one fails to call them back, so it is limited even if the graceful step is not.
+    /// Returns the period for which controllers are asked to cede. They rejoin after this period
+    /// even if this controller fails to call them back, so the period is capped even if the
+    /// graceful step has no timeout.
     pub fn cede_period(&self) -> Duration {
         self.graceful_fence_timeout.min(Duration::from_secs(60)) * 2
     }
@@ -78,12 +82,12 @@ impl Settings {
 
 /// A limit that keeps a node from winning the election again and again.
 ///
-/// A node that has become active more than `activations` times within `window`, with no other
-/// active in between, lets others go first. It waits before it takes a free lock: `first_wait`,
-/// then twice as long with each further activation, at most `longest_wait`. A first failover is
-/// never delayed, nor are nodes that alternate. If no other node takes the lock, this node takes it
-/// after the wait, so the lock never stays free. A graceful failover, which an operator asks for,
-/// neither waits nor counts.
+/// A node is flapping if it has become active more than `activations` times within `window`, with
+/// no other node active in between. Such a node waits before it takes a free lock, which gives the
+/// other nodes a head start. The wait is `first_wait`, and doubles with each further activation up
+/// to `longest_wait`. A first failover is never delayed, and neither are nodes that alternate. If
+/// no other node takes the lock, this node takes it after the wait, so the lock never stays free. A
+/// graceful failover is requested by an operator, so it does not wait and is not counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FlapGuard {
     /// The number of activations without a wait.
@@ -108,7 +112,7 @@ impl Default for FlapGuard {
 }
 
 impl FlapGuard {
-    /// Returns the time for which others go first after this many activations.
+    /// Returns the head start of the other nodes after this many activations.
     pub fn wait(&self, recent: usize) -> Duration {
         let Some(doublings) = recent.checked_sub(self.activations + 1) else {
             return Duration::ZERO;
@@ -130,7 +134,7 @@ pub(crate) enum Mutant {
     KeepLockAfterExpiry,
     /// The controller trusts a session after a stall until the lock service reports its end.
     TrustLeaseAfterStall,
-    /// The controller counts on the session for nine tenths of its timeout after each contact.
+    /// The controller relies on the session for nine tenths of its timeout after each contact.
     OutliveUnreportedContact,
 }
 

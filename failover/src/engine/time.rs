@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-/// A moment on the monotonic clock of this host, counted from any fixed start.
+/// A point in time on the monotonic clock of this host, counted from an arbitrary fixed start.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord, derive_more::Display,
 )]
@@ -8,12 +8,12 @@ use std::time::Duration;
 pub struct Time(Duration);
 
 impl Time {
-    /// Returns the moment this long after the start.
+    /// Returns the time that is `elapsed` after the start.
     pub const fn from_start(elapsed: Duration) -> Self {
         Self(elapsed)
     }
 
-    /// Returns the moment this much later.
+    /// Returns the time that is `wait` later.
     pub fn after(self, wait: Duration) -> Self {
         Self(self.0.saturating_add(wait))
     }
@@ -24,7 +24,7 @@ impl Time {
     }
 }
 
-/// Waits that double from one attempt to the next.
+/// An exponential backoff: the wait doubles from one attempt to the next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct BackOff {
     failures: u32,
@@ -50,21 +50,22 @@ impl BackOff {
     }
 }
 
-/// The part of a session's timeout that its lease excludes.
+/// The lease excludes a safety margin, which is the session timeout divided by this number.
 ///
-/// Three quarters of this margin are for contacts that the leader of the ensemble never hears of. It
-/// counts the timeout from the last report of the client's server, which comes with each ping, every
-/// half tick (`Leader.lead`, `Learner.ping`, the same from ZooKeeper 3.4 to 3.9). Answers of the
-/// leader itself, as to `sync`, do not renew a session. If the server dies before it reports, the
-/// session ends too early by up to half a tick, or by the pause between two of our requests if that
-/// is longer. A timeout has at least two ticks unless `minSessionTimeout` is set, so half a tick is
-/// at most a quarter of it, and the pause is a sixth.
+/// Three quarters of the margin cover contacts that the leader of the ensemble never learns of. The
+/// leader counts the timeout from the last report by the client's server. That report comes with
+/// each ping, every half tick (`Leader.lead`, `Learner.ping`, unchanged from ZooKeeper 3.4 to 3.9).
+/// Responses by the leader itself, for example to `sync`, do not renew a session. If the server
+/// crashes before it reports, the session expires early by up to half a tick, or by the interval
+/// between two of the client's requests if that is longer. A timeout is at least two ticks unless
+/// `minSessionTimeout` is set, so half a tick is at most a quarter of the timeout. The interval
+/// between requests is a sixth of the timeout.
 ///
-/// The rest is for clocks of different speed, and for the delivery of a call to the local NameNode.
+/// The rest of the margin covers clock drift and the delivery of a call to the local NameNode.
 const MARGIN_PARTS: u32 = 3;
 
-/// Returns the time that is certainly left of a session after this silence: until then no other
-/// session can have the lock.
+/// Returns the time for which a session is guaranteed to stay valid after this long without
+/// contact. Until then, no other session can take its lock.
 pub(crate) fn lease_left(timeout: Duration, silence: Duration) -> Duration {
     timeout.saturating_sub(timeout / MARGIN_PARTS).saturating_sub(silence)
 }

@@ -16,7 +16,7 @@ use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind, rpc_target};
 
 const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 
-/// The limit of each call.
+/// The timeout of each call.
 const CALL_LIMIT: Duration = Duration::from_secs(10);
 
 /// The part of the error message that marks a JournalNode that has promised a higher epoch
@@ -26,7 +26,7 @@ const OUTBID: &str = "<= last promise";
 /// The number of attempts to get a higher epoch when another writer was faster.
 const ROUNDS: usize = 3;
 
-/// The JournalNodes of a shared journal, used to cut off its writer.
+/// The JournalNodes of a shared journal. They are used to fence its writer.
 pub(crate) struct JournalQuorum {
     uri: SharedJournal,
     options: CallOptions,
@@ -47,7 +47,8 @@ impl JournalQuorum {
         }
     }
 
-    /// Returns the journal with clients for its present nodes; `None` if they are those that it has.
+    /// Resolves the JournalNodes again, and returns a quorum with clients for the current nodes.
+    /// Returns `None` if the nodes have not changed.
     pub(crate) async fn moved(&self) -> Result<Option<Self>, String> {
         let uri = self.uri.resolve_apart().await.map_err(|why| why.to_string())?;
         let targets: Vec<_> = uri.journal_nodes.iter().map(rpc_target).collect();
@@ -76,7 +77,7 @@ impl JournalQuorum {
         let this = self.moved().await.ok().flatten().unwrap_or(self);
         let request = this.state_request();
         let call = async |node: &BoundedClient| {
-            // A connect has a short timeout of its own, so that a healed partition is noticed soon.
+            // Connecting has its own short timeout, so that a healed partition is noticed soon.
             node.connect().await?;
             node.call::<_, GetJournalStateResponseProto>(limit, "getJournalState", &request).await
         };
@@ -97,8 +98,8 @@ impl JournalQuorum {
         Ok(())
     }
 
-    /// Returns the epoch that each JournalNode has promised, if it answers in time. Ends as soon as
-    /// the answers are enough.
+    /// Returns the epoch that each JournalNode has promised, if the node responds in time. Returns
+    /// early as soon as `is_enough` accepts the responses.
     pub(crate) async fn promised_epochs(
         &self,
         limit: Duration,
@@ -120,10 +121,10 @@ impl JournalQuorum {
         epochs
     }
 
-    /// Makes a majority promise an epoch that no writer uses
-    /// (`QuorumJournalManager.createNewUniqueEpoch`): from then on no earlier writer gets a
-    /// majority. The next active picks an even higher one. `may_go_on` is checked each time, right
-    /// before the promises are requested.
+    /// Makes a majority of JournalNodes promise an epoch that no writer uses
+    /// (`QuorumJournalManager.createNewUniqueEpoch`). From then on, no earlier writer can reach a
+    /// majority. The next active NameNode chooses an even higher epoch. `may_go_on` is checked in
+    /// each round, immediately before the promises are requested.
     pub(crate) async fn promise(
         self,
         namespace: &NamespaceInfoProto,
@@ -170,7 +171,7 @@ impl JournalQuorum {
         self.majority::<_, NewEpochResponseProto>("newEpoch", &request).await.map(drop)
     }
 
-    /// Returns the answers of a majority as soon as they have arrived.
+    /// Returns the responses of a majority as soon as they have arrived.
     async fn majority<Req: hadoop_proto::Message, Resp: Required>(
         &self,
         method: &str,
@@ -214,8 +215,8 @@ pub(crate) struct EpochPromise {
 
 const NAMENODE_PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol";
 
-/// Reads the namespace from a NameNode, which may be a standby: JournalNodes reject requests for
-/// another namespace.
+/// Reads the namespace information from a NameNode, which may be a standby. It is needed because
+/// JournalNodes reject requests for another namespace.
 pub(crate) async fn namespace_info(
     namenode: &HostPort,
     options: &CallOptions,

@@ -1,8 +1,9 @@
-//! Evidence that an old active is dead when no fencing method can reach it.
+//! Evidence that an old active NameNode is down, for use when no fencing method can reach it.
 //!
-//! [`HostWatch`] probes every known port of its host, and [`Silence`] measures how long none has
-//! answered. Only then does a [`JournalQuorum`] promise a higher epoch, which ends every write of
-//! the old active. The rules are those of [`EvidencePolicy`](crate::engine::EvidencePolicy).
+//! [`HostWatch`] probes every known port of the host, and [`Silence`] measures for how long no port
+//! has responded. Only after a long enough silence does a [`JournalQuorum`] promise a higher epoch,
+//! which prevents all further writes by the old active NameNode. The rules are described in
+//! [`EvidencePolicy`](crate::engine::EvidencePolicy).
 
 mod journal_quorum;
 
@@ -25,20 +26,21 @@ use crate::types::locked;
 
 pub(crate) use journal_quorum::{EpochPromise, JournalQuorum, namespace_info};
 
-/// The time after which a connect without an answer counts as silence. A SYN is sent again after
-/// one second and after three.
+/// The timeout of a probe's connection attempt. It allows for the retransmissions of the SYN after
+/// one second and after three seconds.
 const CONNECT_PATIENCE: Duration = Duration::from_millis(3500);
 
-/// The pause between two probes.
+/// The interval between two probes.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The time without a request after which a watch ends: another node has taken over.
+/// A watch stops if it is not renewed for this long, because another node has then taken over.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
 
-/// The longest wait for a silence. The fencing methods are tried again after it.
+/// The maximum wait for the required silence. After it, the fencing methods are tried again.
 const LONGEST_WAIT: Duration = Duration::from_secs(60);
 
-/// A periodic probe of one host. It runs until dropped, also between two fencing attempts.
+/// A periodic probe of one host. It runs until it is dropped, including between two fencing
+/// attempts.
 #[derive(Debug)]
 pub(crate) struct HostWatch {
     endpoints: Vec<HostPort>,
@@ -56,12 +58,12 @@ impl HostWatch {
         Self { endpoints, asked, silence, _probing: AbortOnDropHandle::new(probing) }
     }
 
-    /// Whether it is still running.
+    /// Whether the watch is still running.
     pub(crate) fn is_running(&self) -> bool {
         self.silence.has_changed().is_ok()
     }
 
-    /// Whether it probes exactly these ports.
+    /// Whether the watch probes exactly these ports.
     pub(crate) fn watches(&self, endpoints: &[HostPort]) -> bool {
         self.endpoints == endpoints
     }
@@ -71,8 +73,8 @@ impl HostWatch {
         *locked(&self.asked) = Instant::now();
     }
 
-    /// Waits until the host has been silent for that long, or is not silent, for a minute at most.
-    /// Returns its silence up to a probe that starts after this call.
+    /// Waits until the host has been silent for `needed` or is found not to be silent, but for at
+    /// most a minute. The result includes at least one probe that started after this call.
     pub(crate) async fn outlast(&self, needed: Duration) -> Silence {
         let now = Instant::now();
         let mut silence = self.silence.clone();
@@ -82,7 +84,7 @@ impl HostWatch {
                     || silence.lasted() >= needed
                     || now.elapsed() >= LONGEST_WAIT)
         };
-        // A watch that has ended proves nothing.
+        // A watch that has stopped proves nothing.
         silence.wait_for(is_decided).await.map(|silence| silence.clone()).unwrap_or_default()
     }
 }
@@ -117,7 +119,7 @@ fn log(endpoints: &[HostPort], probe: &ProbeResult) {
     }
 }
 
-/// The time that a host has been silent, as far as probes prove it.
+/// The time for which a host has not responded, as far as probes prove it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Silence {
     since: Option<Instant>,
@@ -127,8 +129,8 @@ pub(crate) struct Silence {
 }
 
 impl Silence {
-    /// The longest gap between two probes. A longer one proves nothing: this process may have
-    /// stalled.
+    /// The maximum gap between two probes. A longer gap resets the silence, because this process
+    /// may have stalled.
     const MAX_GAP: Duration = Duration::from_secs(10);
 
     /// Adds the result of a probe that started at `begun`.
@@ -168,11 +170,11 @@ impl Silence {
 /// The result of probing a host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum ProbeResult {
-    /// There was no answer.
+    /// There was no response.
     Silent,
-    /// The host answered, even if only to refuse.
+    /// The host responded, even if only by refusing the connection.
     Answered(String),
-    /// The probe proves nothing about the host, for example because its name has no address.
+    /// The probe proves nothing about the host, for example because its name does not resolve.
     Unclear(String),
 }
 
@@ -181,8 +183,8 @@ pub(crate) async fn is_host_silent(endpoints: &[HostPort], limit: Duration) -> b
     probe_all(endpoints, limit).await == ProbeResult::Silent
 }
 
-/// Connects to all endpoints concurrently. One answer shows that the host is alive; one unclear
-/// result means that the probe proves nothing.
+/// Connects to all endpoints concurrently. A single response shows that the host is up. Otherwise,
+/// a single unclear result means that the probe proves nothing.
 async fn probe_all(endpoints: &[HostPort], patience: Duration) -> ProbeResult {
     let probes = join_all(endpoints.iter().map(|endpoint| probe(endpoint, patience))).await;
     worst(probes)
@@ -239,8 +241,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns an address that never answers: connects to a multicast address do not leave this
-    /// host.
+    /// Returns an address that never responds. Connection attempts to a multicast address do not
+    /// leave this host.
     fn nowhere() -> HostPort {
         HostPort { host: "224.0.0.1".to_owned(), port: 8020 }
     }
@@ -329,7 +331,8 @@ mod tests {
         ((listener, queued), address.port())
     }
 
-    /// Not that of a closed listener: a child that another test starts has that open for a moment.
+    /// The port of a closed listener would not be reliable: a child process that another test
+    /// starts keeps the listener open for a moment.
     const REFUSING_PORT: u16 = 1;
 
     #[tokio::test]

@@ -1,4 +1,4 @@
-//! The shell around the lease that sends signals to the local NameNode.
+//! Enforces the lease by sending signals to the local NameNode.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -56,7 +56,7 @@ pub(super) struct LeasedNameNode {
 #[derive(Clone, Default)]
 pub(crate) struct LeaseEnforcer {
     state: Arc<Mutex<EnforcerState>>,
-    /// Changes with the role, the pause or the session.
+    /// Signals every change of the role, the pause or the session.
     election_changes: watch::Sender<()>,
 }
 
@@ -236,7 +236,8 @@ impl LeaseEnforcer {
 
 impl EnforcerState {
     fn enforce(&mut self) {
-        // Before the clock is read: the renewal must not be dated after the check of the session.
+        // Read the clock first, so that the renewal is not dated later than the check of the
+        // session.
         let now = since_boot();
         let holds_lock = self.election.holds_lock();
         if self.election.role == LocalRole::SteppedDown {
@@ -261,7 +262,8 @@ impl EnforcerState {
 
     fn suspend(&mut self, process: NameNodeProcess, now: Duration) {
         self.suspension = Some(SentSuspension { at: now, is_verified: false });
-        // Both must know of the suspension before they can notice its effect.
+        // The watchdog and the engine must know of the suspension before they can notice its
+        // effect.
         self.send_heartbeat();
         self.notify(true);
         send(process, Signal::STOP);

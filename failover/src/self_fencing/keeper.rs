@@ -39,14 +39,15 @@ const CALL_TIMEOUT: Duration = Duration::from_millis(1500);
 /// The interval between two writes of the lease record.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The number of renewals in a row without a majority of JournalNodes after which the lease is
-/// withdrawn. If they refuse this controller, an outage of ZooKeeper alone would suspend the NameNode.
+/// The number of consecutive renewals without a majority of JournalNodes after which the lease is
+/// withdrawn. If the JournalNodes reject this controller, an outage of ZooKeeper alone would
+/// otherwise suspend the NameNode.
 const MAX_FAILED_RENEWALS: u32 = 3;
 
 /// The time that a stopping controller spends on withdrawing the lease.
 const WITHDRAWAL_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Keeps the lease of the local NameNode while that is active.
+/// Maintains the lease of the local NameNode while the NameNode is active.
 pub(crate) struct LeaseKeeper {
     settings: Arc<ControllerSettings>,
     own: ActiveNode,
@@ -238,7 +239,7 @@ impl LeaseKeeper {
     pub(super) async fn poll_forever(&self) {
         let epochs = self.whenever_needed(async || {
             let mut journal = Arc::clone(&locked(&self.journal));
-            // An adopted lease has had no renewal that created the clients.
+            // An adopted lease has not been renewed yet, so the clients do not exist.
             if journal.nodes().is_empty() {
                 journal = self.current_journal().await;
                 *locked(&self.journal) = Arc::clone(&journal);
@@ -277,8 +278,8 @@ impl LeaseKeeper {
         }
     }
 
-    /// Returns clients for the JournalNodes that the journal's address stands for now. If DNS is slow,
-    /// the known nodes are used.
+    /// Returns clients for the JournalNodes to which the journal's address currently resolves. If
+    /// DNS is slow, the known nodes are used.
     async fn current_journal(&self) -> Arc<JournalQuorum> {
         let known = Arc::clone(&locked(&self.journal));
         match timeout(CALL_TIMEOUT, known.moved()).await {
@@ -323,7 +324,7 @@ pub(super) fn start_ticker(enforcer: LeaseEnforcer) -> io::Result<DropGuard> {
     Ok(guard)
 }
 
-/// A keeper in its threads.
+/// A handle to a [`LeaseKeeper`] that runs in its own threads.
 pub(crate) struct RunningKeeper {
     stop: CancellationToken,
     stopped: CancellationToken,

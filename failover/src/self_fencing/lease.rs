@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// The time for which a NameNode may serve after the last renewal.
 pub(super) const LEASE_TTL: Duration = Duration::from_secs(3);
 
-/// The TTL, plus a tenth for clocks of different speed, plus a second for a late enforcer.
+/// The TTL, plus a tenth for clock drift, plus a second in case the enforcer runs late.
 const EXPIRY_WAIT: Duration = Duration::from_millis(4300);
 
 /// Returns the time that another controller waits after it has raised the epoch.
@@ -23,7 +23,7 @@ pub(super) type Epochs = Vec<Option<u64>>;
 /// The right of an active NameNode to serve.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Lease {
-    /// The last moment at which certainly no other controller had raised the epoch.
+    /// The last time at which it was certain that no other controller had raised the epoch.
     renewed_at: Duration,
     /// The promised epochs at a time when this controller held the lock.
     own_epochs: Epochs,
@@ -75,7 +75,8 @@ impl Lease {
         Self { phase: Phase::Suspended, is_superseded, ..Self::new(Duration::ZERO, epochs) }
     }
 
-    /// Replaces the own epochs. Without the lock they could include another controller's epoch.
+    /// Replaces the epochs that count as this NameNode's own. Epochs that were read without the
+    /// lock are ignored, because they could include another controller's epoch.
     pub(super) fn learn_epochs(&mut self, epochs: Epochs, holds_lock: bool) {
         if holds_lock || mutant::is("learn-epochs-without-the-lock") {
             self.own_epochs = fill_in_missing(epochs);
@@ -121,7 +122,7 @@ impl Lease {
         }
     }
 
-    /// Records that somebody else has resumed the NameNode.
+    /// Records that another program or an operator has resumed the NameNode.
     pub(super) fn record_resumed_by_operator(&mut self) {
         self.phase = Phase::OnProbation { has_reported_active: false };
     }
@@ -169,8 +170,9 @@ pub(super) fn is_majority(epochs: &Epochs) -> bool {
     epochs.iter().flatten().count() > epochs.len() / 2
 }
 
-/// Gives each silent node the highest epoch that a majority has reached, so that the node can renew
-/// the lease when it is back. Another controller reads a majority first, so its epoch is higher.
+/// Assigns to each JournalNode that did not respond the highest epoch that a majority has reached,
+/// so that the node can renew the lease when it is back. Another controller reads the epochs of a
+/// majority first, so its new epoch is higher.
 fn fill_in_missing(epochs: Epochs) -> Epochs {
     let mut descending: Vec<u64> = epochs.iter().flatten().copied().collect();
     descending.sort_unstable_by(|one, other| other.cmp(one));

@@ -1,10 +1,12 @@
-//! Self-fencing: a controller suspends its active NameNode when its host is partitioned. Another
-//! controller that cannot reach the old active, for example after a power loss, then only has to wait.
+//! Self-fencing: a controller suspends its active NameNode when its host is partitioned. If another
+//! controller cannot reach the old active NameNode, for example after a power loss, it only has to
+//! wait for the lease to expire.
 //!
 //! # The lease
 //!
-//! An active NameNode may serve for [`lease::LEASE_TTL`] after the last moment at which certainly no
-//! other controller had raised the epoch on the JournalNodes. Two things renew the lease:
+//! An active NameNode may serve for [`lease::LEASE_TTL`] after the last time at which it was
+//! certain that no other controller had raised the epoch on the JournalNodes. Two things renew the
+//! lease:
 //!
 //! - This controller holds the lock, and ZooKeeper has confirmed its session recently.
 //! - A majority of JournalNodes reports the same epochs as while this controller held the lock. The

@@ -1,5 +1,5 @@
-//! A model check of one keeper, three JournalNodes and the controller that relies on the keeper:
-//! every order of their messages and every delay, in steps of a second.
+//! A model check of one keeper, three JournalNodes and the controller that relies on the keeper. It
+//! covers every order of their messages and every delay, in steps of one second.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::expiry_wait;
 use super::lease::{Lease, LeaseAction};
 
 const STEP_MS: u64 = 1000;
-/// The keeper may be late by this many steps, its clock slower by a tenth included.
+/// The keeper may be late by this many steps. This includes a clock that is slower by a tenth.
 const LATEST: u64 = 1;
 /// The length of a run in steps.
 const END: u64 = 7;
@@ -25,12 +25,13 @@ struct World {
     has_lock: bool,
     /// The promised epochs.
     epochs: [u64; 3],
-    /// What the keeper has read while it held the lock, or believed so.
+    /// The epochs that the keeper has read while it held the lock, or believed that it did.
     read: Option<Answers>,
-    /// The time of the question under way, and its answers once they are sent.
+    /// The time of the pending request, and its responses once they have been sent.
     question: Option<(u64, Option<Answers>)>,
     other: Other,
-    /// Whether the keeper has read the epochs again, and whether a controller has given up: once.
+    /// Whether the keeper has read the epochs again, and whether a controller has given up. Each
+    /// happens at most once.
     has_read: bool,
     has_given_up: bool,
 }
@@ -56,7 +57,7 @@ enum Action {
     Read(usize),
     Learn,
     Ask,
-    /// All but one answer.
+    /// All but one JournalNode respond.
     Answer(usize),
     Hear,
     OtherTakesLock,

@@ -1,4 +1,4 @@
-//! A child process that keeps the lease honest when the controller crashes or hangs.
+//! A child process that withdraws or enforces the lease when the controller crashes or hangs.
 //!
 //! Another controller cannot tell a dead controller from a partitioned host, so it would rely on a
 //! lease that nobody enforces. The controller therefore sends the lease to the watchdog's standard

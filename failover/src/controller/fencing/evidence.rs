@@ -12,17 +12,18 @@ use crate::evidence::{EpochPromise, HostWatch, JournalQuorum, Silence, namespace
 use crate::fence::Fencer;
 use crate::settings::{EvidenceSettings, NameNodeSettings};
 
-/// The collector of evidence that an old active is dead, if this is configured.
+/// Collects evidence that an old active NameNode is down, if this is configured.
 ///
-/// The host is watched from the moment at which the old active is slow to respond, while the fencing
-/// methods run, and after them. Call [`EvidenceCollector::conclude`] when all methods have failed.
+/// The host is probed from the time when the old active NameNode is slow to respond. Probing
+/// continues while the fencing methods run, and afterwards. Call [`EvidenceCollector::conclude`]
+/// when all methods have failed.
 pub(super) struct EvidenceCollector {
     settings: EvidenceSettings,
     watch: Arc<HostWatch>,
 }
 
 impl EvidenceCollector {
-    /// Starts collecting. `None` if evidence is not enabled.
+    /// Starts collecting. Returns `None` if evidence is not enabled.
     pub(super) fn begin(
         namenodes: &NameNodes,
         peer: &Peer,
@@ -33,7 +34,7 @@ impl EvidenceCollector {
         Some(Self { settings, watch: peer.watch_host(namenode, fencer) })
     }
 
-    /// Returns the evidence, or what is missing.
+    /// Returns the evidence, or an error that says which part of it is missing.
     pub(super) async fn conclude(
         &self,
         namenodes: &NameNodes,
@@ -52,8 +53,9 @@ impl EvidenceCollector {
     }
 }
 
-/// Has a majority of JournalNodes promise to take edits from no earlier writer. Requires a valid
-/// lease on the lock: otherwise this could cut off another holder's NameNode.
+/// Makes a majority of JournalNodes promise a new epoch, so that they reject edits from every
+/// earlier writer. This requires a valid lease on the lock. Otherwise it could fence the NameNode
+/// of another lock holder.
 pub(super) async fn cut_off(
     namenodes: &NameNodes,
     journal: &QuorumJournalUri,

@@ -14,8 +14,8 @@ use crate::self_fencing::expiry_wait;
 use crate::settings::self_fencing;
 use crate::types::ActiveNode;
 
-/// The time that the fencing methods get before the epoch is raised. On a running host they need
-/// less, and then the JournalNodes are left alone.
+/// The time that the fencing methods get before the epoch is raised. On a running host they finish
+/// sooner, and then the JournalNodes are not contacted.
 const HEAD_START: Duration = Duration::from_millis(400);
 
 /// The wait for the expiry of an old active's lease. See [`crate::self_fencing`].
@@ -43,7 +43,8 @@ impl LeaseExpiry<'_> {
             let _ = timeout(HEAD_START, methods.as_mut()).await;
         }
         if !is_fenced(&methods) {
-            // Never broken off: a promise that arrives late would cut off the next active.
+            // This call is never cancelled, because an epoch promise that arrives late would fence
+            // the next active NameNode.
             let promise = match select(pin!(self.cut_off()), methods.as_mut()).await {
                 Either::Left((promise, _)) => promise,
                 Either::Right(((), promise)) => promise.await,

@@ -6,19 +6,22 @@ use crate::fence::is_plain_host;
 use crate::settings::{ControllerSettings, NameNodeSettings, SystemHost, UnknownNode};
 use crate::types::ActiveNode;
 
-/// The NameNode that a breadcrumb names, as it is fenced.
+/// The NameNode that a breadcrumb names, as the target of fencing.
 pub(super) struct OldActive {
     pub(super) namenode: NameNodeSettings,
-    /// How the configuration differs from the breadcrumb, if the NameNode is not there any more.
+    /// How the configuration differs from the breadcrumb, if the NameNode is no longer configured
+    /// at that address.
     ///
-    /// Java fences nothing then, until an operator deletes the breadcrumb. But after NameNodes were
-    /// renamed or moved, no breadcrumb fits, and the process that it names may still run.
+    /// In that case, Hadoop's ZKFC fences nothing until an operator deletes the breadcrumb. But
+    /// after NameNodes have been renamed or moved, the breadcrumb never matches, and the process
+    /// that it names may still be running.
     pub(super) difference: Option<UnknownNode>,
 }
 
 impl OldActive {
-    /// Finds the NameNode of a breadcrumb; `None`: the local one, by another name of this host. The
-    /// error is the reason why no method may run. Resolving blocks.
+    /// Finds the NameNode that a breadcrumb names. Returns `None` if that is the local NameNode
+    /// under another name of this host. The error is the reason why no fencing method may run. This
+    /// function blocks on DNS lookups.
     pub(super) fn find(
         settings: &ControllerSettings,
         node: &ActiveNode,
@@ -34,7 +37,8 @@ impl OldActive {
                 if matches!(difference, UnknownNode::Unknown { .. }) {
                     names.extend([&node.id.nameservice, &node.id.namenode]);
                 }
-                // Scripts get them, and the configuration does not vouch for them.
+                // These names are passed to fencing scripts, and they do not come from the trusted
+                // configuration.
                 if let Some(name) = names.into_iter().find(|name| !is_plain_host(name)) {
                     return Err(format!(
                         "{name:?} is not a valid name; find out what wrote the breadcrumb"
@@ -46,8 +50,8 @@ impl OldActive {
         }))
     }
 
-    /// Describes the NameNode that answers at an address without a place in the configuration, if
-    /// it belongs to another namespace. It got the address later, and must not be fenced.
+    /// Describes the NameNode that responds at an unconfigured address, if it belongs to another
+    /// namespace. Such a NameNode has taken over the address later, and must not be fenced.
     pub(super) async fn stranger(&self, namenodes: &NameNodes) -> Option<String> {
         self.difference.as_ref()?;
         let limit = namenodes.settings.transitions.graceful_fence_timeout;

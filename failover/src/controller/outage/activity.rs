@@ -14,7 +14,8 @@ pub(in crate::controller) enum Observation {
     Inactive,
     /// The local NameNode has failed its health check without a response.
     Down,
-    /// The connection was refused. The NameNode does not run, unless a firewall has answered.
+    /// The connection was refused. The NameNode is not running, unless a firewall has rejected the
+    /// connection.
     Refused,
     /// The poll got no response. The NameNode may be active behind a network partition.
     Silent,

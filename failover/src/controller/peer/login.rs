@@ -14,39 +14,44 @@ use crate::types::locked;
 /// The interval at which an open login is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The pause before the next login; doubled while logins fail or do not last.
+/// The initial delay before the next login. The delay doubles while logins fail or are closed
+/// early.
 const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(300);
 
-/// The age at which a login counts as lasting: a server that closes idle connections has done so by
+/// The age at which a login counts as stable. A server that closes idle connections has done so by
 /// then.
 const LASTING: Duration = Duration::from_secs(600);
 
-/// The age at which an open login is replaced. It compares the clocks of two hosts, to let no kill
-/// arrive late, and these drift apart by up to a third of a second in that time.
+/// The age at which an open login is replaced. A login compares the clocks of the two hosts to
+/// prevent a delayed kill command from running. In this time, the clocks drift apart by up to a
+/// third of a second.
 const LONGEST_AGE: Duration = Duration::from_secs(3600);
 
-/// The time for which a failed login counts: the host may be back after that.
+/// The time for which the result of a failed login is reused. After that, the host may be reachable
+/// again.
 const FAILURE_COUNTS_FOR: Duration = Duration::from_secs(10);
 
-/// The delay of a second login, beside one that was open before. The open one has usually fenced by
-/// then, and on a busy host a second one would slow it down.
+/// The delay before a second login starts, if a login is already open. The open login has usually
+/// fenced the NameNode by then, and on a busy host a second login would slow it down.
 const SECOND_LOGIN_AFTER: Duration = Duration::from_millis(250);
 
-/// The logins on the host of another NameNode, from which a failover takes what it needs. Before a
-/// fencing method runs, nothing else logs in.
+/// The SSH logins on the host of another NameNode, prepared for use by a failover. No other code
+/// logs in before a fencing method runs.
 #[derive(Debug, Default)]
 pub(super) struct PeerLogin {
-    /// Open before a failover, since logging in takes most of the time of `sshfence`. It costs one
-    /// idle ssh.
+    /// A login that is opened ahead of a failover, because logging in takes most of the time of
+    /// `sshfence`. The cost is one idle ssh process.
     open: Mutex<Option<PreparedLogin>>,
-    /// Begun when the NameNode stopped answering: if its host is gone, a login waits for its time
-    /// limit, and the lock is free only when the session of its controller ends. With its end.
+    /// A login that was started when the NameNode stopped responding, with the time at which the
+    /// attempt finished. If the host is down, the login must wait for its timeout. That wait
+    /// overlaps with the wait for the lock, which is free only when the session of the other
+    /// controller expires.
     begun: Mutex<Option<AbortOnDropHandle<(PreparedLogin, Instant)>>>,
 }
 
 impl PeerLogin {
-    /// Keeps a login open while it is needed, until dropped.
+    /// Keeps a login open while it is needed. Runs until the future is dropped.
     pub(super) async fn keep_open(
         &self,
         conf: &Configuration,
@@ -63,13 +68,14 @@ impl PeerLogin {
             let mut login = log_in(conf, peer).await;
             let is_open = login.is_open();
             debug!(peer = %peer.id, is_open, "logged in ahead of a failover");
-            // If it failed, the fencing test reports why, and a failover tries again.
+            // If the login has failed, the fencing test reports the reason, and a failover tries
+            // again.
             let has_failed = !is_open || {
                 *locked(&self.open) = Some(login);
                 while self.is_open() && is_needed() && began.elapsed() < LONGEST_AGE {
                     sleep(CHECK_INTERVAL).await;
                 }
-                // It is gone if a failover has taken it.
+                // The login is missing if a failover has taken it.
                 let closed = locked(&self.open).take().is_some_and(|mut old| !old.is_open());
                 closed && began.elapsed() < LASTING
             };
@@ -77,7 +83,8 @@ impl PeerLogin {
         }
     }
 
-    /// Begins to log in because the NameNode has stopped answering, if that comes first in a failover.
+    /// Starts a login because the NameNode has stopped responding, if fencing would begin with a
+    /// login.
     pub(super) fn begin(&self, conf: &Configuration, peer: &NameNodeSettings, fencer: &Fencer) {
         if !keeps_logins(conf) || !fencer.begins_with_login() {
             return;
@@ -87,12 +94,13 @@ impl PeerLogin {
             "the NameNode does not respond: logging in to its host, in case it must be fenced"
         );
         let (conf, peer) = (conf.clone(), peer.clone());
-        // As for an open login: its shell runs no kill that arrives late.
+        // As with an open login, the remote shell does not run a kill command that arrives late.
         let logging_in = async move { (log_in(&conf, &peer).await, Instant::now()) };
         *locked(&self.begun) = Some(AbortOnDropHandle::new(tokio::spawn(logging_in)));
     }
 
-    /// Ends what [`begin`](Self::begin) began: the NameNode answers again.
+    /// Cancels the login that [`begin`](Self::begin) has started, because the NameNode responds
+    /// again.
     pub(super) fn cancel(&self) {
         drop(locked(&self.begun).take());
     }
@@ -107,8 +115,8 @@ impl PeerLogin {
         (login.is_open() && login.leads_to(target)).then_some(login)
     }
 
-    /// Takes the login that was begun. A failed one counts only if it is recent and the NameNode
-    /// `is_silent` still.
+    /// Takes the login that [`begin`](Self::begin) has started. A failed login is returned only if
+    /// it failed recently and `is_silent` says that the NameNode still does not respond.
     async fn take_begun(
         &self,
         target: &FenceTarget,
@@ -126,7 +134,8 @@ impl PeerLogin {
 }
 
 impl Peer {
-    /// Returns the login that was open before, and another one beside it: the open one may be dead.
+    /// Returns the login that was already open, if any, and starts a second login, because the open
+    /// connection may be dead.
     pub(in crate::controller) fn take_logins(
         self: &Arc<Self>,
         fencer: &Fencer,
@@ -143,9 +152,10 @@ impl Peer {
             tokio::select! {
                 biased;
                 Some(login) = peer.login.take_begun(&target, || peer.silence().is_some()) => login,
-                // It knows sooner that a host is gone: routers and neighbours have noticed by now.
+                // A new attempt detects a lost host sooner, because routers and neighboring hosts
+                // have noticed the loss by now.
                 Some(login) = begin_again(&fencer, &target) => login,
-                // The method tries once more.
+                // The fencing method makes another attempt itself.
                 else => PreparedLogin::default(),
             }
         });
@@ -153,14 +163,14 @@ impl Peer {
     }
 }
 
-/// Logs in beside another attempt. `None` if that fails, unless the host is unreachable: some hosts
-/// allow one login at a time.
+/// Logs in while another attempt is running. Returns `None` if the login fails for any reason other
+/// than an unreachable host, because some hosts allow only one login at a time.
 async fn begin_again(fencer: &Fencer, target: &FenceTarget) -> Option<PreparedLogin> {
     let mut login = fencer.begin(target).await;
     (login.is_open() || login.is_unreachable()).then_some(login)
 }
 
-/// Logs in on the host of another NameNode, and prepares there what a failover needs.
+/// Logs in to the host of another NameNode, and prepares that host for fencing.
 async fn log_in(conf: &Configuration, peer: &NameNodeSettings) -> PreparedLogin {
     match Fencer::configured(conf, peer) {
         Ok(fencer) => fencer.begin_ahead(&FenceTarget::configured(peer).await).await,
@@ -174,7 +184,7 @@ mod tests {
     use crate::fence::FenceOptions;
     use crate::types::{ActiveNode, NameNodeId};
 
-    /// Returns a target on this machine, and a login there that fails for want of a key.
+    /// Returns a target on this machine, and a login to it that fails because there is no key.
     async fn failed_login() -> (FenceTarget, PeerLogin) {
         let id = NameNodeId::new("ns1", "nn2");
         let node = ActiveNode { id, hostname: "localhost".to_owned(), port: 8020, zkfc_port: 8019 };

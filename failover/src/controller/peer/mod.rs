@@ -18,35 +18,37 @@ use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus, rpc
 use crate::settings::{ControllerSettings, NameNodeSettings};
 use crate::types::locked;
 
-/// The number of questions in the time limit of an answer.
+/// The number of polls per response timeout.
 const PARTS_OF_LIMIT: u32 = 10;
 
-/// The shortest time between two questions, however short the limit of an answer is.
+/// The minimum interval between two polls, however short the response timeout is.
 const SHORTEST_PERIOD: Duration = Duration::from_millis(50);
 
-/// The time between two lookups of a name. Fencing relies on its address, also when name servers do
-/// not answer.
+/// The interval between two DNS lookups of the NameNode's host. Fencing relies on the resolved
+/// address, even while DNS does not respond.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The time in which a running host accepts or refuses a connection.
 const HOST_PROBE_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// The port of sshd. An answer there shows that the host is up, even if no method uses it.
+/// The port of sshd. A response on this port shows that the host is up, even if no fencing method
+/// uses SSH.
 const SSH_PORT: u16 = 22;
 
-/// Another NameNode: what is known of it, and what is begun ahead of a failover from it.
+/// Another NameNode, with its known state and the preparations for a failover from it.
 ///
-/// It is asked for its state all the time. So a failover need not wait to find out that the old
-/// active hangs, and begins what takes long before the lock is free.
+/// The NameNode is polled for its state continuously. A failover therefore does not have to wait to
+/// find out that the old active NameNode hangs, and slow steps can start before the lock is free.
 pub(crate) struct Peer {
     settings: Arc<ControllerSettings>,
     namenode: NameNodeSettings,
     options: CallOptions,
-    /// The time since it has answered nothing.
+    /// The time since which the NameNode has not responded.
     silent_since: Mutex<Option<Instant>>,
     activity: Mutex<Activity>,
     login: PeerLogin,
-    /// The watch of its host, while it does not answer or step down.
+    /// The probe of the NameNode's host. It runs while the NameNode does not respond or does not
+    /// step down.
     host: Mutex<Option<Arc<HostWatch>>>,
 }
 
@@ -56,7 +58,7 @@ impl Peer {
         namenode: NameNodeSettings,
         options: &CallOptions,
     ) -> Arc<Self> {
-        // Java's limits for the old active.
+        // Hadoop's ZKFC uses these connection settings for the old active NameNode.
         let mut options = options.clone().without_retries();
         options.connect_timeout = settings.transitions.graceful_connect_timeout;
         Arc::new(Self {
@@ -74,12 +76,12 @@ impl Peer {
         &self.namenode
     }
 
-    /// Creates a client for it, at this address.
+    /// Creates a client for the NameNode at this address.
     pub(super) fn client_at(&self, address: &HostPort) -> NameNode {
         NameNode::new(self.namenode.id.clone(), rpc_target(address), &self.options)
     }
 
-    /// Returns the time since it has answered nothing.
+    /// Returns for how long the NameNode has not responded.
     pub(super) fn silence(&self) -> Option<Duration> {
         locked(&self.silent_since).map(|at| at.elapsed())
     }
@@ -89,11 +91,12 @@ impl Peer {
         *locked(&self.activity)
     }
 
-    /// Returns its state at the configured address.
+    /// Returns the state of the NameNode at the configured address.
     ///
-    /// If it has been silent for `limit` already and its whole host is silent too, this fails at once
-    /// with [`FaultKind::ConnectTimedOut`]. On a running host it gets the full time, as with Hadoop's
-    /// ZKFC: a GC pause may be about to end, or its controller may be about to resume it.
+    /// If the NameNode has already been unresponsive for `limit` and its host does not respond
+    /// either, this fails immediately with [`FaultKind::ConnectTimedOut`]. On a running host, the
+    /// NameNode gets the full timeout, as with Hadoop's ZKFC: a GC pause may be about to end, or
+    /// its controller may be about to resume it.
     pub(super) async fn state(
         &self,
         client: &NameNode,
@@ -110,7 +113,8 @@ impl Peer {
         }
     }
 
-    /// Waits until the NameNode has been silent for that long, and its host does not respond either.
+    /// Waits until the NameNode has been unresponsive for `limit` and its host does not respond
+    /// either.
     async fn host_silent_for(&self, limit: Duration) -> Duration {
         let ports = [self.namenode.service_address.clone(), self.namenode.zkfc_address()];
         let ports: Vec<_> = ports.into_iter().filter(|address| address.port != 0).collect();
@@ -125,14 +129,14 @@ impl Peer {
         }
     }
 
-    /// Connects to its controller, at the given port or else at the configured one.
+    /// Connects to the NameNode's controller, at the given port or else at the configured port.
     pub(super) async fn controller_state(&self, port: Option<u16>, limit: Duration) -> PortState {
         let configured = self.namenode.zkfc_address();
         PortState::of(&HostPort { port: port.unwrap_or(configured.port), ..configured }, limit)
             .await
     }
 
-    /// Whether its host refuses connections to the controller, but not to the NameNode. If both are
+    /// Whether the host refuses connections to the controller, but not to the NameNode. If both are
     /// refused, either nothing runs there, or a firewall rejects all connections.
     pub(super) async fn has_dead_controller(&self, port: Option<u16>) -> bool {
         let (controller, namenode) = tokio::join!(
@@ -142,8 +146,8 @@ impl Peer {
         controller == PortState::Refused && namenode != PortState::Refused
     }
 
-    /// Asks for its state as patiently as Java asks the old active to stand by: connects are repeated,
-    /// and the answer has a limit of its own.
+    /// Requests the NameNode's state with the retries and timeouts that Hadoop's ZKFC uses for
+    /// graceful fencing. Connection attempts are repeated, and the response has a separate timeout.
     pub(super) async fn ask_for_state(
         &self,
         client: &NameNode,
@@ -161,7 +165,7 @@ impl Peer {
         client.get_service_status(limit).await
     }
 
-    /// Waits until it has answered nothing for that long.
+    /// Waits until the NameNode has been unresponsive for `limit`.
     async fn silent_for(&self, limit: Duration) -> Duration {
         loop {
             let silence = self.silence().unwrap_or_default();
@@ -172,7 +176,7 @@ impl Peer {
         }
     }
 
-    /// Asks it for its state until dropped.
+    /// Polls the NameNode for its state until the future is dropped.
     pub(super) async fn watch(&self) {
         let address = &self.namenode.service_address;
         let limit = self.settings.transitions.graceful_fence_timeout;
@@ -182,14 +186,14 @@ impl Peer {
         let mut last_poll = Instant::now();
         loop {
             if !answers || looked_up.is_none_or(|at| at.elapsed() >= LOOKUP_INTERVAL) {
-                // If this fails, so does the call.
+                // If the lookup fails, the call below fails too.
                 let _ = net::resolve(&address.host, address.port).await;
                 looked_up = Some(Instant::now());
             }
             let asked = Instant::now();
             let answer = if answers {
-                // The fault may be that of this process, if it was stopped meanwhile, or of an old
-                // connection: the next question has another one.
+                // A failure here may be caused by a stall of this process or by a stale connection.
+                // The next poll uses a new connection.
                 client.get_service_status(period).await
             } else {
                 let mut answer = pin!(client.get_service_status(limit));
@@ -210,7 +214,8 @@ impl Peer {
             } else if was_silent {
                 self.note_silence(suspected.unwrap_or(asked));
             } else {
-                // It counts if the next one confirms it, and this process did not stand still.
+                // This timeout counts only if the next poll confirms it and this process was not
+                // stalled.
                 suspected = (asked.elapsed() < period * 2).then_some(asked);
             }
             sleep_until((asked + period).into()).await;
@@ -240,7 +245,8 @@ impl Peer {
         activity.observe(at, observation);
     }
 
-    /// Begins what takes long if its host is gone: a login, and the silence that evidence needs.
+    /// Records that the NameNode is unresponsive, and starts the steps that are slow if its host is
+    /// down: the SSH login, and the probing that evidence requires.
     fn note_silence(&self, since: Instant) {
         let mut silent_since = locked(&self.silent_since);
         if silent_since.is_some() {
@@ -257,14 +263,16 @@ impl Peer {
         }
     }
 
-    /// Keeps a login on its host open while it is needed, until dropped.
+    /// Keeps an SSH login open on the NameNode's host while it is needed. Runs until the future is
+    /// dropped.
     pub(super) async fn keep_login(&self, is_needed: impl Fn() -> bool) {
         if keeps_logins(&self.settings.conf) {
             self.login.keep_open(&self.settings.conf, &self.namenode, is_needed).await;
         }
     }
 
-    /// Watches its host, at these addresses. Continues an earlier watch if they are the same.
+    /// Probes the NameNode's host at these addresses. A running watch is reused if it has the same
+    /// addresses.
     pub(super) fn watch_host(&self, at: &NameNodeSettings, fencer: &Fencer) -> Arc<HostWatch> {
         let endpoints = endpoints(at, fencer);
         let mut host = locked(&self.host);
@@ -277,7 +285,7 @@ impl Peer {
         }
     }
 
-    /// Ends that: it is fenced, or has stepped down.
+    /// Stops probing the host, because the NameNode is fenced or has stepped down.
     pub(super) fn stop_watching_host(&self) {
         *locked(&self.host) = None;
     }
@@ -307,7 +315,7 @@ impl PortState {
     }
 }
 
-/// Returns all ports that may answer on the host, without duplicates.
+/// Returns all ports on which the host may respond, without duplicates.
 fn endpoints(namenode: &NameNodeSettings, fencer: &Fencer) -> Vec<HostPort> {
     let host = &namenode.service_address.host;
     let at_host = |port| HostPort { host: host.clone(), port };

@@ -1,5 +1,5 @@
-//! Lock and breadcrumb in memory, for tests: a test can disconnect, reconnect and expire every
-//! session, and can make every request fail.
+//! An in-memory lock and breadcrumb for tests. A test can disconnect, reconnect and expire any
+//! session, and can make any request fail.
 
 mod session;
 
@@ -16,7 +16,7 @@ use super::{Breadcrumb, LockError, LockOwner, LockService, LockSession, SessionE
 
 pub use session::{MemoryLedger, MemorySession};
 
-/// An ensemble in memory. Clones refer to the same one.
+/// An in-memory ensemble. Clones share the same state.
 #[derive(Clone, Debug)]
 pub struct MemoryEnsemble {
     timeout: Duration,
@@ -92,19 +92,20 @@ impl MemoryEnsemble {
         state.sessions.remove(&session);
     }
 
-    /// Lets the next such request fail without carrying it out. Further calls apply to the requests
-    /// after it.
+    /// Makes the next request of this kind fail without executing it. Further calls apply to the
+    /// subsequent requests.
     pub fn fail_next(&self, request: Request, error: LockError) {
         self.state().add_fault(request, Fault { error, is_carried_out: false });
     }
 
-    /// Carries out the next such request but loses its answer: `ConnectionLoss`.
+    /// Executes the next request of this kind but drops its response, so that the client sees
+    /// `ConnectionLoss`.
     pub fn lose_next_answer(&self, request: Request) {
         let error = LockError::ConnectionLoss;
         self.state().add_fault(request, Fault { error, is_carried_out: true });
     }
 
-    /// Sets whether the znode of the nameservice exists. It does at first.
+    /// Sets whether the znode of the nameservice exists. Initially it exists.
     pub fn set_parent_exists(&self, exists: bool) {
         self.state().parent_missing = !exists;
     }
@@ -367,7 +368,8 @@ impl State {
         }
     }
 
-    /// Fires each watch once; for disconnected sessions when they reconnect.
+    /// Fires each watch once. The watch of a disconnected session fires when the session
+    /// reconnects.
     fn notify_watchers(&mut self, event: SessionEvent) {
         for session in self.sessions.values_mut().filter(|session| session.watching) {
             session.watching = false;

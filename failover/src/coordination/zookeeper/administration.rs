@@ -17,9 +17,10 @@ pub struct Administration {
 /// The handling of ACLs of ancestors that already exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AncestorAcls {
-    /// They stay: others may live below them.
+    /// The ACLs are left unchanged, because other applications may have znodes below these
+    /// ancestors.
     Keep,
-    /// They become ours, as Java makes them.
+    /// The ACLs are replaced by the configured ACL, as Hadoop's ZKFC does.
     Set,
 }
 
@@ -71,7 +72,7 @@ impl Administration {
             match self.retrying(|| self.create_empty(path)).await {
                 Ok(()) => info!("created {path} in ZooKeeper"),
                 Err(LockError::NodeExists) => self.found(path, ancestors).await?,
-                // What is above it in `path` was created before.
+                // The ancestors in `path` were created earlier, so the missing znode is the chroot.
                 Err(LockError::NoNode) => return Err(without_root(path, self.client().root())),
                 Err(error) => return Err(at(path, "create", error)),
             }
@@ -127,14 +128,14 @@ impl Administration {
 
     async fn delete(&self, path: &str) -> Result<(), LockError> {
         match self.retrying(|| self.client().delete(path, None)).await {
-            // An earlier attempt whose answer was lost has deleted it, or it was ephemeral and has
-            // ended.
+            // An earlier attempt whose response was lost has deleted the znode, or the znode was
+            // ephemeral and its session has ended.
             Ok(()) | Err(LockError::NoNode) => Ok(()),
             Err(error) => Err(at(path, "delete", error)),
         }
     }
 
-    /// Repeats an operation after a lost connection, as often as Java's `zkDoWithRetries`.
+    /// Retries an operation after a lost connection, as often as Hadoop's `zkDoWithRetries`.
     async fn retrying<T, F, A>(&self, mut attempt: F) -> Result<T, LockError>
     where
         F: FnMut() -> A,
@@ -161,7 +162,8 @@ fn at(path: &str, what: &str, error: LockError) -> LockError {
     LockError::Other(format!("cannot {what} {path}: {error}"))
 }
 
-/// Returns the error for a znode whose parent does not exist. No client can create its own root.
+/// Returns the error for a znode whose parent does not exist. A client cannot create its own
+/// chroot.
 fn without_root(path: &str, root: &str) -> LockError {
     match root {
         "" => at(path, "create", LockError::NoNode),

@@ -145,7 +145,7 @@ impl LeaseStore {
         if record.is_relied_on {
             return Ok(true);
         }
-        // Both times are ZooKeeper's.
+        // Both timestamps come from ZooKeeper's clock.
         let Some(lock) = self.read(&self.znodes.paths().lock).await? else { return Ok(false) };
         let age = Duration::from_millis(lock.mtime_ms.saturating_sub(znode.mtime_ms));
         if age.saturating_sub(delay) > record.max_age(self.znodes.session_timeout()) {
@@ -204,7 +204,7 @@ impl LeaseStore {
 }
 
 fn encode(record: &LeaseRecord) -> Bytes {
-    // Texts and numbers always have a JSON form.
+    // Serialization cannot fail, because the record contains only strings and numbers.
     serde_json::to_vec(record).unwrap_or_default().into()
 }
 

@@ -18,7 +18,7 @@ use crate::types::ActiveNode;
 /// The longest time for which a change stays unnoticed if its notification is lost.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The number of attempts to record a failover while others record theirs.
+/// The number of attempts to record a failover if other controllers write the history concurrently.
 const WRITE_TRIES: u32 = 5;
 
 /// The ledger of a nameservice in ZooKeeper, over one session.
@@ -50,14 +50,15 @@ impl ZooKeeperLedger {
         let is_over = failover.outcome.is_activated();
         self.add_to_history(self.explained(failover).await).await?;
         if is_over {
-            // It would explain the next one, which has another reason.
+            // Otherwise the failure report would be attached to the next failover, which has a
+            // different cause.
             self.remove(&self.failed_path).await?;
         }
         Ok(())
     }
 
-    /// Adds what the controller of the old active noted, if it did. Both times are ZooKeeper's: the
-    /// clocks of the hosts may differ.
+    /// Adds the failure report of the old active NameNode's controller, if there is a report. Both
+    /// timestamps come from ZooKeeper, because the clocks of the hosts may differ.
     async fn explained(&self, mut failover: FailoverRecord) -> FailoverRecord {
         let noted = self.read(&self.failed_path).await.ok().flatten();
         let Some(noted) = noted else { return failover };
@@ -100,7 +101,7 @@ impl ZooKeeperLedger {
 
     /// Creates or replaces the znode of a pause or a confirmation.
     async fn put(&self, path: &str, value: &impl Serialize) -> Result<(), LedgerError> {
-        // Texts and numbers always have a JSON form.
+        // Serialization cannot fail, because the values contain only strings and numbers.
         let data = Bytes::from(serde_json::to_vec(value).unwrap_or_default());
         let written = match self.create(path, data.clone()).await {
             Err(LockError::NodeExists) => self.znodes.write(path, data, None).await,
@@ -204,7 +205,7 @@ impl ZooKeeperLedger {
     }
 }
 
-/// Returns the confirmation in a znode. An unreadable one does not count.
+/// Returns the confirmation in a znode. A confirmation that cannot be parsed is ignored.
 fn readable(path: &str, znode: &Znode) -> Option<Confirmation> {
     let read = serde_json::from_slice(&znode.data);
     read.map_err(|error| warn!("ignoring {path}, because it cannot be parsed: {error}")).ok()
@@ -294,9 +295,10 @@ impl Ledger for ZooKeeperLedger {
     }
 }
 
-/// Whether the confirmation belongs to the node that has deleted it with this result. If the answer
-/// was lost, no other may know of it any more. It is no danger if it exists still: it holds for
-/// one breadcrumb, and the node that uses it replaces that.
+/// Whether a node may use the confirmation, given the result of its request to delete it. If the
+/// response was lost, the confirmation counts as taken, because it may have been deleted and then
+/// no other node can use it. If the confirmation still exists, that is harmless: it is valid for
+/// only one breadcrumb, which the node that uses it replaces.
 fn is_taken(deleted: Result<(), LockError>) -> Result<bool, LockError> {
     match deleted {
         Ok(()) | Err(LockError::ConnectionLoss | LockError::SessionExpired) => Ok(true),

@@ -1,8 +1,8 @@
-//! Lock and breadcrumb in ZooKeeper.
+//! The lock and the breadcrumb in ZooKeeper.
 //!
-//! [`Client`] speaks the protocol and keeps a session alive; on top of it are the session of an
-//! election ([`ZooKeeperSession`]), access to any other znodes ([`Znodes`]) and `-formatZK`
-//! ([`Administration`]).
+//! [`Client`] implements the protocol and keeps a session alive. Three types build on it:
+//! [`ZooKeeperSession`] for the election, [`Znodes`] for access to other znodes, and
+//! [`Administration`] for `-formatZK`.
 
 mod administration;
 mod client;
@@ -44,7 +44,7 @@ pub struct Ensemble {
     sasl: Option<Sasl>,
     #[cfg(feature = "tls")]
     tls: Option<tls::Tls>,
-    /// The refusals before there is a session; `None`: they are logged.
+    /// Collects the refusals until there is a session. If this is `None`, they are logged instead.
     refusals: Option<Refusals>,
 }
 
@@ -57,7 +57,7 @@ impl Refusals {
         locked(&self.0).push(refusal);
     }
 
-    /// Returns all of them, in chronological order.
+    /// Returns all refusals in chronological order.
     pub fn text(&self) -> String {
         locked(&self.0).join("; ")
     }
@@ -86,8 +86,8 @@ impl Ensemble {
         })
     }
 
-    /// Returns the answer of a server to a four-letter word. It uses TLS if sessions do, and has no
-    /// time limit.
+    /// Returns the response of a server to a four-letter command. The request uses TLS if sessions
+    /// do, and has no timeout.
     pub async fn ask(&self, host: &str, port: u16, word: &'static str) -> io::Result<String> {
         let asked = async {
             let stream = net::connect(host, port).await?;
@@ -116,7 +116,7 @@ impl Ensemble {
         Ok(client)
     }
 
-    /// Returns the transport over a connection to one of its servers.
+    /// Wraps a TCP connection to a server in TLS, if TLS is configured.
     #[cfg_attr(
         not(feature = "tls"),
         expect(unused_variables, reason = "only TLS knows servers by their names")
@@ -157,8 +157,8 @@ impl ZooKeeperLock {
         })
     }
 
-    /// Returns the same lock for the first session of a process, with the refusals before that
-    /// session.
+    /// Returns a copy of this lock for the first session of a process, and a handle that collects
+    /// the refusals until that session is open.
     pub fn with_refusals(&self) -> (Self, Refusals) {
         let refusals = Refusals::default();
         let ensemble = Ensemble { refusals: Some(refusals.clone()), ..self.ensemble.clone() };
@@ -187,10 +187,10 @@ impl LockService for ZooKeeperLock {
     }
 }
 
-/// The maximum length of an answer, in bytes: `stat` lists every client.
+/// The maximum length of a response, in bytes. It is large because `stat` lists every client.
 const ANSWER_LIMIT_BYTES: u64 = 1 << 20;
 
-/// Returns the answer of a server to a four-letter word.
+/// Returns the response of a server to a four-letter command.
 async fn ask(mut server: Box<dyn Transport>, word: &str) -> io::Result<String> {
     server.write_all(word.as_bytes()).await?;
     server.flush().await?;

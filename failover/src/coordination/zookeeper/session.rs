@@ -17,7 +17,7 @@ use crate::coordination::{
 };
 use crate::types::locked;
 
-/// A session with ZooKeeper. Dropping it closes it, in the background.
+/// A session with ZooKeeper. Dropping this value closes the session in the background.
 #[derive(Debug)]
 pub struct ZooKeeperSession {
     pub(super) znodes: Znodes,
@@ -37,7 +37,7 @@ impl ZooKeeperSession {
     ) -> Result<Self, LockError> {
         let (sender, events) = mpsc::unbounded_channel();
         let client = Arc::new(ensemble.open(sender.clone()).await?);
-        // The answer of the leader starts the first lease.
+        // The leader's response starts the first lease.
         let _ = client.sync("/").await;
         let contact = AbortOnDropHandle::new(tokio::spawn(keep(Arc::clone(&client))));
         Ok(Self {
@@ -219,24 +219,26 @@ impl LockSession for ZooKeeperSession {
 
 impl Drop for ZooKeeperSession {
     fn drop(&mut self) {
-        // Others may still have its znodes.
+        // The session must be ended explicitly, because a clone of `Znodes` may still hold the
+        // client.
         self.client().end();
     }
 }
 
-/// The number of `sync` calls per timeout: they shorten a lease by at most a sixth of the timeout.
+/// The number of `sync` calls per session timeout. The interval between them shortens a lease by at
+/// most a sixth of the timeout.
 const QUESTIONS_PER_TIMEOUT: u32 = 6;
 
-/// Asks the leader whether the session is alive, often enough to keep the lease valid. Ends with
-/// the session.
+/// Confirms with the leader that the session is alive, often enough to keep the lease valid.
+/// Returns when the session ends.
 ///
-/// `sync` is answered by the leader; a read would be answered by a server that may be cut off
-/// from it and not know yet.
+/// This uses `sync` because the leader must respond to it. A read would be served by the connected
+/// server, which may be partitioned from the leader without knowing it yet.
 pub(super) async fn keep(client: Arc<Client>) {
     let pause = client.timeout() / QUESTIONS_PER_TIMEOUT;
     loop {
         tokio::time::sleep(pause).await;
-        // Only the time of the last answer matters.
+        // Only the time of the last response matters.
         if let Err(LockError::SessionExpired | LockError::AuthFailed) = client.sync("/").await {
             return;
         }

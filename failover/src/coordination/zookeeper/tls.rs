@@ -26,8 +26,8 @@ use crate::settings::{StartFailure, TlsFiles};
 pub(super) struct Tls(Arc<Renewed<ClientConfig>>);
 
 impl Tls {
-    /// Reads the certificates. Both sides authenticate, and the server's certificate must name its
-    /// host, as with Java.
+    /// Reads the certificates. Authentication is mutual, and the server's certificate must name its
+    /// host, as with Hadoop's ZKFC.
     pub(super) fn read(files: &TlsFiles) -> Result<Self, StartFailure> {
         let TlsFiles { keystore, truststore } = files.clone();
         let trust = TrustSource { path: truststore.clone(), passwords: Default::default() };

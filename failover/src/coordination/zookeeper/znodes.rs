@@ -7,7 +7,8 @@ use super::client::if_exists;
 use super::{Client, CreateMode, Operation, Stat};
 use crate::coordination::{AclEntry, LockError, SessionId};
 
-/// Access to any znodes over one session. New ones are persistent and have the ACL of the lock.
+/// Access to arbitrary znodes over one session. New znodes are persistent and have the same ACL as
+/// the lock.
 #[derive(Clone, Debug)]
 pub struct Znodes {
     pub(super) client: Arc<Client>,
@@ -26,8 +27,8 @@ impl Znodes {
         self.client.timeout()
     }
 
-    /// Reads a znode, at least as new as this call: the connected server may be behind the leader
-    /// until it has answered a `sync`.
+    /// Reads a znode. The result is at least as recent as the start of this call. A `sync` precedes
+    /// the read, because the connected server may lag behind the leader.
     pub async fn read(&self, path: &str) -> Result<Option<Znode>, LockError> {
         let (synced, read) =
             tokio::join!(biased; self.client.sync(path), self.client.get_data(path));
@@ -41,7 +42,7 @@ impl Znodes {
     }
 
     /// Returns the ensemble's own list of its servers: `server.1=…:participant`, one per line.
-    /// `None`: not supported (ZooKeeper 3.4).
+    /// Returns `None` on ZooKeeper 3.4, which has no such list.
     pub async fn members(&self) -> Result<Option<String>, LockError> {
         let config = self.client.get_config().await;
         if_exists(config.map(|data| String::from_utf8_lossy(&data).into_owned()))
@@ -71,7 +72,7 @@ impl Znodes {
         }
     }
 
-    /// Replaces the data of a znode, or of that version of it.
+    /// Replaces the data of a znode. If a version is given, the znode must have that version.
     pub async fn write(
         &self,
         path: &str,
@@ -81,12 +82,13 @@ impl Znodes {
         self.client.set_data(path, &data, expected).await
     }
 
-    /// Deletes a znode, or that version of it.
+    /// Deletes a znode. If a version is given, the znode must have that version.
     pub async fn delete(&self, path: &str, expected: Option<i32>) -> Result<(), LockError> {
         self.client.delete(path, expected).await
     }
 
-    /// Deletes that version of a znode if another znode has this version; otherwise does nothing.
+    /// Deletes a znode atomically, on the condition that both the znode and another znode have the
+    /// given versions.
     pub async fn delete_if(
         &self,
         path: &str,
@@ -97,8 +99,8 @@ impl Znodes {
         self.client.multi(&[condition, Operation::Delete { path, version: Some(version) }]).await
     }
 
-    /// Waits for the next change of a znode, which need not exist. Also ends when changes can no
-    /// longer be reported.
+    /// Waits for the next change of a znode, which does not have to exist. The future also
+    /// completes when changes can no longer be reported.
     pub async fn watch(
         &self,
         path: &str,
@@ -111,13 +113,13 @@ impl Znodes {
 /// The content and metadata of a znode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Znode {
-    /// Its data.
+    /// The data of the znode.
     pub data: Bytes,
     /// The number of writes since its creation.
     pub version: i32,
-    /// The transaction that created it.
+    /// The transaction that created the znode.
     pub czxid: i64,
-    /// The transaction that wrote it last.
+    /// The transaction that last wrote the znode.
     pub mzxid: i64,
     /// The time of its last write, in milliseconds since 1970, by the clock of ZooKeeper's leader
     /// at that time.
@@ -160,7 +162,7 @@ impl ElectionPaths {
         }
     }
 
-    /// Returns the znode below which this program stores data that Java's controller does not have.
+    /// Returns the znode below which `zkfc-rs` stores the data that Hadoop's ZKFC does not have.
     pub fn ledger(&self) -> String {
         format!("{}/zkfc-rs", self.parent)
     }

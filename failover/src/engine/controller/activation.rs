@@ -8,16 +8,17 @@ use crate::engine::{
 };
 use crate::types::{ActiveNode, ServiceState};
 
-/// The steps from the lock to an active NameNode: read the breadcrumb, fence the node in it, write
-/// it, promote the NameNode.
+/// The steps from taking the lock to an active NameNode: read the breadcrumb, fence the node that
+/// it names, write the breadcrumb, and promote the NameNode.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Activation {
     session: SessionSeq,
     begun: Time,
     retries: u32,
     stage: Stage,
-    /// Whether no other node is active: the old active is fenced, harmless, confirmed gone or this
-    /// node, or there was none.
+    /// Whether it is certain that no other node is active. That holds if the old active NameNode is
+    /// fenced, is no longer active, is confirmed to be down or is the local NameNode, or if there
+    /// was no active NameNode.
     cleared: bool,
     /// Whether the breadcrumb names this node.
     written: bool,
@@ -76,8 +77,8 @@ impl Controller {
         matches!(&self.work.task, Some(Task::Activate(activation)) if activation.is_promoting())
     }
 
-    /// Starts an activation (Java's ACTIVATE). Call it only while no task has exclusive use of the
-    /// elector.
+    /// Starts an activation (ACTIVATE in Hadoop's ZKFC). Call this only while no task has exclusive
+    /// use of the elector.
     pub(super) fn activate(&mut self) {
         let Some(session) = self.elector.open_no() else { return };
         let call = self.out.call(Call::ReadBreadcrumb(session));
@@ -190,8 +191,8 @@ impl Controller {
         self.work.task = Some(Task::Activate(activation));
     }
 
-    /// Checks the conditions for `transitionToActive`, in release builds too: two actives are worse
-    /// than none.
+    /// Checks the preconditions of `transitionToActive`. The check also runs in release builds,
+    /// because split-brain is worse than having no active NameNode.
     fn broken_invariant(&self, activation: &Activation) -> Option<&'static str> {
         #[cfg(test)]
         if self.settings.mutant.is_some() {
@@ -220,8 +221,9 @@ impl Controller {
                 self.monitor();
             }
             Err(why) => {
-                // Before the call to the NameNode, which may hang: other nodes must not wait for
-                // it. It may also have become active after all.
+                // Release the lock before the demotion, because that call may hang and other nodes
+                // must not wait for it. The demotion is needed because the NameNode may have become
+                // active despite the error.
                 self.promotion_failed(activation, why);
                 self.demote();
             }
@@ -311,8 +313,8 @@ impl Controller {
         }
     }
 
-    /// Releases the lock at once, so that others have their chance, and rejoins later (Java's
-    /// REJOIN).
+    /// Releases the lock immediately, so that other nodes can take it, and rejoins later (REJOIN in
+    /// Hadoop's ZKFC).
     pub(super) fn give_up(&mut self, why: String, wait: std::time::Duration) {
         self.attempt_ended(Err(why));
         self.close_session();
@@ -323,10 +325,10 @@ impl Controller {
 
 /// The part of an activation that ensures that no other node is active.
 impl Controller {
-    /// Fences the node in the breadcrumb unless it is this one. Compares the node, not its bytes:
-    /// another controller may write the same node differently, and a node must never fence itself.
-    /// A node of the same name on another host counts as a different node until this has been
-    /// checked.
+    /// Fences the node that the breadcrumb names, unless it is this node. The decoded nodes are
+    /// compared, not the bytes, because another controller may encode the same node differently and
+    /// a node must never fence itself. A node with the same ID but another host name counts as a
+    /// different node until the host has been checked.
     pub(super) fn fence_previous_active(&mut self, activation: Activation, breadcrumb: Breadcrumb) {
         let version = Some(breadcrumb.version);
         match ActiveNode::decode(&breadcrumb.data) {
@@ -342,7 +344,8 @@ impl Controller {
                 self.out.explain(Reason::Namesake(node.clone()));
                 self.fence(activation, node, breadcrumb);
             }
-            // Also one that is not configured any more: its process may still run.
+            // This includes a node that is no longer configured, because its process may still be
+            // running.
             Ok(node) => {
                 self.out.explain(Reason::ForeignBreadcrumb(node.clone()));
                 self.fence(activation, node, breadcrumb);

@@ -3,15 +3,15 @@ use super::activation::Activation;
 use crate::engine::{Call, Reason, Timer};
 use crate::types::{Health, NameNodeId, ServiceState};
 
-/// The recovery after ZooKeeper has lost its data, or an operator has cleared it. The breadcrumb is
-/// gone too: only the NameNodes know which one is active.
+/// Recovery after ZooKeeper has lost its data, or an operator has cleared it. The breadcrumb is
+/// lost too, so only the NameNodes know which of them is active.
 impl Controller {
-    /// Handles the loss of the nameservice's znode. Java ends its process.
+    /// Handles the loss of the nameservice's znode. Hadoop's ZKFC exits in this case.
     ///
-    /// The controller of the active NameNode restores it, with breadcrumb and lock in the same
-    /// transaction: no other node finds a free lock without a breadcrumb. This creates no second
-    /// active, because the NameNode is active already. All others wait for it, or for an operator
-    /// if no NameNode is active.
+    /// The controller of the active NameNode restores the znode, with the breadcrumb and the lock
+    /// in the same transaction, so that no other node finds a free lock without a breadcrumb. This
+    /// cannot cause split-brain, because the NameNode is already active. All other controllers wait
+    /// for that controller, or for an operator if no NameNode is active.
     pub(super) fn parent_is_missing(&mut self) {
         let is_active = self.namenode.service_state == ServiceState::Active
             && self.namenode.health == Health::Healthy;
@@ -29,10 +29,10 @@ impl Controller {
         self.out.set_timer(Timer::RetryLock, self.out.now.after(again_in));
     }
 
-    /// Handles a missing breadcrumb: there was no active, or ZooKeeper was cleared.
+    /// Handles a missing breadcrumb. Either no NameNode was active, or ZooKeeper was cleared.
     pub(super) fn no_breadcrumb(&mut self, activation: Activation) {
-        // Two active nodes must not leave the lock to each other: the one without it becomes
-        // standby.
+        // If two NameNodes are active, they must not both leave the lock to the other. The NameNode
+        // without the lock becomes standby.
         if self.namenode.reported == Some(ServiceState::Active) {
             return self.no_node_to_fence(activation);
         }

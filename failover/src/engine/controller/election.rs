@@ -16,20 +16,21 @@ pub(super) struct Elector {
     pub(super) state: ElectorState,
     /// Whether this node is in the election.
     pub(super) want: bool,
-    /// Whether it was in the election before, so that its NameNode has been healthy.
+    /// Whether this node has been in the election before, which implies that its NameNode has been
+    /// healthy.
     pub(super) joined_before: bool,
     pub(super) session: Option<Session>,
     pub(super) create: Option<CallId>,
     pub(super) create_retries: u32,
     /// Whether `create` restores what ZooKeeper has lost.
     pub(super) restoring: bool,
-    /// The waits for the znode of the nameservice.
+    /// The backoff while the znode of the nameservice is missing.
     pub(super) parent_retry: BackOff,
     pub(super) stat: Option<CallId>,
     pub(super) stat_retries: u32,
-    /// The waits before another session is opened.
+    /// The backoff before another session is opened.
     pub(super) reopen: BackOff,
-    /// The waits before the lock is checked again.
+    /// The backoff before the lock is checked again.
     pub(super) lock_retry: BackOff,
     /// The time until which this node stays out of the election.
     pub(super) delay_until: Option<Time>,
@@ -43,7 +44,7 @@ pub(super) struct Elector {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Session {
     pub(super) no: SessionSeq,
-    /// Its data; `None` until it is open.
+    /// The session's data; `None` until the session is open.
     pub(super) open: Option<OpenSession>,
 }
 
@@ -54,8 +55,8 @@ pub(super) struct OpenSession {
     pub(super) timeout: Duration,
     pub(super) contact: Time,
     pub(super) connected: bool,
-    /// Whether it is the previous process's session. It may hold the lock: check before creating
-    /// it.
+    /// Whether the session was inherited from the previous process. Such a session may hold the
+    /// lock, so check the owner before creating the lock.
     pub(super) resumed: bool,
 }
 
@@ -108,10 +109,12 @@ impl Elector {
 }
 
 impl OpenSession {
-    /// The part of the session timeout after which silence counts as a stall of the process.
+    /// A gap between events of more than the session timeout divided by this number counts as a
+    /// stall of the process.
     const STALL_PARTS: u32 = 3;
 
-    /// Whether the ensemble cannot have given the lock to another node yet.
+    /// Whether the lease is valid, so that the ensemble cannot have given the lock to another node
+    /// yet.
     pub(super) fn holds_lease(&self, now: Time) -> bool {
         !time::lease_left(self.timeout, now.since(self.contact)).is_zero()
     }
@@ -135,7 +138,7 @@ impl Controller {
         self.join();
     }
 
-    /// Starts to compete for the lock (Java's JOIN).
+    /// Starts to compete for the lock (JOIN in Hadoop's ZKFC).
     pub(super) fn join(&mut self) {
         if self.lifecycle.stopping.is_some() {
             return;
@@ -160,7 +163,7 @@ impl Controller {
         }
     }
 
-    /// Creates the lock, unless this session may have it already or others go first.
+    /// Creates the lock, unless this session may already hold it or other nodes get a head start.
     pub(super) fn try_lock(&mut self) {
         let Some(open) = self.elector.open_mut() else { return };
         if std::mem::take(&mut open.resumed) {
@@ -190,7 +193,7 @@ impl Controller {
         }
     }
 
-    /// Checks the owner of the lock and watches it (Java's MONITOR).
+    /// Checks the owner of the lock and watches the lock (MONITOR in Hadoop's ZKFC).
     pub(super) fn monitor(&mut self) {
         self.elector.stat_retries = 0;
         self.stat_lock();
@@ -268,7 +271,7 @@ impl Controller {
         }
     }
 
-    /// Checks the lock again later. Java ends its process here.
+    /// Checks the lock again later. Hadoop's ZKFC exits in this case.
     fn retry_later(&mut self, fault: LockError) {
         let again_in = self.elector.lock_retry.next();
         self.out.explain(Reason::LockUnknown { fault, again_in });
@@ -288,7 +291,8 @@ impl Controller {
         self.out.explain(Reason::LockOurs);
         self.elector.checks = TakeoverChecks::default();
         if self.lifecycle.paused && self.namenode.service_state == ServiceState::Active {
-            // It was promoted before; a later change by an operator must be kept.
+            // The NameNode was promoted earlier. If an operator has changed its state since then,
+            // that change must be kept.
             self.elector.state = ElectorState::Active;
             return self.out.explain(Reason::IdleWhilePaused);
         }
@@ -296,7 +300,8 @@ impl Controller {
     }
 
     fn lock_held_by_other(&mut self) {
-        // A node that alternates with others does not keep them out.
+        // Another node has won, so the earlier activations of this node no longer count as
+        // flapping.
         self.elector.activations.clear();
         self.elector.parent_retry.reset();
         self.elector.outage.waits_until = None;
@@ -322,8 +327,8 @@ impl Controller {
         self.elector.session = Some(Session { no, open: None });
     }
 
-    /// Closes the session without waiting for pending answers, which frees the lock at once (Java's
-    /// CLOSE).
+    /// Closes the session without waiting for pending responses, which releases the lock
+    /// immediately (CLOSE in Hadoop's ZKFC).
     pub(super) fn close_session(&mut self) {
         for timer in [Timer::Reopen, Timer::RetryLock, Timer::FlapGuard] {
             self.out.cancel_timer(timer);
@@ -341,7 +346,7 @@ impl Controller {
 
     pub(super) fn session_opened(&mut self, session: SessionSeq, open: OpenSession) {
         let Some(opening) = self.elector.session.as_mut().filter(|s| s.no == session) else {
-            // It was given up before it was open: nothing else would close it.
+            // The session was abandoned before it was open, so nothing else would close it.
             self.out.explain(Reason::StaleSession(session));
             return self.out.emit(Command::CloseSession(session));
         };
@@ -360,8 +365,8 @@ impl Controller {
         }
     }
 
-    /// Opens a session again later. Java ends its process here after some attempts. An outage of
-    /// ZooKeeper does not end this one: it stays out of the election and keeps trying.
+    /// Schedules another attempt to open a session. Hadoop's ZKFC exits after a few attempts. This
+    /// controller survives an outage of ZooKeeper: it stays out of the election and keeps trying.
     pub(super) fn session_not_opened(&mut self, session: SessionSeq, fault: LockError) {
         if self.elector.session.as_ref().is_none_or(|s| s.no != session) {
             return self.out.explain(Reason::StaleSession(session));
@@ -372,7 +377,8 @@ impl Controller {
         self.failover_cannot_read(&fault);
         self.elector.session = None;
         self.elector.outage.has_lost_session = true;
-        // The others leave it the lock for as long as a session lives.
+        // The controller of an active NameNode retries quickly, because the other controllers leave
+        // the lock to it for only one session timeout.
         let again_in = match self.namenode.service_state {
             ServiceState::Active => BackOff::FIRST,
             _ => self.elector.reopen.next(),
@@ -411,8 +417,9 @@ impl Controller {
         }
     }
 
-    /// Checks the lock after each report of a connection. Java does so only if it saw the loss of
-    /// the connection, which a client that keeps only the newest state can miss.
+    /// Checks the lock whenever a connection is reported. Hadoop's ZKFC does so only if it has seen
+    /// the loss of the connection, but a client that keeps only the latest state can miss that
+    /// loss.
     fn connected(&mut self) {
         let was_connected = self.elector.set_connected(true);
         if !was_connected {
@@ -457,8 +464,8 @@ impl Controller {
         }
     }
 
-    /// Ends an activation, unless `transitionToActive` is in progress: then its answer is awaited,
-    /// and the next step depends on the lease.
+    /// Cancels an activation, unless `transitionToActive` is in progress. In that case the engine
+    /// waits for the response, and the next step depends on the lease.
     pub(super) fn stop_activation(&mut self) {
         match self.work.task.take() {
             Some(Task::Activate(activation)) if !activation.is_promoting() => {

@@ -4,8 +4,8 @@ use super::{Controller, Task};
 use crate::engine::{BackOff, Breadcrumb, Evidence, Reason, Refusal, RequestId, Stuck, Time};
 use crate::types::{ActiveNode, NameNodeId};
 
-/// The time without another attempt after which a failure is dropped: another node holds the lock
-/// and has taken over.
+/// A fencing failure is forgotten after this long without another attempt, because another node
+/// then holds the lock and has taken over.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
 
 /// The record of failed fencing attempts.
@@ -14,7 +14,7 @@ pub(super) struct Fencing {
     unfenced: Option<Unfenced>,
     starting_since: Option<Time>,
     mismatches: BackOff,
-    /// The breadcrumb whose node is gone, as an operator has confirmed.
+    /// The breadcrumb whose NameNode an operator has confirmed to be down.
     vouched: Option<Breadcrumb>,
 }
 
@@ -55,7 +55,8 @@ impl Fencing {
         attempts
     }
 
-    /// Returns the time for which a starting NameNode is still spared from force.
+    /// Returns the remaining time before the fencing methods may run on a NameNode that is
+    /// starting.
     pub(super) fn note_starting(&mut self, now: Time, patience: Duration) -> Duration {
         let since = *self.starting_since.get_or_insert(now);
         patience.saturating_sub(now.since(since))
@@ -103,9 +104,9 @@ impl Controller {
         }
     }
 
-    /// Returns the reason why this evidence is not enough, if it is not. The rules are those of
-    /// [`EvidencePolicy`](crate::engine::EvidencePolicy); the lease is checked before anything is
-    /// written.
+    /// Returns the reason why this evidence is insufficient, or `None` if it is sufficient. The
+    /// rules are described in [`EvidencePolicy`](crate::engine::EvidencePolicy). The lease is
+    /// checked before anything is written.
     pub(super) fn objection_to(&self, evidence: &Evidence) -> Option<String> {
         let Some(policy) = self.settings.evidence else {
             return Some("evidence cannot replace fencing: the policy is off".to_owned());
@@ -123,7 +124,7 @@ impl Controller {
         })
     }
 
-    /// Returns the breadcrumb that blocks this node, from a failed fencing or a running one.
+    /// Returns the breadcrumb that blocks this node, from a failed or a running fencing attempt.
     fn unfenced_breadcrumb(&self) -> Option<(NameNodeId, Breadcrumb)> {
         if let Some(Task::Activate(activation)) = &self.work.task
             && let Some((_, node, breadcrumb)) = activation.fencing()

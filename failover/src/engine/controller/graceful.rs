@@ -7,13 +7,14 @@ use super::Controller;
 use crate::engine::{Answer, Call, CallId, Fault, LockError, Reason, Refusal, RequestId, Timer};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
-/// A graceful failover to this node. Callers that request another one while it runs get its result
-/// too.
+/// A graceful failover to this node. Callers that request another failover while it is running
+/// receive the same result.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Graceful {
     requests: Vec<RequestId>,
     phase: Phase,
-    /// The controllers that were asked to cede, in order: all are asked to rejoin.
+    /// The controllers that were asked to cede, in order. All of them are asked to rejoin
+    /// afterwards.
     asked: Vec<CedeRequest>,
     /// The result of the latest attempt since the first controller was asked.
     attempt: Option<Result<(), String>>,
@@ -67,13 +68,15 @@ impl Controller {
         }
     }
 
-    /// A paused controller does not follow what its NameNode reports.
+    /// Whether the NameNode is an observer. A paused controller does not update the requested
+    /// state, so the reported state is checked too.
     fn is_observer_now(&self) -> bool {
         self.namenode.service_state == ServiceState::Observer
             || self.lifecycle.paused && self.namenode.reported == Some(ServiceState::Observer)
     }
 
-    /// Whether a pause keeps this node from acting. It does not once the active was asked to cede to it.
+    /// Whether a pause prevents this node from acting. It no longer does once the active NameNode's
+    /// controller has been asked to cede to this node.
     pub(super) fn is_held_by_pause(&self) -> bool {
         let phase = self.graceful.as_ref().map(|graceful| &graceful.phase);
         self.lifecycle.paused && !matches!(phase, Some(Phase::CedingActive { .. } | Phase::Waiting))
@@ -95,8 +98,8 @@ impl Controller {
         }
     }
 
-    /// Waits for another session to read the lock again: the answer to the closed one will never
-    /// arrive.
+    /// Waits for a new session to read the lock again, because the response in the closed session
+    /// will never arrive.
     pub(super) fn failover_reads_again(&mut self) {
         if matches!(&self.graceful, Some(Graceful { phase: Phase::Reading(_), .. })) {
             self.set_phase(Phase::OpeningSession);
@@ -171,9 +174,10 @@ impl Controller {
         }
     }
 
-    /// Asks all other controllers to cede. Java asks one after the other and gives up at the first
-    /// one that is down, even an observer's. Here only the active's must answer; the others are
-    /// asked at the same time, with a limited wait.
+    /// Asks all other controllers to cede. Hadoop's ZKFC asks them one after another, and gives up
+    /// at the first controller that is down, even if it belongs to an observer. Here only the
+    /// controller of the active NameNode must respond. The others are asked concurrently, with a
+    /// timeout.
     fn ask_peers(&mut self, active: ActiveNode) {
         let others: Vec<NameNodeId> =
             self.settings.peers.iter().filter(|peer| **peer != active.id).cloned().collect();
@@ -274,8 +278,8 @@ impl Controller {
         self.end_failover(Err(Refusal::TimedOut { node, after }));
     }
 
-    /// Lets the controllers that ceded rejoin, even after a failure: in that case Java leaves them
-    /// out for a while.
+    /// Ends the failover and lets the controllers that ceded rejoin. They also rejoin after a
+    /// failure, whereas Hadoop's ZKFC then leaves them out of the election for a while.
     pub(super) fn end_failover(&mut self, result: Result<(), Refusal>) {
         let Some(graceful) = self.graceful.take() else { return };
         self.out.cancel_timer(Timer::CedePeers);

@@ -18,7 +18,7 @@ impl Controller {
             self.failover_not_healthy();
         }
         if health == Health::NotResponding {
-            // It may have another state after a restart.
+            // The NameNode may have a different state after a restart.
             self.namenode.reported = None;
         }
         self.recheck();
@@ -45,9 +45,9 @@ impl Controller {
         }
     }
 
-    /// Joins the election unless the NameNode is an observer or has not reported its state. Java
-    /// lets a node join before it knows that its NameNode is an observer; with a free lock it then
-    /// fences the last active and cannot become active itself.
+    /// Joins the election, unless the NameNode is an observer or has not reported its state.
+    /// Hadoop's ZKFC can join before it knows that its NameNode is an observer. If the lock is
+    /// free, it then fences the last active NameNode but cannot promote its own.
     fn recheck_healthy(&mut self) {
         if self.namenode.service_state == ServiceState::Observer {
             return self.out.explain(Reason::ObserverStaysOut);
@@ -66,8 +66,9 @@ impl Controller {
     }
 
     /// Handles the state that the NameNode reports at each check (`verifyChangedServiceState`).
-    /// Reports during a transition are ignored. An observer that has won the lock releases it
-    /// before it fences or asks for an epoch: its NameNode would refuse to become active.
+    /// Reports during a transition are ignored. If an observer's controller has won the lock, it
+    /// releases the lock before it fences or requests an epoch, because the NameNode would refuse
+    /// to become active.
     pub(super) fn take_report(&mut self, reported: ServiceState) {
         self.namenode.reported = Some(reported);
         self.note_confirmed_state(reported);
@@ -93,7 +94,7 @@ impl Controller {
         }
     }
 
-    /// Whether only the missing report keeps the node out.
+    /// Whether the missing state report is the only thing that keeps this node out of the election.
     fn waits_for_report(&self) -> bool {
         self.namenode.health == Health::Healthy
             && !self.elector.want
@@ -122,7 +123,7 @@ impl Controller {
 }
 
 impl Controller {
-    /// Becomes standby unless it is already (Java's STANDBY).
+    /// Becomes standby, unless this node is already standby (STANDBY in Hadoop's ZKFC).
     pub(super) fn become_standby(&mut self) {
         if self.elector.state != ElectorState::Standby {
             self.elector.state = ElectorState::Standby;
@@ -144,7 +145,8 @@ impl Controller {
         self.work.task = Some(Task::Demote(call));
     }
 
-    /// Ignores the result: the state that the NameNode reports next decides.
+    /// Handles the response to a demotion. A failure is only logged, because the next state that
+    /// the NameNode reports decides what happens.
     pub(super) fn demoted(&mut self, answer: &Answer) {
         let result = transition_result(answer);
         self.namenode.service_state = ServiceState::Standby;

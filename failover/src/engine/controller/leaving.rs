@@ -9,9 +9,10 @@ use crate::engine::{
 use crate::types::ServiceState;
 
 impl Controller {
-    /// Leaves the election (`quitElection(true)`). The breadcrumb stays, and the next winner fences
-    /// this node. Java also quits without need of fencing while its NameNode initializes. At that
-    /// point it is not confirmed to be standby, so here only a cede does that.
+    /// Leaves the election (`quitElection(true)`). The breadcrumb stays, so the next winner fences
+    /// this node. Hadoop's ZKFC also quits without requiring fencing while its NameNode
+    /// initializes. At that point the NameNode is not confirmed to be standby, so here only a cede
+    /// avoids fencing.
     pub(super) fn quit(&mut self, why: LeaveReason) {
         let rejoining = self.out.cancel_timer(Timer::Rejoin);
         if self.elector.want || rejoining {
@@ -20,7 +21,7 @@ impl Controller {
         self.reset();
     }
 
-    /// Closes the session and returns to INIT (Java's RESET).
+    /// Closes the session and returns to INIT (RESET in Hadoop's ZKFC).
     pub(super) fn reset(&mut self) {
         self.elector.state = ElectorState::Init;
         self.close_session();
@@ -126,7 +127,7 @@ impl Controller {
 
 impl Controller {
     /// Stops the controller. Cancels an activation unless `transitionToActive` is in progress, and
-    /// lets the running task end, within the time limit of a stop.
+    /// lets the running task finish within the stop timeout.
     pub(super) fn stop(&mut self, stop: Stop) {
         if self.lifecycle.stopping.is_some() {
             return;
@@ -160,7 +161,7 @@ impl Controller {
     /// next winner fences this node.
     pub(super) fn stop_timed_out(&mut self) {
         self.out.explain(Reason::StopTimedOut);
-        // A free lock would get the NameNode fenced in the middle of its work.
+        // If the lock were released, the NameNode would be fenced in the middle of its work.
         let is_busy = matches!(self.work.task, Some(Task::CheckStepDown(..)))
             || self.has_surveys && self.is_promoting();
         if self.lifecycle.stopping == Some(Stop::Detach) || is_busy {
@@ -182,8 +183,8 @@ impl Controller {
         self.end(0, "stopped".to_owned());
     }
 
-    /// Ends the process after a fatal error (Java's FATAL). The lock is freed, the breadcrumb
-    /// stays, and the NameNode is not changed.
+    /// Exits after a fatal error (FATAL in Hadoop's ZKFC). The lock is released, the breadcrumb
+    /// stays, and the NameNode keeps its state.
     pub(super) fn fail(&mut self, why: String) {
         self.out.explain(Reason::Fatal(why.clone()));
         self.stop_activation();
@@ -199,19 +200,21 @@ impl Controller {
 }
 
 impl Controller {
-    /// Pauses the controller: this node neither joins nor leaves the election by itself. A running
-    /// activation completes, because half of one is worse than either.
+    /// Pauses the controller, so that this node neither joins nor leaves the election by itself. A
+    /// running activation completes, because a partial activation is worse than a complete one or
+    /// none at all.
     ///
-    /// This stays safe: another node that takes the lock fences this one as usual, and a NameNode
-    /// whose controller sees another holder of the lock becomes standby. But there is no automatic
-    /// failover: a paused holder keeps the lock if its NameNode dies, and a lost session is not
-    /// reopened. `cedeActive` and a graceful failover still work, because an operator asked for them.
+    /// A pause is safe. Another node that takes the lock fences this node as usual, and a NameNode
+    /// becomes standby if its controller sees another lock holder. But there is no automatic
+    /// failover: a paused controller keeps the lock if its NameNode crashes, and does not rejoin
+    /// after it has lost its session. `cedeActive` and a graceful failover still work, because an
+    /// operator requests them.
     pub(super) fn pause(&mut self, caller: String) {
         self.lifecycle.paused = true;
         self.out.explain(Reason::Paused { caller });
     }
 
-    /// Does nothing but keep a session, in which the end of the pause is read.
+    /// Takes no action, but keeps a session open so that the end of the pause can be read.
     pub(super) fn stay_paused(&mut self) {
         self.out.explain(Reason::IdleWhilePaused);
         if self.elector.session.is_none() && self.lifecycle.stopping.is_none() {

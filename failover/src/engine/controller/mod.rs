@@ -28,9 +28,10 @@ use crate::types::{Health, ServiceState};
 /// The decision logic of a failover controller (`ZKFailoverController` with its
 /// `ActiveStandbyElector`).
 ///
-/// A task has exclusive use of the elector. While one runs, the events that wait for the elector's
-/// lock in Java are queued here, in order. Loss of the session does not wait: it ends fencing at
-/// once, and a NameNode that is becoming active is transitioned to standby as soon as it answers.
+/// A task has exclusive use of the elector. While a task runs, the events that would wait for the
+/// elector's mutex in Hadoop's ZKFC are queued in order. The loss of the session is not queued: it
+/// aborts fencing immediately, and a NameNode that is becoming active is transitioned to standby as
+/// soon as it responds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Controller {
     settings: Arc<Settings>,
@@ -43,7 +44,8 @@ pub struct Controller {
     namenode: NameNodeState,
     graceful: Option<Graceful>,
     lifecycle: Lifecycle,
-    /// Whether the event loop answers surveys. Callers of [`Controller::step`] cannot.
+    /// Whether the event loop performs surveys. Callers of [`Controller::step`] cannot perform
+    /// them.
     has_surveys: bool,
 }
 
@@ -53,17 +55,19 @@ struct NameNodeState {
     health: Health,
     /// The state that was last requested.
     service_state: ServiceState,
-    /// The state that it reports.
+    /// The state that the NameNode reports.
     reported: Option<ServiceState>,
-    /// Whether the two differed at the last check.
+    /// Whether the requested and the reported state differed at the last check.
     mismatched: bool,
-    /// Whether it has left the election because they differed.
+    /// Whether this node has left the election because the two states differed.
     quit_on_bad_state: bool,
-    /// Whether it has confirmed that it is standby or observer, and was not promoted since.
+    /// Whether the NameNode has confirmed that it is standby or observer, and has not been promoted
+    /// since.
     has_stepped_down: bool,
-    /// Whether self-fencing has suspended it.
+    /// Whether self-fencing has suspended the NameNode.
     is_suspended: bool,
-    /// The end of its last suspension or promotion. A health check that began earlier proves nothing.
+    /// The end of the NameNode's last suspension or promotion. The timeout of a health check that
+    /// began earlier proves nothing.
     responsive_from: Time,
 }
 
@@ -136,7 +140,7 @@ impl Controller {
         self.take(event);
     }
 
-    /// Returns its state.
+    /// Returns the state of the controller.
     pub fn status(&self) -> Status {
         let open = self.elector.open();
         Status {
@@ -187,8 +191,8 @@ impl Controller {
         }
     }
 
-    /// Requests a thread dump of an unhealthy NameNode at once, even if the event itself must wait:
-    /// the cause may be gone later.
+    /// Requests a thread dump of an unhealthy NameNode immediately, even if the event itself is
+    /// deferred, because the cause may have disappeared later.
     fn dump_threads_if_unhealthy(&mut self, event: &Event) {
         let unhealthy = [Health::Unhealthy, Health::NotResponding];
         if matches!(event, Event::Health(health) if unhealthy.contains(health)) {
@@ -267,7 +271,7 @@ impl Controller {
     }
 }
 
-/// The output of a step, with the numbers and timers that later events refer to.
+/// The output of a step, with the IDs and timers that later events refer to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Outbox {
     now: Time,
@@ -346,7 +350,7 @@ struct Work {
 }
 
 impl Work {
-    /// Whether the event would wait for the elector's lock in Java.
+    /// Whether the event would wait for the elector's mutex in Hadoop's ZKFC.
     fn must_wait(&self, event: &Event, elector: &Elector) -> bool {
         if self.task.is_none() {
             return false;
@@ -366,8 +370,8 @@ impl Work {
     }
 }
 
-/// A task with exclusive use of the elector. Joins, quits and cedes wait until it ends, as they
-/// wait for a lock in Java.
+/// A task with exclusive use of the elector. Joins, quits and cedes wait until the task finishes,
+/// as they wait for a mutex in Hadoop's ZKFC.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Task {
     /// The steps from the lock to an active NameNode.
@@ -387,8 +391,8 @@ enum Task {
 /// The next step after the lock was released.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum AfterRelease {
-    /// Answer the caller of `cedeActive`, and stay out of the election for this long.
+    /// Reply to the caller of `cedeActive`, and stay out of the election for this long.
     Cede { request: RequestId, period_ms: i32 },
-    /// End the process.
+    /// Exit the process.
     Stop,
 }

@@ -4,19 +4,20 @@ use super::Controller;
 use crate::engine::{Call, CallId, Reason, Time, Timer};
 use crate::types::{NameNodeId, ServiceState};
 
-/// The time between two questions whether the other NameNode is still active.
+/// The interval between two checks of whether the other NameNode is still active.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The end of an outage of ZooKeeper. The lock may be free although its NameNode is active and well:
-/// that one's controller comes back a moment later. So this one leaves it the lock for as long as a
-/// session lives.
+/// The state of the recovery from an outage of ZooKeeper. After an outage, the lock may be free
+/// although a NameNode is active and healthy, because that NameNode's controller reconnects a
+/// moment later. This controller therefore leaves the lock to that controller for one session
+/// timeout.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Outage {
     /// Whether this node has lost its session.
     pub(super) has_lost_session: bool,
-    /// The time at which ZooKeeper answered again.
+    /// The time at which ZooKeeper responded again.
     pub(super) ended: Option<Time>,
-    /// The question to the other NameNodes.
+    /// The pending query of the other NameNodes.
     pub(super) question: Option<CallId>,
     /// The end of the wait for the controller of an active NameNode.
     pub(super) waits_until: Option<Time>,
@@ -31,13 +32,14 @@ impl Controller {
     /// Whether ZooKeeper has just come back.
     fn is_after_outage(&self) -> bool {
         let Some(timeout) = self.elector.open().map(|open| open.timeout) else { return false };
-        // The lock may last for a session's time after the outage, and is freed with some delay.
+        // The lock may remain for one session timeout after the outage, and is released with some
+        // delay.
         let ended = self.elector.outage.ended;
         ended.is_some_and(|ended| self.out.now.since(ended) < timeout * 2)
     }
 
-    /// Whether the NameNode was active all the time, and only needs its lock again. That is no reason
-    /// to let others go first, however often ZooKeeper fails.
+    /// Whether the NameNode has been active throughout, and only needs its lock back. That does not
+    /// count as flapping, however often ZooKeeper fails.
     pub(super) fn takes_lock_back(&self) -> bool {
         self.is_still_active() && self.is_after_outage()
     }
@@ -46,7 +48,8 @@ impl Controller {
         self.namenode.service_state == ServiceState::Active || self.namenode.is_suspended
     }
 
-    /// Whether a free lock is left to another controller. Asks for an active NameNode first.
+    /// Whether a free lock is left to another controller. If so, this also starts a query for an
+    /// active NameNode.
     pub(super) fn leaves_lock_to_active(&mut self) -> bool {
         let Some(timeout) = self.elector.open().map(|open| open.timeout) else { return false };
         if !self.is_after_outage() || self.is_still_active() || self.graceful.is_some() {
@@ -78,10 +81,10 @@ impl Controller {
         }
     }
 
-    /// Tries for the lock after others had their chance.
+    /// Requests the lock after the head start of the other nodes has passed.
     pub(super) fn try_after_others(&mut self) {
         match self.elector.outage.waits_until {
-            // It may have an owner by now.
+            // The lock may have an owner by now.
             Some(_) => self.monitor(),
             None => self.request_lock(),
         }

@@ -1,15 +1,15 @@
 //! A model check of every interleaving of two controllers, the lock, their NameNodes and a limited
 //! number of faults.
 //!
-//! A call to the local NameNode arrives when it is sent and is answered at any later time; the lock
-//! service answers each session in order, at any later time; fencing takes effect at any time. The
-//! ensemble ends a session at any time after [`EARLIEST_END`] without contact, by the clock of its
-//! node.
+//! A call to the local NameNode arrives when it is sent, and the response arrives at any later
+//! time. The lock service responds to each session in order, at any later time. Fencing takes
+//! effect at any time. The ensemble may expire a session at any time after [`EARLIEST_END`] without
+//! contact, measured by the clock of the session's node.
 //!
-//! The limits: two nodes and at most two faults per run, of the kinds that each test names. Within
-//! them every interleaving is checked, some 800,000 states in all. The numbers of calls and
-//! sessions only grow, so no run is cyclic: each one comes to rest, and then there must be an
-//! active.
+//! The model is limited to two nodes and at most two faults per run, of the kinds that each test
+//! names. Within these limits every interleaving is checked, about 800,000 states in all. The IDs
+//! of calls and sessions only grow, so no run is cyclic. Each run reaches a final state, in which a
+//! NameNode must be active.
 //!
 //! `cargo test` runs the checks that take a second or two, mostly one fault per run,
 //! `scripts/test all` also `larger`, and `make model` all of them.
@@ -219,9 +219,9 @@ fn the_model_finds_a_lease_that_outlives_a_session_whose_last_contact_was_not_re
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The shortest time from a contact to the end of its session. The leader learns of contacts every
-/// half tick, a quarter of the shortest timeout, and misses those since then if the client's server
-/// dies.
+/// The shortest time from a contact to the expiry of its session. The leader learns of contacts
+/// every half tick, which is a quarter of the shortest timeout. If the client's server crashes, the
+/// leader misses the contacts since the last report.
 const EARLIEST_END: Duration = Duration::from_millis(7500);
 
 /// A controller, its NameNode, and the messages in transit to them.
@@ -229,7 +229,7 @@ const EARLIEST_END: Duration = Duration::from_millis(7500);
 struct Node {
     controller: Controller,
     clock: Time,
-    /// The session, with the number that the ensemble assigned.
+    /// The session, with the ID that the ensemble assigned.
     session: Option<(SessionSeq, i64)>,
     /// The time of the session's last contact with its server, by the clock of this node.
     last_contact: Time,

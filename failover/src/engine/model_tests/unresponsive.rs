@@ -1,5 +1,5 @@
-//! The part of the model in which healthy servers do not respond: a NameNode that is becoming active
-//! or is suspended, and JournalNodes that are away.
+//! The part of the model in which healthy servers do not respond: a NameNode that is becoming
+//! active or is suspended, and JournalNodes that are unreachable.
 
 use std::time::Duration;
 
@@ -115,7 +115,7 @@ impl World {
         self.nodes[n].from_namenode.push_back(EngineInput::Surveyed(call, survey));
     }
 
-    /// Notes a call that would abort or kill a NameNode, or make a stale one serve.
+    /// Records a call that would abort or kill a NameNode, or make a stale NameNode serve.
     pub(super) fn check_harm(&mut self, n: usize, call: &Call) {
         let node = &self.nodes[n];
         let is_active = node.namenode == NameNode::Active;

@@ -17,7 +17,7 @@ pub(super) struct Faults {
     pub(super) late: u8,
     /// A whole process stalls for as long as its session may live.
     pub(super) stalls: u8,
-    /// The answer of the lock service is lost.
+    /// A response of the lock service is lost.
     pub(super) losses: u8,
     /// Fencing fails.
     pub(super) unfenced: u8,
@@ -197,8 +197,9 @@ impl World {
         }
     }
 
-    /// Whether a timer may fire. Some would fire indefinitely: those of a node that waits for the
-    /// parent znode, and of one that leaves the lock to an active node that never learns of it.
+    /// Whether a timer may fire. Some timers would fire indefinitely: those of a node that waits
+    /// for the parent znode, and those of a node that leaves the lock to an active node that never
+    /// learns that the lock is free.
     fn may_ring(&self, timer: Timer) -> bool {
         let has_heard = |node: &Node| node.from_lock.is_empty() && node.from_namenode.is_empty();
         if !self.has_journal_quorum && timer == Timer::RetryLock {

@@ -207,7 +207,7 @@ fn a_lost_session_is_not_waited_for_with_the_lock_unread() {
     refused(&sim, "IOException: cannot read the lock in ZooKeeper");
 }
 
-/// Otherwise a peer would stay out for weeks if it is not called back.
+/// Without the limit, a peer that is not called back would stay out of the election for weeks.
 #[test]
 fn peers_come_back_where_the_graceful_step_has_no_limit() {
     let mut settings = Settings::new(node("nn1"), Vec::new());

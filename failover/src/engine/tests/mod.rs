@@ -49,7 +49,8 @@ struct Sim {
     calls: Vec<(CallId, Call)>,
     survey: Option<CallId>,
     session: SessionSeq,
-    /// Whether the test itself says after an outage which NameNode is active. Else none is.
+    /// Whether the test itself reports which NameNode is active after an outage. Otherwise no
+    /// NameNode is active.
     knows_active: bool,
 }
 
@@ -214,7 +215,7 @@ impl Sim {
         self.on(event).unless_active()
     }
 
-    /// Answers the question that precedes the lock after an outage.
+    /// Responds to the query for an active NameNode that precedes the lock request after an outage.
     fn unless_active(&mut self) -> &mut Self {
         if self.did == ["find active"] && !self.knows_active {
             let logged = std::mem::take(&mut self.logged);
@@ -257,7 +258,7 @@ impl Sim {
         }
     }
 
-    /// Sends the answer of the other NameNodes when there is no breadcrumb.
+    /// Sends the response of the other NameNodes when there is no breadcrumb.
     fn found(&mut self, active: Option<&str>) -> &mut Self {
         let active = active.map(|name| node(name).id);
         self.answer("find active", Answer::OtherActive(active))

@@ -11,10 +11,11 @@ use super::operation::{code, fault};
 use super::record::{Fields, Record};
 use crate::coordination::LockError;
 
-/// The maximum length of an answer, in bytes. The servers have their own limit, `jute.maxbuffer`: 1
-/// MiB by default.
+/// The maximum length of a response, in bytes. The servers have their own limit, `jute.maxbuffer`,
+/// which is 1 MiB by default.
 const ANSWER_LIMIT_BYTES: usize = 64 << 20;
-/// The fixed numbers of some requests, as in Java's client. Servers know some of them.
+/// The fixed request IDs (xids) of ZooKeeper's Java client. Some of them have a special meaning to
+/// the servers.
 pub(super) mod xid {
     pub(in super::super) const NOTICE: i32 = -1;
     pub(in super::super) const PING: i32 = -2;
@@ -34,10 +35,10 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
 /// The reason why the session cannot use a server.
 #[derive(Debug, thiserror::Error)]
 pub(in crate::coordination::zookeeper) enum ServerRefusal {
-    /// It cannot be reached, or does not serve.
+    /// The server is unreachable, or is not serving requests.
     #[error("{0}")]
     Connection(#[from] io::Error),
-    /// There was no login, for a reason that another server or another moment may not have.
+    /// The login failed, but it may succeed on another server or at a later time.
     #[error("{0}")]
     Login(LockError),
     /// Every server would refuse the session.
@@ -48,15 +49,15 @@ pub(in crate::coordination::zookeeper) enum ServerRefusal {
 /// A connection to one server.
 pub(in crate::coordination::zookeeper) struct Connection {
     frames: Framed<Box<dyn Transport>, LengthDelimitedCodec>,
-    /// The longest time without a message from the server.
+    /// The read timeout: the maximum time without a message from the server.
     patience: Duration,
     pub(super) sent: Instant,
     pub(super) received: Instant,
 }
 
-/// A message of a server: the answer to a request, or the event of a watch.
+/// A message from a server: the response to a request, or the event of a watch.
 pub(super) struct ServerMessage {
-    /// The number of the request.
+    /// The ID of the request.
     pub(super) xid: i32,
     /// The last transaction that the server had seen; 0 or less if it is not reported.
     pub(super) zxid: i64,
@@ -72,7 +73,7 @@ impl Connection {
         Self { frames: Framed::new(transport, codec), patience, sent: now, received: now }
     }
 
-    /// Returns the time at which the server counts as dead, unless it sends something.
+    /// Returns the time at which the server counts as dead, unless it sends a message before then.
     pub(super) fn silent_at(&self) -> Instant {
         self.received + self.patience
     }
@@ -112,7 +113,7 @@ impl Connection {
         Ok(ServerMessage { xid: fields.int()?, zxid: fields.long()?, error: fields.int()?, fields })
     }
 
-    /// Sends a request and waits for its answer, while no others are under way.
+    /// Sends a request and waits for its response. No other request may be pending.
     pub(super) async fn ask(
         &mut self,
         xid: i32,
@@ -130,7 +131,8 @@ impl Connection {
         }
     }
 
-    /// Sends a SASL token to the server and returns its token. `None`: it sent none.
+    /// Sends a SASL token to the server and returns the server's token, or `None` if it sent no
+    /// token.
     pub(in crate::coordination::zookeeper) async fn log_in(
         &mut self,
         token: &[u8],

@@ -1,7 +1,7 @@
 //! A client for the ZooKeeper protocol.
 //!
-//! It sends only requests that servers since 3.4 support, so it need not know their version: an
-//! ensemble may run several versions and may be upgraded during a session.
+//! The client sends only requests that all servers since 3.4 support, so it does not need to know
+//! their version. An ensemble may run several versions, and may be upgraded during a session.
 //!
 //! [`Client`] passes requests to the `Worker`, a task that lives as long as the session. The worker
 //! owns the current `Connection`, and the `Session` with the data that servers need to resume it.
@@ -38,23 +38,24 @@ pub(super) use connection::{Connection, ServerRefusal, Transport};
 pub use operation::{CreateMode, Operation, Stat};
 pub(super) use worker::{Change, Watch};
 
-/// A session with ZooKeeper. Dropping it closes it, in the background.
+/// A session with ZooKeeper. Dropping the client closes the session in the background.
 ///
-/// Every request is answered within the session's timeout; one that could not be sent or whose
-/// answer did not come is `ConnectionLoss`. Requests are carried out in the order in which their
-/// futures are first polled.
+/// Every request completes within the session timeout. A request that could not be sent, or whose
+/// response did not arrive, fails with `ConnectionLoss`. Requests are executed in the order in
+/// which their futures are first polled.
 #[derive(Debug)]
 pub struct Client {
     id: SessionId,
     timeout: Duration,
-    /// The path of the client's `/`.
+    /// The chroot path.
     root: String,
     requests: mpsc::UnboundedSender<Request>,
     shared: Shared,
 }
 
 impl Client {
-    /// Opens a session, in one attempt that may take one session timeout once an address is known.
+    /// Opens a session in a single attempt. After the DNS lookup, the attempt may take one session
+    /// timeout.
     pub(in crate::coordination::zookeeper) async fn open(
         ensemble: Ensemble,
         events: mpsc::UnboundedSender<SessionEvent>,
@@ -78,12 +79,12 @@ impl Client {
         Ok(Self { id, timeout, root, requests, shared })
     }
 
-    /// Returns the path of the client's `/`; empty if that is the `/` of the servers.
+    /// Returns the chroot path, which is empty if there is no chroot.
     pub(in crate::coordination::zookeeper) fn root(&self) -> &str {
         &self.root
     }
 
-    /// Returns the number of the session.
+    /// Returns the session ID.
     pub fn id(&self) -> SessionId {
         self.id
     }
@@ -93,8 +94,7 @@ impl Client {
         self.timeout
     }
 
-    /// Returns the time at which the last request was sent that the leader of the ensemble
-    /// answered.
+    /// Returns the send time of the last request to which the leader of the ensemble has responded.
     pub fn last_contact(&self) -> Instant {
         *locked(&self.shared.contact)
     }
@@ -110,12 +110,12 @@ impl Client {
         self.change(Operation::Create { path, data, acl, mode }).await.map(drop)
     }
 
-    /// Deletes a znode, or that version of it.
+    /// Deletes a znode. If a version is given, the znode must have that version.
     pub async fn delete(&self, path: &str, version: Option<i32>) -> Result<(), LockError> {
         self.change(Operation::Delete { path, version }).await.map(drop)
     }
 
-    /// Replaces the data of a znode, or of that version of it.
+    /// Replaces the data of a znode. If a version is given, the znode must have that version.
     pub async fn set_data(
         &self,
         path: &str,
@@ -125,19 +125,20 @@ impl Client {
         self.change(Operation::SetData { path, data, version }).await.map(drop)
     }
 
-    /// Carries out all operations or none.
+    /// Executes the operations atomically.
     pub async fn multi(&self, operations: &[Operation<'_>]) -> Result<(), LockError> {
         let record = transaction(operations, &self.root);
         let mut answer = self.request(code::MULTI, record, None).await?;
         read(outcome(&mut answer))?
     }
 
-    /// Reads a znode, as the connected server knows it.
+    /// Reads a znode from the connected server, which may lag behind the leader.
     pub async fn get_data(&self, path: &str) -> Result<(Bytes, Stat), LockError> {
         self.get_data_at(&self.at(path)).await
     }
 
-    /// Returns the ensemble's own list of its servers. `NoNode`: not supported (ZooKeeper 3.4).
+    /// Returns the ensemble's own list of its servers. Fails with `NoNode` on ZooKeeper 3.4, which
+    /// has no such list.
     pub async fn get_config(&self) -> Result<Bytes, LockError> {
         self.get_data_at("/zookeeper/config").await.map(|(data, _)| data)
     }
@@ -148,7 +149,7 @@ impl Client {
         stat(self.request(code::EXISTS, record, None).await)
     }
 
-    /// Returns the metadata of a znode, if it exists, and its next change.
+    /// Returns the metadata of a znode, if it exists, and a watch for its next change.
     pub(in crate::coordination::zookeeper) async fn watch(
         &self,
         path: &str,
@@ -174,7 +175,7 @@ impl Client {
         Ok((read(answer.acl())?, read(Stat::read(&mut answer))?))
     }
 
-    /// Replaces the ACL of a znode, or that version of it.
+    /// Replaces the ACL of a znode. If a version is given, the ACL must have that version.
     pub async fn set_acl(
         &self,
         path: &str,
@@ -233,7 +234,7 @@ impl Client {
                 return Err(LockError::ConnectionLoss);
             }
             let (answer, answered) = oneshot::channel();
-            // If this fails, the answer fails too.
+            // If the send fails, the wait for the response fails too.
             let _ = self.requests.send(Request { operation, record, answer, watch });
             answered.await.unwrap_or(Err(LockError::ConnectionLoss))
         };
@@ -243,7 +244,7 @@ impl Client {
         }
     }
 
-    /// Returns the error for a lost answer.
+    /// Returns the error for a lost response.
     fn loss(&self) -> LockError {
         match &*self.shared.link.borrow() {
             Link::Over(answer) => answer.clone(),
@@ -258,7 +259,7 @@ impl Drop for Client {
     }
 }
 
-/// Returns `None` for the answer that the znode does not exist.
+/// Converts a `NoNode` error to `None`.
 pub(super) fn if_exists<T>(answer: Result<T, LockError>) -> Result<Option<T>, LockError> {
     match answer {
         Err(LockError::NoNode) => Ok(None),
@@ -270,7 +271,7 @@ fn stat(answer: Result<Fields, LockError>) -> Result<Option<Stat>, LockError> {
     if_exists(answer.and_then(|mut answer| read(Stat::read(&mut answer))))
 }
 
-/// Returns the content of an answer. An unreadable answer counts as lost.
+/// Returns the content of a response. A response that cannot be decoded counts as lost.
 fn read<T>(read: io::Result<T>) -> Result<T, LockError> {
     read.map_err(|error| {
         warn!("cannot decode a response from ZooKeeper: {error}");

@@ -23,7 +23,7 @@ pub(super) mod code {
     pub(in crate::coordination::zookeeper) const CLOSE_SESSION: i32 = -11;
 }
 
-/// Error codes of answers (`KeeperException.Code`).
+/// Error codes in responses (`KeeperException.Code`).
 pub(super) mod fault {
     use crate::coordination::LockError;
 
@@ -35,8 +35,8 @@ pub(super) mod fault {
     /// The server requires a login.
     pub(in crate::coordination::zookeeper) const LOGIN_REQUIRED: i32 = -124;
 
-    /// Converts the code of an answer. Every code that leaves open whether the request was carried
-    /// out becomes `ConnectionLoss`.
+    /// Converts the error code of a response. Every code that leaves it unknown whether the request
+    /// was executed becomes `ConnectionLoss`.
     pub(in crate::coordination::zookeeper) fn of_code(code: i32) -> LockError {
         let text = match code {
             NODE_EXISTS => return LockError::NodeExists,
@@ -59,7 +59,7 @@ pub(super) mod fault {
     }
 }
 
-/// Whether the server has to ask the leader to answer this operation.
+/// Whether the server must forward this operation to the leader.
 pub(super) fn is_answered_by_leader(operation: i32) -> bool {
     use code::{CREATE, DELETE, MULTI, SET_ACL, SET_DATA, SYNC};
     matches!(operation, CREATE | DELETE | MULTI | SET_ACL | SET_DATA | SYNC)
@@ -74,30 +74,30 @@ pub enum CreateMode {
     Ephemeral = 1,
 }
 
-/// A change, or a condition of one. Of several in a transaction, all happen or none.
+/// A change or a precondition. The operations of a transaction are applied atomically.
 #[derive(Clone, Copy, Debug)]
 pub enum Operation<'a> {
     /// Creates a znode.
     Create {
-        /// Its path.
+        /// The path of the znode.
         path: &'a str,
-        /// Its data.
+        /// The data of the znode.
         data: &'a [u8],
-        /// Its ACL.
+        /// The ACL of the znode.
         acl: &'a [AclEntry],
-        /// Its lifetime.
+        /// The lifetime of the znode.
         mode: CreateMode,
     },
-    /// Deletes a znode, or that version of it.
+    /// Deletes a znode, if it has the expected version.
     Delete {
-        /// Its path.
+        /// The path of the znode.
         path: &'a str,
         /// The version; `None` for any.
         version: Option<i32>,
     },
-    /// Replaces the data of a znode, or of that version of it.
+    /// Replaces the data of a znode, if it has the expected version.
     SetData {
-        /// Its path.
+        /// The path of the znode.
         path: &'a str,
         /// The new data.
         data: &'a [u8],
@@ -106,7 +106,7 @@ pub enum Operation<'a> {
     },
     /// Does nothing, and fails unless the znode has this version.
     Check {
-        /// Its path.
+        /// The path of the znode.
         path: &'a str,
         /// The version.
         version: i32,
@@ -126,7 +126,7 @@ impl Operation<'_> {
         }
     }
 
-    /// Returns the request's record, for a client whose `/` is at `root`.
+    /// Returns the record of the request, for a client with the chroot path `root`.
     pub(super) fn record(&self, root: &str) -> Record {
         let at = |path: &str| Record::default().text(&format!("{root}{path}"));
         match *self {
@@ -142,7 +142,8 @@ impl Operation<'_> {
     }
 }
 
-/// The code that ends the operations of a transaction, and that marks a failed one in its answer.
+/// The code that terminates the operations of a transaction. In the response, it also marks a
+/// failed operation.
 const END_OR_ERROR: i32 = -1;
 
 /// Returns the record of a transaction.
@@ -154,7 +155,7 @@ pub(super) fn transaction(operations: &[Operation<'_>], root: &str) -> Record {
     header(all, END_OR_ERROR, true)
 }
 
-/// Reads the answer to a transaction: success, or the first error.
+/// Decodes the response to a transaction, and returns success or the first error.
 pub(super) fn outcome(answer: &mut Fields) -> io::Result<Result<(), LockError>> {
     loop {
         let (code, is_end) = (answer.int()?, answer.flag()?);
@@ -179,9 +180,9 @@ pub(super) fn outcome(answer: &mut Fields) -> io::Result<Result<(), LockError>> 
 /// The metadata of a znode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stat {
-    /// The transaction that created it.
+    /// The transaction that created the znode.
     pub czxid: i64,
-    /// The transaction that wrote it last.
+    /// The transaction that last wrote the znode.
     pub mzxid: i64,
     /// The time of its creation, in milliseconds since 1970.
     pub ctime: i64,

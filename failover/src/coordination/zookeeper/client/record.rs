@@ -4,7 +4,8 @@ use bytes::{Buf, BufMut, Bytes};
 
 use crate::coordination::AclEntry;
 
-/// A record to send: numbers are big-endian, and bytes, texts and lists follow their length.
+/// A record to send. Numbers are big-endian. Byte arrays, strings and lists are prefixed with their
+/// length.
 #[derive(Default)]
 pub(in crate::coordination::zookeeper) struct Record(Vec<u8>);
 
@@ -53,7 +54,8 @@ impl Record {
         self.0.into()
     }
 
-    /// Adds a length. Data that is too long for it is too long for any server.
+    /// Adds a length prefix. A length that overflows the prefix is clamped, because no server
+    /// accepts that much data anyway.
     fn length(self, length: usize) -> Self {
         self.int(i32::try_from(length).unwrap_or(i32::MAX))
     }
@@ -75,7 +77,7 @@ impl Fields {
         self.0.try_get_u8().map(|value| value != 0).map_err(io::Error::other)
     }
 
-    /// Reads bytes. `None`: null, which differs from empty.
+    /// Reads a byte array. Returns `None` for null, which differs from an empty array.
     pub(super) fn bytes(&mut self) -> io::Result<Option<Bytes>> {
         let Ok(length) = usize::try_from(self.int()?) else { return Ok(None) };
         if length > self.0.len() {
@@ -90,7 +92,7 @@ impl Fields {
         String::from_utf8(bytes.into()).map_err(io::Error::other)
     }
 
-    /// Reads a list. With a wrong count, it fails at the end of the record.
+    /// Reads a list. If the count is too high, this fails at the end of the record.
     pub(super) fn list<T>(
         &mut self,
         element: impl Fn(&mut Self) -> io::Result<T>,

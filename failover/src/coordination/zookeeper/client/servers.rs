@@ -13,22 +13,23 @@ use tokio::time::{sleep, timeout};
 use crate::coordination::LockError;
 use crate::settings::ZOOKEEPER_PORT;
 
-/// The pause after the first round in which no server accepted the session. It grows by this much
-/// with each round.
+/// The delay after the first round in which no server accepted the session. The delay grows by this
+/// much with each round.
 const PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
-/// The limit of a pause, as a part of the session timeout: after a restart, a server soon expires
-/// the session.
+/// The delay is at most the session timeout divided by this number, because a restarted server soon
+/// expires the session.
 const PAUSES_PER_TIMEOUT: u32 = 10;
-/// The wait for the addresses of further names once those of one are known. The others are in the
-/// next round.
+/// The time to wait for further DNS lookups once one name has resolved. Slower names are used in
+/// the next round.
 const OTHER_NAMES: Duration = Duration::from_millis(250);
 
-/// The servers of an ensemble. One name may stand for several: each address is a server to try.
+/// The servers of an ensemble. A name may resolve to several addresses, and each address is tried
+/// as a server.
 #[derive(Debug)]
 pub(super) struct Servers {
     configured: Vec<HostPort>,
-    /// Those of this round that were not tried yet.
+    /// The servers that have not been tried yet in this round.
     left: Vec<Server>,
     /// The number of servers in this round.
     count: usize,
@@ -41,7 +42,7 @@ pub(super) struct Servers {
 /// One server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Server {
-    /// Its name in the configured list.
+    /// The server's name in the configured list.
     pub(super) name: HostPort,
     pub(super) address: SocketAddr,
 }
@@ -59,7 +60,8 @@ impl fmt::Display for Server {
 }
 
 impl Servers {
-    /// Reads `host:port,host:port/path`; the path is where the client's `/` is, empty for none.
+    /// Parses `host:port,host:port/path`. Returns the servers and the chroot path, which is empty
+    /// if there is none.
     pub(super) fn parse(quorum: &str) -> Result<(Self, String), LockError> {
         let (list, root) = quorum.split_at(quorum.find('/').unwrap_or(quorum.len()));
         let bad = |what: &str, why: &str| LockError::Other(format!("{what:?} {why}"));
@@ -83,7 +85,7 @@ impl Servers {
         u32::try_from(self.count).unwrap_or(u32::MAX)
     }
 
-    /// Begins a round: looks all names up, and returns those without an address.
+    /// Begins a round by resolving all names. Returns the names that did not resolve.
     pub(super) async fn look_up(&mut self) -> Vec<Unreached> {
         let lookup = async |name: &HostPort| (name.clone(), resolve(&name.host, name.port).await);
         let mut lookups: FuturesUnordered<_> = self.configured.iter().map(lookup).collect();
@@ -110,15 +112,15 @@ impl Servers {
         let mut once = BTreeSet::new();
         let servers = found.into_iter().filter(|(_, address)| once.insert(*address));
         self.left = servers.map(|(name, address)| Server { name, address }).collect();
-        // So that not all clients connect to the first one.
+        // The shuffle prevents all clients from connecting to the first server.
         self.left.shuffle(&mut rand::rng());
         self.left.sort_by_key(|server| self.last == Some(server.address));
         self.count = self.left.len().max(self.configured.len());
         self.rounds = self.rounds.saturating_add(1);
     }
 
-    /// Connects to the next server that answers, and returns those that did not. When all were
-    /// tried, the next round begins, after a pause.
+    /// Connects to the next server that responds, and also returns the servers that did not. When
+    /// all servers have been tried, the next round begins after a delay.
     pub(super) async fn reach(
         &mut self,
         session_timeout: Duration,
@@ -152,16 +154,16 @@ impl Servers {
         PAUSE.saturating_mul(self.rounds).min(longest)
     }
 
-    /// Records that this server accepted the session. If it fails, the names are looked up again,
-    /// and it is tried last.
+    /// Records that this server accepted the session. If the server fails later, the names are
+    /// resolved again, and this server is tried last.
     pub(super) fn found(&mut self, address: SocketAddr) {
         self.left.clear();
         (self.rounds, self.last) = (0, Some(address));
     }
 }
 
-/// Returns the longest time without a message from a server: two others can be tried before the
-/// session expires.
+/// Returns the maximum time without a message from a server. It is short enough to try two other
+/// servers before the session expires.
 pub(super) fn patience(session_timeout: Duration) -> Duration {
     session_timeout * 2 / 5
 }
@@ -225,7 +227,7 @@ mod tests {
         assert_eq!(servers.left[2].to_string(), "zk:2181 at 10.0.0.2");
     }
 
-    /// The port refuses at 127.0.0.2, and another server has the name too.
+    /// The name resolves to two addresses, and 127.0.0.2 refuses the connection.
     #[tokio::test]
     async fn a_dead_server_behind_a_name_does_not_hide_the_others() {
         let live = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -22,23 +22,24 @@ const REBUFFS_PER_SERVER: u32 = 3;
 pub(super) struct Session {
     ensemble: Ensemble,
     servers: Servers,
-    /// Its number; 0 until the ensemble has assigned one.
+    /// The session ID; 0 until the ensemble has assigned an ID.
     pub(super) id: SessionId,
     password: Bytes,
-    /// The time for which it lives without contact.
+    /// The session timeout.
     pub(super) timeout: Duration,
-    /// The last known transaction. A server that is behind it refuses the session.
+    /// The last transaction that this client has seen. A server that has not seen it yet refuses
+    /// the session.
     pub(super) zxid: i64,
     /// The number of consecutive servers that disconnected when the session was presented.
     rebuffs: u32,
     /// The problems that were logged since the last connection.
     logged_faults: BTreeSet<String>,
-    /// The reason why the last attempt had no login.
+    /// The reason why the login failed in the last attempt.
     login_failure: Option<LockError>,
 }
 
 impl Session {
-    /// Returns a session that does not exist yet, and the path of its `/`.
+    /// Returns a session that is not open yet, and its chroot path.
     pub(super) fn new(ensemble: Ensemble) -> Result<(Self, String), LockError> {
         let (servers, root) = Servers::parse(&ensemble.quorum)?;
         let session = Self {
@@ -55,14 +56,15 @@ impl Session {
         Ok((session, root))
     }
 
-    /// Looks the servers up, so that slow name servers do not count against the limit of the next
-    /// [`connect`](Self::connect).
+    /// Resolves the servers in advance, so that slow DNS does not count against the timeout of the
+    /// next [`connect`](Self::connect).
     pub(super) async fn look_up(&mut self) {
         let failures = self.servers.look_up().await;
         self.note(failures);
     }
 
-    /// Connects to the servers, until one accepts the session or reports that it is over.
+    /// Tries the servers until one of them accepts the session or reports that the session has
+    /// ended.
     pub(super) async fn connect(&mut self) -> Result<Connection, LockError> {
         loop {
             let (reached, failures) = self.servers.reach(self.timeout).await;
@@ -72,7 +74,8 @@ impl Session {
                 Ok(connection) => {
                     self.servers.found(server.address);
                     self.logged_faults.clear();
-                    // Nothing reads them from now on, and they may explain a slow start.
+                    // Log the collected refusals, because nothing reads them later and they may
+                    // explain a slow start.
                     let refusals = self.ensemble.refusals.take().map(|refusals| refusals.text());
                     if let Some(refusals) = refusals.filter(|text| !text.is_empty()) {
                         warn!("some ZooKeeper servers could not be used: {refusals}");
@@ -89,7 +92,8 @@ impl Session {
         failures.into_iter().for_each(|(server, error)| self.refused(&server, error.into()));
     }
 
-    /// Logs why a server cannot be used, once until there is a connection.
+    /// Logs why a server cannot be used. Each message is logged only once until a connection
+    /// succeeds.
     fn refused(&mut self, server: &str, refusal: ServerRefusal) {
         let refusal = match refusal {
             ServerRefusal::Connection(error) => Ensemble::explain(error).into(),
@@ -124,7 +128,7 @@ impl Session {
         let transport = transport.map_err(|_| {
             io::Error::new(io::ErrorKind::TimedOut, format!("no TLS handshake within {patience:?}"))
         })??;
-        // Before the session starts or resumes, because a KDC can be slow.
+        // Prepare the login before the session starts or resumes, because a KDC can be slow.
         let login = match &self.ensemble.sasl {
             Some(sasl) => Some(sasl.prepare(&name.host, server.address.ip()).await?),
             None => None,
@@ -138,7 +142,7 @@ impl Session {
             let record = Record::default().int(0).text(&auth.scheme).text(&auth.credentials);
             connection.ask(xid::AUTH, code::AUTH, &record).await?;
         }
-        // Servers that require a login report it in the answer to the next request.
+        // A server that requires a login reports this in the response to the next request.
         connection.ask(xid::PING, code::PING, &Record::default()).await?;
         (self.id, self.password, self.timeout) = granted;
         Ok(connection)
@@ -146,10 +150,10 @@ impl Session {
 
     /// Starts or resumes the session with its id, password and timeout.
     ///
-    /// A server disconnects a client that has seen newer transactions than itself. If all servers
-    /// do so repeatedly, the ensemble may have lost its data. It reports the session as expired
-    /// only to a client that claims to have seen nothing. If the session is still alive, the `sync`
-    /// before each read keeps reads up to date.
+    /// A server disconnects a client that has seen newer transactions than the server has. If all
+    /// servers do so repeatedly, the ensemble may have lost its data. The client then claims to
+    /// have seen no transaction, because only such a client is told that its session has expired.
+    /// If the session is still alive, the `sync` before each read prevents stale reads.
     async fn enter(
         &mut self,
         connection: &mut Connection,

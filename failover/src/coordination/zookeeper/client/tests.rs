@@ -51,7 +51,7 @@ impl Peer {
         (peer, Greeting { zxid, id, password })
     }
 
-    /// Grants the session, and answers the ping with which the client starts.
+    /// Grants the session, and responds to the client's initial ping.
     async fn welcome(&mut self) {
         self.grant(ID, 10_000, false).await;
         self.pass(code::PING, xid::PING).await;
@@ -62,7 +62,7 @@ impl Peer {
         self.send(grant.flag(is_read_only)).await;
     }
 
-    /// Takes a request that the client sends by itself, and answers it with success.
+    /// Receives a request that the client sends on its own, and responds with success.
     async fn pass(&mut self, operation: i32, xid: i32) -> Fields {
         let request = self.request().await.unwrap();
         assert_eq!((request.operation, request.xid), (operation, xid));
@@ -176,7 +176,7 @@ async fn a_session_continues_over_another_connection() {
     });
     let (stat, watch) = watched.unwrap();
     assert_eq!(stat, None);
-    // The answer to this one is lost.
+    // The response to this request is lost.
     let (lost, ()) = tokio::join!(client.sync("/"), async {
         assert_eq!(peer.request().await.unwrap().operation, code::SYNC);
         drop(peer);
@@ -245,7 +245,7 @@ async fn servers_that_are_no_good_are_passed_over() {
         greeting.id
     };
     let (client, _events, asked) = open(&settings, serve).await;
-    // A session that was never entered is left to expire.
+    // A session whose handshake never completed is left to expire.
     assert_eq!((client.unwrap().id().0, asked), (ID, 0));
 }
 
@@ -260,8 +260,8 @@ async fn answers_that_make_no_sense_cost_a_connection_and_nothing_else() {
     let (client, _events, mut peer) = open(&settings, serve()).await;
     let client = client.unwrap();
     let answers = [
-        // Too short for a header; of a request that was never sent; longer than any; an expiry
-        // that the next server does not know of.
+        // The bad responses: too short for a header, for a request that was never sent, longer than
+        // the limit, and an expiry that the next server does not confirm.
         Record::default().int(1),
         Record::default().int(999).long(1).int(0),
         Record::default().int(xid::NOTICE).long(1).int(0).int(1).int(3).int(i32::MAX),

@@ -16,8 +16,8 @@ use super::{Connection, ServerRefusal};
 use crate::coordination::{LockError, SessionEvent};
 use crate::types::locked;
 
-/// The time limit for the ensemble to confirm the end of a session: a process that is asked to stop
-/// is killed after 5 s.
+/// The timeout for the ensemble to confirm that a session is closed. It is short because a process
+/// that is asked to stop is killed after 5 s.
 const CLOSE_LIMIT: Duration = Duration::from_secs(2);
 
 /// A request on its way to the server.
@@ -34,7 +34,7 @@ pub(super) struct Request {
 pub(super) enum Link {
     Up,
     Down,
-    /// The session is over; every request gets this answer.
+    /// The session has ended, and every request fails with this error.
     Over(LockError),
 }
 
@@ -42,7 +42,7 @@ pub(super) enum Link {
 #[derive(Clone, Debug)]
 pub(super) struct Shared {
     pub(super) link: watch::Sender<Link>,
-    /// The time at which the last request was sent that the leader answered.
+    /// The send time of the last request to which the leader has responded.
     pub(super) contact: Arc<Mutex<Instant>>,
     /// The signal to end the session.
     pub(super) stop: CancellationToken,
@@ -58,7 +58,7 @@ pub(super) struct Worker {
     xid: i32,
 }
 
-/// A request that the server has not answered yet.
+/// A request to which the server has not responded yet.
 struct Sent {
     xid: i32,
     at: Instant,
@@ -106,7 +106,7 @@ impl Worker {
                 let refusal = self.serve(connected).await;
                 *connection = None;
                 self.shared.link.send_replace(Link::Down);
-                // Their callers learn that there will be no answer.
+                // Dropping the queued requests tells their callers that there will be no response.
                 while self.requests.try_recv().is_ok() {}
                 if let ServerRefusal::Final(answer) = refusal {
                     return answer;
@@ -145,7 +145,7 @@ impl Worker {
         connection: &mut Connection,
         sent: &mut VecDeque<Sent>,
     ) -> Result<(), ServerRefusal> {
-        // A ping is due well before the server may miss one.
+        // Send a ping well before the server could time out the session.
         let ping_at = connection.sent + self.session.timeout * 3 / 20;
         let silent_at = connection.silent_at();
         tokio::select! {
@@ -188,7 +188,7 @@ impl Worker {
             fault::AUTH_FAILED | fault::LOGIN_REQUIRED => {
                 return Err(ServerRefusal::Final(LockError::AuthFailed));
             }
-            // The next server decides whether it is true.
+            // The next server decides whether the session has really expired.
             fault::SESSION_EXPIRED => {
                 return Err(io::Error::other("the session has expired").into());
             }
@@ -228,7 +228,8 @@ impl Worker {
         Ok(())
     }
 
-    /// Closes the session, over another connection if necessary: otherwise its lock would remain.
+    /// Closes the session, over a new connection if necessary. Otherwise its lock would remain
+    /// until the session expires.
     async fn end(mut self, connection: Option<Connection>) {
         let id = self.session.id;
         match timeout(CLOSE_LIMIT, self.close(connection)).await {
@@ -282,7 +283,7 @@ pub(in crate::coordination::zookeeper) enum Change {
 }
 
 impl Change {
-    /// Converts the code of `Watcher.Event.EventType`. An unknown one counts as a write.
+    /// Converts a code of `Watcher.Event.EventType`. An unknown code counts as a write.
     pub(super) fn of_code(code: i32) -> Self {
         match code {
             1 => Self::Created,
@@ -295,8 +296,8 @@ impl Change {
 /// A receiver of the next change of a znode. It fails if changes can no longer be reported.
 pub(in crate::coordination::zookeeper) type Watch = oneshot::Receiver<Change>;
 
-/// The watches of a session. A server has at most one for each znode and forgets it when it
-/// fires; 3.4 knows no other way to remove one.
+/// The watches of a session. A server keeps at most one watch per znode, and removes the watch when
+/// it fires. ZooKeeper 3.4 has no other way to remove a watch.
 #[derive(Debug, Default)]
 struct Watches(BTreeMap<String, Watched>);
 

@@ -11,10 +11,10 @@ use super::failure;
 
 /// The placeholder for the host in the servers' principal.
 const HOST: &str = "_HOST";
-/// The only security layer that ZooKeeper knows: none.
+/// The only SASL security layer that ZooKeeper supports, which is no layer.
 const NO_LAYER: u8 = 1;
 
-/// The controller's identity towards the servers.
+/// The Kerberos identity with which the controller logs in to the servers.
 #[derive(Debug)]
 pub(in crate::coordination::zookeeper) struct KerberosClient {
     login: Login,
@@ -35,8 +35,8 @@ impl KerberosClient {
         Ok(Arc::new(Self { login, servers: servers.to_owned(), names: SystemHostNames::new() }))
     }
 
-    /// Starts a context with the server of that name in the list, which was reached at this address.
-    /// May wait for the KDC.
+    /// Starts a GSS context with the server that is configured as `host` and was reached at
+    /// `address`. This may wait for the KDC.
     pub(super) async fn prepare(
         self: &Arc<Self>,
         host: &str,
@@ -58,7 +58,7 @@ impl KerberosClient {
 }
 
 impl KerberosLogin {
-    /// Logs in. `false`: the server continues without a login.
+    /// Logs in. Returns `false` if the server continues without a login.
     pub(super) async fn run(self, connection: &mut Connection) -> Result<bool, ServerRefusal> {
         let StartedContext { context, mut token, mut complete } = self.0;
         while !complete {
@@ -77,8 +77,8 @@ impl KerberosLogin {
     }
 }
 
-/// Returns the name of a server's address, or its name in the list if the address has none
-/// (`SaslServerPrincipal.getServerPrincipal`).
+/// Returns the reverse DNS name of a server's address, or the configured name if the address has no
+/// name (`SaslServerPrincipal.getServerPrincipal`).
 fn canonical(host: &str, address: IpAddr, names: &dyn HostNames) -> String {
     let name = names.name_of(address);
     if name.parse::<IpAddr>().is_ok() { host.to_owned() } else { name }

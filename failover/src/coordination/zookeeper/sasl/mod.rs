@@ -1,4 +1,4 @@
-//! Logging in to ZooKeeper by SASL: with a password (DIGEST-MD5), or by Kerberos (GSSAPI).
+//! SASL authentication to ZooKeeper, with a password (DIGEST-MD5) or with Kerberos (GSSAPI).
 
 #[cfg(feature = "kerberos")]
 mod kerberos;
@@ -48,7 +48,7 @@ impl Sasl {
         }
     }
 
-    /// Prepares everything that does not need the server. It may need the KDC.
+    /// Performs the steps of a login that do not need the server. This may contact the KDC.
     #[cfg_attr(
         not(feature = "kerberos"),
         expect(unused_variables, reason = "only Kerberos knows servers by their hosts")
@@ -67,7 +67,8 @@ impl Sasl {
 }
 
 impl Login {
-    /// Logs in. A server without SASL continues without a login, as with Java.
+    /// Logs in. If the server has no SASL, the session continues without a login, as with
+    /// ZooKeeper's Java client.
     pub(super) async fn run(self, connection: &mut Connection) -> Result<(), ServerRefusal> {
         let is_logged_in = match self {
             Self::Password(credentials) => by_password(&credentials, connection).await?,
@@ -81,8 +82,8 @@ impl Login {
     }
 }
 
-/// Logs in with a password. Each side proves to the other that it knows it. `false`: the server
-/// continues without a login.
+/// Logs in with a password. Each side proves to the other that it knows the password. Returns
+/// `false` if the server continues without a login.
 async fn by_password(
     credentials: &Credentials,
     connection: &mut Connection,
@@ -114,8 +115,8 @@ pub(in crate::coordination::zookeeper) struct Credentials {
     password: String,
 }
 
-/// The client's response to a challenge, and the answer that proves that the server has the same
-/// password.
+/// The client's response to a challenge, and the reply with which the server must prove that it has
+/// the same password.
 #[derive(Debug, PartialEq, Eq)]
 struct Response {
     text: String,
@@ -123,7 +124,7 @@ struct Response {
 }
 
 impl Credentials {
-    /// Returns the response to a challenge. `None`: the challenge is not valid.
+    /// Returns the response to a challenge, or `None` if the challenge is invalid.
     fn respond(&self, challenge: &str, uri: &str, cnonce: &str) -> Option<Response> {
         let (nonce, realm) = (value(challenge, "nonce")?, value(challenge, "realm"));
         let realm = realm.unwrap_or_default();

@@ -1,4 +1,5 @@
-//! TLS with a server on this host, whose certificates `openssl` makes as operators do.
+//! Tests of TLS against a local server. The certificates are created with `openssl`, as operators
+//! create them.
 
 use std::path::Path;
 use std::process::Command;
@@ -27,7 +28,7 @@ const SELF_SIGNED: &str = "
     openssl req -x509 $KEY -keyout key.pem -out cert.pem -subj /CN=localhost -days 9
     cp cert.pem ca.pem";
 
-/// Makes the files of both sides. `extension`: none makes X.509 v1.
+/// Creates the files of both sides. An empty `extension` produces an X.509 v1 certificate.
 fn make(directory: &Path, script: &str, name: &str, extension: &str) {
     std::fs::write(directory.join("extension"), extension).unwrap();
     let more = if extension.is_empty() { "" } else { "-extfile extension" };
@@ -45,7 +46,7 @@ fn files(directory: &Path) -> TlsFiles {
     TlsFiles { keystore: directory.join("both.pem"), truststore: directory.join("ca.pem") }
 }
 
-/// Connects to a server that has the present files and sends each byte back.
+/// Connects to an echo server that uses the current files.
 async fn connect(tls: &Tls, directory: &Path, host: &str) -> Result<TlsStream<TcpStream>, String> {
     let TlsFiles { keystore, truststore } = files(directory);
     let passwords = Default::default;
