@@ -23,7 +23,7 @@ use crate::types::ServiceState;
 
 /// The timeout for the local NameNode to report its state. After it, the failover continues without
 /// that state.
-const OWN_STATE_LIMIT: Duration = Duration::from_secs(1);
+const OWN_STATE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The executor of the engine's commands. Each call runs in its own task.
 pub(super) struct Executor {
@@ -162,7 +162,7 @@ impl Executor {
     fn read_breadcrumb(&mut self, no: CallId, session: SessionSeq, is_stuck: bool) {
         let (namenodes, inputs) = (Arc::clone(&self.namenodes), self.inputs.clone());
         self.ask(no, session, Answer::Breadcrumb, async move |session| {
-            let own = timeout(OWN_STATE_LIMIT, namenodes.own_state());
+            let own = timeout(OWN_STATE_TIMEOUT, namenodes.own_state());
             let (read, own) = tokio::join!(session.read_breadcrumb(), own);
             if let Ok(Some(breadcrumb)) = &read
                 && is_stuck

@@ -87,7 +87,7 @@ mod tests {
     use crate::types::{ActiveNode, ServiceState};
 
     #[test]
-    fn only_what_a_person_must_look_at_is_an_error() {
+    fn only_decisions_that_need_an_operator_are_errors() {
         let id = NameNodeId::new("ns1", "nn2");
         let node = ActiveNode { id, hostname: "h".to_owned(), port: 8020, zkfc_port: 8019 };
         let why = "no route".to_owned();

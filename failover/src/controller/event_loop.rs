@@ -29,7 +29,7 @@ use crate::self_fencing::ElectionState;
 use crate::types::{ActiveNode, Health, ServiceState};
 
 /// The timeout for closing sessions and replying to callers at shutdown.
-const WIND_DOWN: Duration = Duration::from_millis(1500);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// The event loop around the engine. The loop owns the engine, passes events to it one at a time
 /// and executes its commands. The loop never blocks: calls run in their own tasks, and their
@@ -321,7 +321,7 @@ impl EventLoop {
         debug!("exiting: {}", ended.text);
         // Dropping the calls cancels fencing and transitions, and terminates their child processes.
         self.executor.calls.clear();
-        if timeout(WIND_DOWN, self.executor.sessions.closed()).await.is_err() {
+        if timeout(SHUTDOWN_TIMEOUT, self.executor.sessions.closed()).await.is_err() {
             warn!("ZooKeeper did not confirm in time that the session is closed");
         }
         ended

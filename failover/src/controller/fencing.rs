@@ -116,8 +116,8 @@ impl Fencing {
             Ok(status) => status,
             Err(fault) => return self.failed(fault),
         };
-        if let Some(stranger) = old.stranger(&self.namenodes).await {
-            return Ok(FenceOutcome::Mismatched(stranger));
+        if let Some(foreign) = old.foreign_namenode(&self.namenodes).await {
+            return Ok(FenceOutcome::Mismatched(foreign));
         }
         match status.state {
             ServiceState::Standby | ServiceState::Observer => {
@@ -172,7 +172,7 @@ fn describe(outcome: &FenceOutcome) -> String {
 /// The delay after which the fencing methods are prepared. A healthy old active NameNode has
 /// responded by then. If the NameNode hangs, the SSH login runs while the graceful step waits for
 /// its timeout, so the login does not delay the failover.
-const SUSPICIOUS_AFTER: Duration = Duration::from_millis(150);
+const PREPARATION_DELAY: Duration = Duration::from_millis(150);
 
 /// The fencing methods for one old active NameNode. They run only if the graceful step fails, but
 /// the slow SSH login starts earlier. Dropping this value terminates all child processes.
@@ -203,7 +203,7 @@ impl ForcedFencing {
         let ready = tokio::spawn(async move {
             // The login starts when it is needed or when the delay has passed, whichever comes
             // first.
-            let _ = timeout(SUSPICIOUS_AFTER, begin.notified()).await;
+            let _ = timeout(PREPARATION_DELAY, begin.notified()).await;
             prepare(&namenodes, node, &namenode, &old_active).await
         });
         Self { peer, ready: AbortOnDropHandle::new(ready), needed }
@@ -250,7 +250,9 @@ impl ForcedFencing {
         let (outcome, text) = match (report.fenced_by, evidence) {
             (Some(by), _) => (FenceOutcome::Fenced { by }, text),
             (None, None) => (FenceOutcome::Failed(text.clone()), text),
-            (None, Some(evidence)) => weigh(evidence.conclude(namenodes, session).await, &text),
+            (None, Some(evidence)) => {
+                outcome_from_evidence(evidence.conclude(namenodes, session).await, &text)
+            }
         };
         if !matches!(outcome, FenceOutcome::Failed(_)) {
             self.peer.stop_watching_host();
@@ -260,7 +262,7 @@ impl ForcedFencing {
 }
 
 /// Returns the outcome of the collected evidence, after all methods have failed.
-fn weigh(found: Result<Evidence, String>, tried: &str) -> (FenceOutcome, String) {
+fn outcome_from_evidence(found: Result<Evidence, String>, tried: &str) -> (FenceOutcome, String) {
     match found {
         Ok(evidence) => {
             let text = format!("{tried}; evidence: {evidence}");

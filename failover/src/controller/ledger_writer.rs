@@ -12,7 +12,7 @@ use crate::coordination::LockSession;
 use crate::coordination::ledger::{FailoverRecord, Ledger, OperatorRequests, Pause};
 
 /// The delay before the ledger is read again after a failure.
-const RETRY_PAUSE: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The maximum number of failovers that wait to be recorded.
 const MAX_UNWRITTEN: usize = 16;
@@ -55,7 +55,7 @@ impl LedgerWriter {
                     }
                     Err(problem) => {
                         debug!("{problem}");
-                        sleep(RETRY_PAUSE).await;
+                        sleep(RETRY_INTERVAL).await;
                     }
                 }
             }

@@ -20,7 +20,7 @@ use crate::types::{NameNodeId, ServiceState, locked};
 
 /// The maximum timeout for another NameNode to report its state, even if the configured timeout is
 /// unlimited.
-const LONGEST_STATE_LIMIT: Duration = Duration::from_secs(60);
+const MAX_STATE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The clients for the NameNodes of the nameservice and for their controllers.
 pub struct NameNodes {
@@ -194,7 +194,7 @@ impl NameNodes {
 
     /// Finds another NameNode that reports that it is active.
     pub(super) async fn other_active(&self) -> Option<NameNodeId> {
-        let limit = self.settings.transitions.graceful_fence_timeout.min(LONGEST_STATE_LIMIT);
+        let limit = self.settings.transitions.graceful_fence_timeout.min(MAX_STATE_TIMEOUT);
         let asked = self.peers.0.iter().map(async |peer| {
             let NameNodeSettings { id, service_address, .. } = peer.namenode();
             let status = peer.state(&peer.client_at(service_address), limit).await.ok()?;

@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_go_when_it_is_full() {
+    fn a_full_history_drops_the_oldest_records() {
         let mut history = History::default();
         (0..250).for_each(|at| assert!(history.add(record(at))));
         let kept = history.latest_first();

@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pause_by_hand_is_a_pause() {
+    fn a_manually_created_znode_counts_as_a_pause() {
         let by_hand = Pause::read(b"upgrade", 7);
         assert_eq!((by_hand.by.as_str(), by_hand.why.as_str()), ("somebody", "upgrade"));
         assert_eq!(Pause::read(b"", 7).at_ms, 7);

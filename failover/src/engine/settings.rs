@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_activation_too_many_waits_and_the_wait_has_a_bound() {
+    fn only_excess_activations_wait_and_the_wait_is_capped() {
         let guard = FlapGuard::default();
         let waits: Vec<u64> =
             [0, 1, 3, 4, 5, 6, 7, 8, 99].map(|n| guard.wait(n).as_secs()).to_vec();

@@ -17,11 +17,11 @@ use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind, rpc_target};
 const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 
 /// The timeout of each call.
-const CALL_LIMIT: Duration = Duration::from_secs(10);
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The part of the error message that marks a JournalNode that has promised a higher epoch
 /// meanwhile (`Journal.newEpoch`).
-const OUTBID: &str = "<= last promise";
+const STALE_EPOCH_ERROR: &str = "<= last promise";
 
 /// The number of attempts to get a higher epoch when another writer was faster.
 const ROUNDS: usize = 3;
@@ -123,22 +123,22 @@ impl JournalQuorum {
 
     /// Makes a majority of JournalNodes promise an epoch that no writer uses
     /// (`QuorumJournalManager.createNewUniqueEpoch`). From then on, no earlier writer can reach a
-    /// majority. The next active NameNode chooses an even higher epoch. `may_go_on` is checked in
+    /// majority. The next active NameNode chooses an even higher epoch. `check_lease` is checked in
     /// each round, immediately before the promises are requested.
     pub(crate) async fn promise(
         self,
         namespace: &NamespaceInfoProto,
-        may_go_on: impl Fn() -> Result<(), String>,
+        check_lease: impl Fn() -> Result<(), String>,
     ) -> Result<EpochPromise, String> {
         let this = self.moved().await?.unwrap_or(self);
         let mut failure = String::new();
         for _ in 0..ROUNDS {
             let before = this.highest_promise().await?;
             let epoch = before.checked_add(1).ok_or("the epoch has reached its maximum value")?;
-            may_go_on()?;
+            check_lease()?;
             match this.new_epoch(namespace, epoch).await {
                 Ok(()) => return Ok(EpochPromise { before, epoch }),
-                Err(why) if why.contains(OUTBID) => failure = why,
+                Err(why) if why.contains(STALE_EPOCH_ERROR) => failure = why,
                 Err(why) => return Err(why),
             }
         }
@@ -178,7 +178,7 @@ impl JournalQuorum {
         request: &Req,
     ) -> Result<Vec<Resp>, String> {
         let needed = self.clients.len() / 2 + 1;
-        let calls = self.clients.iter().map(|node| node.call(CALL_LIMIT, method, request));
+        let calls = self.clients.iter().map(|node| node.call(CALL_TIMEOUT, method, request));
         let mut calls: FuturesUnordered<_> = calls.collect();
         let (mut answers, mut faults) = (Vec::new(), Vec::<Fault>::new());
         while let Some(answer) = calls.next().await {
@@ -255,7 +255,7 @@ mod tests {
         let journal = SharedJournal { written: written.unwrap(), has_group_names: false };
         let check = || {
             let quorum = JournalQuorum::new(&journal, "ns", &CallOptions::new(None));
-            quorum.check_reachable(CALL_LIMIT)
+            quorum.check_reachable(CALL_TIMEOUT)
         };
         let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
         let serving = tokio::spawn(server.serve(async { stopped.await.unwrap_or_default() }));

@@ -28,16 +28,16 @@ pub(crate) use journal_quorum::{EpochPromise, JournalQuorum, namespace_info};
 
 /// The timeout of a probe's connection attempt. It allows for the retransmissions of the SYN after
 /// one second and after three seconds.
-const CONNECT_PATIENCE: Duration = Duration::from_millis(3500);
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(3500);
 
 /// The interval between two probes.
-const PAUSE: Duration = Duration::from_secs(1);
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A watch stops if it is not renewed for this long, because another node has then taken over.
-const FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
+const WATCH_TTL: Duration = Duration::from_secs(600);
 
 /// The maximum wait for the required silence. After it, the fencing methods are tried again.
-const LONGEST_WAIT: Duration = Duration::from_secs(60);
+const MAX_SILENCE_WAIT: Duration = Duration::from_secs(60);
 
 /// A periodic probe of one host. It runs until it is dropped, including between two fencing
 /// attempts.
@@ -75,14 +75,14 @@ impl HostWatch {
 
     /// Waits until the host has been silent for `needed` or is found not to be silent, but for at
     /// most a minute. The result includes at least one probe that started after this call.
-    pub(crate) async fn outlast(&self, needed: Duration) -> Silence {
+    pub(crate) async fn await_silence(&self, needed: Duration) -> Silence {
         let now = Instant::now();
         let mut silence = self.silence.clone();
         let is_decided = |silence: &Silence| {
             silence.last_probe.is_some_and(|at| at >= now)
                 && (silence.since.is_none()
                     || silence.lasted() >= needed
-                    || now.elapsed() >= LONGEST_WAIT)
+                    || now.elapsed() >= MAX_SILENCE_WAIT)
         };
         // A watch that has stopped proves nothing.
         silence.wait_for(is_decided).await.map(|silence| silence.clone()).unwrap_or_default()
@@ -95,15 +95,15 @@ async fn keep_probing(
     reports: watch::Sender<Silence>,
 ) {
     let mut is_silent = false;
-    while locked(&asked).elapsed() < FORGOTTEN_AFTER {
+    while locked(&asked).elapsed() < WATCH_TTL {
         let begun = Instant::now();
-        let probe = probe_all(&endpoints, CONNECT_PATIENCE).await;
+        let probe = probe_all(&endpoints, CONNECT_TIMEOUT).await;
         if is_silent != (probe == ProbeResult::Silent) {
             is_silent = !is_silent;
             log(&endpoints, &probe);
         }
         reports.send_modify(|silence| silence.note(begun, probe));
-        sleep(PAUSE).await;
+        sleep(PROBE_INTERVAL).await;
     }
 }
 
@@ -185,8 +185,8 @@ pub(crate) async fn is_host_silent(endpoints: &[HostPort], limit: Duration) -> b
 
 /// Connects to all endpoints concurrently. A single response shows that the host is up. Otherwise,
 /// a single unclear result means that the probe proves nothing.
-async fn probe_all(endpoints: &[HostPort], patience: Duration) -> ProbeResult {
-    let probes = join_all(endpoints.iter().map(|endpoint| probe(endpoint, patience))).await;
+async fn probe_all(endpoints: &[HostPort], probe_timeout: Duration) -> ProbeResult {
+    let probes = join_all(endpoints.iter().map(|endpoint| probe(endpoint, probe_timeout))).await;
     worst(probes)
 }
 
@@ -203,10 +203,10 @@ fn worst(probes: impl IntoIterator<Item = ProbeResult>) -> ProbeResult {
 }
 
 /// Resolves the name for each probe, because a host may have moved.
-async fn probe(endpoint: &HostPort, patience: Duration) -> ProbeResult {
-    match timeout(patience, resolve(&endpoint.host, endpoint.port)).await {
+async fn probe(endpoint: &HostPort, probe_timeout: Duration) -> ProbeResult {
+    match timeout(probe_timeout, resolve(&endpoint.host, endpoint.port)).await {
         Ok(Ok(addresses)) => {
-            let probes = addresses.into_iter().map(|address| probe_address(address, patience));
+            let probes = addresses.into_iter().map(|address| probe_address(address, probe_timeout));
             worst(join_all(probes).await)
         }
         Ok(Err(error)) => ProbeResult::Unclear(error.to_string()),
@@ -214,8 +214,8 @@ async fn probe(endpoint: &HostPort, patience: Duration) -> ProbeResult {
     }
 }
 
-async fn probe_address(address: SocketAddr, patience: Duration) -> ProbeResult {
-    match timeout(patience, TcpStream::connect(address)).await {
+async fn probe_address(address: SocketAddr, probe_timeout: Duration) -> ProbeResult {
+    match timeout(probe_timeout, TcpStream::connect(address)).await {
         Err(_) => ProbeResult::Silent,
         Ok(Ok(_)) => ProbeResult::Answered(format!("{address} accepts connections")),
         Ok(Err(error)) => failed(address, &error),
@@ -248,17 +248,17 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_look_is_a_new_one_and_an_answer_voids_those_before() {
+    async fn probes_are_fresh_and_a_response_resets_the_silence() {
         let taken = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = taken.local_addr().unwrap().port();
         let watch = HostWatch::start(vec![nowhere()]);
-        let silence = watch.outlast(PAUSE).await;
-        assert!(silence.lasted() >= PAUSE && silence.broken().is_none(), "{silence:?}");
+        let silence = watch.await_silence(PROBE_INTERVAL).await;
+        assert!(silence.lasted() >= PROBE_INTERVAL && silence.broken().is_none(), "{silence:?}");
         assert!(watch.watches(&[nowhere()]));
         let answering = HostPort { host: "127.0.0.1".to_owned(), port };
         assert!(!watch.watches(std::slice::from_ref(&answering)));
         let watch = HostWatch::start(vec![nowhere(), answering]);
-        let silence = watch.outlast(PAUSE).await;
+        let silence = watch.await_silence(PROBE_INTERVAL).await;
         assert_eq!(silence.lasted(), Duration::ZERO);
         assert!(silence.broken().unwrap().contains("accepts connections"), "{silence:?}");
     }
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn silence_lasts_from_the_first_look_to_the_latest() {
+    fn silence_lasts_from_the_first_probe_to_the_latest() {
         use ProbeResult::Silent;
         assert_eq!(after(&[]).lasted(), Duration::ZERO);
         assert_eq!(after(&[(5, Silent)]).lasted(), Duration::ZERO);
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn one_answer_restarts_the_clock() {
+    fn a_response_resets_the_silence() {
         use ProbeResult::Silent;
         let probes = [(0, Silent), (4, refused()), (8, Silent), (12, Silent)];
         assert_eq!(after(&probes).lasted(), Duration::from_secs(4));
@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_without_looks_proves_nothing() {
+    fn a_gap_between_probes_resets_the_silence() {
         let probes =
             [(0, ProbeResult::Silent), (60, ProbeResult::Silent), (64, ProbeResult::Silent)];
         assert_eq!(after(&probes).lasted(), Duration::from_secs(4));
@@ -367,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_comes_from_the_way_there_is_silence() {
+    fn only_network_errors_count_as_silence() {
         let address = SocketAddr::from(([192, 0, 2, 1], 8020));
         let of = |kind: ErrorKind| failed(address, &io::Error::from(kind));
         for kind in [ErrorKind::TimedOut, ErrorKind::HostUnreachable, ErrorKind::NetworkUnreachable]

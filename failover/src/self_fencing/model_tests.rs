@@ -258,6 +258,6 @@ fn nobody_relies_on_a_namenode_that_still_serves() {
 
 #[test]
 #[ignore = "takes half a minute"]
-fn larger_nobody_relies_on_it_if_one_gave_up_before() {
+fn larger_lease_stays_safe_after_an_abandoned_takeover() {
     check(PowerCut { may_give_up: true });
 }

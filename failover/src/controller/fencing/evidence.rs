@@ -40,13 +40,13 @@ impl EvidenceCollector {
         namenodes: &NameNodes,
         session: Option<&dyn LockSession>,
     ) -> Result<Evidence, String> {
-        let silence = self.watch.outlast(self.settings.silent_for).await;
+        let silence = self.watch.await_silence(self.settings.silent_for).await;
         let silent_for = silence.lasted();
         if silent_for < self.settings.silent_for {
             return Err(not_silent(&silence, self.settings.silent_for));
         }
         let silent = format!("its host has been silent for {} s", silent_for.as_secs());
-        let promise = cut_off(namenodes, &self.settings.journal, session).await;
+        let promise = raise_epoch(namenodes, &self.settings.journal, session).await;
         let promise = promise.map_err(|why| format!("{silent}, but {why}"))?;
         let (written_epoch, promised_epoch) = (promise.before, promise.epoch);
         Ok(Evidence { silent_for, written_epoch, promised_epoch })
@@ -56,7 +56,7 @@ impl EvidenceCollector {
 /// Makes a majority of JournalNodes promise a new epoch, so that they reject edits from every
 /// earlier writer. This requires a valid lease on the lock. Otherwise it could fence the NameNode
 /// of another lock holder.
-pub(super) async fn cut_off(
+pub(super) async fn raise_epoch(
     namenodes: &NameNodes,
     journal: &QuorumJournalUri,
     session: Option<&dyn LockSession>,

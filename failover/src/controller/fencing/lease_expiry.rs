@@ -7,7 +7,7 @@ use tracing::info;
 
 use super::super::namenodes::NameNodes;
 use super::super::peer::Peer;
-use super::evidence::cut_off;
+use super::evidence::raise_epoch;
 use crate::coordination::LockSession;
 use crate::fence::FenceReport;
 use crate::self_fencing::expiry_wait;
@@ -45,7 +45,7 @@ impl LeaseExpiry<'_> {
         if !is_fenced(&methods) {
             // This call is never cancelled, because an epoch promise that arrives late would fence
             // the next active NameNode.
-            let promise = match select(pin!(self.cut_off()), methods.as_mut()).await {
+            let promise = match select(pin!(self.raise_epoch()), methods.as_mut()).await {
                 Either::Left((promise, _)) => promise,
                 Either::Right(((), promise)) => promise.await,
             };
@@ -68,7 +68,7 @@ impl LeaseExpiry<'_> {
         methods.take_output()
     }
 
-    async fn cut_off(&self) -> Result<(), String> {
+    async fn raise_epoch(&self) -> Result<(), String> {
         let settings = &self.namenodes.settings;
         let journal = self_fencing(&settings.conf, &settings.local.id.nameservice);
         let journal =
@@ -84,7 +84,7 @@ impl LeaseExpiry<'_> {
         if !store.rely(self.node, self.delay).await.map_err(|error| error.to_string())? {
             return Err("its controller has no current lease record in ZooKeeper".to_owned());
         }
-        let promise = cut_off(self.namenodes, &journal, self.session).await?;
+        let promise = raise_epoch(self.namenodes, &journal, self.session).await?;
         info!(
             "waiting for the lease of {} to expire: a majority of JournalNodes has promised epoch {}",
             self.node, promise.epoch

@@ -16,25 +16,25 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The initial delay before the next login. The delay doubles while logins fail or are closed
 /// early.
-const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
-const LONGEST_PAUSE: Duration = Duration::from_secs(300);
+const MIN_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(300);
 
 /// The age at which a login counts as stable. A server that closes idle connections has done so by
 /// then.
-const LASTING: Duration = Duration::from_secs(600);
+const STABLE_LOGIN_AGE: Duration = Duration::from_secs(600);
 
 /// The age at which an open login is replaced. A login compares the clocks of the two hosts to
 /// prevent a delayed kill command from running. In this time, the clocks drift apart by up to a
 /// third of a second.
-const LONGEST_AGE: Duration = Duration::from_secs(3600);
+const MAX_LOGIN_AGE: Duration = Duration::from_secs(3600);
 
 /// The time for which the result of a failed login is reused. After that, the host may be reachable
 /// again.
-const FAILURE_COUNTS_FOR: Duration = Duration::from_secs(10);
+const FAILED_LOGIN_TTL: Duration = Duration::from_secs(10);
 
 /// The delay before a second login starts, if a login is already open. The open login has usually
 /// fenced the NameNode by then, and on a busy host a second login would slow it down.
-const SECOND_LOGIN_AFTER: Duration = Duration::from_millis(250);
+const SECOND_LOGIN_DELAY: Duration = Duration::from_millis(250);
 
 /// The SSH logins on the host of another NameNode, prepared for use by a failover. No other code
 /// logs in before a fencing method runs.
@@ -58,7 +58,7 @@ impl PeerLogin {
         peer: &NameNodeSettings,
         is_needed: impl Fn() -> bool,
     ) {
-        let mut pause = SHORTEST_PAUSE;
+        let mut pause = MIN_RETRY_INTERVAL;
         loop {
             sleep(pause).await;
             if !is_needed() {
@@ -72,14 +72,14 @@ impl PeerLogin {
             // again.
             let has_failed = !is_open || {
                 *locked(&self.open) = Some(login);
-                while self.is_open() && is_needed() && began.elapsed() < LONGEST_AGE {
+                while self.is_open() && is_needed() && began.elapsed() < MAX_LOGIN_AGE {
                     sleep(CHECK_INTERVAL).await;
                 }
                 // The login is missing if a failover has taken it.
                 let closed = locked(&self.open).take().is_some_and(|mut old| !old.is_open());
-                closed && began.elapsed() < LASTING
+                closed && began.elapsed() < STABLE_LOGIN_AGE
             };
-            pause = if has_failed { LONGEST_PAUSE.min(pause * 2) } else { SHORTEST_PAUSE };
+            pause = if has_failed { MAX_RETRY_INTERVAL.min(pause * 2) } else { MIN_RETRY_INTERVAL };
         }
     }
 
@@ -124,7 +124,7 @@ impl PeerLogin {
     ) -> Option<PreparedLogin> {
         let begun = locked(&self.begun).take()?;
         let (mut login, ended) = begun.await.ok()?;
-        let counts = login.is_open() || (ended.elapsed() < FAILURE_COUNTS_FOR && is_silent());
+        let counts = login.is_open() || (ended.elapsed() < FAILED_LOGIN_TTL && is_silent());
         (counts && login.leads_to(target)).then_some(login)
     }
 
@@ -142,7 +142,7 @@ impl Peer {
         target: &FenceTarget,
     ) -> (Option<PreparedLogin>, AbortOnDropHandle<PreparedLogin>) {
         let open = self.login.take_open(target);
-        let pause = if open.is_some() { SECOND_LOGIN_AFTER } else { Duration::ZERO };
+        let pause = if open.is_some() { SECOND_LOGIN_DELAY } else { Duration::ZERO };
         let (peer, fencer, target) = (Arc::clone(self), fencer.clone(), target.clone());
         let fresh = tokio::spawn(async move {
             sleep(pause).await;

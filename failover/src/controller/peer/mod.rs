@@ -19,10 +19,10 @@ use crate::settings::{ControllerSettings, NameNodeSettings};
 use crate::types::locked;
 
 /// The number of polls per response timeout.
-const PARTS_OF_LIMIT: u32 = 10;
+const POLLS_PER_TIMEOUT: u32 = 10;
 
 /// The minimum interval between two polls, however short the response timeout is.
-const SHORTEST_PERIOD: Duration = Duration::from_millis(50);
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The interval between two DNS lookups of the NameNode's host. Fencing relies on the resolved
 /// address, even while DNS does not respond.
@@ -172,7 +172,7 @@ impl Peer {
             if silence >= limit {
                 return silence;
             }
-            sleep(SHORTEST_PERIOD.min(limit)).await;
+            sleep(MIN_POLL_INTERVAL.min(limit)).await;
         }
     }
 
@@ -180,7 +180,7 @@ impl Peer {
     pub(super) async fn watch(&self) {
         let address = &self.namenode.service_address;
         let limit = self.settings.transitions.graceful_fence_timeout;
-        let period = (limit / PARTS_OF_LIMIT).max(SHORTEST_PERIOD);
+        let period = (limit / POLLS_PER_TIMEOUT).max(MIN_POLL_INTERVAL);
         let client = self.client_at(address);
         let (mut answers, mut looked_up, mut suspected) = (true, None::<Instant>, None);
         let mut last_poll = Instant::now();

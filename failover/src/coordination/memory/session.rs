@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_word_is_taken_once_and_for_its_breadcrumb_alone() {
+    async fn a_confirmation_is_taken_once_and_only_for_its_breadcrumb() {
         let (ensemble, session) = with_session().await;
         let ledger = session.ledger();
         ensemble.set_breadcrumb("nn1");

@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_root_is_named_and_not_what_is_below_it() {
+    fn a_missing_chroot_is_named_in_the_error() {
         let message = without_root("/hadoop-ha", "/prod").to_string();
         assert!(
             message.starts_with("cannot create /prod/hadoop-ha: /prod, the chroot"),

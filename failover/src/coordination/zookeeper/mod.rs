@@ -188,14 +188,14 @@ impl LockService for ZooKeeperLock {
 }
 
 /// The maximum length of a response, in bytes. It is large because `stat` lists every client.
-const ANSWER_LIMIT_BYTES: u64 = 1 << 20;
+const MAX_RESPONSE_BYTES: u64 = 1 << 20;
 
 /// Returns the response of a server to a four-letter command.
 async fn ask(mut server: Box<dyn Transport>, word: &str) -> io::Result<String> {
     server.write_all(word.as_bytes()).await?;
     server.flush().await?;
     let mut answer = Vec::new();
-    match server.take(ANSWER_LIMIT_BYTES).read_to_end(&mut answer).await {
+    match server.take(MAX_RESPONSE_BYTES).read_to_end(&mut answer).await {
         // A server may disconnect without a TLS close message.
         Err(error) if answer.is_empty() => Err(error),
         _ => Ok(String::from_utf8_lossy(&answer).into_owned()),

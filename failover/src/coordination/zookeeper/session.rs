@@ -227,7 +227,7 @@ impl Drop for ZooKeeperSession {
 
 /// The number of `sync` calls per session timeout. The interval between them shortens a lease by at
 /// most a sixth of the timeout.
-const QUESTIONS_PER_TIMEOUT: u32 = 6;
+const SYNCS_PER_TIMEOUT: u32 = 6;
 
 /// Confirms with the leader that the session is alive, often enough to keep the lease valid.
 /// Returns when the session ends.
@@ -235,7 +235,7 @@ const QUESTIONS_PER_TIMEOUT: u32 = 6;
 /// This uses `sync` because the leader must respond to it. A read would be served by the connected
 /// server, which may be partitioned from the leader without knowing it yet.
 pub(super) async fn keep(client: Arc<Client>) {
-    let pause = client.timeout() / QUESTIONS_PER_TIMEOUT;
+    let pause = client.timeout() / SYNCS_PER_TIMEOUT;
     loop {
         tokio::time::sleep(pause).await;
         // Only the time of the last response matters.

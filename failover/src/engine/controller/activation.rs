@@ -335,7 +335,7 @@ impl Controller {
             Ok(node) if self.is_this_node(&node) => {
                 self.is_own(activation, &breadcrumb);
             }
-            Ok(node) if self.fencing.is_vouched(&breadcrumb) => {
+            Ok(node) if self.fencing.is_confirmed_down(&breadcrumb) => {
                 self.out.explain(Reason::Fenced { node, by: "confirmation".to_owned() });
                 self.fencing.succeeded();
                 self.write_breadcrumb(activation, version);
@@ -413,7 +413,7 @@ impl Controller {
                 self.out.explain(Reason::StillStarting { node, patience });
                 self.give_up(why, BackOff::FIRST);
             }
-            FenceOutcome::Evident(evidence) => match self.objection_to(evidence) {
+            FenceOutcome::Evident(evidence) => match self.evidence_rejection(evidence) {
                 None => {
                     self.out.explain(Reason::Evident { node: node.clone() });
                     self.out.explain(Reason::Fenced { node, by: format!("evidence: {evidence}") });

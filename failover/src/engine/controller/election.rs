@@ -336,7 +336,7 @@ impl Controller {
         self.elector.want = false;
         self.elector.create = None;
         self.elector.stat = None;
-        self.elector.outage.question = None;
+        self.elector.outage.active_query = None;
         self.elector.checks = TakeoverChecks::default();
         self.failover_reads_again();
         if let Some(session) = self.elector.session.take() {

@@ -6,7 +6,7 @@ use crate::types::{ActiveNode, NameNodeId};
 
 /// A fencing failure is forgotten after this long without another attempt, because another node
 /// then holds the lock and has taken over.
-const FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
+const FAILURE_TTL: Duration = Duration::from_secs(600);
 
 /// The record of failed fencing attempts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -15,7 +15,7 @@ pub(super) struct Fencing {
     starting_since: Option<Time>,
     mismatches: BackOff,
     /// The breadcrumb whose NameNode an operator has confirmed to be down.
-    vouched: Option<Breadcrumb>,
+    confirmed_down: Option<Breadcrumb>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -32,8 +32,8 @@ impl Fencing {
         *self = Self::default();
     }
 
-    pub(super) fn is_vouched(&self, breadcrumb: &Breadcrumb) -> bool {
-        self.vouched.as_ref() == Some(breadcrumb)
+    pub(super) fn is_confirmed_down(&self, breadcrumb: &Breadcrumb) -> bool {
+        self.confirmed_down.as_ref() == Some(breadcrumb)
     }
 
     pub(super) fn mismatched(&mut self) -> Duration {
@@ -57,17 +57,17 @@ impl Fencing {
 
     /// Returns the remaining time before the fencing methods may run on a NameNode that is
     /// starting.
-    pub(super) fn note_starting(&mut self, now: Time, patience: Duration) -> Duration {
+    pub(super) fn note_starting(&mut self, now: Time, start_timeout: Duration) -> Duration {
         let since = *self.starting_since.get_or_insert(now);
-        patience.saturating_sub(now.since(since))
+        start_timeout.saturating_sub(now.since(since))
     }
 
-    pub(super) fn waited_for_start(&self, now: Time, patience: Duration) -> bool {
-        self.starting_since.is_some_and(|since| now.since(since) >= patience)
+    pub(super) fn waited_for_start(&self, now: Time, start_timeout: Duration) -> bool {
+        self.starting_since.is_some_and(|since| now.since(since) >= start_timeout)
     }
 
     pub(super) fn stuck(&self, now: Time, alarm_after: u32) -> Option<Stuck> {
-        let recent = |unfenced: &&Unfenced| now.since(unfenced.last) < FORGOTTEN_AFTER;
+        let recent = |unfenced: &&Unfenced| now.since(unfenced.last) < FAILURE_TTL;
         let Unfenced { node, since, attempts, .. } = self.unfenced.as_ref().filter(recent)?;
         Some(Stuck {
             node: node.clone(),
@@ -107,7 +107,7 @@ impl Controller {
     /// Returns the reason why this evidence is insufficient, or `None` if it is sufficient. The
     /// rules are described in [`EvidencePolicy`](crate::engine::EvidencePolicy). The lease is
     /// checked before anything is written.
-    pub(super) fn objection_to(&self, evidence: &Evidence) -> Option<String> {
+    pub(super) fn evidence_rejection(&self, evidence: &Evidence) -> Option<String> {
         let Some(policy) = self.settings.evidence else {
             return Some("evidence cannot replace fencing: the policy is off".to_owned());
         };
@@ -136,7 +136,7 @@ impl Controller {
     }
 
     fn accept_confirmation(&mut self, breadcrumb: Breadcrumb) {
-        self.fencing.vouched = Some(breadcrumb);
+        self.fencing.confirmed_down = Some(breadcrumb);
         self.activate_without_fencing();
         if self.work.task.is_none() && self.out.cancel_timer(crate::engine::Timer::Rejoin) {
             self.rejoin();

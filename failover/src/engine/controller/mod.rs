@@ -222,7 +222,7 @@ impl Controller {
             Answer::LockOwner(result) if self.elector.stat == Some(call) => {
                 self.lock_owner(result);
             }
-            Answer::OtherActive(found) if self.elector.outage.question == Some(call) => {
+            Answer::OtherActive(found) if self.elector.outage.active_query == Some(call) => {
                 self.take_other_active(found);
             }
             // No caller waits for the controllers that are asked to rejoin.

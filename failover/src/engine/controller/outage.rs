@@ -5,7 +5,7 @@ use crate::engine::{Call, CallId, Reason, Time, Timer};
 use crate::types::{NameNodeId, ServiceState};
 
 /// The interval between two checks of whether the other NameNode is still active.
-const PAUSE: Duration = Duration::from_secs(1);
+const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state of the recovery from an outage of ZooKeeper. After an outage, the lock may be free
 /// although a NameNode is active and healthy, because that NameNode's controller reconnects a
@@ -18,7 +18,7 @@ pub(super) struct Outage {
     /// The time at which ZooKeeper responded again.
     pub(super) ended: Option<Time>,
     /// The pending query of the other NameNodes.
-    pub(super) question: Option<CallId>,
+    pub(super) active_query: Option<CallId>,
     /// The end of the wait for the controller of an active NameNode.
     pub(super) waits_until: Option<Time>,
 }
@@ -59,20 +59,20 @@ impl Controller {
         if now >= *outage.waits_until.get_or_insert(now.after(timeout)) {
             return false;
         }
-        if outage.question.is_none() {
-            let question = self.out.call(Call::FindActive);
-            self.elector.outage.question = Some(question);
+        if outage.active_query.is_none() {
+            let active_query = self.out.call(Call::FindActive);
+            self.elector.outage.active_query = Some(active_query);
         }
         true
     }
 
     pub(super) fn take_other_active(&mut self, found: Option<NameNodeId>) {
-        self.elector.outage.question = None;
+        self.elector.outage.active_query = None;
         let until = self.elector.outage.waits_until.unwrap_or(self.out.now);
         match found {
             Some(_) => {
                 self.out.explain(Reason::JoinDelayed { left: until.since(self.out.now) });
-                self.out.set_timer(Timer::FlapGuard, self.out.now.after(PAUSE));
+                self.out.set_timer(Timer::FlapGuard, self.out.now.after(RECHECK_INTERVAL));
             }
             None => {
                 self.elector.outage = Outage::default();

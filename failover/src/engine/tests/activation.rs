@@ -33,7 +33,7 @@ fn fc_038_this_nodes_breadcrumb_needs_no_fencing_whatever_its_bytes() {
 }
 
 #[test]
-fn a_node_of_the_same_name_on_another_host_is_looked_into() {
+fn a_node_with_the_same_id_on_another_host_is_checked() {
     let moved = ActiveNode { hostname: "other.example.com".to_owned(), ..node("nn1") };
     let looking = || {
         let mut sim = Sim::joining();
@@ -80,7 +80,7 @@ fn fc_042_failed_fencing_frees_the_lock_and_is_tried_again() {
 }
 
 #[test]
-fn a_dead_host_is_said_to_be_stuck_once() {
+fn a_stuck_failover_is_logged_once() {
     let mut sim = Sim::fencing();
     for attempt in 1..=5 {
         sim.fenced(fails("no route"));
@@ -95,7 +95,7 @@ fn a_dead_host_is_said_to_be_stuck_once() {
 }
 
 #[test]
-fn a_starting_old_active_is_not_forced_before_it_had_its_time() {
+fn a_starting_old_active_is_not_fenced_before_the_timeout() {
     let mut sim = Sim::fencing();
     sim.fenced(FenceOutcome::StillStarting).does(["close 0", "Rejoin in 1000 ms"]);
     sim.logs("will not run for another 60000 ms");
@@ -115,7 +115,7 @@ fn a_node_that_is_not_configured_any_more_is_fenced_too() {
 }
 
 #[test]
-fn a_breadcrumb_that_fits_nothing_says_what_and_backs_off() {
+fn an_unusable_breadcrumb_is_reported_and_retried_with_backoff() {
     let junk = Breadcrumb { data: Bytes::from_static(b"\xff"), version: 1 };
     let mut sim = Sim::joining();
     for seconds in [1, 2, 4, 8, 16, 30, 30] {
@@ -170,7 +170,7 @@ fn fc_040_fc_041_a_failed_activation_frees_the_lock_and_makes_the_node_standby()
 }
 
 #[test]
-fn what_comes_during_an_activation_waits_in_order() {
+fn events_during_an_activation_are_deferred_in_order() {
     use crate::engine::{Event, RequestId};
     use crate::types::Health;
     let mut sim = Sim::promoting();

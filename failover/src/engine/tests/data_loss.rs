@@ -25,7 +25,7 @@ fn the_controller_of_the_active_namenode_brings_the_lock_back() {
 }
 
 #[test]
-fn one_that_cannot_be_sure_waits() {
+fn a_controller_that_may_not_be_the_active_one_waits() {
     let mut refused = after_loss(Sim::active());
     refused.restored(Err(LockError::NoNode)).does(["RetryLock in 1000 ms"]).logs("-formatZK");
     let mut ill = Sim::active();

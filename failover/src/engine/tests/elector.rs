@@ -305,7 +305,7 @@ fn fc_054_a_race_that_cannot_be_run_ends_the_process_in_every_state() {
 }
 
 #[test]
-fn an_expired_answer_waits_for_the_session_in_every_state() {
+fn a_session_expired_error_waits_for_the_session_event_in_every_state() {
     Sim::joining().created(Err(LockError::SessionExpired)).does([]);
     for (mut sim, state) in racing() {
         sim.created(Err(LockError::SessionExpired)).does([]).is(state);
@@ -332,7 +332,7 @@ fn fc_027_a_missing_lock_makes_neutral_in_every_state() {
 }
 
 #[test]
-fn a_look_during_a_look_is_not_sent_twice() {
+fn a_pending_lock_check_is_not_sent_twice() {
     for mut sim in looking() {
         sim.session(SessionEvent::LockChanged).does([]);
         sim.owner(Ok(Some(OTHER))).is(ElectorState::Standby);
@@ -367,7 +367,7 @@ fn without_a_health_monitor_the_process_ends_in_every_state() {
 }
 
 #[test]
-fn a_report_that_fits_is_nothing_and_one_that_does_not_is_tolerated_once() {
+fn a_matching_report_is_ignored_and_a_mismatch_is_tolerated_once() {
     for (given, told, other) in [
         (Sim::standby as Given, ServiceState::Standby, ServiceState::Active),
         (Sim::neutral, ServiceState::Standby, ServiceState::Active),

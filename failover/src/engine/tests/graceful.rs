@@ -162,7 +162,7 @@ fn fc_079_a_failed_activation_is_answered_with_its_cause() {
 }
 
 #[test]
-fn sickness_and_time_end_the_wait() {
+fn bad_health_or_a_timeout_ends_a_graceful_failover() {
     let mut sim = Sim::standby();
     sim.on(ask(1));
     sim.lock_data(Ok(Some(data("nn2"))));
@@ -178,7 +178,7 @@ fn sickness_and_time_end_the_wait() {
 }
 
 #[test]
-fn a_second_caller_gets_the_answer_of_the_first() {
+fn concurrent_callers_get_the_same_result() {
     let mut sim = waiting();
     sim.on(ask(2)).does([]);
     sim.transitioned(Ok(()));
@@ -209,7 +209,7 @@ fn a_lost_session_is_not_waited_for_with_the_lock_unread() {
 
 /// Without the limit, a peer that is not called back would stay out of the election for weeks.
 #[test]
-fn peers_come_back_where_the_graceful_step_has_no_limit() {
+fn peers_rejoin_even_if_the_graceful_step_has_no_timeout() {
     let mut settings = Settings::new(node("nn1"), Vec::new());
     settings.graceful_fence_timeout = Duration::from_millis(i32::MAX as u64);
     assert_eq!(settings.cede_period(), Duration::from_secs(120));

@@ -88,7 +88,7 @@ fn a_lock_held_by_another_after_promotion_makes_the_node_standby() {
 }
 
 #[test]
-fn a_person_can_vouch_for_a_failed_and_for_a_running_fencing() {
+fn an_operator_can_confirm_a_failed_or_a_running_fencing() {
     let confirm = |node: &str| Event::ConfirmFenced {
         request: RequestId(7),
         node: NameNodeId::new("ns1", node),
@@ -113,7 +113,7 @@ fn a_person_can_vouch_for_a_failed_and_for_a_running_fencing() {
 }
 
 #[test]
-fn a_word_for_one_breadcrumb_does_not_serve_for_the_next() {
+fn a_confirmation_is_not_valid_for_the_next_breadcrumb() {
     let mut sim = Sim::fencing();
     sim.fenced(FenceOutcome::Failed("x".to_owned()));
     sim.on(Event::ConfirmFenced {
@@ -191,7 +191,7 @@ fn a_flapping_node_lets_others_go_first_for_a_limited_time() {
 }
 
 #[test]
-fn nodes_that_take_turns_never_wait_however_often() {
+fn alternating_nodes_never_count_as_flapping() {
     let mut sim = Sim::init();
     sim.joins();
     for _ in 0..9 {
@@ -240,7 +240,7 @@ fn a_session_that_was_opened_before_a_stall_gives_no_lease() {
 }
 
 #[test]
-fn a_word_of_the_future_does_not_lengthen_the_lease() {
+fn a_contact_dated_in_the_future_does_not_extend_the_lease() {
     let mut sim = Sim::joining();
     let at = sim.now.after(seconds(100));
     sim.on(Event::Contact { session: crate::engine::SessionSeq::FIRST, at });

@@ -115,7 +115,7 @@ fn fc_065_a_refused_standby_is_only_said() {
 }
 
 #[test]
-fn what_a_namenode_says_while_it_changes_does_not_count() {
+fn reports_during_a_transition_are_ignored() {
     let mut sim = Sim::promoting();
     for _ in 0..3 {
         sim.on(report(ServiceState::Standby)).does([]);

@@ -13,7 +13,7 @@ use crate::coordination::LockError;
 
 /// The maximum length of a response, in bytes. The servers have their own limit, `jute.maxbuffer`,
 /// which is 1 MiB by default.
-const ANSWER_LIMIT_BYTES: usize = 64 << 20;
+const MAX_RESPONSE_BYTES: usize = 64 << 20;
 /// The fixed request IDs (xids) of ZooKeeper's Java client. Some of them have a special meaning to
 /// the servers.
 pub(super) mod xid {
@@ -50,7 +50,7 @@ pub(in crate::coordination::zookeeper) enum ServerRefusal {
 pub(in crate::coordination::zookeeper) struct Connection {
     frames: Framed<Box<dyn Transport>, LengthDelimitedCodec>,
     /// The read timeout: the maximum time without a message from the server.
-    patience: Duration,
+    read_timeout: Duration,
     pub(super) sent: Instant,
     pub(super) received: Instant,
 }
@@ -66,24 +66,24 @@ pub(super) struct ServerMessage {
 }
 
 impl Connection {
-    pub(super) fn new(transport: Box<dyn Transport>, patience: Duration) -> Self {
+    pub(super) fn new(transport: Box<dyn Transport>, read_timeout: Duration) -> Self {
         let codec =
-            LengthDelimitedCodec::builder().max_frame_length(ANSWER_LIMIT_BYTES).new_codec();
+            LengthDelimitedCodec::builder().max_frame_length(MAX_RESPONSE_BYTES).new_codec();
         let now = Instant::now();
-        Self { frames: Framed::new(transport, codec), patience, sent: now, received: now }
+        Self { frames: Framed::new(transport, codec), read_timeout, sent: now, received: now }
     }
 
     /// Returns the time at which the server counts as dead, unless it sends a message before then.
     pub(super) fn silent_at(&self) -> Instant {
-        self.received + self.patience
+        self.received + self.read_timeout
     }
 
-    pub(super) fn set_patience(&mut self, patience: Duration) {
-        self.patience = patience;
+    pub(super) fn set_read_timeout(&mut self, read_timeout: Duration) {
+        self.read_timeout = read_timeout;
     }
 
     pub(super) async fn send(&mut self, record: Record) -> io::Result<()> {
-        let sent = timeout(self.patience, self.frames.send(record.finish())).await;
+        let sent = timeout(self.read_timeout, self.frames.send(record.finish())).await;
         sent.map_err(|_| self.silence())??;
         self.sent = Instant::now();
         Ok(())
@@ -121,7 +121,8 @@ impl Connection {
         body: &Record,
     ) -> Result<Fields, ServerRefusal> {
         self.request(xid, operation, body).await?;
-        let answer = timeout(self.patience, self.answer()).await.map_err(|_| self.silence())??;
+        let answer =
+            timeout(self.read_timeout, self.answer()).await.map_err(|_| self.silence())??;
         match answer.error {
             0 => Ok(answer.fields),
             fault::AUTH_FAILED | fault::LOGIN_REQUIRED => {
@@ -154,7 +155,7 @@ impl Connection {
     }
 
     pub(super) fn silence(&self) -> io::Error {
-        let text = format!("the server has not responded for {:?}", self.patience);
+        let text = format!("the server has not responded for {:?}", self.read_timeout);
         io::Error::new(ErrorKind::TimedOut, text)
     }
 }

@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read() {
+    fn records_round_trip() {
         let acl = AclEntry::parse_list("world:anyone:rwcda,digest:u:p:rc,sasl:x:").unwrap();
         let record = Record::default().long(-2).text("zoé").acl(&acl).texts(&["a", ""]).flag(true);
         let mut fields = Fields(record.finish());
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn false_lengths_are_errors() {
+    fn invalid_lengths_are_errors() {
         let fields = |length: i32| Fields(Record::default().int(length).int(7).finish());
         assert!(fields(5).bytes().is_err());
         assert!(fields(i32::MAX).text().is_err());

@@ -22,7 +22,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 const PAUSES_PER_TIMEOUT: u32 = 10;
 /// The time to wait for further DNS lookups once one name has resolved. Slower names are used in
 /// the next round.
-const OTHER_NAMES: Duration = Duration::from_millis(250);
+const OTHER_LOOKUPS_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The servers of an ensemble. A name may resolve to several addresses, and each address is tried
 /// as a server.
@@ -93,7 +93,7 @@ impl Servers {
         loop {
             let next = match found.is_empty() {
                 true => lookups.next().await,
-                false => timeout(OTHER_NAMES, lookups.next()).await.ok().flatten(),
+                false => timeout(OTHER_LOOKUPS_TIMEOUT, lookups.next()).await.ok().flatten(),
             };
             match next {
                 None => break,
@@ -132,7 +132,7 @@ impl Servers {
                 return (None, failures);
             }
         }
-        let limit = patience(session_timeout).min(session_timeout / self.count());
+        let limit = read_timeout(session_timeout).min(session_timeout / self.count());
         let addresses: Vec<_> = self.left.iter().map(|server| server.address).collect();
         let Race { winner, failures } = connect_any(&addresses, limit).await;
         let failures = failures.into_iter().filter_map(|(address, error)| {
@@ -164,7 +164,7 @@ impl Servers {
 
 /// Returns the maximum time without a message from a server. It is short enough to try two other
 /// servers before the session expires.
-pub(super) fn patience(session_timeout: Duration) -> Duration {
+pub(super) fn read_timeout(session_timeout: Duration) -> Duration {
     session_timeout * 2 / 5
 }
 

@@ -10,13 +10,13 @@ use tracing::warn;
 use super::connection::xid;
 use super::operation::code;
 use super::record::Record;
-use super::servers::{Server, Servers, Unreached, patience};
+use super::servers::{Server, Servers, Unreached, read_timeout};
 use super::{Connection, ServerRefusal};
 use crate::coordination::zookeeper::Ensemble;
 use crate::coordination::{LockError, SessionId};
 
 /// After this many rejections per server, the servers may have lost their data.
-const REBUFFS_PER_SERVER: u32 = 3;
+const REJECTIONS_PER_SERVER: u32 = 3;
 
 /// A session, with the data that servers need to resume it.
 pub(super) struct Session {
@@ -31,7 +31,7 @@ pub(super) struct Session {
     /// the session.
     pub(super) zxid: i64,
     /// The number of consecutive servers that disconnected when the session was presented.
-    rebuffs: u32,
+    rejections: u32,
     /// The problems that were logged since the last connection.
     logged_faults: BTreeSet<String>,
     /// The reason why the login failed in the last attempt.
@@ -48,7 +48,7 @@ impl Session {
             password: Bytes::from_static(&[0; 16]),
             timeout: ensemble.session_timeout,
             zxid: 0,
-            rebuffs: 0,
+            rejections: 0,
             logged_faults: BTreeSet::new(),
             login_failure: None,
             ensemble,
@@ -123,17 +123,20 @@ impl Session {
         stream: TcpStream,
         server: &Server,
     ) -> Result<Connection, ServerRefusal> {
-        let (patience, name) = (patience(self.timeout), &server.name);
-        let transport = timeout(patience, self.ensemble.talk(&name.host, stream)).await;
+        let (read_timeout, name) = (read_timeout(self.timeout), &server.name);
+        let transport = timeout(read_timeout, self.ensemble.talk(&name.host, stream)).await;
         let transport = transport.map_err(|_| {
-            io::Error::new(io::ErrorKind::TimedOut, format!("no TLS handshake within {patience:?}"))
+            io::Error::new(
+                io::ErrorKind::TimedOut,
+                format!("no TLS handshake within {read_timeout:?}"),
+            )
         })??;
         // Prepare the login before the session starts or resumes, because a KDC can be slow.
         let login = match &self.ensemble.sasl {
             Some(sasl) => Some(sasl.prepare(&name.host, server.address.ip()).await?),
             None => None,
         };
-        let mut connection = Connection::new(transport, patience);
+        let mut connection = Connection::new(transport, read_timeout);
         let granted = self.enter(&mut connection).await?;
         if let Some(login) = login {
             login.run(&mut connection).await?;
@@ -159,7 +162,7 @@ impl Session {
         connection: &mut Connection,
     ) -> Result<(SessionId, Bytes, Duration), ServerRefusal> {
         let timeout_ms = self.ensemble.session_timeout.as_millis();
-        let is_ahead = self.rebuffs / self.servers.count() >= REBUFFS_PER_SERVER;
+        let is_ahead = self.rejections / self.servers.count() >= REJECTIONS_PER_SERVER;
         let request = Record::default()
             .int(0)
             .long(if is_ahead { 0 } else { self.zxid })
@@ -168,10 +171,11 @@ impl Session {
             .bytes(&self.password)
             .flag(false);
         connection.send(request).await?;
-        let answer = timeout(patience(self.timeout), connection.record()).await;
+        let answer = timeout(read_timeout(self.timeout), connection.record()).await;
         let answer = answer.map_err(|_| connection.silence())?;
-        let mut answer = answer.inspect_err(|_| self.rebuffs = self.rebuffs.saturating_add(1))?;
-        self.rebuffs = 0;
+        let mut answer =
+            answer.inspect_err(|_| self.rejections = self.rejections.saturating_add(1))?;
+        self.rejections = 0;
         let _version = answer.int()?;
         let timeout_ms = u64::try_from(answer.int()?).unwrap_or(0);
         let (id, password) = (SessionId(answer.long()?), answer.bytes()?.unwrap_or_default());
@@ -182,7 +186,7 @@ impl Session {
             return Err(io::Error::other("the server is read-only: it has no quorum").into());
         }
         let timeout = Duration::from_millis(timeout_ms);
-        connection.set_patience(patience(timeout));
+        connection.set_read_timeout(read_timeout(timeout));
         Ok((id, password, timeout))
     }
 }

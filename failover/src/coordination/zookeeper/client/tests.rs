@@ -115,7 +115,7 @@ async fn open<T>(
 }
 
 #[tokio::test]
-async fn nothing_is_asked_that_zookeeper_3_4_does_not_know() {
+async fn all_requests_are_supported_by_zookeeper_3_4() {
     let (listener, settings) = listen().await;
     let serve = async {
         let (mut peer, greeting) = Peer::accept(&listener).await;
@@ -229,7 +229,7 @@ async fn a_session_is_over_where_the_ensemble_has_lost_its_data() {
 }
 
 #[tokio::test]
-async fn servers_that_are_no_good_are_passed_over() {
+async fn unusable_servers_are_skipped() {
     let (listener, settings) = listen().await;
     let serve = async {
         let (mut read_only, _) = Peer::accept(&listener).await;
@@ -250,7 +250,7 @@ async fn servers_that_are_no_good_are_passed_over() {
 }
 
 #[tokio::test]
-async fn answers_that_make_no_sense_cost_a_connection_and_nothing_else() {
+async fn invalid_responses_only_cause_a_reconnect() {
     let (listener, settings) = listen().await;
     let serve = async || {
         let (mut peer, _) = Peer::accept(&listener).await;
@@ -290,7 +290,7 @@ async fn answers_that_make_no_sense_cost_a_connection_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn a_login_that_is_refused_says_so() {
+async fn a_refused_login_is_reported() {
     let (listener, mut settings) = listen().await;
     let login = SaslLogin::Password { user: "zkfc".to_owned(), password: "wrong".to_owned() };
     settings.sasl = Some(login);

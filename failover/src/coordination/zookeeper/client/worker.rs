@@ -18,7 +18,7 @@ use crate::types::locked;
 
 /// The timeout for the ensemble to confirm that a session is closed. It is short because a process
 /// that is asked to stop is killed after 5 s.
-const CLOSE_LIMIT: Duration = Duration::from_secs(2);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A request on its way to the server.
 pub(super) struct Request {
@@ -232,11 +232,11 @@ impl Worker {
     /// until the session expires.
     async fn end(mut self, connection: Option<Connection>) {
         let id = self.session.id;
-        match timeout(CLOSE_LIMIT, self.close(connection)).await {
+        match timeout(CLOSE_TIMEOUT, self.close(connection)).await {
             Ok(()) => debug!("session {id} with ZooKeeper is closed"),
             Err(_) => warn!(
-                "ZooKeeper did not confirm within {CLOSE_LIMIT:?} that session {id} is closed; its \
-                 lock may stay for another {:?}",
+                "ZooKeeper did not confirm within {CLOSE_TIMEOUT:?} that session {id} is closed; \
+                 its lock may stay for another {:?}",
                 self.session.timeout
             ),
         }
@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn all_that_wait_for_a_znode_are_notified_once() {
+    fn all_watchers_of_a_znode_are_notified_once() {
         let mut watches = Watches::default();
         let (mut one, mut other) =
             (watch(&mut watches, "/a", true), watch(&mut watches, "/a", true));
@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_waited_for_is_asked_for_again() {
+    fn only_watches_with_a_receiver_are_restored() {
         let mut watches = Watches::default();
         let _there = watch(&mut watches, "/there", true);
         let _missing = watch(&mut watches, "/missing", false);

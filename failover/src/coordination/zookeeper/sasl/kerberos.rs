@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_is_called_as_its_address_is() {
+    fn the_server_name_comes_from_reverse_dns() {
         let address = |last| IpAddr::from([10, 0, 0, last]);
         assert_eq!(canonical("zk", address(1), &Names), "node1.example");
         assert_eq!(canonical("zk", address(2), &Names), "zk");
