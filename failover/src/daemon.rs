@@ -265,7 +265,7 @@ pub(crate) async fn run_watchdog(
     lock: Arc<dyn LockService>,
 ) -> anyhow::Result<()> {
     let journal = self_fencing(&settings.conf, &settings.local.id.nameservice)?;
-    let journal = journal.context("self-fencing is switched off in the site files")?;
+    let journal = journal.context("self-fencing is disabled in the site files")?;
     let options = call_options(&settings, secure.as_ref())?;
     let own = settings.active_node(settings.local.zkfc_port);
     let enforcer = LeaseEnforcer::default();
@@ -275,8 +275,8 @@ pub(crate) async fn run_watchdog(
 
 fn failed(ended: Result<ControllerExit, tokio::task::JoinError>) -> Exit {
     match ended {
-        Ok(ControllerExit { text, .. }) => error!("the controller ends: {text}"),
-        Err(died) => error!("the controller died: {died}"),
+        Ok(ControllerExit { text, .. }) => error!("the controller is exiting: {text}"),
+        Err(died) => error!("the controller crashed: {died}"),
     }
     Exit::Failed
 }

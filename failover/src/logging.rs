@@ -25,7 +25,7 @@ pub fn install(format: LogFormat) -> Result<(), TryInitError> {
     };
     tracing_subscriber::registry().with(levels).with(lines).try_init()?;
     if let Some(Err(error)) = parsed {
-        tracing::warn!("RUST_LOG is not understood, logging at info: {error}");
+        tracing::warn!("cannot parse RUST_LOG; logging at level info: {error}");
     }
     Ok(())
 }

@@ -23,7 +23,7 @@ pub struct ActiveNode {
 
 /// Bytes that are not a valid [`ActiveNode`].
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("these bytes name no NameNode ({reason}): {}", hex::encode(.bytes))]
+#[error("cannot decode the znode data as a NameNode ({reason}): {}", hex::encode(.bytes))]
 pub struct BadActiveNode {
     /// The problem.
     pub reason: String,

@@ -26,21 +26,21 @@ pub(crate) fn format_command() -> Command {
         let option = Arg::new(name).value_name(name).help(help);
         option.value_parser([name]).hide_possible_values(true)
     };
-    let force = "Do not ask, even if ZooKeeper was prepared before; given twice, continue even \
-                 while a controller holds the lock";
-    let non_interactive = "Do not ask, and end with 2 if ZooKeeper was prepared before";
+    let force = "Do not prompt, even if the parent znode already exists. If given twice, format \
+                 even while a controller holds the lock";
+    let non_interactive = "Do not prompt; exit with status 2 if the parent znode already exists";
     Command::new(FORMAT)
         .display_order(0)
         .about("Prepare ZooKeeper for the nameservice of this host")
         .long_about(
             "Prepare ZooKeeper for the nameservice of this host\n\nRun it once, on one NameNode \
-             host, before the first controller starts. If ZooKeeper was prepared before, it asks \
-             whether to clear what is there.",
+                  host, before the first controller starts. If the parent znode already exists, the \
+                  command prompts before it deletes the existing data.",
         )
         .args([option(FORCE, force), option(NON_INTERACTIVE, non_interactive)])
         .after_help(
-            "Exit status:\n  0  ZooKeeper is prepared\n  2  It was prepared before, and nothing \
-             was changed\n  Others are those of the controller, see zkfc-rs --help",
+            "Exit status:\n  0  ZooKeeper was formatted\n  2  The parent znode already exists, and \
+             nothing was changed\n  For other statuses, see the controller's in zkfc-rs --help",
         )
 }
 

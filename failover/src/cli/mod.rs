@@ -136,8 +136,8 @@ async fn format_now(
         }
         FormatOutcome::Locked(owner) => error!(
             "nothing was changed: {parent} already exists, and its lock is held by session {}, so \
-             a controller is at work. Stop all controllers of the nameservice first, and their \
-             NameNodes. To end them all by force, give -force twice",
+              a controller is running. Stop all controllers and NameNodes of the nameservice \
+              first. To format anyway, which makes the controllers exit, give -force twice",
             owner.session
         ),
     }
@@ -147,13 +147,13 @@ async fn format_now(
 /// Asks on the terminal. Nothing else runs meanwhile, and the session stays alive.
 fn proceed(parent: &str) -> bool {
     eprintln!(
-        "{parent} is in ZooKeeper already. Formatting it makes the cluster forget which NameNode \
-         was active\nlast, and the next one will not be fenced off. Stop all NameNodes and \
+        "{parent} already exists in ZooKeeper. Formatting deletes the record of which NameNode \
+         was active\nlast, so that NameNode will not be fenced. Stop all NameNodes and \
          failover controllers of the\nnameservice before you continue."
     );
-    let question = format!("Clear {parent} and all below it?");
+    let question = format!("Delete {parent} and all znodes below it?");
     confirm(&question, stdin().lock(), stderr()).unwrap_or_else(|problem| {
-        error!("cannot ask: {problem}");
+        error!("cannot prompt for confirmation: {problem}");
         false
     })
 }

@@ -187,7 +187,7 @@ pub enum MemberFault {
     #[error("unreachable: {0}")]
     Unreachable(String),
     /// It is up and has no majority.
-    #[error("not serving: it has lost the majority, or is still starting")]
+    #[error("not serving: the server has lost the quorum, or is still starting")]
     NotServing,
     /// It answers clients, but not this query.
     #[error(
@@ -196,10 +196,10 @@ pub enum MemberFault {
     )]
     Disabled,
     /// It was not queried: the client's certificates cannot be used.
-    #[error("not asked: {0}")]
+    #[error("not queried: {0}")]
     NotAsked(String),
     /// An unexpected answer.
-    #[error("it answered {0:?}")]
+    #[error("unexpected response {0:?}")]
     Odd(String),
 }
 

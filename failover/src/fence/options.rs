@@ -136,14 +136,14 @@ impl From<ConfError> for FenceConfigError {
 pub enum FenceConfigError {
     /// No method is configured, or the value has only comments.
     #[error(
-        "dfs.ha.fencing.methods names no method, so this controller can never fence an old active \
-         NameNode and never take over from one that crashed: set it, for example to sshfence"
+        "dfs.ha.fencing.methods lists no method, so this controller can never fence an old active \
+         NameNode or take over after a crash; set it, for example to sshfence"
     )]
     NoMethods,
     /// A line that is not `NAME` or `NAME(ARGUMENT)`.
     #[error(
-        "dfs.ha.fencing.methods: {line:?} is not NAME or NAME(ARGUMENT); write one method a line, \
-         and no '#' in an argument: the rest of the line is a comment"
+        "dfs.ha.fencing.methods: {line:?} is not NAME or NAME(ARGUMENT); write one method per line, \
+         and do not use '#' in an argument, because it starts a comment"
     )]
     Unreadable {
         /// The line, without its comment.
@@ -152,8 +152,8 @@ pub enum FenceConfigError {
     /// The method is a class for Java, or misspelled.
     #[error(
         "dfs.ha.fencing.methods: {name:?} is neither sshfence nor shell (names are \
-         case-sensitive); other classes and powershell cannot run here, call a script by \
-         shell(/path/to/script) instead"
+          case-sensitive). Custom Java classes and powershell are not supported; call a script \
+          with shell(/path/to/script) instead"
     )]
     UnknownMethod {
         /// The method that the line names.

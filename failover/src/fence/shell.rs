@@ -51,7 +51,7 @@ impl ShellMethod<'_> {
         let environment = Environment::new(target, self.options.export_secrets);
         rows.extend(environment.too_large().into_iter().map(|name| {
             let found = format!("{name} has more than {MAX_STRING_BYTES} bytes; bash cannot start");
-            CheckResult::bad(method, "environment", found, "shorten the property of that name")
+            CheckResult::bad(method, "environment", found, "shorten the value of that property")
         }));
         rows
     }
@@ -92,7 +92,7 @@ impl ShellMethod<'_> {
         // This reaps the killed process.
         let _ = group.wait().await;
         Err(format!(
-            "the command was killed with all it started, since it still ran after {} s{}",
+            "the command and its child processes were killed after the timeout of {} s{}",
             limit.as_secs_f64(),
             log.last_line()
         ))
@@ -103,7 +103,9 @@ async fn end_of(group: &mut ProcessGroup, log: &OutputLog) -> Result<ExitStatus,
     let (stdout, stderr) = (group.child().stdout.take(), group.child().stderr.take());
     let (info, warn) = (log.pump(stdout, LogLevel::Info), log.pump(stderr, LogLevel::Warn));
     let pumps = pin!(async { tokio::join!(info, warn) });
-    drive(group.wait(), pumps).await.map_err(|error| format!("lost track of bash: {error}"))
+    drive(group.wait(), pumps)
+        .await
+        .map_err(|error| format!("cannot wait for the bash process: {error}"))
 }
 
 /// Runs both futures. When `main` has ended, `side` has [`DRAIN_LIMIT`] left.
@@ -127,7 +129,7 @@ async fn syntax(method: &str, command: &str) -> CheckResult {
     bash.args(["-n", "-c", command]).stdin(Stdio::null()).kill_on_drop(true);
     match timeout(SYNTAX_LIMIT, bash.output()).await {
         Ok(Ok(output)) if output.status.success() => {
-            let found = format!("bash can read it; it was not run: {command}");
+            let found = format!("the syntax is valid; the command was not run: {command}");
             CheckResult::good(method, "command", found)
         }
         Ok(Ok(output)) => {
@@ -135,10 +137,10 @@ async fn syntax(method: &str, command: &str) -> CheckResult {
             CheckResult::bad(method, "command", message, "correct the command")
         }
         Ok(Err(error)) => {
-            let found = format!("bash does not start: {error}");
+            let found = format!("cannot start bash: {error}");
             CheckResult::bad(method, "command", found, "install bash on this machine")
         }
-        Err(_) => CheckResult::doubtful(method, "command", "bash does not end", "check the load"),
+        Err(_) => CheckResult::doubtful(method, "command", "bash timed out", "check the load"),
     }
 }
 
@@ -149,7 +151,7 @@ fn program(method: &str, command: &str) -> Option<CheckResult> {
         return None;
     }
     Some(match rustix::fs::access(path, rustix::fs::Access::EXEC_OK) {
-        Ok(()) => CheckResult::good(method, "program", format!("{path} is there")),
+        Ok(()) => CheckResult::good(method, "program", format!("{path} is executable")),
         Err(error) => {
             let remedy = "install it on this machine and make it executable for this user";
             CheckResult::bad(method, "program", format!("{path}: {error}"), remedy)
@@ -179,22 +181,22 @@ impl CommaRule {
         let parts = java_split(argument);
         match (self, parts.as_slice()) {
             (_, [one]) => Ok(one),
-            (Self::Java, []) => Err("the command is only commas".to_owned()),
+            (Self::Java, []) => Err("the command consists only of commas".to_owned()),
             (Self::Java, parts) => Err(format!(
-                "a comma parts {argument:?} into {} commands, one for each state a node is to \
-                 take, and a controller fences for neither; put the command into a script without \
-                 a comma in its call",
+                "commas split {argument:?} into {} commands. Hadoop picks a command by the node's \
+                 target HA state, which a controller does not set; put the command into a script \
+                 and call the script without a comma",
                 parts.len()
             )),
             (_, [first, second]) if is_word(first) && is_word(second) => Err(format!(
-                "no program has a name with a comma, such as {argument:?}, and of two commands a \
-                 controller knows none to take; put the one that fences into a script"
+                "{argument:?} looks like two commands separated by a comma, and a controller \
+                 cannot choose between them; put the fencing command into a script"
             )),
             (Self::Unambiguous, [first, second]) if may_be_commands(first, second) => Err(format!(
-                "the comma in {argument:?} may part two commands, one for each state a node is to \
-                 take, and a controller fences for neither; if it is one command, set \
-                 dfs.ha.zkfc.rs.fencing.shell.comma=whole-text, or put it into a script without a \
-                 comma in its call"
+                "the comma in {argument:?} may separate two commands, one per target HA state, and \
+                 a controller cannot choose between them. If it is one command, set \
+                 dfs.ha.zkfc.rs.fencing.shell.comma=whole-text, or put it into a script and call \
+                 the script without a comma"
             )),
             _ => Ok(argument),
         }
@@ -273,9 +275,9 @@ impl Environment {
         let total: usize = sizes.iter().map(|(bytes, _)| bytes).sum();
         let (bytes, largest) = sizes.into_iter().max().unwrap_or_default();
         format!(
-            "the kernel takes no environment this large: {total} bytes, of which {bytes} are \
-             {largest}; no string may have more than {MAX_STRING_BYTES}: shorten that value, or \
-             set it only in the site files of the daemons that need it"
+            "the environment is too large for the kernel: {total} bytes, of which {bytes} are \
+             {largest} (the limit per string is {MAX_STRING_BYTES}). Shorten that value, or set it \
+             only in the site files of the daemons that need it"
         )
     }
 

@@ -25,8 +25,8 @@ pub(super) fn render(
     ticket_end: f64,
 ) -> String {
     let mut page = Page(Exposition::default());
-    let help = "When the Kerberos ticket ends, as Unix time; 0 without one. It is renewed long \
-        before.";
+    let help = "Expiry of the Kerberos ticket as Unix time; 0 without a ticket. The ticket is \
+                renewed well before it expires.";
     page.gauge("ticket_end_timestamp_seconds", help, &[], ticket_end);
     if let Some(reports) = reports {
         page.fencing_tests(&reports.report());
@@ -55,16 +55,21 @@ impl Page {
     fn states(&mut self, status: &ControllerStatus) {
         for state in ELECTOR_STATES {
             let is = bit(state == status.elector);
-            self.gauge("elector_state", "1 for the elector's state.", &[("state", state)], is);
+            self.gauge(
+                "elector_state",
+                "1 for the current elector state.",
+                &[("state", state)],
+                is,
+            );
         }
         for health in HEALTH {
             let (name, is) = (health.to_string(), bit(health == status.health));
-            let help = "1 for the health of the NameNode.";
+            let help = "1 for the current health state of the local NameNode.";
             self.gauge("namenode_health", help, &[("health", &name)], is);
         }
         for state in SERVICE_STATES {
             let (name, is) = (state.to_string(), bit(state == status.service_state));
-            let help = "1 for the state that the NameNode should have.";
+            let help = "1 for the expected HA state of the local NameNode.";
             self.gauge("service_state", help, &[("state", &name)], is);
         }
     }
@@ -72,36 +77,47 @@ impl Page {
     fn session(&mut self, status: &ControllerStatus) {
         let session = status.session.as_ref();
         let connected = bit(session.is_some_and(|session| session.connected));
-        self.gauge("session_connected", "1 if ZooKeeper is connected.", &[], connected);
+        self.gauge("session_connected", "1 if connected to ZooKeeper.", &[], connected);
         let age = session.map_or(0.0, |session| session.age_seconds);
-        self.gauge("session_age_seconds", "Age of the session; 0 without one.", &[], age);
+        self.gauge("session_age_seconds", "Age of the ZooKeeper session; 0 if none.", &[], age);
         let lease = session.map_or(0.0, |session| session.lease_remaining_seconds);
-        let help = "What is certainly left of the session.";
+        let help = "Minimum time until the ZooKeeper session can expire.";
         self.gauge("session_lease_remaining_seconds", help, &[], lease);
     }
 
     fn election(&mut self, status: &ControllerStatus) {
-        self.gauge("in_election", "1 if it takes part.", &[], bit(status.in_election));
-        self.gauge("paused", "1 if an operator paused it.", &[], bit(status.paused));
+        self.gauge(
+            "in_election",
+            "1 if the controller is in the election.",
+            &[],
+            bit(status.in_election),
+        );
+        self.gauge("paused", "1 if automatic failover is paused.", &[], bit(status.paused));
         let delay = status.delay_remaining_seconds;
-        self.gauge("delay_remaining_seconds", "Time to stay out of the election.", &[], delay);
+        let help = "Time until the controller may rejoin the election.";
+        self.gauge("delay_remaining_seconds", help, &[], delay);
         if let Some(owner) = &status.lock_owner {
             let labels = [("namenode", owner.id.namenode.as_str())];
-            self.gauge("lock_owner", "1 for the holder of the lock.", &labels, 1.0);
+            self.gauge("lock_owner", "1 for the NameNode that holds the lock.", &labels, 1.0);
         }
         let stuck = status.stuck_fencing.as_ref();
-        let help = "Time since fencing began to fail, with no active NameNode; else 0.";
+        let help = "Time for which fencing has been failing with no active NameNode; otherwise 0.";
         let seconds = stuck.map_or(0.0, |stuck| stuck.since_seconds);
         self.gauge("fencing_stuck_seconds", help, &[], seconds);
         if let Some(age) = status.breadcrumb_age_seconds {
-            let help = "Time since it wrote the breadcrumb; only of the active's controller.";
+            let help = "Time since this controller wrote the breadcrumb; only while its NameNode is active.";
             self.gauge("breadcrumb_age_seconds", help, &[], age);
         }
         if let Some(last) = status.failovers.first() {
-            let help = "When the last failover ended.";
+            let help = "End of the last failover, as Unix time.";
             self.gauge("last_failover_timestamp_seconds", help, &[], last.at_ms as f64 / 1e3);
-            self.gauge("last_failover_seconds", "How long it took.", &[], last.seconds);
-            self.gauge("last_failover_ok", "1 if it succeeded.", &[], bit(last.ok));
+            self.gauge(
+                "last_failover_seconds",
+                "Duration of the last failover.",
+                &[],
+                last.seconds,
+            );
+            self.gauge("last_failover_ok", "1 if the last failover succeeded.", &[], bit(last.ok));
         }
     }
 
@@ -112,10 +128,11 @@ impl Page {
         }
         for (namenode, test) in &report.fencing {
             let labels = [("namenode", &**namenode)];
-            let help = "1 if this controller could fence the NameNode at the last test.";
+            let help =
+                "1 if the last fencing test found that this controller can fence the NameNode.";
             self.gauge("fencing_test_ok", help, &labels, bit(test.ok == Some(true)));
             let tested = test.tested_ms.unwrap_or(0) as f64 / 1e3;
-            let help = "When that was tested, as Unix time.";
+            let help = "Time of the last fencing test, as Unix time.";
             self.gauge("fencing_test_timestamp_seconds", help, &labels, tested);
         }
     }
@@ -124,14 +141,15 @@ impl Page {
     fn overview(&mut self, overview: Option<&ClusterInfo>) {
         let Some(overview) = overview else { return };
         for (server, ahead_ms) in &overview.clocks_ahead_ms {
-            let help = "How far the clock of a server is ahead of this host's.";
+            let help =
+                "Offset of a server's clock from this host's clock; positive if it is ahead.";
             let labels = [("server", &**server)];
             self.gauge("clock_ahead_seconds", help, &labels, *ahead_ms as f64 / 1e3);
         }
         for nameservice in &overview.nameservices {
             self.namenodes(nameservice);
             if let Some(archive) = &nameservice.journal.archive {
-                let help = "When the backup last had everything, as Unix time.";
+                let help = "When the backup was last up to date, as Unix time.";
                 let labels = [("nameservice", &*nameservice.name)];
                 self.gauge("backup_timestamp_seconds", help, &labels, archive.at_ms as f64 / 1e3);
             }
@@ -140,14 +158,19 @@ impl Page {
             let level = verdict.level.map_or("unknown".to_owned(), |level| level.to_string());
             let sentence = format!("{} {}", verdict.headline, verdict.sentence);
             let labels = [("nameservice", name), ("level", &level), ("sentence", &sentence)];
-            self.gauge("verdict", "1 for what the overview says.", &labels, 1.0);
+            self.gauge(
+                "verdict",
+                "Always 1; the labels hold the overview's verdict.",
+                &labels,
+                1.0,
+            );
             let Margins { namenodes, journalnodes, zookeeper } = &verdict.margins;
             let kinds =
                 [("namenode", namenodes), ("journalnode", journalnodes), ("zookeeper", zookeeper)];
             for (kind, margin) in kinds {
                 let Some(spare) = margin.spare else { continue };
                 let labels = [("nameservice", name), ("kind", kind)];
-                let help = "How many more servers of a kind may fail; if negative, too few work.";
+                let help = "Number of further server failures that can be tolerated; negative if too few are up.";
                 self.gauge("spare_servers", help, &labels, spare as f64);
             }
         }
@@ -160,7 +183,7 @@ impl Page {
         // A role that this user may not read must not count as "not active".
         if nameservice.active().is_some() || !nodes.is_empty() && nodes.iter().all(is_polled) {
             let actives = nodes.iter().filter(|node| node.is_active()).count() as f64;
-            let help = "How many NameNodes say that they are active; 0 also if none answers.";
+            let help = "Number of NameNodes that report being active; also 0 if none responds.";
             self.gauge("active_namenodes", help, &labels, actives);
         }
         let help = "1 if a restore is waiting for `journalnode restore --finish`.";
@@ -176,19 +199,18 @@ impl Page {
         };
         let labels = [("nameservice", nameservice), ("namenode", &*node.id), ("role", role)];
         if let Ok(safe_mode) = &node.safe_mode {
-            let help =
-                "1 if the NameNode is in safe mode. Writes fail while the active NameNode is.";
+            let help = "1 if the NameNode is in safe mode. Safe mode on the active NameNode blocks writes.";
             self.gauge("namenode_safe_mode", help, &labels, bit(safe_mode.is_some()));
         }
         if node.is_active() {
             let help =
-                "The time for which the active NameNode has served nobody; 0 while it serves.";
+                "Time for which the active NameNode has been stalled; 0 while it serves requests.";
             let seconds = node.stall().map_or(0.0, |stall| stall.duration_ms as f64 / 1e3);
             self.gauge("namenode_stalled_seconds", help, &labels[..2], seconds);
         }
         let progress = node.known_progress();
         if let Some(lag) = progress.lag_txns {
-            let help = "How many transactions a standby or an observer is behind.";
+            let help = "Lag of a standby or observer NameNode, in transactions.";
             self.gauge("namenode_lag_txns", help, &labels, lag as f64);
         }
         if let Some(at) = progress.checkpoint_ms {
@@ -203,22 +225,22 @@ impl Page {
 
     fn counters(&mut self, status: &ControllerStatus) {
         let counted = status.counters;
-        self.counter("activations", "The NameNode became active.", counted.activations);
+        self.counter("activations", "Successful transitions to active.", counted.activations);
         let failed = counted.failed_activations;
-        self.counter("failed_activations", "The NameNode did not become active.", failed);
-        self.counter("fencings", "An old active was fenced.", counted.fencings);
-        self.counter("failed_fencings", "Attempts to fence failed.", counted.failed_fencings);
+        self.counter("failed_activations", "Failed transitions to active.", failed);
+        self.counter("fencings", "Times an old active NameNode was fenced.", counted.fencings);
+        self.counter("failed_fencings", "Failed fencing attempts.", counted.failed_fencings);
         self.counter(
             "cedes",
-            "Another controller asked this one to leave the election.",
+            "Requests from other controllers to leave the election (cedeActive).",
             counted.cedes,
         );
         let graceful = counted.graceful_failovers;
         self.counter("graceful_failovers", "Requested graceful failovers.", graceful);
         let expired = counted.expired_sessions;
-        self.counter("expired_sessions", "Sessions with ZooKeeper expired.", expired);
-        self.counter("health_changes", "The NameNode's health changed.", counted.health_changes);
-        let help = "The NameNode was not in the expected state.";
+        self.counter("expired_sessions", "Expired ZooKeeper sessions.", expired);
+        self.counter("health_changes", "Changes of the NameNode's health.", counted.health_changes);
+        let help = "Times the NameNode was not in the expected HA state.";
         self.counter("state_mismatches", help, counted.state_mismatches);
     }
 }

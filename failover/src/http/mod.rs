@@ -159,7 +159,7 @@ async fn serve_connection(stream: TcpStream, slot: Slot, router: Router) {
     match timeout(CONNECTION_LIMIT, served).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => debug!("HTTP connection ended: {error}"),
-        Err(_) => debug!("HTTP connection ended: too long"),
+        Err(_) => debug!("HTTP connection closed: it reached the maximum duration"),
     }
 }
 
@@ -230,8 +230,8 @@ async fn refuse_others(
         return next.run(request).await;
     }
     let text = format!(
-        "Web pages of this cluster are closed, and this port has neither tickets nor TLS: {path} is for \
-         callers on this host. {OPEN_PAGES} = {path} opens it to all.\n"
+        "{path} is only served to this host, because the cluster restricts its web pages and this \
+         port supports neither Kerberos nor TLS. {OPEN_PAGES} = {path} opens it to all hosts.\n"
     );
     page(StatusCode::FORBIDDEN, TEXT, text)
 }

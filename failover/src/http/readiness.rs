@@ -23,7 +23,7 @@ impl Readiness {
         if let Some(stuck) = &status.stuck_fencing {
             let (target, seconds) = (&stuck.target, stuck.since_seconds);
             reasons.push(format!(
-                "{target} cannot be fenced for {seconds:.0} s and no NameNode is active: {}; {}",
+                "fencing {target} has been failing for {seconds:.0} s and no NameNode is active: {}; {}",
                 stuck.reason, stuck.what_to_do
             ));
         }
@@ -37,7 +37,7 @@ impl Readiness {
     pub(super) fn of_observer(overview: Option<&ClusterInfo>) -> Self {
         let reasons = match overview {
             Some(_) => Vec::new(),
-            None => vec!["the cluster has not been asked yet".to_owned()],
+            None => vec!["the cluster has not been polled yet".to_owned()],
         };
         Self { ready: reasons.is_empty(), reasons }
     }
@@ -68,9 +68,12 @@ fn session_fault(status: &ControllerStatus) -> Option<String> {
     };
     let left = session.lease_remaining_seconds;
     if left <= 0.0 {
-        return Some(format!("session {} has had no answer for its whole timeout", session.id));
+        return Some(format!(
+            "session {} has had no response for a full session timeout",
+            session.id
+        ));
     }
-    let why = format!("session {} is not connected; {left:.1} s are left of it", session.id);
+    let why = format!("session {} is not connected and may expire in {left:.1} s", session.id);
     (!session.connected).then_some(why)
 }
 
@@ -144,9 +147,9 @@ pub(super) mod tests {
         );
         let mut lost = standby();
         lost.session.as_mut().unwrap().connected = false;
-        assert_eq!(reasons(&lost), ["session 0x1f is not connected; 9.0 s are left of it"]);
+        assert_eq!(reasons(&lost), ["session 0x1f is not connected and may expire in 9.0 s"]);
         lost.session.as_mut().unwrap().lease_remaining_seconds = 0.0;
-        assert_eq!(reasons(&lost), ["session 0x1f has had no answer for its whole timeout"]);
+        assert_eq!(reasons(&lost), ["session 0x1f has had no response for a full session timeout"]);
     }
 
     #[test]
@@ -201,7 +204,7 @@ pub(super) mod tests {
         let status = ControllerStatus { stuck_fencing: Some(stuck), ..standby() };
         assert_eq!(
             reasons(&status),
-            ["ns1/nn2 at host2:8020 cannot be fenced for 61 s and no NameNode is active: \
+            ["fencing ns1/nn2 at host2:8020 has been failing for 61 s and no NameNode is active: \
               ssh: no route; power it off"]
         );
     }

@@ -24,7 +24,7 @@ pub enum FaultKind {
     #[display("unhealthy")]
     HealthCheckFailed,
     /// It could not do what was requested (`ServiceFailedException`).
-    #[display("could not do it")]
+    #[display("operation failed")]
     ServiceFailed,
     /// It refuses the call from this user, or in its state (`AccessControlException`,
     /// `AuthorizationException`).
@@ -46,7 +46,7 @@ pub enum FaultKind {
     #[display("connect timed out")]
     ConnectTimedOut,
     /// Its name has no address.
-    #[display("name without address")]
+    #[display("host name does not resolve")]
     Unresolved,
     /// There is no route to its address.
     #[display("unreachable")]
@@ -58,7 +58,7 @@ pub enum FaultKind {
     #[display("connection broken")]
     Broken(HowClosed),
     /// Its answer is invalid.
-    #[display("malformed answer")]
+    #[display("malformed response")]
     Malformed,
 }
 
@@ -67,7 +67,8 @@ impl Fault {
         let (kind, message) = match error {
             ClientError::Remote(remote) => (of_class(&remote.exception.class), first_line(&remote)),
             ClientError::Connect { source, .. } => {
-                (of_connect(source.kind()), format!("cannot connect: {source}"))
+                let kind = of_connect(source.kind());
+                (kind, format!("cannot connect: {}", connect_cause(kind, &source.to_string())))
             }
             ClientError::Authentication(_) | ClientError::Kerberos(_) => {
                 (FaultKind::AccessDenied, error.to_string())
@@ -76,7 +77,8 @@ impl Fault {
                 (FaultKind::TimedOut, format!("no answer within {after:?}"))
             }
             ClientError::Closed(closed) => {
-                (FaultKind::Broken(closed.how), format!("the connection broke: {closed}"))
+                let cause = without_os_codes(&closed.to_string());
+                (FaultKind::Broken(closed.how), format!("the connection broke: {cause}"))
             }
             ClientError::Frame(_) | ClientError::Malformed(_) => {
                 (FaultKind::Malformed, error.to_string())
@@ -127,6 +129,26 @@ fn of_connect(kind: ErrorKind) -> FaultKind {
     }
 }
 
+/// Returns the cause of a failed connect without the advice that follows the semicolon. Advice to
+/// start the server is misleading during a failover, where the old NameNode is expected to be down.
+/// The advice for a DNS failure is kept.
+fn connect_cause(kind: FaultKind, error: &str) -> String {
+    match error.split_once("; ") {
+        Some((cause, _)) if kind != FaultKind::Unresolved => without_os_codes(cause),
+        _ => without_os_codes(error),
+    }
+}
+
+/// Removes every ` (os error N)`. A host with several addresses has one such code per address.
+fn without_os_codes(error: &str) -> String {
+    let mut parts = error.split(" (os error ");
+    let mut text = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        text.push_str(part.split_once(')').map_or(part, |(_, rest)| rest));
+    }
+    text
+}
+
 /// Returns the first line of a Java message. The rest is a stack trace, or advice for Java
 /// programmers.
 fn first_line(remote: &RemoteException) -> String {
@@ -175,6 +197,15 @@ mod tests {
     fn the_message_is_the_class_and_one_line() {
         let fault = thrown(class_name::SERVICE_FAILED, "no quorum\nmore\n\tat x.Y");
         assert_eq!(fault.to_string(), "nn1:8020: ServiceFailedException: no quorum");
+    }
+
+    #[test]
+    fn a_refused_connect_is_reported_without_error_codes_or_advice() {
+        let text = "nn1 at ::1: refused (os error 111), at 10.0.0.1: refused (os error 111); \
+                    start the server";
+        let source = Arc::new(io::Error::new(ErrorKind::ConnectionRefused, text));
+        let refused = fault(ClientError::Connect { target: Target::new("nn1", 8020), source });
+        assert_eq!(refused.message, "cannot connect: nn1 at ::1: refused, at 10.0.0.1: refused");
     }
 
     #[test]

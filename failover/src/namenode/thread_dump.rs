@@ -39,13 +39,13 @@ pub enum ThreadDumpError {
     #[error("no answer within {0:?}")]
     TimedOut(Duration),
     /// The answer is not HTTP, or is incomplete.
-    #[error("bad answer: {0}")]
+    #[error("invalid response: {0}")]
     Http(#[from] hyper::Error),
     /// The request is invalid because of its host.
     #[error("bad request: {0}")]
     Request(#[from] hyper::http::Error),
     /// The server answered with another status.
-    #[error("it answered {0}")]
+    #[error("the server responded with {0}")]
     Status(StatusCode),
 }
 
@@ -76,7 +76,7 @@ impl ThreadDump {
             }
         }
         if let Some((address, error)) = failure {
-            warn!("cannot have the thread dump of the NameNode at {address}: {error}");
+            warn!("cannot fetch the thread dump of the NameNode at {address}: {error}");
         }
     }
 
@@ -119,7 +119,7 @@ impl ThreadDump {
             }
             if page.len() > MAX_PAGE_BYTES {
                 page.truncate(MAX_PAGE_BYTES);
-                page.extend_from_slice(b"\n(the rest is cut off)");
+                page.extend_from_slice(b"\n(truncated)");
                 break;
             }
         }

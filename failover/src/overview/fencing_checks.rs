@@ -89,7 +89,7 @@ impl FencingTests {
         let checks = timeout(LIMIT, check_fencing(&settings.conf, nameservice, local)).await;
         match checks {
             Ok(checks) => checks.iter().for_each(|check| self.note(check)),
-            Err(_) => warn!("the fencing test did not end within {LIMIT:?}"),
+            Err(_) => warn!("the fencing test did not finish within {LIMIT:?}"),
         }
         self.0.ended.send_replace(Some(Instant::now()));
     }

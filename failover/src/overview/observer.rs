@@ -100,7 +100,7 @@ impl Observations {
             at_ms: now_ms,
             from: Some(id(&from)),
             to: id(&active.id),
-            why: "seen from outside, which tells no reason".into(),
+            why: "observed externally; the cause is unknown".into(),
             outcome: Outcome::Activated,
             by: by.clone(),
             phases: Phases { total_ms: Some(now_ms.saturating_sub(until_ms)), ..Phases::default() },

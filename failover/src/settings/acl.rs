@@ -45,7 +45,7 @@ pub enum BadAcl {
         entry: String,
     },
     /// An entry has an unknown permission.
-    #[error("{letter:?} in {entry:?} is not a permission; they are r, w, c, d and a")]
+    #[error("{letter:?} in {entry:?} is not a permission; use r, w, c, d or a")]
     Permission {
         /// The letter.
         letter: char,
@@ -98,11 +98,13 @@ impl AclEntry {
                     let hash = STANDARD.encode(Sha1::digest(id));
                     let right = Self { id: format!("{user}:{hash}"), ..self.clone() };
                     Some(format!(
-                        "the entry of {user} has no hash of its password behind the name; if the \
-                         password itself is there, write {right}"
+                        "the entry for {user} has no valid password hash after the user name; if that \
+                         field is the plain password, write {right}"
                     ))
                 }
-                None => Some("a digest entry is digest:USER:HASH:PERMISSIONS".to_owned()),
+                None => Some(
+                    "a digest entry must have the form digest:USER:HASH:PERMISSIONS".to_owned(),
+                ),
             },
             _ => None,
         }

@@ -181,8 +181,8 @@ impl ControllerSettings {
     pub fn changed_default(&self) -> Option<String> {
         self.conf.is_default(keys::SESSION_TIMEOUT).then(|| {
             format!(
-                "{} is not set: {} ms, where Hadoop 2.7 had 5000; that much longer a lost host \
-                 keeps its lock",
+                "{} is not set: {} ms, where Hadoop 2.7 had 5000; a lost host therefore keeps the \
+                 lock longer than with Hadoop 2.7",
                 keys::SESSION_TIMEOUT,
                 self.zookeeper.session_timeout.as_millis()
             )
@@ -194,9 +194,9 @@ impl ControllerSettings {
         let wanted = self.zookeeper.acl.iter().any(|entry| entry.scheme == "sasl");
         (wanted && self.zookeeper.sasl.is_none()).then(|| {
             format!(
-                "{} admits only clients that log in by SASL, and this controller does not: set \
-                 {} to the file \
-                 that Java's is given by -Djava.security.auth.login.config, or {} to true",
+                "{} admits only clients that log in by SASL, but this controller has no SASL login. \
+                 Set {} to the file that Hadoop's ZKFC gets through \
+                 -Djava.security.auth.login.config, or set {} to true",
                 keys::ACL,
                 keys::JAAS_FILE,
                 keys::ZOOKEEPER_KERBEROS
@@ -210,8 +210,8 @@ impl ControllerSettings {
         }
         let problem = self.conf.password(keys::AUTH).err()?;
         Some(format!(
-            "{problem}; if the credentials towards ZooKeeper are there, put them into a file that only \
-             this user can read, and set {} to @FILE",
+            "{problem}; if that provider holds the ZooKeeper credentials, put them into a file that \
+             only this user can read, and set {} to @FILE",
             keys::AUTH
         ))
     }
@@ -266,7 +266,7 @@ pub enum UnknownNode {
         node: ActiveNode,
     },
     /// The name is configured with another address.
-    #[error("ZooKeeper names {node}, but our configuration has {} at {configured}", node.id)]
+    #[error("ZooKeeper names {node}, but the configuration has {} at {configured}", node.id)]
     Elsewhere {
         /// The NameNode in ZooKeeper.
         node: ActiveNode,

@@ -80,7 +80,7 @@ fn nameservice(
     }
     let mut nameservices = nameservices(conf)?;
     if nameservices.len() <= 1 {
-        let reason = "dfs.nameservices names none; list them there".to_owned();
+        let reason = "dfs.nameservices is empty; list the nameservices there".to_owned();
         return nameservices.pop().ok_or(StartFailure::NoNameservice { reason });
     }
     let candidates: Vec<_> = addresses

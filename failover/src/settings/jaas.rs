@@ -85,14 +85,14 @@ impl Reader<'_> {
         loop {
             match self.take() {
                 None | Some('\n') => {
-                    return Err(format!("line {line}: a quoted value does not end on it"));
+                    return Err(format!("line {line}: a quoted value has no closing quote"));
                 }
                 Some('\\') => match self.take() {
                     Some(escaped @ ('\\' | '"' | '\'')) => text.push(escaped),
                     escape => {
                         let escape = escape.unwrap_or('\n');
                         return Err(format!(
-                            "line {line}: \\{escape} in a quoted value cannot be read; write the \
+                            "line {line}: \\{escape} in a quoted value is not supported; write the \
                              character itself"
                         ));
                     }
@@ -100,7 +100,7 @@ impl Reader<'_> {
                 Some(end) if end == quote => return Ok(Token::Text(text)),
                 Some('{') if text.ends_with('$') => {
                     return Err(format!(
-                        "line {line}: only a JVM can put something in place of ${{…}}; write the \
+                        "line {line}: only a JVM can expand ${{…}}; write the \
                          value itself"
                     ));
                 }
@@ -145,11 +145,13 @@ pub(super) fn find(text: &str, wanted: &str) -> Result<Module, String> {
         }
         return match modules.len() {
             1 => Ok(modules.remove(0)),
-            count => Err(format!("section {name} has {count} login modules, and one is needed")),
+            count => {
+                Err(format!("section {name} has {count} login modules, but must have exactly one"))
+            }
         };
     }
     let others = if others.is_empty() { "none".to_owned() } else { others.join(", ") };
-    Err(format!("it has no section {wanted}; it has {others}"))
+    Err(format!("the file has no section {wanted}; it has {others}"))
 }
 
 struct Parser {
@@ -202,7 +204,7 @@ impl Parser {
 
     fn missing(&self, expected: &str) -> String {
         let line = self.line;
-        format!("line {line}: {expected} is missing here; see `man` of Java's JAAS login files")
+        format!("line {line}: {expected} is missing; see Java's documentation of JAAS login files")
     }
 
     fn next(&mut self) -> Option<Token> {
@@ -239,8 +241,8 @@ impl LoginModule {
                 keytab: needed(&module, KERBEROS, "keyTab")?.into(),
             }),
             KERBEROS => Err(format!(
-                "{KERBEROS} without useKeyTab=true takes tickets that another program renews; a \
-                 controller logs in itself: set useKeyTab=true, keyTab=\"…\" and principal=\"…\""
+                "{KERBEROS} without useKeyTab=true relies on another program to renew tickets, \
+                 which is not supported; set useKeyTab=true, keyTab=\"…\" and principal=\"…\""
             )),
             _ => Err(format!(
                 "{} cannot be used: write com.sun.security.auth.module.Krb5LoginModule or \

@@ -18,7 +18,7 @@ pub(super) fn kerberos_options(
         return Ok(None);
     }
     let why = "hadoop.security.authentication = kerberos, and the controller logs in as its \
-               NameNode: set it as for that";
+               NameNode; set this key to the value that the NameNode uses";
     let principal = required(conf, keys::KERBEROS_PRINCIPAL, why)?;
     // Java uses the host of the address for clients, even if there is a service address.
     let address = conf.optional_address(keys::RPC_ADDRESS, 0)?;

@@ -129,7 +129,7 @@ fn addresses(
 
 fn zkfc_port(own: &Configuration) -> Result<u16, StartFailure> {
     let port = own.int_or(keys::ZKFC_PORT, ZKFC_PORT)?;
-    let reason = "must be a port, 1 to 65535, or 0 for any";
+    let reason = "must be a port from 1 to 65535, or 0 for any free port";
     u16::try_from(port).map_err(|_| StartFailure::value(keys::ZKFC_PORT, port, reason))
 }
 

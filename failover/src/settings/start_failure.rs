@@ -34,7 +34,7 @@ pub enum StartFailure {
         reason: String,
     },
     /// No nameservice, or more than one, has a NameNode on this host.
-    #[error("unclear which nameservice this host serves: {reason}")]
+    #[error("cannot determine which nameservice this host serves: {reason}")]
     NoNameservice {
         /// The reason, with the NameNodes that were found.
         reason: String,
@@ -73,7 +73,7 @@ pub enum StartFailure {
     /// Automatic failover is not enabled.
     #[error(
         "automatic failover is not enabled for {nameservice}: set \
-         dfs.ha.automatic-failover.enabled to true on all its NameNodes, and restart those"
+          dfs.ha.automatic-failover.enabled to true on all its NameNodes, and restart them"
     )]
     AutomaticFailoverOff {
         /// The nameservice.
@@ -88,7 +88,7 @@ pub enum StartFailure {
     /// The ensemble does not answer.
     #[error(
         "cannot connect to ZooKeeper at {quorum}: {reason}; check ha.zookeeper.quorum and that \
-         ZooKeeper runs"
+          ZooKeeper is running"
     )]
     NoZooKeeper {
         /// `ha.zookeeper.quorum`.
@@ -135,7 +135,7 @@ pub enum StartFailure {
     #[error("service-level authorization: {0}")]
     Authorization(#[from] SecurityError),
     /// The signals cannot be handled.
-    #[error("cannot take signals: {0}")]
+    #[error("cannot install signal handlers: {0}")]
     Signals(String),
     /// The command line is invalid.
     #[error("unknown argument {argument}")]

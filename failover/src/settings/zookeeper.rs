@@ -93,7 +93,7 @@ pub(super) fn read_secret(key: &'static str, path: &Path) -> Result<String, Star
 fn quorum(conf: &Configuration) -> Result<String, StartFailure> {
     let quorum = conf.required(keys::QUORUM)?;
     if quorum.is_empty() {
-        let reason = "must list the servers of ZooKeeper: host:2181,host:2181,host:2181";
+        let reason = "must list the ZooKeeper servers: host:2181,host:2181,host:2181";
         return Err(StartFailure::value(keys::QUORUM, quorum, reason));
     }
     let quorum = without_blanks(&quorum);
@@ -111,7 +111,7 @@ fn check_servers(quorum: &str) -> Result<(), StartFailure> {
             Err(error) => error.reason,
         };
         let reason =
-            format!("{server:?} is not a server of ZooKeeper, host or host:port: {reason}");
+            format!("{server:?} is not a valid ZooKeeper address (host or host:port): {reason}");
         return Err(StartFailure::value(keys::QUORUM, quorum, reason));
     }
     Ok(())
@@ -139,7 +139,7 @@ fn parent(conf: &Configuration, nameservice: &str) -> Result<String, StartFailur
     }
     let path = format!("{}/{nameservice}", value.strip_suffix('/').unwrap_or(&value));
     match path.split('/').skip(1).any(|name| matches!(name, "" | "." | "..")) {
-        true => Err(bad("a path in ZooKeeper has neither //, /./ nor /../")),
+        true => Err(bad("a ZooKeeper path must not contain //, /./ or /../")),
         false => Ok(path),
     }
 }
@@ -153,8 +153,8 @@ fn tls(conf: &Configuration) -> Result<Option<TlsFiles>, StartFailure> {
     if !enabled {
         return Ok(None);
     }
-    let why = "TLS to ZooKeeper is on, which needs hadoop.zk.ssl.keystore.location, \
-               hadoop.zk.ssl.truststore.location and the password of both";
+    let why = "TLS to ZooKeeper is enabled, which requires hadoop.zk.ssl.keystore.location, \
+               hadoop.zk.ssl.truststore.location and the passwords of both stores";
     let keystore = required(conf, keys::KEYSTORE, why)?;
     required(conf, keys::KEYSTORE_PASSWORD, why)?;
     let truststore = required(conf, keys::TRUSTSTORE, why)?;

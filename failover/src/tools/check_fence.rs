@@ -18,16 +18,17 @@ pub use crate::cluster::{TargetCheck, check_fencing as check};
 
 /// Check whether fencing would work against every other NameNode.
 ///
-/// Checks keys, login, tools and permission. Nothing is killed, and no script is run. Run it on
-/// each host of a controller, as the user of the controller.
+/// Checks the SSH keys, the login, the required tools and the permissions. It kills no process and
+/// runs no fencing script. Run it on each controller host, as the controller's user.
 ///
-/// Exit status: 0 if every one can be fenced, 1 if not, 2 if there is no NameNode to check.
+/// Exit status: 0 if every other NameNode can be fenced, 1 if at least one cannot, 2 if there is no
+/// NameNode to check.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Example:
   sudo -u hdfs zkfc-rs check-fence")]
 pub struct Options {
-    /// One JSON object instead of a table.
+    /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
 }
@@ -39,7 +40,7 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
         checks.extend(check(&context.conf, settings, local.as_ref()).await);
     }
     if checks.is_empty() {
-        bail!("no NameNode but that of this host has an address: there is nothing to fence");
+        bail!("there is nothing to fence: no NameNode on another host has an address");
     }
     notify_controller(context).await;
     let exit = match checks.iter().all(TargetCheck::works) {

@@ -41,8 +41,8 @@ impl Context {
                 None => "dfs.nameservices".to_owned(),
             };
             bail!(
-                "no nameservice of dfs.nameservices has two NameNodes in dfs.ha.namenodes.<it>: \
-                 there is nothing to check; {}",
+                "there is nothing to check, because no nameservice in dfs.nameservices has two \
+                 NameNodes in dfs.ha.namenodes.<nameservice>; {}",
                 conf.advice_on(&missing)
             );
         }
@@ -161,7 +161,9 @@ impl Context {
         };
         match (name, self.nameservices.as_slice()) {
             (None, [only]) => Ok(only),
-            (None, _) => bail!("which nameservice? --nameservice takes one of {}", names()),
+            (None, _) => {
+                bail!("there are several nameservices; pass --nameservice with one of {}", names())
+            }
             (Some(name), all) => match all.iter().find(|settings| settings.name == name) {
                 Some(found) => Ok(found),
                 None => bail!("{name:?} is not one of {}", names()),

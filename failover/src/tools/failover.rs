@@ -30,12 +30,12 @@ const LAG_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Make a standby NameNode active, with the shortest possible pause for writers.
 ///
-/// A standby must replay the edits that it lacks before it can serve. So this first rolls the edit log
-/// until the standby has caught up, and then asks its controller for a graceful failover. It also
-/// works with Hadoop's ZKFC. Run it as the HDFS superuser.
+/// A standby must replay its missing edits before it can serve clients. This command therefore
+/// rolls the edit log until the standby has caught up, and then requests a graceful failover from
+/// the standby's controller. It also works with Hadoop's ZKFC. Run it as the HDFS superuser.
 ///
-/// Exit status: 0 if the NameNode is active, 1 if the failover was refused or failed, 2 if the command
-/// line or the configuration is wrong.
+/// Exit status: 0 if the NameNode is active, 1 if the failover was refused or failed, 2 if the
+/// command line or the configuration is invalid.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Example:
@@ -46,7 +46,7 @@ pub(super) struct FailoverOptions {
     /// The longest time to wait for the standby to catch up. The failover then starts anyway.
     #[arg(long, value_name = "SECONDS", default_value_t = 300)]
     wait: u64,
-    /// One JSON object on standard output.
+    /// Print one JSON object on standard output.
     #[arg(long)]
     json: bool,
 }

@@ -11,20 +11,21 @@ use super::Context;
 use super::context::{with_ledger, write_output};
 use crate::coordination::ledger::{FailoverRecord, Outcome};
 
-/// Show the recorded failovers, the latest first.
+/// Show the recorded failovers, newest first.
 ///
-/// For each: when, why, from and to which NameNode, how long each part took, and how the old active
-/// was fenced. TOTAL is the time without an active NameNode, including earlier failed attempts. It
-/// says "at least" if the controller did not see the outage begin.
+/// Each entry shows the time, the cause, the old and the new active NameNode, the duration of each
+/// phase, and how the old active NameNode was fenced. TOTAL is the time without an active NameNode,
+/// including earlier failed attempts. It says "at least" if the controller did not see the outage
+/// begin.
 ///
-/// Exit status: 0 if the latest one succeeded or there is none, 1 if it failed, 2 if ZooKeeper
-/// could not be read.
+/// Exit status: 0 if the latest failover succeeded or none is recorded, 1 if the latest failover
+/// failed, 2 if ZooKeeper could not be read.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Example:
   zkfc-rs history --limit 5")]
 pub struct Options {
-    /// One JSON object instead of a table.
+    /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
     /// Show at most this many failovers per nameservice.
@@ -68,13 +69,15 @@ fn render(nameservice: &str, history: &[FailoverRecord], style: OutputStyle) -> 
         return line(format_args!("{nameservice}: no failover is recorded"));
     }
     let rows: Vec<_> = history.iter().map(row).collect();
-    let mut text = line(format_args!("{nameservice}, the latest first"));
+    let mut text = line(format_args!("{nameservice}, newest first"));
     text += &table::render(2, HEAD, &rows, style);
     for record in history {
         let FailoverRecord { to, by, why, .. } = record;
         text += &line(format_args!("  {} by {by}: {why}", utc(record.at_ms)));
         if record.is_own() {
-            text += &line(format_args!("    {to} was the last active itself: nothing to fence"));
+            text += &line(format_args!(
+                "    {to} was also the previous active NameNode: nothing to fence"
+            ));
         }
         if let Outcome::Failed(why) = &record.outcome {
             text += &line(format_args!("    failed: {why}"));
@@ -161,7 +164,7 @@ mod tests {
             ..done.clone()
         };
         let expected = "\
-nsd1907, the latest first
+nsd1907, newest first
   WHEN                  FROM    TO   OUTCOME  LOCK  FENCE   CRUMB  ACTIVATE  TOTAL
   2025-11-25 04:20:00Z  nn1     nn2  active   4 ms  410 ms  9 ms   230 ms    655 ms
   2025-11-25 04:19:50Z  nn1     nn2  FAILED   -     30.2 s  -      -         30.2 s
@@ -171,7 +174,7 @@ nsd1907, the latest first
   2025-11-25 04:19:50Z by nn02: the lock was free
     failed: not fenced
   2025-11-25 04:19:40Z by nn02: the lock was free
-    nsd1907/nn2 was the last active itself: nothing to fence
+    nsd1907/nn2 was also the previous active NameNode: nothing to fence
 ";
         let render = |name, history: &[_]| render(name, history, OutputStyle::default());
         let mut unobserved = done.clone();

@@ -56,35 +56,35 @@ struct CommandLine {
 const LONG_ABOUT: &str = "\
 A replacement for the HDFS ZKFailoverController, and its tools.
 
-Without a tool it is the failover controller of the NameNode on this host, with the site files that \
-Java's controller has. Hadoop's generic options may stand before and behind the name of a tool.";
+If no tool is given, zkfc-rs runs as the failover controller of the NameNode on this host. It reads \
+the same site files as Hadoop's ZKFC. Hadoop's generic options may come before or after the tool name.";
 
 const AFTER_HELP: &str = "\
 Environment:
   HADOOP_CONF_DIR            Directory of the site files
-  HADOOP_HOME                Without the above, its etc/hadoop is read;
-                             without both, /etc/hadoop/conf
+  HADOOP_HOME                If HADOOP_CONF_DIR is unset, $HADOOP_HOME/etc/hadoop is read;
+                             if both are unset, /etc/hadoop/conf is read
   HADOOP_CREDSTORE_PASSWORD  Password of credential providers' keystores
-  HADOOP_USER_NAME           User towards NameNodes without Kerberos
-  KRB5_CONFIG                Kerberos' own file, if not /etc/krb5.conf
-  RUST_LOG                   Log levels: info,failover::fence=debug
+  HADOOP_USER_NAME           User name for calls to NameNodes without Kerberos
+  KRB5_CONFIG                Kerberos configuration file (default: /etc/krb5.conf)
+  RUST_LOG                   Log levels, for example info,failover::fence=debug
   ZKFC_RS_LOG_FORMAT         json: log one JSON object per line
 
 Exit status of the controller:
-  1    It could not start or not go on, or an argument is unknown
-  3    ZooKeeper is not prepared: run zkfc-rs -formatZK
+  1    Startup failed, a fatal error occurred, or an argument is unknown
+  3    ZooKeeper is not formatted: run zkfc-rs -formatZK
   4    No fencing method is configured
   5    Automatic failover is not enabled
-  6    ZooKeeper does not answer
+  6    ZooKeeper is unreachable
   129  Stopped by SIGHUP
   130  Stopped by SIGINT
-  140  Stopped by SIGUSR2, for the next process to take over
+  140  Stopped by SIGUSR2, so that a new process can take over
   143  Stopped by SIGTERM
 
 Exit status of a tool:
-  0  All is well
-  1  Something is not
-  2  The state is not known, or the command line is wrong
+  0  No problem was found
+  1  A problem was found
+  2  The state could not be determined, or the command line is invalid
 
 Examples:
   zkfc-rs -formatZK

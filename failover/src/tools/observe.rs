@@ -13,11 +13,12 @@ use crate::http::StatusServer;
 use crate::overview::{Observer, Reader};
 use crate::settings::{NameserviceSettings, pages_for_others};
 
-/// Show a running cluster on a web page, whatever daemons it has.
+/// Serve the overview page and metrics for any running HA cluster.
 ///
-/// Start it beside Java's daemons, of Hadoop 2.7 or later: it reads the site files, asks what any
-/// client may ask, and changes nothing. /overview is the page, /metrics is for Prometheus. What only
-/// the daemons of this project know is shown as not known.
+/// This command also works with the Java daemons of Hadoop 2.7 or later. It reads the site files,
+/// sends only requests that any client may send, and changes nothing. The page is at /overview, and
+/// the Prometheus metrics are at /metrics. Values that only journalnode and zkfc-rs report are
+/// shown as unknown if those daemons are not in use.
 ///
 /// Exit status: 0 after SIGINT or SIGTERM, 2 if it could not start.
 #[derive(Clone, Debug, Args)]
@@ -26,14 +27,16 @@ Examples:
   zkfc-rs observe --config /etc/hadoop/conf
   zkfc-rs observe --listen 0.0.0.0:8029")]
 pub struct Options {
-    /// The address of the page. Other hosts read it only at an address of this host, or 0.0.0.0.
+    /// The address to listen on. To allow other hosts, use an external address of this host or
+    /// 0.0.0.0.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:8029")]
     listen: String,
 }
 
 pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
     let server = bind(&options.listen).await.map_err(|error| {
-        let other = "give another one with --listen; a controller that runs here has the same page";
+        let other =
+            "choose another address with --listen. A controller on this host serves the same page";
         anyhow::anyhow!("cannot listen at {}: {error}; {other}", options.listen)
     })?;
     let server = match pages_for_others(&context.conf)? {
@@ -44,7 +47,7 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
     let observer = Observer::new(context.collector(nameservices, Reader::Page));
     let (mut terminate, mut interrupt) =
         (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
-    println!("http://{}/overview shows the cluster; Ctrl-C ends this", server.local_addr());
+    println!("http://{}/overview shows the cluster; press Ctrl-C to stop", server.local_addr());
     let server = server.showing(observer.clone());
     let stop = async {
         tokio::select! {

@@ -22,7 +22,8 @@ use crate::types::{NameNodeId, ServiceState};
 
 /// Pause automatic failover until `resume`.
 ///
-/// NameNodes keep their state, even if the active one fails. Java's controllers ignore the pause.
+/// NameNodes keep their HA state, even if the active NameNode fails. Hadoop's ZKFC ignores the
+/// pause.
 ///
 /// Exit status: 0 if automatic failover is paused now, 2 if ZooKeeper could not be updated.
 #[derive(Clone, Debug, Args)]
@@ -30,26 +31,26 @@ use crate::types::{NameNodeId, ServiceState};
 Example:
   zkfc-rs pause --reason 'new disks'")]
 pub struct PauseOptions {
-    /// The reason, for other operators.
+    /// The reason for the pause, shown to other operators.
     #[arg(long, value_name = "TEXT", default_value = "")]
     reason: String,
     /// The nameservice, if there are several.
     #[arg(long, value_name = "NAME")]
     nameservice: Option<String>,
-    /// One JSON object.
+    /// Print the result as one JSON object.
     #[arg(long)]
     json: bool,
 }
 
-/// End a pause.
+/// Resume automatic failover after `pause`.
 ///
-/// Exit status: 0 if there is no pause now, 2 if ZooKeeper could not be updated.
+/// Exit status: 0 if automatic failover is not paused now, 2 if ZooKeeper could not be updated.
 #[derive(Clone, Debug, Args)]
 pub struct ResumeOptions {
     /// The nameservice, if there are several.
     #[arg(long, value_name = "NAME")]
     nameservice: Option<String>,
-    /// One JSON object.
+    /// Print the result as one JSON object.
     #[arg(long)]
     json: bool,
 }
@@ -62,7 +63,10 @@ pub(super) async fn pause(context: &Context, options: &PauseOptions) -> anyhow::
         ledger.pause(paused.clone()).await.map(|()| paused)
     })
     .await?;
-    let text = format!("automatic failover of {} is paused; end it with resume", settings.name);
+    let text = format!(
+        "automatic failover of {} is paused; run `zkfc-rs resume` to resume it",
+        settings.name
+    );
     print(options.json, json!({ "nameservice": settings.name, "paused": paused }), &text);
     Ok(ToolExit::Clean)
 }
@@ -97,11 +101,12 @@ fn print(as_json: bool, value: serde_json::Value, text: &str) {
 
 /// Confirm that an old active NameNode is gone and needs no fencing.
 ///
-/// Another may become active then. Use this if its host is off, and no fencing method can reach it.
-/// The confirmation is for the breadcrumb that is in ZooKeeper now, and is used once.
+/// Another NameNode can then become active. Use this command if the old NameNode's host is powered
+/// off and no fencing method can reach it. The confirmation applies only to the current breadcrumb
+/// in ZooKeeper, and is used once.
 ///
-/// Exit status: 0 if it is left for the controllers, 1 if it was refused or taken back, 2 if
-/// ZooKeeper could not be updated.
+/// Exit status: 0 if the confirmation was stored, 1 if it was refused or you declined at the
+/// prompt, 2 if ZooKeeper could not be updated.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Example:
@@ -109,13 +114,13 @@ Example:
 pub struct ConfirmOptions {
     /// The NameNode: nn1, or nameservice/nn1.
     namenode: String,
-    /// The proof that it is gone, for other operators.
+    /// How you know that the NameNode is down, shown to other operators.
     #[arg(long, value_name = "TEXT", default_value = "")]
     reason: String,
     /// Skip the confirmation prompt.
     #[arg(long)]
     yes: bool,
-    /// One JSON object.
+    /// Print the result as one JSON object.
     #[arg(long)]
     json: bool,
 }
@@ -158,7 +163,9 @@ pub(super) async fn confirm_fenced(
         println!("{}", json!({ "nameservice": settings.name, "confirmed_fenced": confirmation }));
     } else {
         let namenode = confirmation.namenode;
-        println!("{namenode} counts as fenced; the next controller that takes the lock uses that");
+        println!(
+            "{namenode} counts as fenced; the next controller to take the lock skips fencing it"
+        );
     }
     Ok(ToolExit::Clean)
 }
@@ -175,14 +182,14 @@ async fn ask(context: &Context, breadcrumb: &NodeRecord) -> Result<ServiceStatus
 /// Returns a text with the effect and the risk of the confirmation.
 fn risk(breadcrumb: &NodeRecord, answer: &Result<ServiceStatus, String>) -> String {
     let answer = match answer {
-        Ok(status) => format!("it answers and says {}", status.state),
+        Ok(status) => format!("it responds and reports the state {}", status.state),
         Err(why) => printable(why).into_owned(),
     };
     format!(
-        "The breadcrumb names {}, written {}.\nAsked now: {answer}.\nIf it runs all the same, it \
-         continues to serve readers increasingly stale data, until it\nwrites and its \
-         JournalNodes refuse. With shared edits anywhere but on JournalNodes, both would\nwrite \
-         and the namespace would be lost. Be sure that the process is gone, or its host off.",
+        "The breadcrumb names {}, written {}.\nCurrent status: {answer}.\nIf this NameNode is still \
+         running, it serves stale reads until it tries to write and the\nJournalNodes reject the \
+         write. If the shared edits are not on JournalNodes, both NameNodes\nwould write and the \
+         namespace would be lost.\nMake sure that the process has exited or its host is powered off.",
         printable(&breadcrumb.text()),
         time::utc(breadcrumb.written_ms),
     )
@@ -198,15 +205,15 @@ fn is_confirmed(namenode: &NameNodeId) -> bool {
 pub enum Refusal {
     /// The NameNode is active.
     #[error(
-        "{0} answers, and says that it is active: it is not gone. Stop it first; a word against \
-         what it says itself would leave two actives"
+        "{0} responds and says that it is active. Stop it first; confirming it as fenced now would \
+         leave two active NameNodes (split-brain)"
     )]
     Active(NameNodeId),
     /// There is no breadcrumb, so no NameNode needs fencing.
     #[error("there is no breadcrumb: no NameNode has to be fenced")]
     NoBreadcrumb,
     /// The breadcrumb names another NameNode.
-    #[error("the breadcrumb is of {0}: only that one has to be fenced")]
+    #[error("the breadcrumb names {0}; only that NameNode has to be fenced")]
     AnotherOne(String),
     /// The NameNode's controller holds the lock, so it is alive.
     #[error("the controller of {0} holds the lock: it is alive, and need not be fenced")]

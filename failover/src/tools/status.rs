@@ -22,19 +22,20 @@ use crate::settings::NameserviceSettings;
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
-/// Show NameNodes, lock, controllers and ZooKeeper's servers.
+/// Show the state of the NameNodes, the lock, the controllers and ZooKeeper.
 ///
-/// Exit status: 0 if nothing is to be done, 1 if something is, 2 if nothing answers.
+/// Exit status: 0 if no action is needed, 1 if action is needed, 2 if neither ZooKeeper nor any
+/// NameNode responds.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
   zkfc-rs status --config /etc/hadoop/conf
   zkfc-rs status --watch")]
 pub struct Options {
-    /// One JSON object instead of tables.
+    /// Print one JSON object instead of tables.
     #[arg(long)]
     json: bool,
-    /// Repeat at this interval, in seconds, until interrupted; without a number every 2 s.
+    /// Refresh at this interval until interrupted. Without a value, refresh every 2 seconds.
     #[arg(
         long,
         value_name = "SECONDS",
@@ -214,9 +215,9 @@ fn election_lines(election: &ElectionView, now_ms: u64) -> Vec<String> {
         named.as_ref().map_or_else(|| none.to_owned(), |named| described(named, now_ms))
     };
     let (parent, timeout) = (&election.paths.parent, election.negotiated_timeout);
-    let breadcrumb = "none: the last active stopped cleanly, or there was none";
+    let breadcrumb = "none: the last active NameNode stopped cleanly, or none has been active";
     let mut lines = vec![
-        format!("  {parent} (sessions live {timeout:?} without contact)"),
+        format!("  {parent} (session timeout {timeout:?})"),
         format!("    lock        {}", znode(&election.lock, "free")),
         format!("    breadcrumb  {}", znode(&election.breadcrumb, breadcrumb)),
     ];
@@ -226,7 +227,7 @@ fn election_lines(election: &ElectionView, now_ms: u64) -> Vec<String> {
     }
     if let Some(word) = &election.confirmation {
         let (namenode, by, at) = (&word.namenode, &word.by, utc(word.at_ms));
-        lines.push(format!("    confirmed   {namenode} is gone, says {by} at {at}"));
+        lines.push(format!("    confirmed   {namenode} is gone, according to {by} at {at}"));
     }
     if let Some(last) = &election.last_failover {
         let (at, to, outcome) = (utc(last.at_ms), &last.to.namenode, &last.outcome);
@@ -377,7 +378,7 @@ nsd1907: nn1 is active; all is well
   NAMENODE  ADDRESS    STATE    HEALTH   READY  BEHIND  CONTROLLER  LOCK
   nn1       nn01:8020  active   healthy  -      -       listens     holds it
   nn2       nn02:8020  standby  healthy  yes    12      listens
-  /hadoop-ha/nsd1907 (sessions live 10s without contact)
+  /hadoop-ha/nsd1907 (session timeout 10s)
     lock        nsd1907/nn1 at nn01:8020, session 0x10, written 2025-11-25 04:20:00Z (2 min 5 s ago)
     breadcrumb  nsd1907/nn1 at nn01:8020, written 2025-11-25 04:20:00Z (2 min 5 s ago)
   ZooKeeper   node1:2181 leader, node2:2181 follower, node3:2181 follower, nn01:2181 observer; 3 of 3 voters answer, 2 needed
@@ -392,7 +393,7 @@ nsd1907: No NameNode is active; see below
   NAMENODE  ADDRESS    STATE    HEALTH     READY      BEHIND  CONTROLLER   LOCK
   nn1       nn01:8020  unknown  UNHEALTHY  -          -       UNREACHABLE
   nn2       nn02:8020  standby  healthy    safe mode  12      listens
-  /hadoop-ha/nsd1907 (sessions live 10s without contact)
+  /hadoop-ha/nsd1907 (session timeout 10s)
     lock        free
     breadcrumb  nsd1907/nn1 at nn01:8020, written 2025-11-25 04:20:00Z (2 min 5 s ago)
   ZooKeeper   node1:2181 leader, node2:2181 unreachable, node3:2181 follower, nn01:2181 observer; 2 of 3 voters answer, 2 needed

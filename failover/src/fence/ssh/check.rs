@@ -30,7 +30,7 @@ impl Check {
             let subject = format!("key {}", file.display());
             match public_key(file).await {
                 Ok(public) => self.good(&subject, public.split(' ').next().unwrap_or_default()),
-                Err(why) => self.bad(&subject, &why, "make ssh able to use it, or name another"),
+                Err(why) => self.bad(&subject, &why, "fix this key file, or configure another key"),
             }
         }
     }
@@ -48,13 +48,13 @@ impl Check {
     /// Reports a forced command, which is not run: it may kill.
     pub(super) fn forced_command(&mut self) {
         let found =
-            "the key has a command of its own in authorized_keys, which is not run for a test";
-        let remedy = "make sure that it kills the NameNode and ends with 0, or remove command=";
+            "the key has a command of its own (command=) in authorized_keys; it was not run";
+        let remedy = "make sure that it kills the NameNode and exits with 0, or remove command=";
         self.doubtful("target", found, remedy);
     }
 
     pub(super) fn hangs(&mut self, limit: Duration) {
-        let found = format!("commands do not end within {} ms", limit.as_millis());
+        let found = format!("commands did not finish within {} ms", limit.as_millis());
         self.bad("target", &found, "check the load and the login scripts of the target");
     }
 
@@ -63,7 +63,7 @@ impl Check {
         let listening = probe.check_port(connection).await;
         match &listening {
             Listening::Yes(by) | Listening::No(by) => {
-                self.good("port probe", format!("{by} works there"));
+                self.good("port probe", format!("{by} works on the target"));
             }
             Listening::Unknown(why) => {
                 self.bad("port probe", why, "install iproute2 (ss) on the target");
@@ -78,12 +78,12 @@ impl Check {
         let remote = connection.run(&format!("{SBIN} fuser -n tcp {port}")).await;
         match remote {
             CommandResult::Exited { status: 0 | 1, ref stdout, .. } => {
-                self.good("fuser", "is there");
+                self.good("fuser", "installed");
                 owners_in_list(stdout)
             }
             other => {
                 let remedy = "install psmisc on the target";
-                let found = format!("{}; ss -ltnp or lsof stand in for it", other.summary());
+                let found = format!("{}; ss -ltnp or lsof is used instead", other.summary());
                 self.doubtful("fuser", &found, remedy);
                 owners(connection, port).await.map(|(owners, _)| owners)
             }
@@ -114,7 +114,8 @@ impl Check {
                 }
             }
             (None, Listening::Yes(by)) => {
-                let found = format!("{by} shows port {port} in use, and {user} sees no owner");
+                let found =
+                    format!("{by} shows port {port} in use, but {user} cannot see the process");
                 self.bad("permission", &found, remedy);
             }
             (None, _) => {

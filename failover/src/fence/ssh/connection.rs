@@ -38,8 +38,8 @@ impl Connection {
         remarks: Remarks,
     ) -> Result<Self, String> {
         if options.key_files.is_empty() {
-            return Err("dfs.ha.fencing.ssh.private-key-files is empty: name a private key \
-                        without passphrase that the target accepts"
+            return Err("dfs.ha.fencing.ssh.private-key-files is empty; set it to a private key \
+                        that has no passphrase and that the target accepts"
                 .to_owned());
         }
         let limit = options.connect_timeout;
@@ -122,7 +122,7 @@ async fn result_of<S>(
     match child.wait().await.map(|status| status.code()) {
         Ok(Some(NO_SUCH_COMMAND)) => CommandResult::NoSuchCommand,
         Ok(Some(status)) => CommandResult::Exited { status, stdout, stderr },
-        Ok(None) => CommandResult::Lost("ended by a signal".to_owned()),
+        Ok(None) => CommandResult::Lost("terminated by a signal".to_owned()),
         Err(error) => CommandResult::of_failure(&error),
     }
 }
@@ -176,7 +176,7 @@ impl CommandResult {
         match error {
             openssh::Error::Remote(_) => Self::NoSuchCommand,
             openssh::Error::RemoteProcessTerminated => {
-                Self::Lost("ended by a signal, or the connection broke".to_owned())
+                Self::Lost("terminated by a signal, or the connection broke".to_owned())
             }
             error => Self::Lost(format!("the connection broke: {error}")),
         }

@@ -123,8 +123,8 @@ impl ControlMaster {
                 Ok(Some(status)) if status.code() == Some(NO_SUCH_COMMAND) => {
                     return Err("cannot start ssh: install openssh-client".to_owned());
                 }
-                Ok(Some(status)) => return Err(self.last_line(&format!("ssh ended: {status}"))),
-                Err(error) => return Err(format!("lost track of ssh: {error}")),
+                Ok(Some(status)) => return Err(self.last_line(&format!("ssh exited: {status}"))),
+                Err(error) => return Err(format!("cannot wait for the ssh process: {error}")),
             }
         }
     }
@@ -258,16 +258,16 @@ impl ControlDir {
         let made = tempfile::Builder::new().prefix(PREFIX).permissions(private).tempdir_in(run_dir);
         let made = Self(made.map_err(|error| {
             format!(
-                "{RUN_DIR}: no folder for ssh's control socket can be made in {}: {error}; make \
-                 that a directory in which this user may write, or name another",
+                "{RUN_DIR}: cannot create a directory for ssh's control socket in {}: {error}; \
+                 create that directory and make it writable for this user, or choose another",
                 run_dir.display()
             )
         })?);
         let bytes = made.socket().as_os_str().len();
         if bytes > MAX_SOCKET_BYTES {
             return Err(format!(
-                "{RUN_DIR}: {} is too long for ssh's control socket: name a directory whose path \
-                 has at most {} bytes",
+                "{RUN_DIR}: {} is too long for ssh's control socket; choose a directory whose \
+                 path has at most {} bytes",
                 run_dir.display(),
                 MAX_SOCKET_BYTES + run_dir.as_os_str().len() - bytes
             ));

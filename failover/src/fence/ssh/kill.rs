@@ -100,7 +100,7 @@ impl Kill<'_> {
         log_output(&fuser, &killed);
         match killed {
             CommandResult::Exited { status: 0, .. } => {
-                self.await_gone("BusyBox's fuser killed its owner", None).await
+                self.await_gone("BusyBox's fuser killed the process on the port", None).await
             }
             _ => self.no_owner_found(seen).await,
         }
@@ -114,9 +114,9 @@ impl Kill<'_> {
                 Outcome::Fenced(format!("no process listens on port {port} any more, says {by}"))
             }
             Listening::Yes(by) => Outcome::NotFenced(format!(
-                "{by} shows that port {port} is in use, and {} may not see or kill its owner: let \
-                 sshfence log in as root or as the NameNode's own user, sshfence(USER), or write \
-                 shell(SCRIPT) that uses sudo on the target",
+                "{by} shows that port {port} is in use, but {} may not see or kill its owner. Use \
+                 sshfence(USER) to log in as root or as the NameNode's own user, or use \
+                 shell(SCRIPT) with a script that runs sudo on the target",
                 self.user
             )),
             Listening::Unknown(why) => Outcome::NotFenced(no_proof(port, &why)),
@@ -136,8 +136,8 @@ impl Kill<'_> {
         }
         let Some((owners, by)) = owners(self.connection, port).await else {
             return Outcome::NotFenced(format!(
-                "port {port} is in use, the target has no fuser, and neither ss nor lsof shows {} \
-                 its owner: install psmisc there, and log in as root or the NameNode's own user",
+                "port {port} is in use, but the target has no fuser, and {} cannot see the process \
+                 with ss or lsof; install psmisc there, and log in as root or the NameNode's own user",
                 self.user
             ));
         };
@@ -145,10 +145,11 @@ impl Kill<'_> {
         let pids = pids.join(" ");
         match self.connection.run(&format!("kill -KILL {pids}")).await {
             CommandResult::Exited { status: 0, .. } => {
-                self.await_gone(&format!("killed {pids}, which {by} showed"), None).await
+                self.await_gone(&format!("killed {pids}, which {by} showed on the port"), None)
+                    .await
             }
             other => Outcome::NotFenced(format!(
-                "{by} shows that {pids} listens on port {port}, and kill: {}",
+                "{by} shows that {pids} listens on port {port}, but kill failed: {}",
                 other.summary()
             )),
         }
@@ -167,8 +168,8 @@ impl Kill<'_> {
                 }
                 Listening::Yes(by) if started.elapsed() > GONE_LIMIT => {
                     return Outcome::NotFenced(format!(
-                        "{done}, and {} s later {by} still shows port {port} in use: check whether \
-                         something starts the process again",
+                        "{done}, but {} s later {by} still shows port {port} in use; check whether \
+                         a supervisor restarts the process",
                         GONE_LIMIT.as_secs()
                     ));
                 }
@@ -187,7 +188,7 @@ fn log_output(command: &str, result: &CommandResult) {
         rest.iter().for_each(|line| log.line(line, LogLevel::Warn));
         if !hidden.is_empty() {
             let count = hidden.len();
-            let line = format!("this user may not see {count} open files of other processes");
+            let line = format!("open files of other processes that this user may not see: {count}");
             log.line(&line, LogLevel::Info);
         }
     }

@@ -122,7 +122,7 @@ impl SshMethod<'_> {
         match self.connect(target, Remarks::Kept).await {
             Err(why) => check.bad("login", &why, &self.login_remedy(target, &why)),
             Ok(connection) => {
-                check.good("login", format!("{} lets this key in", self.place(target)));
+                check.good("login", format!("{} accepts the key", self.place(target)));
                 if connection.has_forced_command().await {
                     check.forced_command();
                 } else {
@@ -143,8 +143,8 @@ impl SshMethod<'_> {
         let host = bare_host(target);
         if !is_plain_host(host) {
             return Err(format!(
-                "{host:?} is not a valid host name, so no command is built from it; find out \
-                 what wrote the breadcrumb in ZooKeeper"
+                "{host:?} is not a valid host name, so no command was run; find out which \
+                 client wrote the breadcrumb in ZooKeeper"
             ));
         }
         port_of(target)?;
@@ -160,8 +160,8 @@ impl SshMethod<'_> {
 
     fn hung(&self, target: &FenceTarget) -> String {
         format!(
-            "the commands on {} did not end within {} ms: check what hangs there, a program or a \
-             startup file of the login shell",
+            "the commands on {} did not end within {} ms; check whether a program or a startup \
+             file of the login shell hangs on that host",
             self.place(target),
             self.options.command_deadline.as_millis()
         )
@@ -180,12 +180,12 @@ impl SshMethod<'_> {
         let what = if why.contains("Permission denied") {
             format!("add the public key of {key} to authorized_keys on {host}")
         } else if why.contains("Host key verification failed") {
-            format!("see whether {host} has a new host key, and correct known_hosts here")
+            format!("check whether {host} has a new host key, and update known_hosts on this host")
         } else {
-            format!("see whether {host} is on, and whether its sshd listens on port {port}")
+            format!("check that {host} is up and that its sshd listens on port {port}")
         };
         format!(
-            "{what}. This must work here, as this user: ssh -p {port} -i {key} {user}{host} true"
+            "{what}. To test, run this on this host as this user: ssh -p {port} -i {key} {user}{host} true"
         )
     }
 

@@ -26,14 +26,14 @@ pub(super) async fn public_key(path: &Path) -> Result<String, String> {
     let invalid = |why: &str| format!("ssh cannot read it: {why}");
     let output = timeout(READ_LIMIT, keygen.output())
         .await
-        .map_err(|_| invalid("ssh-keygen does not end"))?
-        .map_err(|error| invalid(&format!("ssh-keygen does not start: {error}")))?;
+        .map_err(|_| invalid("ssh-keygen timed out"))?
+        .map_err(|error| invalid(&format!("cannot start ssh-keygen: {error}")))?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned());
     }
     let message = String::from_utf8_lossy(&output.stderr);
     if message.contains("passphrase") {
-        let why = "it needs a passphrase: make a key without one, ssh-keygen -p -N '' removes it";
+        let why = "the key needs a passphrase; use a key without one, or run ssh-keygen -p -N ''";
         return Err(why.to_owned());
     }
     Err(invalid(message.lines().last().unwrap_or("ssh-keygen failed").trim()))
@@ -49,7 +49,9 @@ fn check_file(path: &Path) -> Result<(), String> {
     // ssh checks the mode only of files of its own user.
     let mode = metadata.mode() & 0o777;
     if metadata.uid() == geteuid().as_raw() && mode & OTHERS != 0 {
-        return Err(format!("others may read it (mode {mode:o}), so ssh refuses it: chmod 600"));
+        return Err(format!(
+            "other users can access the key (mode {mode:o}), so ssh refuses it; run chmod 600"
+        ));
     }
     Ok(())
 }

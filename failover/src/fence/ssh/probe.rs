@@ -105,7 +105,7 @@ impl Probe {
         if listed.contains(&sshd_port) {
             return Ok(Listening::No(name));
         }
-        Err(format!("{name} does not even list sshd's port {sshd_port}"))
+        Err(format!("{name} is unreliable: it does not list sshd's port {sshd_port}"))
     }
 
     async fn by_connect(
@@ -219,8 +219,8 @@ fn judge(remote: &CommandResult) -> Connect {
 impl Connect {
     fn why(&self, host: &str, port: u16) -> String {
         match self {
-            Self::Accepted => format!("{host}:{port} accepts"),
-            Self::Refused => format!("{host}:{port} refuses"),
+            Self::Accepted => format!("{host}:{port} accepts connections"),
+            Self::Refused => format!("{host}:{port} refuses connections"),
             Self::Unclear(why) => format!("{host}:{port}: {why}"),
         }
     }

@@ -305,7 +305,10 @@ fn a_wrong_server_of_zookeeper_is_named_at_the_start() {
     const KEY: &str = "ha.zookeeper.quorum";
     for bad in ["node2:218l", "node2:99999", "node2:0", "node2：2181", "node 2:2181", "'node2'"] {
         let reported = value_failure(&[(KEY, &format!("node1:2181,{bad},node3:2181/path"))]);
-        assert!(reported.contains(&format!("{bad:?} is not a server of ZooKeeper")), "{reported}");
+        assert!(
+            reported.contains(&format!("{bad:?} is not a valid ZooKeeper address")),
+            "{reported}"
+        );
     }
     let read = settings(&[(KEY, " node1:2181, ,node2,")]).zookeeper.quorum;
     assert_eq!(read, "node1:2181,node2");

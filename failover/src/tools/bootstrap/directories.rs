@@ -86,7 +86,7 @@ impl Directories {
     /// Compares the images that were just written with their digests. A bad one is given the name of an
     /// unfinished one, so that the next run replaces it.
     pub(super) fn check_new_images(&self) -> Result<()> {
-        ensure!(self.content()? == Content::Namespace, "Hadoop left no image");
+        ensure!(self.content()? == Content::Namespace, "Hadoop did not write an fsimage");
         let mut currents: Vec<_> = self.0.iter().map(|path| path.join("current")).collect();
         currents.sort();
         currents.dedup();
@@ -97,7 +97,7 @@ impl Directories {
                 let digest = fs::read_to_string(image.with_extension("md5")).unwrap_or_default();
                 if !digest.starts_with(&hex::encode(hasher.finalize())) {
                     fs::rename(&image, current.join(name.replace('_', ".ckpt_")))?;
-                    bail!("{} is not whole: check the disk", image.display());
+                    bail!("{} does not match its MD5 checksum; check the disk", image.display());
                 }
             }
         }
@@ -210,7 +210,13 @@ mod tests {
             .unwrap();
         directories.check_new_images().unwrap();
         fs::write(root.path().join("current/fsimage_7"), "other").unwrap();
-        assert!(directories.check_new_images().unwrap_err().to_string().contains("is not whole"));
+        assert!(
+            directories
+                .check_new_images()
+                .unwrap_err()
+                .to_string()
+                .contains("does not match its MD5")
+        );
         assert_eq!(directories.content().unwrap(), Content::Beginning);
     }
 }

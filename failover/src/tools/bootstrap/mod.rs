@@ -36,12 +36,13 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Hadoop's commands also fail if a server is restarted meanwhile.
 const ATTEMPTS: u32 = 3;
 
-/// Prepare this host's NameNode for its start
+/// Prepare this host's NameNode to start
 ///
-/// Run it before each start of each NameNode, as its user. In a new cluster it creates the znodes, one
-/// NameNode formats, and the others copy its image; it waits for the servers that this needs. A
-/// NameNode that has a namespace is left alone, and nothing with data is ever formatted. If it is
-/// killed, the next run finishes the job.
+/// Run this command before every start of every NameNode, as the NameNode's user. In a new cluster
+/// it creates the znodes, one NameNode formats the namespace, and the other NameNodes copy the
+/// fsimage. The command waits for the servers that it needs. It does not change a NameNode that has
+/// a namespace, and never formats storage that contains data. If it is killed, the next run
+/// completes the work.
 ///
 /// In a federation, a new nameservice takes the cluster ID of the other nameservices. If all
 /// nameservices are new, they agree on one cluster ID through ZooKeeper.
@@ -49,14 +50,14 @@ const ATTEMPTS: u32 = 3;
 #[command(after_help = "\
 Exit status:
   0  The NameNode can start
-  2  It cannot; the last line has the reason
+  2  The NameNode cannot start; the last line of output gives the reason
 
 Examples:
   zkfc-rs bootstrap && hdfs namenode
   zkfc-rs bootstrap -clusterId CID-production
   zkfc-rs bootstrap --hdfs /opt/hadoop/bin/hdfs -D dfs.ha.namenode.id=nn1")]
 pub(super) struct Options {
-    /// Hadoop's command
+    /// The path of Hadoop's hdfs command
     #[arg(long, value_name = "PROGRAM", default_value = "hdfs")]
     hdfs: PathBuf,
     /// The cluster ID to use if this run formats. Hadoop's spelling -clusterId works too
@@ -106,8 +107,9 @@ pub(super) async fn run(
     let directories = Directories::from_conf(&settings.conf)?;
     let lock = directories.open_lock()?;
     if lock.try_lock().is_err() {
-        log("waiting for an earlier run on this host to end");
-        lock.lock().context("cannot lock the NameNode's directory; list a local one first")?;
+        log("waiting for an earlier run on this host to finish");
+        lock.lock()
+            .context("cannot lock the NameNode's directory; list a local directory first")?;
     }
     let hadoop = Hadoop { program: &options.hdfs, settings: &settings, generic };
     let federation = Federation { context, survey: &survey, requested: options.cluster_id.clone() };
@@ -150,7 +152,7 @@ async fn obtain_namespace(
                 ClusterIdStep::Refuse(why) => bail!(why),
             },
             Step::CopyFrom(peer) => {
-                log(format_args!("copying the image of {peer}"));
+                log(format_args!("copying the fsimage of {peer}"));
                 directories.remove_empty_previous()?;
                 hadoop.run(&["-bootstrapStandby"]).and_then(|()| directories.check_new_images())
             }
@@ -188,8 +190,8 @@ fn was_interrupted(directories: &Directories) -> Result<Option<bool>> {
     match directories.content()? {
         Content::Namespace => Ok(None),
         Content::Remains(file) => bail!(
-            "{} may be data, but the image or VERSION is missing, so nothing was changed. Mount all \
-             disks; or move that directory aside to get the image of another NameNode",
+            "{} may be data, but the fsimage or VERSION is missing, so nothing was changed. Mount \
+             all disks, or move that directory aside to copy the fsimage from another NameNode",
             file.display()
         ),
         content => Ok(Some(content == Content::Beginning)),
@@ -238,11 +240,12 @@ impl Hadoop<'_> {
         let status =
             command.args(action).args(["-force", "-nonInteractive"]).stdin(Stdio::null()).status();
         let (program, action) = (self.program.display(), action.join(" "));
-        let status = status
-            .with_context(|| format!("cannot run {program}; --hdfs names Hadoop's command"))?;
+        let status = status.with_context(|| {
+            format!("cannot run {program}; give the path of Hadoop's hdfs with --hdfs")
+        })?;
         ensure!(
             status.success(),
-            "{program} namenode {action} ended with {status}; its log is above"
+            "{program} namenode {action} failed ({status}); see its log above"
         );
         Ok(())
     }

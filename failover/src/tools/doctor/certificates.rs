@@ -21,6 +21,6 @@ fn finding(path: &Path, weakness: Option<Weakness>) -> Finding {
     const AREA: &str = "security";
     match weakness {
         Some(Weakness { found, remedy }) => Finding::doubtful(AREA, path.display(), found, remedy),
-        None => Finding::good(AREA, path.display(), "nothing is weak about its certificates"),
+        None => Finding::good(AREA, path.display(), "no weak certificates found"),
     }
 }

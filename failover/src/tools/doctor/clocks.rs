@@ -38,7 +38,7 @@ pub(super) async fn measure(
 
 /// Returns the clock of the first server that answers; otherwise the error of the first one.
 async fn first(client: &HttpClient, servers: &[String]) -> Result<i64, String> {
-    let mut answer = Err("it has no address".to_owned());
+    let mut answer = Err("no web address is configured".to_owned());
     for (index, server) in servers.iter().enumerate() {
         let clock = ahead(client, server).await;
         if index == 0 || clock.is_ok() {
@@ -58,7 +58,8 @@ async fn ahead(client: &HttpClient, server: &str) -> Result<i64, String> {
     let answer = answer.map_err(|error| format!("{server}: {error}"))?;
     let now = i64::try_from(time::now_ms() / 1000).unwrap_or(i64::MAX);
     let date = answer.headers().get("date").and_then(|date| seconds(date.to_str().ok()?));
-    date.map(|date| date - now).ok_or_else(|| format!("{server}: its answer has no date"))
+    date.map(|date| date - now)
+        .ok_or_else(|| format!("{server}: the response has no valid Date header"))
 }
 
 /// Returns a finding for each clock. Elections do not depend on them: sessions and limits use
@@ -75,8 +76,8 @@ pub(super) fn check(clocks: &[Clock]) -> Vec<Finding> {
                 AREA,
                 name,
                 format!("{} s {how} this host", ahead.abs()),
-                "let chrony or ntpd set all clocks: log files cannot be compared, and Kerberos \
-                 refuses more than five minutes",
+                "synchronize all clocks with chrony or ntpd; clock skew makes logs hard to \
+                 compare, and Kerberos rejects a skew of more than five minutes",
             )
         }
     };

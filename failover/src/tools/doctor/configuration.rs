@@ -30,7 +30,7 @@ fn here(settings: &NameserviceSettings, local: Option<&NameNodeId>) -> Finding {
         None => Finding::good(
             AREA,
             "this host",
-            format!("runs no NameNode of {}; seen from outside", settings.name),
+            format!("runs no NameNode of {}; checking it remotely", settings.name),
         ),
     }
 }
@@ -71,7 +71,8 @@ fn namenodes(settings: &NameserviceSettings) -> Vec<Finding> {
                         format!("dfs.ha.fencing.methods of {}", id.namenode),
                         "not set",
                         "set it, for example to sshfence, with \
-                         dfs.ha.fencing.ssh.private-key-files: no controller starts without",
+                          dfs.ha.fencing.ssh.private-key-files; a controller does not start \
+                          without a fencing method",
                     ));
                 }
             }
@@ -90,7 +91,7 @@ fn zookeeper(settings: &NameserviceSettings) -> Vec<Finding> {
                 AREA,
                 format!("ZooKeeper for {}", id.namenode),
                 error,
-                "correct the value; without it the controller does not start",
+                "correct the value; otherwise the controller does not start",
             )),
             (Ok(zookeeper), None) => first = Some((id, zookeeper)),
             (Ok(zookeeper), Some((other, its))) => {
@@ -100,8 +101,8 @@ fn zookeeper(settings: &NameserviceSettings) -> Vec<Finding> {
                         AREA,
                         "ha.zookeeper.quorum",
                         format!("{} for {id}, and {} for {other}", mine.1, theirs.1),
-                        "name the same ensemble and parent znode for all: controllers that do \
-                         not meet at one lock make two actives",
+                        "configure the same ensemble and parent znode for all controllers; \
+                         different locks lead to two active NameNodes (split-brain)",
                     ));
                 }
             }
@@ -175,7 +176,7 @@ mod tests {
         let unfenced = only_bad(&[("dfs.ha.fencing.methods.ns.nn2", " ")]);
         assert_eq!(unfenced.subject, "dfs.ha.fencing.methods of nn2");
         let apart = only_bad(&[("ha.zookeeper.quorum.ns.nn2", "node3:2181")]);
-        assert!(apart.remedy.unwrap().contains("two actives"));
+        assert!(apart.remedy.unwrap().contains("two active NameNodes"));
         let nowhere = only_bad(&[("dfs.namenode.rpc-address.ns.nn2", "")]);
         assert_eq!(nowhere.subject, "ns/nn2");
     }

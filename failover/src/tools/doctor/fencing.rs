@@ -26,7 +26,7 @@ pub(super) fn check_fencing(check: &TargetCheck) -> Finding {
         Some(row) if row.state != CheckState::Good => {
             Finding::doubtful(AREA, &check.id, found(row), remedy(row))
         }
-        _ => Finding::good(AREA, &check.id, "login, tools and permission are there"),
+        _ => Finding::good(AREA, &check.id, "login, tools and permissions are in order"),
     }
 }
 
@@ -50,7 +50,7 @@ pub(super) fn check_self_fencing(overview: &NameserviceInfo) -> Option<Finding> 
             AREA,
             subject,
             format!("self-fencing is off: {why}"),
-            "remove that cause; until then, a failover from a lost host needs `zkfc-rs confirm-fenced`",
+            "fix the cause; until then, a failover from a lost host needs `zkfc-rs confirm-fenced`",
         ),
         _ => Finding::unknown(AREA, subject, "its controller does not report self-fencing"),
     })
@@ -66,7 +66,7 @@ pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> 
     for ((id, policy), _) in readable {
         match policy {
             Err(error) => {
-                let remedy = "correct the value; without it the controller does not start";
+                let remedy = "correct the value; otherwise the controller does not start";
                 return Some(Finding::bad(
                     AREA,
                     format!("{EVIDENCE_SILENCE} of {}", id.namenode),
@@ -82,10 +82,13 @@ pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> 
 
 fn described(silence: Option<Duration>) -> String {
     match silence {
-        None => "off: a host that no method reaches waits for `zkfc-rs confirm-fenced`".to_owned(),
+        None => "off: if no fencing method reaches a host, the failover waits for \
+                 `zkfc-rs confirm-fenced`"
+            .to_owned(),
         Some(silence) => format!(
-            "on: where every method fails, {} s of silence and a promise of the JournalNodes count \
-             as fenced; an old active that still runs may serve stale reads until it writes",
+            "on: if every fencing method fails, the old active NameNode counts as fenced after {} s \
+             of silence and an epoch promise by the JournalNodes; if it is still running, it may \
+             serve stale reads until it tries to write",
             silence.as_secs_f64()
         ),
     }

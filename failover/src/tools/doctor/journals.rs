@@ -28,7 +28,8 @@ pub(super) fn check(
             vec![Finding::doubtful(AREA, KEY, "not set here", remedy)]
         }
         Err(why) => {
-            let remedy = "correct it; it is qjournal://host:8485;host:8485;host:8485/NAME";
+            let remedy =
+                "correct the value; the format is qjournal://host:8485;host:8485;host:8485/NAME";
             vec![Finding::bad(AREA, KEY, why, remedy)]
         }
     }
@@ -36,10 +37,10 @@ pub(super) fn check(
 
 fn check_nodes(name: &str, login: Result<(), &String>, nodes: &[JournalNodeInfo]) -> Vec<Finding> {
     if let Err(why) = login {
-        let remedy = "correct what the message names, or run this as the controller's user";
+        let remedy = "fix the reported error, or run this command as the controller's user";
         let not_asked =
             nodes.iter().map(|node| Finding::doubtful(AREA, &node.address, why, remedy));
-        let majority = Finding::unknown(AREA, majority_of(name), "no node was asked");
+        let majority = Finding::unknown(AREA, majority_of(name), "no JournalNode was queried");
         return not_asked.chain([majority]).collect();
     }
     if let Some(denial) = nodes
@@ -47,7 +48,7 @@ fn check_nodes(name: &str, login: Result<(), &String>, nodes: &[JournalNodeInfo]
         .filter_map(|node| node.state.as_ref().err())
         .find(|error| PollError::is_restriction(error))
     {
-        let found = format!("{denial}. The NameNodes' user may check the JournalNodes");
+        let found = format!("{denial}. To check the JournalNodes, run this as the NameNodes' user");
         return vec![Finding::unknown(AREA, majority_of(name), found)];
     }
     let newest = nodes.iter().filter_map(|node| node.promised_epoch).max();
@@ -56,25 +57,25 @@ fn check_nodes(name: &str, login: Result<(), &String>, nodes: &[JournalNodeInfo]
 }
 
 fn check_node(node: &JournalNodeInfo, newest: Option<u64>) -> Finding {
-    let why = || node.reason.as_deref().unwrap_or("it reports no reason").to_owned();
+    let why = || node.reason.as_deref().unwrap_or("no reason was reported").to_owned();
     let doubtful = |found: String, remedy| Finding::doubtful(AREA, &node.address, found, remedy);
     match (&node.state, node.promised_epoch) {
         (Err(error), _) => doubtful(
             error.to_string(),
-            "start it, and see its log; a new active needs a majority of them",
+            "check the JournalNode's log and start it; a failover needs a majority of JournalNodes",
         ),
         (Ok(SyncState::NotFormatted), _) => {
             let how = node.reason.as_deref().map(|how| format!(": {how}")).unwrap_or_default();
-            let remedy = "see whether its disk is mounted, and `journalnode status`";
+            let remedy = "check that its disk is mounted, and run `journalnode status`";
             doubtful(format!("not formatted{how}"), remedy)
         }
         (Ok(SyncState::OutOfService), _) => {
-            doubtful(why(), "mend its disk, or make room; see `journalnode status`")
+            doubtful(why(), "repair its disk or free up space; see `journalnode status`")
         }
         (_, Some(epoch)) if Some(epoch) < newest => doubtful(
-            format!("promised epoch {epoch}, and others {}", newest.unwrap_or(0)),
-            "it was away at the last failover; it follows at the next one, or see `journalnode \
-             status` for how far it is",
+            format!("promised epoch {epoch}, but the highest is {}", newest.unwrap_or(0)),
+            "this JournalNode missed the last failover and learns the epoch at the next one; \
+             `journalnode status` shows its lag",
         ),
         (_, Some(epoch)) => Finding::good(AREA, &node.address, format!("promised epoch {epoch}")),
         (_, None) => Finding::good(AREA, &node.address, "answers"),
@@ -92,11 +93,11 @@ fn majority(name: &str, nodes: &[JournalNodeInfo]) -> Finding {
     let needed = all / 2 + 1;
     let (subject, found) = (majority_of(name), format!("{up} of {all} answer, {needed} needed"));
     if up < needed {
-        let remedy = "start JournalNodes until a majority runs: no NameNode becomes active without";
+        let remedy = "start JournalNodes; without a majority no NameNode can become active";
         return Finding::bad(AREA, subject, found, remedy);
     }
     if all < 3 {
-        let remedy = "run three JournalNodes: fewer bear no failure";
+        let remedy = "run three JournalNodes; fewer cannot tolerate any failure";
         return Finding::doubtful(AREA, subject, found, remedy);
     }
     Finding::good(AREA, subject, found)

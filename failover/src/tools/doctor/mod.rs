@@ -33,18 +33,18 @@ pub use hadoop_common::tools::finding::{Finding, Verdict};
 
 /// Check everything that automatic failover needs.
 ///
-/// That is configuration, names, ZooKeeper, znodes, breadcrumb, JournalNodes, NameNodes, clocks, fencing,
-/// and the protection from wrong deletions.
-/// Run it on each host of a controller, as the user of the controller. Nothing is changed.
+/// Checks the configuration, DNS, ZooKeeper, znodes, the breadcrumb, JournalNodes, NameNodes,
+/// clocks, fencing, and the protection against accidental deletion. Run it on each controller host,
+/// as the controller's user. It changes nothing.
 ///
-/// Exit status: 0 if nothing is bad, 1 if something is, 2 if the configuration names nothing to
-/// check.
+/// Exit status: 0 if no check is bad, 1 if at least one check is bad, 2 if the configuration
+/// contains nothing to check.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Example:
   sudo -u hdfs zkfc-rs doctor")]
 pub struct Options {
-    /// One JSON object instead of a table.
+    /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
 }
@@ -132,7 +132,7 @@ async fn check_port(context: &Context, key: &'static str, address: &HostPort) ->
     let address = match listen_address(address).await {
         Ok(address) => address,
         Err(error) => {
-            return Finding::bad("ports", key, error, "add it to DNS or to /etc/hosts");
+            return Finding::bad("ports", key, error, "add the host name to DNS or to /etc/hosts");
         }
     };
     let found = listening::check(ZKFC, &context.conf, key, address);

@@ -26,7 +26,7 @@ pub(super) fn check_ensemble(
     let are_asked = view.members.seen.iter().any(is_asked);
     findings.push(match are_asked {
         true => majority(&view.members, view.election.is_ok()),
-        false => Finding::unknown(ENSEMBLE, "majority", "no server was asked"),
+        false => Finding::unknown(ENSEMBLE, "majority", "no server was queried"),
     });
     match (&view.election, settings.first_zookeeper()) {
         (Ok(election), Ok(zookeeper)) => {
@@ -50,7 +50,7 @@ pub(super) fn check_ensemble(
             match are_asked {
                 true => "start ZooKeeper, or correct ha.zookeeper.quorum and ha.zookeeper.auth",
                 // The servers have no part in it.
-                false => "correct what the message names, or run this as the controller's user",
+                false => "fix the reported error, or run this command as the controller's user",
             },
         )),
         (Ok(_), Err(_)) => {}
@@ -81,14 +81,14 @@ pub(super) fn check_data_dirs(dirs: &[DataDir]) -> Vec<Finding> {
             None => Finding::unknown(
                 ENSEMBLE,
                 subject,
-                "not reported: conf is not in 4lw.commands.whitelist; see zoo.cfg there",
+                "unknown, because conf is not in 4lw.commands.whitelist; see the server's zoo.cfg",
             ),
             Some(dir) if Path::new(dir).starts_with("/tmp") => Finding::doubtful(
                 ENSEMBLE,
                 subject,
                 dir,
-                "move dataDir out of /tmp, one server after the other: systems empty it, and a \
-                 voter that forgets what it voted for may cost the whole ensemble its data",
+                "move dataDir out of /tmp, one server at a time. The operating system cleans /tmp, \
+                 and a voter that loses its state can cause data loss for the whole ensemble",
             ),
             Some(dir) => Finding::good(ENSEMBLE, subject, dir),
         }
@@ -107,7 +107,7 @@ fn member(member: &Member) -> Finding {
                 false => Finding::bad(
                     ENSEMBLE,
                     address,
-                    format!("{found}, which zkfc-rs cannot work with"),
+                    format!("{found}, which zkfc-rs does not support"),
                     "upgrade the server: ZooKeeper 3.4 or newer is needed",
                 ),
             }
@@ -119,8 +119,8 @@ fn member(member: &Member) -> Finding {
             ENSEMBLE,
             address,
             fault,
-            "start the server, and see its log; the others do without it as long as a majority \
-             of the voters runs",
+            "check the server's log and start it; the ensemble stays available while a majority \
+             of the voters is running",
         ),
     }
 }
@@ -134,18 +134,19 @@ fn majority(members: &Members, has_session: bool) -> Finding {
     let doubtful = |found: &str, remedy| Finding::doubtful(ENSEMBLE, "majority", found, remedy);
     // One name may stand for several servers, of which one was asked.
     if has_session && (!are_roles_known || up < needed) {
-        Finding::good(ENSEMBLE, "majority", "a session was opened, so there is one")
+        Finding::good(ENSEMBLE, "majority", "a session was opened, so a majority is running")
     } else if !has_session && up < needed {
         let remedy = "start a majority of the voters: no NameNode can become active without it";
         Finding::bad(ENSEMBLE, "majority", found, remedy)
     } else if voters == 1 {
         let found = "a single server: no failover works while it is down";
-        doubtful(found, "run three voters, on hosts of their own")
+        doubtful(found, "run three voters on separate hosts")
     } else if voters % 2 == 0 {
-        let found = format!("{found}; {voters} voters bear no more failures than {}", voters - 1);
+        let found =
+            format!("{found}; {voters} voters tolerate no more failures than {}", voters - 1);
         doubtful(&found, "make one of them an observer, or add a voter")
     } else if up == needed {
-        let found = format!("{found}: the next voter that fails takes ZooKeeper down");
+        let found = format!("{found}; if one more voter fails, ZooKeeper becomes unavailable");
         doubtful(&found, "start the missing voters")
     } else {
         Finding::good(ENSEMBLE, "majority", found)
@@ -159,10 +160,10 @@ fn timeout(asked: std::time::Duration, given: std::time::Duration) -> Finding {
     Finding::doubtful(
         ENSEMBLE,
         SESSION_TIMEOUT,
-        format!("{asked:?} is configured, and the servers give {given:?}"),
+        format!("{asked:?} is configured, but the servers negotiated {given:?}"),
         format!(
-            "a lost host is noticed after {given:?}; change tickTime or \
-             min/maxSessionTimeout of the servers' zoo.cfg, or the key"
+            "a lost host is detected after {given:?}; change this key, or tickTime, \
+             minSessionTimeout or maxSessionTimeout in the servers' zoo.cfg"
         ),
     )
 }
@@ -179,7 +180,7 @@ pub(super) fn check_znodes(view: &NameserviceSnapshot) -> Vec<Finding> {
     if !election.is_formatted {
         let parent = &election.paths.parent;
         let remedy = "run `zkfc-rs -formatZK` once, on one NameNode host";
-        return vec![Finding::bad(ZNODES, parent, "not there", remedy)];
+        return vec![Finding::bad(ZNODES, parent, "does not exist", remedy)];
     }
     let mut findings: Vec<_> =
         election.acls.iter().map(|(path, entries)| acl(path, entries)).collect();
@@ -219,16 +220,16 @@ fn lock(view: &NameserviceSnapshot, election: &ElectionView) -> Finding {
         (_, Some(old)) => Finding::bad(
             ZNODES,
             SUBJECT,
-            format!("no NameNode is active: {old} is to be fenced first"),
-            "make fencing work (see below), or stop it; if its host is certainly off: \
-             `zkfc-rs confirm-fenced`",
+            format!("no NameNode is active: {old} must be fenced first"),
+            "fix fencing (see below), or stop that NameNode. If you are sure that its host is \
+             powered off, run `zkfc-rs confirm-fenced`",
         ),
         (Some(lock), None) => Finding::good(ZNODES, SUBJECT, format!("held for {}", lock.text())),
         (None, None) => Finding::bad(
             ZNODES,
             SUBJECT,
             "free",
-            "start the controllers, and see in their logs why none takes part in the election",
+            "start the controllers; if they are running, their logs show why none joins the election",
         ),
     }
 }
@@ -236,7 +237,8 @@ fn lock(view: &NameserviceSnapshot, election: &ElectionView) -> Finding {
 fn pause(election: &ElectionView) -> Option<Finding> {
     let paused = election.paused.as_ref()?;
     let found = format!("paused by {}: {}", paused.by, paused.why);
-    let remedy = "run `zkfc-rs resume` when that is over: nothing fails over until then";
+    let remedy =
+        "run `zkfc-rs resume` when you are done; until then there is no automatic failover";
     Some(Finding::doubtful(ZNODES, "pause", found, remedy))
 }
 
@@ -271,7 +273,7 @@ fn against(settings: &NameserviceSettings, path: &str, named: &NodeRecord) -> Fi
     let Some(namenode) = settings.good_namenodes().find(|namenode| namenode.id == node.id) else {
         let known: Vec<_> = settings.namenodes.iter().map(|(id, _)| id.namenode.as_str()).collect();
         let (name, known) = (&settings.name, known.join(", "));
-        let found = format!("names {node}, and dfs.ha.namenodes.{name} has {known}");
+        let found = format!("names {node}, but dfs.ha.namenodes.{name} lists {known}");
         return Finding::doubtful(BREADCRUMB, path, found, way_out(path, node));
     };
     let configured = &namenode.service_address;
@@ -279,7 +281,7 @@ fn against(settings: &NameserviceSettings, path: &str, named: &NodeRecord) -> Fi
         return Finding::good(BREADCRUMB, path, node);
     }
     // Only doubtful: Java compares addresses, so names that resolve to the same one are equal.
-    let found = format!("names {node}, and the configuration has it at {configured}");
+    let found = format!("names {node}, but the configured address is {configured}");
     Finding::doubtful(BREADCRUMB, path, found, way_out(path, node))
 }
 
@@ -287,8 +289,8 @@ fn way_out(path: &str, node: &ActiveNode) -> String {
     let ActiveNode { id, hostname, port, .. } = node;
     format!(
         "the next failover runs the fencing methods for {hostname}:{port}. If they fail, make sure \
-         that no NameNode runs there, and run `zkfc-rs confirm-fenced {id}`. Java's controllers \
-         stop at such a difference (\"Mismatched address\") until {path} is deleted or rewritten"
+          that no NameNode runs there, and run `zkfc-rs confirm-fenced {id}`. Hadoop's ZKFC does \
+          not fail over (\"Mismatched address\") until {path} is deleted or rewritten"
     )
 }
 
@@ -314,7 +316,7 @@ mod tests {
         assert!(lost.found.starts_with("1 of 3 voters answer, 2 needed"), "{}", lost.found);
         let by_one_name = majority(&two_down, true);
         assert_eq!(by_one_name.verdict, Verdict::Good);
-        assert_eq!(by_one_name.found, "a session was opened, so there is one");
+        assert_eq!(by_one_name.found, "a session was opened, so a majority is running");
     }
 
     /// As with a keytab that this user may not read.
@@ -416,7 +418,7 @@ mod tests {
         assert_eq!(renamed.verdict, Verdict::Doubtful);
         assert_eq!(
             renamed.found,
-            "names nsd1907/nn1 at nn01:8020, and dfs.ha.namenodes.nsd1907 has nn3, nn2"
+            "names nsd1907/nn1 at nn01:8020, but dfs.ha.namenodes.nsd1907 lists nn3, nn2"
         );
         assert!(renamed.remedy.unwrap().contains("ActiveBreadCrumb"));
     }
