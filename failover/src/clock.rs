@@ -1,5 +1,6 @@
-//! Time that keeps running while the host is suspended. [`Instant`] stands still during a system
-//! suspend, so a lease that is measured with it alone would still look valid after the wake-up.
+//! A clock that keeps running while the host is suspended. [`Instant`] does not advance during a
+//! system suspend, so a lease measured only with [`Instant`] would still look valid after the host
+//! resumes.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -9,7 +10,7 @@ use rustix::time::{ClockId, clock_gettime};
 
 use crate::types::locked;
 
-/// A smaller change of the difference between the two clocks is noise from reading them separately.
+/// Smaller changes in the offset between the two clocks are noise from reading them separately.
 const SHORTEST_SUSPEND: Duration = Duration::from_millis(100);
 
 /// Returns the time since the host booted, including suspends. All processes of a host share it.

@@ -1,4 +1,5 @@
-//! The process: start in Java's order, control the NameNode, hand over at the end.
+//! The daemon's life cycle: start up in the same order as Hadoop's ZKFC, control the NameNode, and
+//! hand over the active role at shutdown.
 
 use std::io;
 use std::net::SocketAddr;
@@ -39,10 +40,10 @@ use crate::settings::{
 };
 use crate::types::ServiceState;
 
-/// The reason for the process to exit, with the exit status of Java's controller.
+/// The reason why the process exits. The exit statuses match those of Hadoop's ZKFC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// It could not continue.
+    /// A fatal error occurred.
     Failed,
     /// SIGTERM.
     Terminated,
@@ -55,7 +56,7 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// Returns the way in which the controller stops.
+    /// Returns how the controller shuts down for this exit reason.
     fn stop(self) -> Stop {
         match self {
             Self::Replaced => Stop::Detach,
@@ -75,8 +76,8 @@ impl Exit {
     }
 }
 
-/// Handles SIGTERM, SIGINT, SIGHUP and SIGUSR2 from now on; the future waits for one of them. Call
-/// this before the daemon reports that it is ready, as it may be stopped right after.
+/// Installs handlers for SIGTERM, SIGINT, SIGHUP and SIGUSR2, and returns a future that completes
+/// on the first signal. Call this before reporting readiness, because a signal may follow at once.
 pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
@@ -92,10 +93,10 @@ pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
     })
 }
 
-/// The time limit for handing over during a stop. Hadoop's scripts kill the process after 5 s, and
-/// the session must be closed before that.
+/// The timeout for handing over the active role at shutdown. Hadoop's scripts kill the process
+/// after 5 s, and the ZooKeeper session must be closed before then.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
-/// The time limit for answers to callers at the end.
+/// How long calls in progress may take to finish at shutdown.
 const DRAIN: Duration = Duration::from_millis(500);
 
 /// A controller that is bound to its port and has a session, but has not joined the election.
@@ -114,8 +115,9 @@ pub struct Daemon {
 }
 
 impl Daemon {
-    /// Checks the prerequisites and binds, in Java's order. The controller does not contact others
-    /// before [`Daemon::serve`]. `secure` is its identity in a secure cluster.
+    /// Checks the prerequisites and binds the ports, in the same order as Hadoop's ZKFC. The
+    /// controller does not contact its peers before [`Daemon::serve`]. `secure` is its Kerberos
+    /// identity, if any.
     #[expect(
         clippy::too_many_lines,
         reason = "the order of the steps decides which fault is reported"
@@ -189,7 +191,7 @@ impl Daemon {
         })
     }
 
-    /// Lets a second process of this binary watch over the lease. See [`watchdog`].
+    /// Starts a second process of this binary as the lease watchdog. See [`watchdog`].
     pub(crate) fn attach_watchdog(&self, generic_options: &[String]) {
         watchdog::attach(&self.enforcer, generic_options);
     }
@@ -204,13 +206,13 @@ impl Daemon {
         &self.handle
     }
 
-    /// Controls the NameNode until `stop` returns a reason to exit, or until it cannot continue.
+    /// Controls the NameNode until `stop` completes or a fatal error occurs.
     pub async fn serve(self, stop: impl Future<Output = Exit>) -> Exit {
         let Self { event_loop, handle, mut watchdog, rpc, .. } = self;
         let (stopping, stopped) = watch::channel(false);
         info!("serving {} on {}", self.settings.local.id, rpc.local_addr());
         let monitor = tokio::spawn(self.monitor.run());
-        // An active NameNode fences no other.
+        // The controller of an active NameNode never fences, so it needs no SSH logins.
         let controller = handle.clone();
         let is_needed = move || controller.service_state() != ServiceState::Active;
         let logins = tokio::spawn(self.peers.keep_logins(is_needed));
@@ -229,7 +231,7 @@ impl Daemon {
             exit = stop => {
                 info!("stopping: {exit:?}");
                 supervisor.stopping();
-                // While it holds the lock.
+                // Stop the lease keeper while the controller still holds the lock.
                 if let Some(keeper) = &keeper {
                     keeper.stop().await;
                 }
@@ -305,7 +307,7 @@ async fn check_parent(
     }
 }
 
-/// Checks that there is a fencing method. Without one the controller does not start, as in Java.
+/// Checks that a fencing method is configured. Like Hadoop's ZKFC, the controller requires one.
 async fn check_fencing(settings: &ControllerSettings) -> Result<(), StartFailure> {
     let namenode = settings.local.id.namenode.clone();
     let fencer = Fencer::configured(&settings.conf, &settings.local)
@@ -359,8 +361,8 @@ async fn bind_http(settings: &ControllerSettings) -> Result<Option<StatusServer>
     }))
 }
 
-/// Binds the port for pages that only this host can read. Another program may use the port, such as
-/// the controller of another nameservice: that must not stop this one.
+/// Binds the default loopback port of the status pages. Failure is not fatal, because another
+/// program, such as the controller of another nameservice, may be using the port.
 fn bind_local_pages() -> Option<StatusServer> {
     let bound = StatusServer::bind(LOCAL_PAGES);
     bound
@@ -381,7 +383,7 @@ async fn resolve(address: &HostPort, key: &'static str) -> Result<SocketAddr, St
     })
 }
 
-/// Resolves an address to listen at, without blocking.
+/// Resolves a listen address without blocking the runtime.
 pub(crate) async fn listen_address(address: &HostPort) -> io::Result<SocketAddr> {
     let address = address.clone();
     spawn_blocking(move || address.listen_address()).await?

@@ -1,5 +1,5 @@
-//! What the `zkfc-rs` binary and the benchmarks need beyond the public API. Unsupported: it may change
-//! in any release.
+//! Items that the `zkfc-rs` binary and the benchmarks need beyond the public API. This module is
+//! unsupported and may change in any release.
 
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
 

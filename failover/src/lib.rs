@@ -1,15 +1,14 @@
 //! A replacement for Hadoop's ZKFailoverController.
 //!
 //! - [`engine`] makes the decisions, without I/O.
-//! - [`coordination`] keeps lock and breadcrumb in ZooKeeper, and [`ledger`] the history and
-//!   operators' requests beside them.
-//! - [`fence`] fences an old active NameNode; if that fails, `evidence` of its death can replace
-//!   fencing. With `self_fencing`, a partitioned controller suspends its NameNode.
-//! - [`namenode`] calls NameNodes; [`rpc`] serves other controllers and `hdfs haadmin`.
-//! - `cluster` is the state of a cluster as seen from outside, and `overview` combines it for one
-//!   page.
-//! - [`http`] shows the controller's state; [`tools`] are the operators' commands.
-//! - [`settings`] is the typed configuration, and [`cli`] the command line.
+//! - [`coordination`] stores the lock and the breadcrumb in ZooKeeper, and [`ledger`] stores the
+//!   failover history and operator requests next to them.
+//! - [`fence`] fences an old active NameNode. If fencing fails, `evidence` that the NameNode is
+//!   dead can replace it. With `self_fencing`, a partitioned controller suspends its own NameNode.
+//! - [`namenode`] is the client for NameNodes; [`rpc`] serves other controllers and `hdfs haadmin`.
+//! - `cluster` queries the state of a cluster, and `overview` collects it for the overview page.
+//! - [`http`] serves the controller's status and metrics; [`tools`] are the operator commands.
+//! - [`settings`] is the typed configuration, and [`cli`] handles the command line.
 
 pub mod cli;
 mod clock;

@@ -1,4 +1,4 @@
-//! The log on stderr, as plain lines or JSON.
+//! Logging to stderr, as plain text or JSON.
 
 use std::io;
 

@@ -13,7 +13,7 @@ use hadoop_common::tools::terminal::has_colours;
 use tracing::error;
 use tracing_subscriber::EnvFilter;
 
-/// The variable that selects JSON for the log.
+/// The environment variable that selects the log format.
 const LOG_FORMAT: &str = "ZKFC_RS_LOG_FORMAT";
 /// The number of threads for the event loop, sessions and calls. Blocking work has its own threads.
 const WORKERS: usize = 2;
@@ -50,13 +50,13 @@ fn run_tool(arguments: Vec<String>) -> ExitCode {
 
 fn start(arguments: Vec<String>) -> anyhow::Result<u8> {
     let (generic, mut own) = GenericOptions::split(arguments);
-    // It may separate the controller's arguments from Hadoop's options.
+    // `--` may separate the controller's arguments from Hadoop's generic options.
     if own.first().is_some_and(|first| first == "--") {
         own.remove(0);
     }
     let arguments = Arguments(own);
-    // The exit status also depends on later failures, as in Java, but the message is printed at
-    // once.
+    // Print the usage error at once. As in Hadoop's ZKFC, the startup checks still run, and a
+    // failed check decides the exit status.
     if let Err(StartFailure::Usage { argument }) = arguments.action() {
         let meant = Tools::meant_by(&argument);
         let meant = meant.map_or_else(String::new, |meant| format!("; did you mean {meant}?"));
@@ -72,8 +72,7 @@ fn start(arguments: Vec<String>) -> anyhow::Result<u8> {
         error!("failed to start: {}", failure.explain(&conf));
         failure.exit_code()
     });
-    // A thread that still blocks, on a name that does not resolve for example, must not keep the
-    // process alive.
+    // A blocked thread, for example in a DNS lookup, must not keep the process alive.
     runtime.shutdown_background();
     Ok(status)
 }

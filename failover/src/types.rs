@@ -7,7 +7,8 @@ use hadoop_proto::hdfs::ActiveNodeInfo;
 use hadoop_proto::{DecodeError, Message, decode};
 use thiserror::Error;
 
-/// The NameNode in lock and breadcrumb (`ActiveNodeInfo`), byte for byte as Java writes it.
+/// The NameNode recorded in the lock and the breadcrumb (`ActiveNodeInfo`). The encoding is byte
+/// for byte the same as Hadoop's.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 #[display("{id} at {hostname}:{port}")]
 pub struct ActiveNode {
@@ -32,7 +33,7 @@ pub struct BadActiveNode {
 }
 
 impl ActiveNode {
-    /// Encodes it for ZooKeeper.
+    /// Encodes the node as znode data.
     pub fn encode(&self) -> Vec<u8> {
         ActiveNodeInfo {
             nameservice_id: self.id.nameservice.clone(),
@@ -44,7 +45,7 @@ impl ActiveNode {
         .encode_to_vec()
     }
 
-    /// Decodes the data in ZooKeeper.
+    /// Decodes znode data.
     pub fn decode(bytes: &[u8]) -> Result<Self, BadActiveNode> {
         let bad = |error: DecodeError| BadActiveNode {
             reason: error.to_string(),
@@ -66,18 +67,18 @@ pub enum Health {
     /// Not checked yet.
     #[display("INITIALIZING")]
     Initializing,
-    /// It reports that it is healthy.
+    /// The NameNode reports that it is healthy.
     #[display("SERVICE_HEALTHY")]
     Healthy,
-    /// It reports that it is unhealthy.
+    /// The NameNode reports that it is unhealthy.
     #[display("SERVICE_UNHEALTHY")]
     Unhealthy,
-    /// It does not answer, or not with a valid answer.
+    /// The NameNode does not respond, or its response is invalid.
     #[display("SERVICE_NOT_RESPONDING")]
     NotResponding,
 }
 
-/// The id of a NameNode: its nameservice and its name in it.
+/// The ID of a NameNode: its nameservice and its name within that nameservice.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, derive_more::Display)]
 #[display("{nameservice}/{namenode}")]
 pub struct NameNodeId {
@@ -98,18 +99,18 @@ impl NameNodeId {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, derive_more::Display)]
 #[display(rename_all = "lowercase")]
 pub enum ServiceState {
-    /// It is starting or stopping, or has a state that this program does not know.
+    /// The NameNode is starting or stopping, or reports an unknown state.
     Initializing,
-    /// It serves writers.
+    /// The NameNode accepts writes.
     Active,
-    /// It follows the edit log and is ready to become active.
+    /// The NameNode tails the edit log and can become active.
     Standby,
-    /// It follows the edit log and serves readers, but takes no part in elections.
+    /// The NameNode tails the edit log and serves reads, but takes no part in elections.
     Observer,
 }
 
 impl ServiceState {
-    /// Converts the number in a message. Unknown numbers count as initializing, as in Java.
+    /// Converts the protobuf enum value. As in Hadoop, unknown values count as initializing.
     pub fn from_wire(state: i32) -> Self {
         match HaServiceStateProto::try_from(state) {
             Ok(HaServiceStateProto::Active) => Self::Active,
@@ -120,8 +121,9 @@ impl ServiceState {
     }
 }
 
-/// The JSON form of names and states: their text, as in log lines. Only a NameNode is read back,
-/// from `nameservice/namenode`. Neither name can hold a slash: both are in paths or in keys.
+/// Serializes names and states as the text that log lines use. Only a NameNode ID can be
+/// deserialized, from `nameservice/namenode`. Neither part can contain a slash, because both are
+/// used in paths or configuration keys.
 pub(crate) mod as_text {
     use std::fmt::Display;
 
@@ -145,7 +147,7 @@ pub(crate) mod as_text {
         Ok(NameNodeId::new(nameservice, namenode))
     }
 
-    /// The same for an optional value.
+    /// The same serialization for optional values.
     pub(crate) mod optional {
         use super::{Deserialize, Deserializer, Display, NameNodeId, Serializer, parse};
 

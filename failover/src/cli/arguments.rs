@@ -5,7 +5,7 @@ use clap::{Arg, Command};
 
 use crate::settings::StartFailure;
 
-/// The command line in short. Printed on standard error if an argument is unknown.
+/// The short usage text, printed on standard error if an argument is unknown.
 pub const USAGE: &str = "\
 Usage: zkfc-rs [generic options] [-formatZK [-force] [-nonInteractive]]
        zkfc-rs [generic options] TOOL [options]
@@ -16,7 +16,7 @@ Usage: zkfc-rs [generic options] [-formatZK [-force] [-nonInteractive]]
 pub(crate) const FORMAT: &str = "-formatZK";
 const FORCE: &str = "-force";
 const NON_INTERACTIVE: &str = "-nonInteractive";
-/// All arguments of Java's controller.
+/// All arguments of Hadoop's ZKFC.
 pub(crate) const JAVA_ARGUMENTS: [&str; 3] = [FORMAT, FORCE, NON_INTERACTIVE];
 
 /// Returns the description of `-formatZK` for help, completions and manual pages.
@@ -58,7 +58,7 @@ pub enum Action {
 pub struct FormatRequest {
     /// The number of times that `-force` was given.
     pub force: u8,
-    /// Whether no operator is there to answer questions.
+    /// Whether `-nonInteractive` was given, which disables the prompt.
     pub non_interactive: bool,
 }
 
@@ -67,7 +67,7 @@ pub struct FormatRequest {
 pub struct Arguments(pub Vec<String>);
 
 impl Arguments {
-    /// Whether the only argument asks for help. Java checks this first.
+    /// Whether the only argument is a help option. Hadoop's ZKFC checks this first.
     pub fn ask_for_help(arguments: &[String]) -> bool {
         matches!(arguments, [only] if only == "-h" || only == "--help")
     }
@@ -91,8 +91,8 @@ impl Arguments {
     }
 }
 
-/// Asks a question until it is answered with y, yes, n or no, in any case. The end of the input
-/// counts as no; Java would ask indefinitely.
+/// Prompts until the answer is y, yes, n or no, ignoring case. End of input counts as no, whereas
+/// Hadoop would prompt forever.
 pub fn confirm(
     question: &str,
     mut input: impl BufRead,

@@ -1,4 +1,4 @@
-//! The command line, and the requested action in Java's order.
+//! Parses the controller's command line and runs the requested action.
 
 mod arguments;
 
@@ -19,8 +19,8 @@ use crate::settings::{ControllerSettings, NameNodeSettings, StartFailure};
 pub use arguments::{Action, Arguments, FormatRequest, USAGE, confirm};
 pub(crate) use arguments::{FORMAT, JAVA_ARGUMENTS, format_command};
 
-/// Carries out the requested action and returns the exit status. The order of the checks is Java's:
-/// the first failure decides the status.
+/// Runs the requested action and returns the exit status. The checks run in the same order as in
+/// Hadoop's ZKFC, because the first failure decides the status.
 pub async fn run(conf: &Configuration, arguments: &Arguments) -> Result<u8, StartFailure> {
     run_with(conf, arguments, None).await
 }
@@ -66,8 +66,8 @@ async fn log_in(settings: &ControllerSettings) -> Result<Option<Service>, StartF
     }
 }
 
-/// Logs what an operator should know of the configuration. Call it after everything that may fail,
-/// so that the first line of the log explains a failed start.
+/// Logs the version and notes about the configuration. Call this after every step that can fail, so
+/// that the first log line of a failed start is the error.
 fn log_configuration(conf: &Configuration, settings: &ControllerSettings) {
     let NameNodeSettings { id, service_address, .. } = &settings.local;
     info!("zkfc-rs {BUILD}, configured for NameNode {id} at {service_address}");
@@ -130,7 +130,7 @@ async fn format_now(
     let outcome = outcome.map_err(|error| failed_at(settings, error))?;
     match outcome {
         FormatOutcome::Formatted => info!("{parent} is prepared in ZooKeeper"),
-        // Start scripts look for Java's words "already exists".
+        // Start scripts match on Hadoop's wording "already exists".
         FormatOutcome::Denied => {
             error!("{parent} already exists in ZooKeeper; nothing was changed");
         }
@@ -144,7 +144,7 @@ async fn format_now(
     Ok(outcome.exit_code())
 }
 
-/// Asks on the terminal. Nothing else runs meanwhile, and the session stays alive.
+/// Prompts on the terminal. Nothing else runs meanwhile, and the ZooKeeper session stays alive.
 fn proceed(parent: &str) -> bool {
     eprintln!(
         "{parent} already exists in ZooKeeper. Formatting deletes the record of which NameNode \
@@ -186,9 +186,9 @@ fn failed_at(settings: &ControllerSettings, error: LockError) -> StartFailure {
 pub enum FormatOutcome {
     /// ZooKeeper is prepared.
     Formatted,
-    /// It was formatted before, and the operator did not agree to format it again.
+    /// ZooKeeper was already formatted, and the operator did not agree to format it again.
     Denied,
-    /// A controller is at work, and `-force` was not given twice.
+    /// A controller holds the lock, and `-force` was not given twice.
     Locked(LockOwner),
 }
 
@@ -204,8 +204,8 @@ impl FormatOutcome {
 
 /// Prepares ZooKeeper for the nameservice (`ZKFailoverController.formatZK`).
 ///
-/// A controller that loses its lock this way exits, so this needs `-force` twice while a lock is
-/// held. `proceed` decides whether existing data may be deleted.
+/// Formatting makes the controller that holds the lock exit, so it requires `-force` twice while
+/// the lock is held. `proceed` decides whether existing data may be deleted.
 pub async fn format(
     administration: &Administration,
     request: FormatRequest,

@@ -23,11 +23,11 @@ pub use fencing::{TargetCheck, check_fencing};
 pub use view::{ElectionView, Member, MemberFault, Members, NodeRecord, Role, Version, servers_of};
 pub(crate) use view::{NameserviceSnapshot, count};
 
-/// Longest wait for one answer to a tool.
+/// The timeout for each request that a tool sends.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Opens a session with the ensemble of a nameservice. A user who cannot read the controller's
-/// credentials is restricted, and ZooKeeper is not at fault.
+/// Opens a session with a nameservice's ensemble. If the user cannot read the controller's
+/// credentials, the error counts as a restriction of that user and not as a fault of ZooKeeper.
 pub(crate) async fn open(settings: &NameserviceSettings) -> Polled<ZooKeeperSession> {
     let zookeeper = settings.first_zookeeper().map_err(|why| {
         let mut errors = settings.zookeeper.iter().filter_map(|(_, read)| read.as_ref().err());
@@ -89,8 +89,8 @@ async fn named(znodes: &Znodes, path: &str) -> Result<Option<NodeRecord>, Ledger
     Ok(read.as_ref().map(NodeRecord::from_znode))
 }
 
-/// Asks a server for its role: by `srvr`, and by `stat` where only that is allowed. Also returns
-/// the text of the answer.
+/// Queries a server's role with `srvr`, or with `stat` if `srvr` is disabled. Also returns the text
+/// of the response.
 pub(crate) async fn ask_member(
     ensemble: &Ensemble,
     address: &HostPort,
@@ -118,7 +118,7 @@ async fn ask_by(
 ) -> (Member, String) {
     let answer = match resolve(&address.host, address.port).await {
         Err(error) => Err(error.to_string()),
-        // The limit begins once the name is known.
+        // The timeout starts after the DNS lookup.
         Ok(_) => match timeout(patience, ensemble.ask(&address.host, address.port, word)).await {
             Err(_) => Err(format!("no answer within {patience:?}")),
             Ok(answer) => answer.map_err(|error| error.to_string()),

@@ -69,7 +69,7 @@ pub struct NodeRecord {
     pub mzxid: i64,
     /// The time of that write, in milliseconds since 1970.
     pub written_ms: u64,
-    /// The session it lives with, for a lock.
+    /// The session that owns the znode, if it is ephemeral like the lock.
     pub session: Option<SessionId>,
 }
 
@@ -90,7 +90,7 @@ impl NodeRecord {
     }
 }
 
-/// The servers of an ensemble: those of the configuration, and those with a vote.
+/// The configured servers of an ensemble, and its number of voters.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
     /// The servers, in the order of `ha.zookeeper.quorum`.
@@ -137,7 +137,7 @@ pub(crate) fn count(config: &str) -> Option<(usize, usize)> {
     (!servers.is_empty()).then(|| (servers.len() - observers, observers))
 }
 
-/// Returns the servers of `ha.zookeeper.quorum`, without the path behind them.
+/// Returns the servers in `ha.zookeeper.quorum`, without the chroot path.
 pub fn servers_of(quorum: &str) -> Vec<HostPort> {
     let servers = quorum.split('/').next().unwrap_or_default().split(',');
     let read = |server: &str| match HostPort::parse(server.trim(), ZOOKEEPER_PORT) {
@@ -162,7 +162,7 @@ pub struct Member {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Version(pub String);
 
-/// The first release with everything that the controller needs: transactions and logins by SASL.
+/// The oldest release that has what the controller needs: transactions and SASL authentication.
 const OLDEST: [u32; 2] = [3, 4];
 
 /// The role of a ZooKeeper server.
@@ -183,19 +183,20 @@ pub enum Role {
 /// The reason why a server's role is unknown.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MemberFault {
-    /// No connection, or no answer: what a script that reads `Mode:` shows as NULL.
+    /// The server is unreachable or does not respond. A script that reads `Mode:` shows this as
+    /// NULL.
     #[error("unreachable: {0}")]
     Unreachable(String),
-    /// It is up and has no majority.
+    /// The server is running, but is not part of a quorum.
     #[error("not serving: the server has lost the quorum, or is still starting")]
     NotServing,
-    /// It answers clients, but not this query.
+    /// The server serves clients, but the four-letter commands `srvr` and `stat` are disabled.
     #[error(
         "up, but does not report its role: srvr and stat are not in 4lw.commands.whitelist of its \
          zoo.cfg"
     )]
     Disabled,
-    /// It was not queried: the client's certificates cannot be used.
+    /// The server was not queried, because the client's credentials cannot be used.
     #[error("not queried: {0}")]
     NotAsked(String),
     /// An unexpected answer.
@@ -204,7 +205,7 @@ pub enum MemberFault {
 }
 
 impl Role {
-    /// Returns ZooKeeper's name for it.
+    /// Returns ZooKeeper's name for the role.
     pub fn word(&self) -> &str {
         match self {
             Self::Leader => "leader",
@@ -215,7 +216,7 @@ impl Role {
         }
     }
 
-    /// Whether it counts towards a majority.
+    /// Whether a server in this role counts towards the quorum.
     pub fn has_vote(&self) -> bool {
         matches!(self, Self::Leader | Self::Follower | Self::Standalone)
     }
@@ -229,7 +230,7 @@ impl Version {
         (!release.is_empty()).then(|| Self(release.to_owned()))
     }
 
-    /// Whether the controller can work with it.
+    /// Whether the controller supports this release.
     pub fn is_known(&self) -> bool {
         let numbers = self.0.split('.').map_while(|number| number.parse().ok());
         numbers.take(2).collect::<Vec<u32>>() >= OLDEST.to_vec()

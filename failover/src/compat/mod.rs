@@ -1,6 +1,6 @@
-//! What a release offered and this crate no longer needs in that form: deprecated names, and views of the
-//! cluster model. Programs written against that release still compile, and each item is reachable at its
-//! old path. New code must not use them.
+//! Backward compatibility with earlier releases: deprecated names, and the old views of the cluster
+//! model. Each item is still reachable at its old path, so programs written against those releases
+//! still compile. New code must not use these items.
 
 pub(crate) mod views;
 

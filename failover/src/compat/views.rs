@@ -80,8 +80,8 @@ impl NameserviceView {
         self.election.as_ref().ok()?.to_be_fenced(&are_active)
     }
 
-    /// Returns all problems of the nameservice, for programs of the first release. Our own tools have
-    /// the verdict of the overview.
+    /// Returns all problems of the nameservice, for programs written against the first release. The
+    /// tools in this crate use the overview's verdict instead.
     pub fn problems(&self) -> Vec<String> {
         let mut problems = Vec::new();
         match &self.election {

@@ -49,7 +49,7 @@ impl Fencer {
         &self.warnings
     }
 
-    /// Deletes the files of earlier processes that were killed.
+    /// Deletes the control sockets that killed controller processes have left behind.
     pub async fn delete_abandoned_files(&self) {
         if self.first_ssh().is_some() {
             ControlDir::delete_abandoned(&self.options.ssh.run_dir).await;
@@ -74,8 +74,8 @@ impl Fencer {
         self.methods.iter().filter_map(port).collect()
     }
 
-    /// Prepares the first method: `sshfence` logs in. Use this while it is still unknown whether
-    /// force is needed: it does not affect the target.
+    /// Prepares the first method: if it is `sshfence`, logs in. This does not affect the target, so
+    /// it can be called before it is known whether fencing is needed.
     pub async fn begin(&self, target: &FenceTarget) -> PreparedLogin {
         match self.first_ssh() {
             Some(ssh) => PreparedLogin::new(ssh.log_in(target).await, target),
@@ -102,8 +102,9 @@ impl Fencer {
         Some(self.ssh(login))
     }
 
-    /// Runs the methods in order until one has proof that the NameNode is gone. If one fails for
-    /// any reason, the next one runs. Dropping the future ends every process it started.
+    /// Runs the methods in order until one of them proves that the NameNode is gone. If a method
+    /// fails for any reason, the next method runs. Dropping the future kills every process that it
+    /// started.
     pub async fn fence(&self, target: &FenceTarget) -> FenceReport {
         self.fence_from(PreparedLogin::default(), target).await
     }
@@ -113,8 +114,9 @@ impl Fencer {
         self.fence_with(None, future::ready(head_start), target).await
     }
 
-    /// As [`fence_from`](Self::fence_from), but through `ready` if that is still for the right host
-    /// ([`PreparedLogin::leads_to`]). The `fresh` login counts if it is the first to yield a proof.
+    /// Like [`fence_from`](Self::fence_from), but also uses the existing login `ready` if it still
+    /// leads to the right host ([`PreparedLogin::leads_to`]). The first login to succeed in fencing
+    /// counts.
     pub async fn fence_with(
         &self,
         ready: Option<PreparedLogin>,
@@ -131,7 +133,7 @@ impl Fencer {
                 index + 1,
                 self.methods.len()
             );
-            // The logins are those of the first method.
+            // The prepared logins belong to the first method only.
             let attempt = self.attempt(method, logins.take(), target).await;
             let fenced = attempt.outcome.is_fenced();
             attempts.push(attempt);
@@ -201,12 +203,12 @@ impl Fencer {
     }
 }
 
-/// The part of the first method that [`Fencer::begin`](super::Fencer::begin) has done in advance:
-/// everything that does not affect the target yet. Dropping it undoes it.
+/// The SSH login that [`Fencer::begin`](super::Fencer::begin) has opened in advance for the first
+/// method. It has not affected the target yet. Dropping it closes the connection.
 #[derive(Debug, Default)]
 pub struct PreparedLogin {
     login: Option<Login>,
-    /// The address of the NameNode's host at that time.
+    /// The IP address of the NameNode's host at the time of the login.
     host: Option<IpAddr>,
 }
 
@@ -220,13 +222,13 @@ impl PreparedLogin {
         self.login.as_mut().is_some_and(Login::is_open)
     }
 
-    /// Whether it failed because no packet reaches the host.
+    /// Whether the login failed because the host is unreachable.
     pub fn is_unreachable(&self) -> bool {
         self.login.as_ref().is_some_and(Login::is_unreachable)
     }
 
-    /// Whether it was made on the target's current host. If the address of the name has changed, it
-    /// may belong to another machine, and a free port on the old one proves nothing.
+    /// Whether the login was made at the target's current IP address. If the DNS record has
+    /// changed, the login may lead to another machine, where a free port proves nothing.
     pub fn leads_to(&self, target: &FenceTarget) -> bool {
         self.host.is_some() && self.host == target.address.map(|address| address.ip())
     }
@@ -243,7 +245,7 @@ mod tests {
         FenceTarget { node, address: None, properties: Vec::new() }
     }
 
-    /// Hadoop 2.7 gave it to bash as it is.
+    /// Hadoop 2.7 passed such a command to bash unchanged.
     #[tokio::test]
     async fn fc_098_a_command_with_a_comma_fences_and_is_shown_whole() {
         let command = r#"test "$target_host" = nn01 -a a,b = a,b"#;

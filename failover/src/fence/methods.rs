@@ -1,4 +1,4 @@
-//! The value of `dfs.ha.fencing.methods`.
+//! Parses the value of `dfs.ha.fencing.methods`.
 
 use std::fmt;
 
@@ -15,8 +15,8 @@ pub(super) struct Methods {
 }
 
 impl Methods {
-    /// Parses the value. Java: `NodeFencer.parseMethods`. Unlike in Java, an empty list is an
-    /// error: it cannot fence anything.
+    /// Parses the value. Java: `NodeFencer.parseMethods`. Unlike in Hadoop, an empty list is an
+    /// error, because it can never fence a NameNode.
     pub(super) fn parse(value: &str) -> Result<Self, FenceConfigError> {
         let mut methods = Self { list: Vec::new(), warnings: Vec::new() };
         for whole in value.split('\n') {
@@ -44,12 +44,12 @@ impl Methods {
 pub(super) enum Method {
     /// `shell(COMMAND)`.
     Shell {
-        /// As written.
+        /// The command as written in the configuration.
         command: String,
     },
     /// `sshfence`, `sshfence(…)`.
     Ssh {
-        /// As written.
+        /// The whole method as written in the configuration.
         text: String,
         /// The login that the argument describes.
         login: SshLogin,
@@ -102,10 +102,10 @@ impl fmt::Display for Method {
 /// The default port, as in Java.
 pub(super) const SSH_PORT: u16 = 22;
 
-/// The login of `sshfence`, apart from the host.
+/// The user and the port with which `sshfence` logs in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct SshLogin {
-    /// The user; `None`: the one that runs this process.
+    /// The login user; `None` means the user that runs this process.
     pub(super) user: Option<String>,
     pub(super) port: u16,
 }

@@ -1,13 +1,13 @@
 //! Fencing of an old active NameNode.
 //!
-//! [`Fencer`] runs the methods of `dfs.ha.fencing.methods` in order, until one proves that the
-//! NameNode is gone. Without proof, the NameNode is not fenced.
+//! [`Fencer`] runs the methods of `dfs.ha.fencing.methods` in order, until one of them proves that
+//! the NameNode is gone. Without that proof, the NameNode does not count as fenced.
 //!
-//! # Proof of `sshfence`
+//! # How `sshfence` verifies its result
 //!
-//! It logs in and runs `fuser -v -k -n tcp PORT`, as Java does. Whatever the result, success needs
-//! a probe on the target that finds the port free. A probe counts only if it works there: it must
-//! find the port of the sshd that serves this connection in use.
+//! Like Hadoop, `sshfence` logs in and runs `fuser -v -k -n tcp PORT`. Whatever `fuser` returns,
+//! fencing succeeds only if a probe on the target then finds the port free. A probe is trusted only
+//! if it also reports the port of the sshd that serves this connection as in use.
 //!
 //! | order | probe | reports "in use" | reports "free" |
 //! |---|---|---|---|

@@ -20,16 +20,17 @@ pub struct FenceOptions {
 /// Hadoop's key for the private keys, separated by commas.
 const KEY_FILES: &str = "dfs.ha.fencing.ssh.private-key-files";
 
-/// Hadoop's key for the time limit of connecting and logging in, in milliseconds.
+/// Hadoop's key for the timeout for connecting and logging in, in milliseconds.
 const CONNECT_TIMEOUT: &str = "dfs.ha.fencing.ssh.connect-timeout";
 
-/// The key for the time limit of all commands on the target after the login.
+/// The key for the total timeout of the commands that run on the target after the login.
 const COMMAND_TIMEOUT: &str = "dfs.ha.zkfc.rs.fencing.ssh.command-timeout";
 
 /// The key for the check of host keys: `accept`, `accept-new` or `strict`.
 const KNOWN_HOSTS: &str = "dfs.ha.zkfc.rs.fencing.ssh.known-hosts";
 
-/// The key for the file of the last two; without it ssh uses its own files.
+/// The key for the `known_hosts` file of `accept-new` and `strict`. By default ssh uses its own
+/// files.
 const KNOWN_HOSTS_FILE: &str = "dfs.ha.zkfc.rs.fencing.ssh.known-hosts-file";
 
 /// The key for a configuration file of ssh (`ssh -F`); without it ssh reads none.
@@ -42,7 +43,7 @@ pub(super) const RUN_DIR: &str = "dfs.ha.zkfc.rs.run-dir";
 /// other NameNodes.
 const KEEP_LOGIN: &str = "dfs.ha.zkfc.rs.fencing.ssh.keep-login";
 
-/// The key for the time limit of a `shell` method; 0 disables it.
+/// The key for the timeout of a `shell` method; 0 disables the timeout.
 const SHELL_TIMEOUT: &str = "dfs.ha.zkfc.rs.fencing.shell.timeout";
 
 /// The key for the meaning of a comma: `java` or `whole-text`; without it every unambiguous command
@@ -191,13 +192,13 @@ pub enum FenceConfigError {
 pub struct SshOptions {
     /// The private keys without passphrase, tried in order; any type and format that ssh reads.
     pub key_files: Vec<PathBuf>,
-    /// The time limit of connecting and logging in.
+    /// The timeout for connecting and logging in.
     pub connect_timeout: Duration,
-    /// The time limit of all commands on the target after that. Java has none.
+    /// The total timeout of the commands that run on the target after the login. Hadoop has none.
     pub command_deadline: Duration,
-    /// The check of host keys.
+    /// How host keys are verified.
     pub known_hosts: KnownHosts,
-    /// The configuration file for ssh. By default ssh reads none, like Java's.
+    /// The configuration file for ssh. By default none is read, as with Hadoop's `sshfence`.
     pub client_config: Option<PathBuf>,
     /// The directory in which a method creates the folder of its control socket.
     pub run_dir: PathBuf,
@@ -206,7 +207,8 @@ pub struct SshOptions {
 impl SshOptions {
     /// Hadoop's default.
     pub const DEFAULT_CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
-    /// The default limit: enough for a large process to exit, and for a slow machine to check it.
+    /// The default timeout: long enough for a large process to exit, and for a slow host to verify
+    /// that.
     pub const DEFAULT_COMMAND_DEADLINE: Duration = Duration::from_secs(30);
 }
 
@@ -223,8 +225,8 @@ impl Default for SshOptions {
     }
 }
 
-/// The check of a target's host key. By default, ssh's own files are used (`~/.ssh/known_hosts`,
-/// `/etc/ssh/ssh_known_hosts`).
+/// How the target's host key is verified. If no file is given, ssh's own files are used
+/// (`~/.ssh/known_hosts`, `/etc/ssh/ssh_known_hosts`).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum KnownHosts {
     /// Any key is accepted and none is stored, as in Java.
@@ -237,8 +239,9 @@ pub enum KnownHosts {
 }
 
 impl KnownHosts {
-    /// Returns the settings for `ssh -o`. `is_new`: the host was refused only because its key is
-    /// unknown. `accept-new` itself needs OpenSSH 7.6, and CentOS 7 has 7.4.
+    /// Returns the settings for `ssh -o`. `is_new` means that the previous attempt failed only
+    /// because the host key is unknown. This emulates `accept-new`, which needs OpenSSH 7.6; CentOS
+    /// 7 has 7.4.
     pub(crate) fn ssh_settings(&self, is_new: bool) -> Vec<String> {
         let (check, file) = match self {
             Self::Accept => {
@@ -254,20 +257,21 @@ impl KnownHosts {
         };
         let mut settings = vec![check.to_owned()];
         if let Some(file) = file {
-            // Quoted, because a blank would end the name.
+            // Quote the path, because a space would end it.
             settings.push(format!("UserKnownHostsFile=\"{}\"", file.display()));
             settings.push("GlobalKnownHostsFile=/dev/null".to_owned());
         }
         settings
     }
 
-    /// Whether a host may be tried again as a new one after this message of ssh.
+    /// Whether the login may be retried with an unknown host key accepted, after this error from
+    /// ssh.
     pub(crate) fn accepts_after(&self, message: &str) -> bool {
         matches!(self, Self::AcceptNew(_)) && is_unknown_host(message)
     }
 }
 
-/// Whether ssh refused a host only because it knows no key of it.
+/// Whether ssh refused a host only because its host key is unknown.
 pub(crate) fn is_unknown_host(message: &str) -> bool {
     message.contains("host key is known for") && message.contains("strict checking")
 }

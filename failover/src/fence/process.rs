@@ -28,8 +28,8 @@ impl ProcessGroup {
         Ok(Self { child, leader, reaper: None })
     }
 
-    /// Makes the group die if this process crashes. A fencing script that outlived its controller
-    /// could hit a NameNode that has become active again since.
+    /// Ensures that the group is killed if this process crashes. A fencing script that outlived its
+    /// controller could kill a NameNode that has become active again.
     pub(super) fn die_with_parent(&mut self) -> io::Result<()> {
         let Some(leader) = self.leader else { return Ok(()) };
         let mut reaper = Command::new("sh");
@@ -56,7 +56,7 @@ impl ProcessGroup {
 
     pub(super) fn signal(&self, signal: Signal) {
         if let Some(leader) = self.leader {
-            // It may have ended by itself in the meantime.
+            // Ignore errors: the group may have exited in the meantime.
             let _ = kill_process_group(leader, signal);
         }
     }
@@ -71,7 +71,7 @@ impl Drop for ProcessGroup {
 /// The maximum length of a logged line, in bytes. Longer ones are split.
 const MAX_LINE_BYTES: u64 = 8 << 10;
 
-/// The length of the prefix, in characters.
+/// The maximum length of the command prefix of each log line, in characters.
 const PREFIX_CHARS: usize = 20;
 
 /// The output of a fencing command, which is logged line by line as in Java (`StreamPumper`). It
@@ -113,7 +113,7 @@ impl OutputLog {
         }
     }
 
-    /// Returns the last line that was not blank, as an addition to a reason.
+    /// Returns the last non-blank line, formatted for appending to an error message.
     pub(super) fn last_line(&self) -> String {
         let last = locked(&self.last).clone();
         last.map(|line| format!("; its last line: {line}")).unwrap_or_default()

@@ -25,9 +25,9 @@ pub struct FenceReport {
 pub struct MethodAttempt {
     /// The method, as it is configured.
     pub method: String,
-    /// Its outcome.
+    /// The outcome of the attempt.
     pub outcome: Outcome,
-    /// Its duration.
+    /// The duration of the attempt.
     pub took: Duration,
 }
 
@@ -56,7 +56,7 @@ impl Outcome {
     }
 }
 
-/// The NameNode to fence, with the data that its scripts get.
+/// The NameNode to fence, with the data that is passed to fencing scripts.
 #[derive(Clone, Debug)]
 pub struct FenceTarget {
     /// The NameNode, as named in the breadcrumb.
@@ -68,14 +68,14 @@ pub struct FenceTarget {
 }
 
 impl FenceTarget {
-    /// Returns the NameNode of a breadcrumb, and looks its address up.
+    /// Creates the target for the NameNode in a breadcrumb, and resolves its address.
     pub(crate) async fn look_up(node: ActiveNode, namenode: &NameNodeSettings) -> Self {
         let HostPort { host, port } = &namenode.service_address;
         let address = resolve(host, *port).await.ok().and_then(|found| found.first().copied());
         Self { node, address, properties: namenode.properties.clone() }
     }
 
-    /// The same without a breadcrumb, by the configuration alone.
+    /// Creates the target from the configuration alone, without a breadcrumb.
     pub(crate) async fn configured(namenode: &NameNodeSettings) -> Self {
         let node = ActiveNode {
             id: namenode.id.clone(),
@@ -114,7 +114,7 @@ pub struct CheckResult {
     pub method: String,
     /// The checked item: a key, the login, a tool, ….
     pub subject: String,
-    /// Its state.
+    /// Whether the item passed the check.
     pub state: CheckState,
     /// The result of the check.
     pub found: String,
@@ -155,7 +155,7 @@ pub enum CheckState {
     /// The prerequisite is met.
     #[display("ok")]
     Good,
-    /// The check had no clear result, or fencing would need a detour.
+    /// The check had no clear result, or fencing would need a fallback.
     #[display("doubtful")]
     Doubtful,
     /// Fencing by this method would fail.

@@ -16,8 +16,8 @@ use tokio::time::timeout;
 use super::process::{LogLevel, OutputLog, ProcessGroup};
 use super::{CheckResult, FenceTarget, Outcome};
 
-/// The time limit for reading output after the command has ended. A child in the background may
-/// hold the pipes open indefinitely, and Java waits for it.
+/// How long output is still read after the command has exited. A background child may hold the
+/// pipes open indefinitely; Hadoop waits for such a child.
 const DRAIN_LIMIT: Duration = Duration::from_millis(200);
 
 /// The method `shell(COMMAND)`.
@@ -61,7 +61,7 @@ impl ShellMethod<'_> {
         let environment = Environment::new(target, self.options.export_secrets);
         let mut command = Command::new("bash");
         command.args(["-e", "-c", text]).envs(&environment.variables);
-        // A command that reads finds the end of its input, as with Java.
+        // As in Hadoop, a command that reads standard input gets end-of-file.
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut group =
             ProcessGroup::spawn(&mut command).map_err(|error| environment.explain(text, &error))?;
@@ -108,7 +108,7 @@ async fn end_of(group: &mut ProcessGroup, log: &OutputLog) -> Result<ExitStatus,
         .map_err(|error| format!("cannot wait for the bash process: {error}"))
 }
 
-/// Runs both futures. When `main` has ended, `side` has [`DRAIN_LIMIT`] left.
+/// Runs both futures. After `main` has completed, `side` gets [`DRAIN_LIMIT`] to finish.
 async fn drive<T>(main: impl Future<Output = T>, mut side: impl Future + Unpin) -> T {
     let mut main = pin!(main);
     tokio::select! {
@@ -121,7 +121,7 @@ async fn drive<T>(main: impl Future<Output = T>, mut side: impl Future + Unpin) 
     }
 }
 
-/// The time limit for checking the syntax of a command.
+/// The timeout for checking the syntax of a command.
 const SYNTAX_LIMIT: Duration = Duration::from_secs(10);
 
 async fn syntax(method: &str, command: &str) -> CheckResult {
@@ -161,22 +161,25 @@ fn program(method: &str, command: &str) -> Option<CheckResult> {
 
 /// The meaning of a comma in `shell(…)`.
 ///
-/// For Java's controllers up to 2.9 it is part of the command. Since 2.10 they read `shell(A,B)` as
-/// two commands: A if the node is to become active, B if standby. A controller never states which,
-/// so there every method with a comma fails.
+/// Up to Hadoop 2.9, a comma is part of the command. Since 2.10, Hadoop reads `shell(A,B)` as two
+/// commands: A if the node is to become active, and B if it is to become standby. Hadoop's ZKFC
+/// never sets that target state, so in those releases every method with a comma fails.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum CommaRule {
-    /// It is part of the command, unless the argument may be two commands: then the method fails.
+    /// The comma is part of the command, but the method fails if the argument could be two
+    /// commands.
     #[default]
     Unambiguous,
-    /// A command with a comma fails, as in Java since 2.10.
+    /// A command with a comma fails, as in Hadoop 2.10 and later.
     Java,
-    /// It is part of the command. Only a single word fails: no program has such a name.
+    /// The comma is part of the command. Only `word,word` fails, because no program has such a
+    /// name.
     WholeText,
 }
 
 impl CommaRule {
-    /// Returns the command to run, never just a part of the argument, or the reason to run none.
+    /// Returns the command to run, or the reason why none can run. Never picks one of several
+    /// commands.
     pub(super) fn command(self, argument: &str) -> Result<&str, String> {
         let parts = java_split(argument);
         match (self, parts.as_slice()) {
@@ -207,8 +210,8 @@ fn is_word(part: &str) -> bool {
     !part.is_empty() && !part.contains(char::is_whitespace)
 }
 
-/// Whether each part could be a command of its own: bash can parse both, and finds the program of
-/// the second. In doubt the answer is yes.
+/// Whether both parts could be separate commands: bash can parse both, and finds the program of the
+/// second part. Returns true if in doubt.
 fn may_be_commands(first: &str, second: &str) -> bool {
     let mut words = second.split([' ', '\t', ';', '&', '|', '<', '>']);
     // Variables may be set in front of a command.
@@ -221,7 +224,7 @@ fn may_be_commands(first: &str, second: &str) -> bool {
     let mut bash = std::process::Command::new("bash");
     bash.args(["-c", &script, "bash", first, second, begin]);
     bash.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    // 1: not found, 2: not readable.
+    // Status 1 means that the program was not found, and 2 means a syntax error.
     bash.status().map_or(true, |status| !matches!(status.code(), Some(1 | 2)))
 }
 
@@ -236,7 +239,7 @@ fn java_split(argument: &str) -> Vec<&str> {
 
 /// The kernel's limit for an argument or variable, in bytes (`MAX_ARG_STRLEN`).
 const MAX_STRING_BYTES: usize = 128 << 10;
-/// Words in a part of a property's name that stand for a secret.
+/// A property counts as a secret if a component of its name contains one of these words.
 const SECRET_WORDS: [&str; 4] = ["password", "passwd", "secret", "credential"];
 
 /// The variables that a fencing script gets in addition to the controller's environment.
@@ -265,7 +268,8 @@ impl Environment {
         Self { variables }
     }
 
-    /// Explains a failed start. The kernel's own error for arguments that are too long is short.
+    /// Explains why bash could not be started. The kernel's E2BIG does not say which value is too
+    /// long.
     fn explain(&self, command: &str, error: &io::Error) -> String {
         if error.raw_os_error() != Some(Errno::TOOBIG.raw_os_error()) {
             return format!("cannot start bash: {error}");
@@ -320,8 +324,8 @@ fn is_secret(key: &str) -> bool {
 /// The options of `shell(…)`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShellOptions {
-    /// The time limit of a command. One that runs longer is killed with all its children, and has
-    /// not fenced. Java waits indefinitely.
+    /// The timeout for a command. A command that runs longer is killed with all its children, and
+    /// counts as failed. Hadoop waits indefinitely.
     pub deadline: Option<Duration>,
     /// The meaning of a comma.
     pub comma: CommaRule,
@@ -330,7 +334,7 @@ pub struct ShellOptions {
 }
 
 impl ShellOptions {
-    /// The default limit, longer than a power switch takes.
+    /// The default timeout, which is longer than a remote power switch needs.
     pub const DEFAULT_DEADLINE: Duration = Duration::from_secs(300);
 }
 
@@ -375,7 +379,7 @@ mod tests {
         }
     }
 
-    /// As Java's controllers up to 2.9 ran them.
+    /// Hadoop's ZKFC up to 2.9 ran these commands in the same way.
     #[test]
     fn fc_098_one_command_with_a_comma_is_run_whole() {
         for argument in [
@@ -391,7 +395,7 @@ mod tests {
         }
     }
 
-    /// Neither half is run, nor the first with the second for arguments.
+    /// Neither half is run alone, and the second half is not passed to the first as arguments.
     #[test]
     fn fc_098_what_may_be_two_commands_is_not_run() {
         for argument in [

@@ -17,8 +17,8 @@ const SERVICE_STATES: [ServiceState; 4] = [
     ServiceState::Observer,
 ];
 
-/// Returns the metrics in the OpenMetrics text format: base units, one name per quantity, states as
-/// one gauge per state of which exactly one is 1.
+/// Renders the metrics in the OpenMetrics text format. Values use base units, and each quantity has
+/// one name. A state is exported as one series per possible value, of which exactly one is 1.
 pub(super) fn render(
     status: Option<&ControllerStatus>,
     reports: Option<&dyn Reports>,
@@ -354,7 +354,7 @@ mod tests {
         }
     }
 
-    /// What a controller with this overview serves.
+    /// The reports of a controller that has this overview.
     struct Judged(Arc<Overview>);
 
     impl Reports for Judged {

@@ -1,6 +1,6 @@
-//! The state of the controller over HTTP, for operators and monitoring: `/live`, `/ready`,
-//! `/metrics`, `/status`, health by role, and the overview of the cluster. Java's controller has no
-//! equivalent; without a configured address, only this host can read it.
+//! The controller's HTTP endpoints for operators and monitoring: `/live`, `/ready`, `/metrics`,
+//! `/status`, role-based health checks, and the cluster overview. Hadoop's ZKFC has no equivalent.
+//! Unless an address is configured, the server listens only on the loopback interface.
 
 mod metrics;
 mod readiness;
@@ -48,17 +48,17 @@ const BACKLOG: u32 = 64;
 /// The maximum number of connections at a time, for monitoring and a few operators.
 const MAX_CONNECTIONS: usize = 64;
 
-/// The time limit for a client to send a request's head, and for its silence between requests.
+/// The timeout for reading request headers, which is also the idle timeout between requests.
 const IDLE_LIMIT: Duration = Duration::from_secs(30);
 
-/// The time that a connection has for a request while all slots are taken. A load balancer takes a
-/// late answer for a dead NameNode.
+/// How long a connection may keep its slot while all slots are taken. This is short because a load
+/// balancer treats a late response as a dead NameNode.
 const REQUEST_TIME: Duration = Duration::from_millis(500);
 
-/// The longest wait of a probe or a scrape for the cluster. Kubernetes gives a probe a second.
+/// How long a probe or a scrape waits for a cluster poll. Kubernetes allows a probe one second.
 const OVERVIEW_TIME: Duration = Duration::from_millis(500);
 
-/// The maximum duration of a connection: a client that does not read its answer must not keep one.
+/// The maximum lifetime of a connection, so that a client that never reads cannot hold it forever.
 const CONNECTION_LIMIT: Duration = Duration::from_secs(600);
 
 /// The maximum length of a request's head, in bytes. hyper requires at least this much.
@@ -116,7 +116,7 @@ impl StatusServer {
         self.serve_pages(Some(source), shutdown).await;
     }
 
-    /// The same with an optional controller: without one, only the pages of [`Self::showing`].
+    /// Like `serve`, but without a controller only the pages of [`Self::showing`] are served.
     pub(crate) async fn serve_pages(
         self,
         controller: Option<Arc<dyn StatusSource>>,
@@ -181,11 +181,12 @@ impl Source {
         self.controller.as_ref().map(|controller| controller.status())
     }
 
-    /// Returns the overview of now; the last one if a server is slow to answer.
+    /// Polls the cluster and returns the overview. If the poll is slow, returns the previous
+    /// overview.
     async fn refresh_overview(&self) -> Option<Arc<ClusterInfo>> {
         let reports = self.reports.as_ref()?;
         let collector = Arc::clone(reports);
-        // In a task, so that a late one is there for the next caller.
+        // Poll in a separate task, so that a late result is still cached for the next caller.
         let collected = tokio::spawn(async move { collector.overview().await });
         let _ = timeout(OVERVIEW_TIME, collected).await;
         reports.last_poll()
@@ -244,7 +245,8 @@ async fn live() -> Response<Body> {
 /// Answers `/ready` with 200, or with 503 and the reasons.
 async fn ready(State(source): State<Source>) -> Response<Body> {
     let status = source.status();
-    // Otherwise the answer is this controller's own, and no server is asked for a probe.
+    // Only a paused controller and `observe` need the overview. Other probes must not poll any
+    // server.
     let overview = match status.as_ref().is_none_or(|status| status.paused) {
         true => source.refresh_overview().await,
         false => None,

@@ -13,9 +13,9 @@ pub(super) struct Readiness {
 }
 
 impl Readiness {
-    /// Returns whether a controller is ready: its session is alive, and it is in the election or
-    /// out of it on purpose, as an observer's and a paused one are. A pause is no excuse where no
-    /// NameNode is active.
+    /// A controller is ready if its ZooKeeper session is alive and it is in the election, or if it
+    /// has left the election on purpose (it is paused, or its NameNode is an observer). A paused
+    /// controller is not ready if no NameNode is active.
     pub(super) fn of_controller(status: &ControllerStatus, overview: Option<&ClusterInfo>) -> Self {
         let mut reasons = Vec::new();
         reasons.extend(session_fault(status));
@@ -33,7 +33,7 @@ impl Readiness {
         Self { ready: reasons.is_empty(), reasons }
     }
 
-    /// Returns whether an observer has seen the cluster.
+    /// `zkfc-rs observe` is ready once it has polled the cluster.
     pub(super) fn of_observer(overview: Option<&ClusterInfo>) -> Self {
         let reasons = match overview {
             Some(_) => Vec::new(),

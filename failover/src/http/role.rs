@@ -1,4 +1,5 @@
-//! Health by role, for load balancers. Paths and statuses are those of Patroni.
+//! Role-based health checks for load balancers. The paths and status codes are the same as
+//! Patroni's.
 
 use serde::Serialize;
 
@@ -12,7 +13,7 @@ pub(super) const ROLE_PATHS: [(&str, &[Role]); 3] = [
     ("/health", &[Role::Primary, Role::Replica]),
 ];
 
-/// The use that clients can make of the local NameNode.
+/// The role in which the local NameNode can serve clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "role", rename_all = "lowercase")]
 pub(super) enum Role {
@@ -23,7 +24,8 @@ pub(super) enum Role {
 }
 
 impl Role {
-    /// Goes by what the NameNode reports, not by the lock: an active one serves without ZooKeeper too.
+    /// Uses the state that the NameNode reports rather than the lock, because an active NameNode
+    /// keeps serving without ZooKeeper.
     pub(super) fn from_status(status: &ControllerStatus) -> Self {
         match status.reported_state.filter(|_| status.health == Health::Healthy) {
             Some(ServiceState::Active) => Self::Primary,

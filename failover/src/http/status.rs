@@ -5,61 +5,61 @@ use crate::types::{ActiveNode, Health, NameNodeId, ServiceState, as_text};
 /// The state of a controller, as `/status` shows it.
 #[derive(Clone, Debug, Serialize)]
 pub struct ControllerStatus {
-    /// The NameNode it controls.
+    /// The local NameNode.
     #[serde(with = "as_text")]
     pub namenode: NameNodeId,
-    /// Its state in the election: `INIT`, `ACTIVE`, `STANDBY` or `NEUTRAL`.
+    /// The elector's state: `INIT`, `ACTIVE`, `STANDBY` or `NEUTRAL`.
     pub elector: &'static str,
-    /// Whether it is in the election.
+    /// Whether the controller is in the election.
     pub in_election: bool,
-    /// Whether an operator paused it.
+    /// Whether an operator has paused automatic failover.
     pub paused: bool,
     /// The session with ZooKeeper, if any.
     pub session: Option<SessionStatus>,
     /// The holder of the lock, if known.
     #[serde(with = "as_text::optional")]
     pub lock_owner: Option<ActiveNode>,
-    /// The health of its NameNode.
+    /// The health of the local NameNode.
     #[serde(with = "as_text")]
     pub health: Health,
-    /// The reason why it is not healthy; empty if it is.
+    /// Why the NameNode is not healthy; empty if it is healthy.
     pub health_reason: String,
-    /// The last state that its NameNode was ordered into or reported.
+    /// The HA state that the NameNode was last told to enter, or last reported.
     #[serde(with = "as_text")]
     pub service_state: ServiceState,
-    /// The state that its NameNode reported last.
+    /// The HA state that the NameNode last reported.
     #[serde(with = "as_text::optional")]
     pub reported_state: Option<ServiceState>,
-    /// The time for which it stays out of the election, in seconds.
+    /// The time until the controller may rejoin the election, in seconds.
     pub delay_remaining_seconds: f64,
-    /// An old active that cannot be fenced.
+    /// Set while fencing of an old active NameNode keeps failing.
     pub stuck_fencing: Option<StuckFencing>,
-    /// The time since this controller wrote the breadcrumb, in seconds; `None` unless it is active,
-    /// because another one may have written it since.
+    /// The time since this controller wrote the breadcrumb, in seconds. `None` unless its NameNode
+    /// is active, because another controller may have overwritten the breadcrumb.
     pub breadcrumb_age_seconds: Option<f64>,
-    /// The last failovers it took part in, the latest first.
+    /// The most recent failovers that this controller took part in, newest first.
     pub failovers: Vec<FailoverSummary>,
-    /// The numbers of its events since it started.
+    /// Event counters since the controller started.
     pub counters: Counters,
 }
 
 /// A session with ZooKeeper.
 #[derive(Clone, Debug, Serialize)]
 pub struct SessionStatus {
-    /// Its number in the form `0x…`, as ZooKeeper's tools print it.
+    /// The session ID in the form `0x…`, as ZooKeeper's tools print it.
     pub id: String,
-    /// Whether it is connected. Without a connection, a session stays alive for its timeout.
+    /// Whether the session is connected. A disconnected session stays alive until its timeout.
     pub connected: bool,
-    /// The time since it was opened, in seconds.
+    /// The age of the session, in seconds.
     pub age_seconds: f64,
-    /// The time that is certainly left of it, in seconds, from the last answer.
+    /// The minimum time until the session can expire, in seconds, based on the last response.
     pub lease_remaining_seconds: f64,
 }
 
-/// A fencing that keeps failing. No NameNode is active until it succeeds.
+/// Fencing that keeps failing. No NameNode is active until it succeeds.
 #[derive(Clone, Debug, Serialize)]
 pub struct StuckFencing {
-    /// The old active.
+    /// The old active NameNode.
     #[serde(with = "as_text")]
     pub target: ActiveNode,
     /// The time since the first failed attempt, in seconds.
@@ -75,7 +75,7 @@ pub struct StuckFencing {
 /// The summary of a failover.
 #[derive(Clone, Debug, Serialize)]
 pub struct FailoverSummary {
-    /// The time of its end, in milliseconds since 1970.
+    /// When the failover ended, as Unix time in milliseconds.
     pub at_ms: u64,
     /// The previous active, if any.
     pub from: Option<String>,
@@ -85,32 +85,32 @@ pub struct FailoverSummary {
     pub reason: String,
     /// The method that fenced the old active; `None` if there was nothing to fence.
     pub fenced_by: Option<String>,
-    /// Its duration, in seconds.
+    /// The duration of the failover, in seconds.
     pub seconds: f64,
-    /// Whether it succeeded.
+    /// Whether the failover succeeded.
     pub ok: bool,
 }
 
-/// The numbers of a controller's events since it started.
+/// A controller's event counters since it started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counters {
-    /// The times that its NameNode became active.
+    /// Successful transitions of the local NameNode to active.
     pub activations: u64,
-    /// The times that its NameNode failed to become active.
+    /// Failed transitions of the local NameNode to active.
     pub failed_activations: u64,
-    /// The times that it fenced an old active.
+    /// How often the controller has fenced an old active NameNode.
     pub fencings: u64,
-    /// The failed attempts to fence.
+    /// Failed fencing attempts.
     pub failed_fencings: u64,
-    /// The requests to cede.
+    /// `cedeActive` requests.
     pub cedes: u64,
-    /// The requests for a graceful failover.
+    /// `gracefulFailover` requests.
     pub graceful_failovers: u64,
-    /// The expired sessions.
+    /// Expired ZooKeeper sessions.
     pub expired_sessions: u64,
-    /// The changes of its NameNode's health.
+    /// Changes of the local NameNode's health.
     pub health_changes: u64,
-    /// The times that its NameNode was not in the expected state.
+    /// How often the local NameNode was not in the expected HA state.
     pub state_mismatches: u64,
 }
 

@@ -10,13 +10,13 @@ use tokio::time::{Instant, sleep};
 use super::Fault;
 use crate::settings::{KERBEROS_PRINCIPAL, timing};
 
-/// Returns an address of the configuration as the target of calls.
+/// Converts a configured address to an RPC target.
 pub(crate) fn rpc_target(address: &HostPort) -> Target {
     Target::new(&address.host, address.port)
 }
 
-/// A client whose calls always end in time: connects, pauses and the wait for the answer share one
-/// limit. Looking the name up does not count.
+/// An RPC client whose calls have a deadline. Connection attempts, retry delays and the wait for
+/// the response share one timeout. The DNS lookup does not count towards it.
 pub(crate) struct BoundedClient {
     pub(super) rpc: Client,
     connect_retries: u32,
@@ -32,8 +32,8 @@ impl BoundedClient {
         }
     }
 
-    /// Makes a call. A refused connect is repeated as often as the options allow; a call that was
-    /// sent is never repeated.
+    /// Makes a call. A refused connection is retried as often as the options allow, but a call that
+    /// has been sent is never retried.
     pub(crate) async fn call<Req: Message, Resp: Required>(
         &self,
         limit: Duration,
@@ -47,7 +47,7 @@ impl BoundedClient {
             let answer = self.rpc.call_within(left, method, request).await;
             let fault = match answer {
                 Ok(answer) => return Ok(answer),
-                // The error names the whole limit, not its remaining part.
+                // Report the full timeout, not the part that was left for this attempt.
                 Err(ClientError::Timeout { target, .. }) => {
                     Fault::new(self.target(), ClientError::Timeout { target, after: limit })
                 }
@@ -62,7 +62,7 @@ impl BoundedClient {
         }
     }
 
-    /// Connects, if there is no connection, within the limit of the options.
+    /// Connects within the connect timeout, unless a connection is already open.
     pub(crate) async fn connect(&self) -> Result<(), Fault> {
         self.rpc.connect().await.map_err(|error| Fault::new(self.target(), error))
     }
@@ -75,22 +75,22 @@ impl BoundedClient {
 /// The key of the JournalNodes' principal.
 const JOURNALNODE_PRINCIPAL: &str = "dfs.journalnode.kerberos.principal";
 
-/// The caller's identity and the limits of connecting. Each call has its own limit, which includes
-/// connecting.
+/// The caller's identity and the connection settings. Each call also has its own timeout, which
+/// includes connecting.
 #[derive(Clone, Debug)]
 pub struct CallOptions {
     /// The caller's identity for NameNodes and their controllers.
     pub identity: Identity,
     /// The caller's identity for JournalNodes, which have other principals.
     pub to_journalnodes: Identity,
-    /// The longest wait for a connection (`ipc.client.connect.timeout`).
+    /// The connect timeout (`ipc.client.connect.timeout`).
     pub connect_timeout: Duration,
     /// The number of retries after a refused or unreachable connect
     /// (`ha.health-monitor.rpc.connect.max.retries`). Java's graceful fencing retries too, but
     /// gains nothing from it if the node to fence refuses connections: use
     /// [`without_retries`](Self::without_retries) there.
     pub connect_retries: u32,
-    /// The pause before each of them (`ipc.client.connect.retry.interval`).
+    /// The delay before each retry (`ipc.client.connect.retry.interval`).
     pub connect_retry_interval: Duration,
     /// The time after which an unused connection is closed (`ipc.client.connection.maxidletime`).
     pub max_idle: Duration,
@@ -109,7 +109,7 @@ impl CallOptions {
         }
     }
 
-    /// Reads the limits.
+    /// Reads the timeouts and retry settings from the configuration.
     pub fn from_conf(conf: &Configuration, user: Option<String>) -> Result<Self, ConfError> {
         let transitions = timing::transitions(conf)?;
         Ok(Self {

@@ -4,7 +4,7 @@ use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::{ClientError, HowClosed, RemoteException, Target};
 use thiserror::Error;
 
-/// A failed call of a NameNode or of another controller.
+/// A failed call to a NameNode or to another controller.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{target}: {message}")]
 pub struct Fault {
@@ -17,47 +17,47 @@ pub struct Fault {
     pub message: String,
 }
 
-/// The kind of a failure. Answers of the server come first, then failures on the way.
+/// The kind of a failure. Errors returned by the server come first, then transport errors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum FaultKind {
-    /// It reports that it is unhealthy (`HealthCheckFailedException`).
+    /// The NameNode reports that it is unhealthy (`HealthCheckFailedException`).
     #[display("unhealthy")]
     HealthCheckFailed,
-    /// It could not do what was requested (`ServiceFailedException`).
+    /// The server could not perform the request (`ServiceFailedException`).
     #[display("operation failed")]
     ServiceFailed,
-    /// It refuses the call from this user, or in its state (`AccessControlException`,
+    /// The server rejects the call for this user or in its current state (`AccessControlException`,
     /// `AuthorizationException`).
     #[display("access denied")]
     AccessDenied,
-    /// It is still starting (`RetriableException`).
+    /// The server is still starting (`RetriableException`).
     #[display("not started yet")]
     NotStartedYet,
-    /// It refuses the call because it is standby (`StandbyException`).
+    /// The NameNode rejects the call because it is standby (`StandbyException`).
     #[display("standby")]
     Standby,
-    /// It answers with another exception.
+    /// The server returned another exception.
     #[display("exception")]
     Remote,
-    /// No process listens at its address.
+    /// No process listens at the address.
     #[display("connection refused")]
     Refused,
-    /// Its address does not answer a connect.
+    /// The connection attempt timed out.
     #[display("connect timed out")]
     ConnectTimedOut,
-    /// Its name has no address.
+    /// The host name does not resolve.
     #[display("host name does not resolve")]
     Unresolved,
-    /// There is no route to its address.
+    /// There is no route to the address.
     #[display("unreachable")]
     Unreachable,
-    /// It accepted the call, or at least the connection, but did not answer in time.
+    /// The server accepted the connection, and perhaps the call, but did not respond in time.
     #[display("timed out")]
     TimedOut,
     /// The connection broke during the call.
     #[display("connection broken")]
     Broken(HowClosed),
-    /// Its answer is invalid.
+    /// The response is invalid.
     #[display("malformed response")]
     Malformed,
 }
@@ -96,14 +96,14 @@ impl Fault {
         )
     }
 
-    /// Whether the server sent nothing at all. A host that is gone is unreachable as soon as its
-    /// neighbours have forgotten its address.
+    /// Whether the server sent nothing at all. This includes `Unreachable`, which a dead host
+    /// causes once its neighbours' ARP entries have expired.
     pub(crate) fn is_silence(&self) -> bool {
         use FaultKind::{ConnectTimedOut, TimedOut, Unreachable};
         matches!(self.kind, TimedOut | ConnectTimedOut | Unreachable)
     }
 
-    /// Whether a connect is repeated after this fault, as in Java.
+    /// Whether the connection attempt is retried after this fault, as in Hadoop.
     pub(super) fn is_worth_another_connect(&self) -> bool {
         matches!(self.kind, FaultKind::Refused | FaultKind::Unreachable)
     }

@@ -1,7 +1,8 @@
 //! The controller's client for NameNodes (`HAServiceProtocol`).
 //!
-//! [`NameNode`] makes one call at a time, with a limit that includes connecting; [`HealthMonitor`]
-//! watches a NameNode and reports its health; [`ThreadDump`] logs the threads of an unhealthy one.
+//! [`NameNode`] makes one call at a time, with a timeout that includes connecting.
+//! [`HealthMonitor`] watches a NameNode and reports its health. [`ThreadDump`] logs an unhealthy
+//! NameNode's threads.
 
 mod client;
 mod fault;

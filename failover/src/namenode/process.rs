@@ -20,7 +20,7 @@ const NAMENODE: Daemon = Daemon {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct NameNodeProcess {
     pid: i32,
-    /// Its start time in clock ticks since boot. Another process may get the same PID later.
+    /// The start time in clock ticks since boot, which detects reuse of the PID.
     started: u64,
 }
 
@@ -61,7 +61,7 @@ impl NameNodeProcess {
         (self.pid, self.started)
     }
 
-    /// Checks that SIGSTOP from this process would reach it.
+    /// Checks that this process can suspend the NameNode with SIGSTOP.
     pub(crate) fn check_suspendable(&self) -> Result<(), String> {
         // The kernel silently drops SIGSTOP and SIGKILL for PID 1 of the sender's own namespace.
         if self.pid == 1 && !mutant::is("offer-a-lease-for-pid-1") {
@@ -81,7 +81,7 @@ impl NameNodeProcess {
         self.stat().is_some()
     }
 
-    /// Whether a signal has stopped it (state `T`).
+    /// Whether a signal has suspended the process (state `T`).
     pub(crate) fn is_stopped(&self) -> bool {
         self.stat().is_some_and(|stat| stat.state == 'T')
     }
@@ -122,7 +122,7 @@ impl NameNodeProcess {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Stat {
     state: char,
-    /// Processor time, in ticks.
+    /// CPU time, in clock ticks.
     used: u64,
     started: u64,
 }

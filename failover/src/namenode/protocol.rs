@@ -16,8 +16,8 @@ use crate::types::{NameNodeId, ServiceState};
 
 /// A client for `HAServiceProtocol` at one address of a NameNode.
 ///
-/// The connection is kept while it is used. The name is resolved again at each connect. Each call
-/// has one limit, which includes connecting but not looking the name up.
+/// The connection stays open while it is in use. The host name is resolved again for each new
+/// connection. Each call has one timeout, which includes connecting but not the DNS lookup.
 pub struct NameNode {
     id: NameNodeId,
     client: BoundedClient,
@@ -44,7 +44,7 @@ impl NameNode {
         self.client.connect().await
     }
 
-    /// Queries its current state.
+    /// Queries the NameNode's HA state.
     pub async fn get_service_status(&self, limit: Duration) -> Result<ServiceStatus, Fault> {
         let request = GetServiceStatusRequestProto {};
         let answer: GetServiceStatusResponseProto =
@@ -52,8 +52,8 @@ impl NameNode {
         Ok(answer.into())
     }
 
-    /// Checks whether it is healthy: [`HealthCheckFailed`](super::FaultKind::HealthCheckFailed) if
-    /// not.
+    /// Checks the NameNode's health. An unhealthy NameNode causes
+    /// [`HealthCheckFailed`](super::FaultKind::HealthCheckFailed).
     pub async fn monitor_health(&self, limit: Duration) -> Result<(), Fault> {
         let request = MonitorHealthRequestProto {};
         let MonitorHealthResponseProto {} =
@@ -61,7 +61,7 @@ impl NameNode {
         Ok(())
     }
 
-    /// Makes it active.
+    /// Transitions the NameNode to active.
     pub async fn transition_to_active(&self, limit: Duration) -> Result<(), Fault> {
         let request = TransitionToActiveRequestProto { req_info: by_zkfc() };
         let TransitionToActiveResponseProto {} =
@@ -69,7 +69,7 @@ impl NameNode {
         Ok(())
     }
 
-    /// Makes it standby. Succeeds if it already is.
+    /// Transitions the NameNode to standby. Succeeds if it is already standby.
     pub async fn transition_to_standby(&self, limit: Duration) -> Result<(), Fault> {
         let request = TransitionToStandbyRequestProto { req_info: by_zkfc() };
         let TransitionToStandbyResponseProto {} =
@@ -77,7 +77,7 @@ impl NameNode {
         Ok(())
     }
 
-    /// Makes it an observer.
+    /// Transitions the NameNode to observer.
     pub async fn transition_to_observer(&self, limit: Duration) -> Result<(), Fault> {
         let request = TransitionToObserverRequestProto { req_info: by_zkfc() };
         let TransitionToObserverResponseProto {} =
@@ -101,7 +101,7 @@ impl NameNode {
     }
 }
 
-/// Returns the source of a request: a NameNode with automatic failover obeys only controllers.
+/// Marks a request as coming from a ZKFC. With automatic failover, a NameNode requires this.
 fn by_zkfc() -> HaStateChangeRequestInfoProto {
     HaStateChangeRequestInfoProto { req_source: HaRequestSource::RequestByZkfc as i32 }
 }
@@ -111,8 +111,8 @@ fn by_zkfc() -> HaStateChangeRequestInfoProto {
 pub struct ServiceStatus {
     /// The HA state.
     pub state: ServiceState,
-    /// The reason why it would not become active now; `None` if it would, or reports none. Java's
-    /// controllers ignore it.
+    /// Why the NameNode is not ready to become active; `None` if it is ready or gives no reason.
+    /// Hadoop's ZKFC ignores this field.
     pub not_ready_reason: Option<String>,
 }
 

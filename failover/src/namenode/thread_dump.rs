@@ -14,18 +14,18 @@ use thiserror::Error;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
-/// The maximum length of a page, in bytes. A busy NameNode has some thousand threads.
+/// The maximum size of a thread dump, in bytes. A busy NameNode has thousands of threads.
 const MAX_PAGE_BYTES: usize = 4 << 20;
 
 /// A thread dump of a NameNode, from its web server (`/stacks`).
 ///
-/// It is only for the log: fetch it in parallel with urgent work, never before it.
+/// The dump is only logged, so fetch it in parallel with urgent work and never before that work.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ThreadDump {
     /// The web server: `http-address` of the NameNode.
     pub address: Target,
-    /// The longest wait for the connection, and then for each part of the answer
-    /// (`dfs.ha.zkfc.nn.http.timeout.ms`). All together may take twice as long.
+    /// The timeout for connecting, and for each read of the response
+    /// (`dfs.ha.zkfc.nn.http.timeout.ms`). The whole request may take twice as long.
     pub timeout: Duration,
 }
 
@@ -55,7 +55,7 @@ impl ThreadDump {
         Self::log_first(std::slice::from_ref(self)).await;
     }
 
-    /// As [`log`](Self::log), at the first of these addresses where something listens.
+    /// Like [`log`](Self::log), using the first of these servers that accepts a connection.
     pub async fn log_first(servers: &[Self]) {
         let mut failure = None;
         for server in servers {

@@ -41,7 +41,7 @@ pub(crate) struct Collector {
     nameservices: Vec<NameserviceClient>,
 }
 
-/// The judged result of one poll.
+/// The result of one poll, including the verdicts.
 pub(crate) struct ClusterSnapshot {
     pub(crate) cluster: ClusterInfo,
     /// The nameservices of `cluster`, each with its details of ZooKeeper.
@@ -107,7 +107,8 @@ impl Collector {
         ClusterSnapshot { nameservices: judged.collect(), cluster }
     }
 
-    /// Polls until every sign of a stalled NameNode is confirmed or has gone. A tool has no earlier polls.
+    /// Polls until each suspected NameNode stall is confirmed or cleared. A tool needs this
+    /// because, unlike a daemon, it has no earlier polls to compare with.
     pub(crate) async fn poll_until_certain(&self) -> ClusterSnapshot {
         let begun = Instant::now();
         loop {

@@ -24,7 +24,8 @@ const IDLE_LIMIT: Duration = Duration::from_secs(15);
 /// The number of failovers on the page; ZooKeeper has up to a hundred.
 const SHOWN_FAILOVERS: usize = 10;
 
-/// The duration from which the return of the last active NameNode is shown among the failovers.
+/// If the same NameNode becomes active again, that is shown as a failover only after an outage this
+/// long.
 const MIN_OUTAGE_MS: u64 = 5000;
 
 /// The state of the election in ZooKeeper.
@@ -33,12 +34,12 @@ pub(super) struct ElectionAnswer {
     pub(super) view: ElectionView,
     /// The recorded failovers, the latest first.
     pub(super) failovers: Vec<FailoverRecord>,
-    /// The numbers of servers with and without a vote.
+    /// The numbers of voters and observers in the ensemble.
     pub(super) voters_and_observers: Option<(usize, usize)>,
 }
 
-/// A session with ZooKeeper that is kept while the overview is read, because opening one is a
-/// write.
+/// A ZooKeeper session that stays open while the overview has readers, because opening a session is
+/// a write to the ensemble.
 #[derive(Clone, Debug, Default)]
 pub(super) struct KeptSession {
     open: Arc<Mutex<Option<OpenSession>>>,
@@ -63,7 +64,7 @@ impl KeptSession {
             Err(PollError::new(PollErrorKind::Silent, format!("no answer within {patience:?}")))
         });
         if read.is_err() {
-            // The next reader opens another session. Dropping this one closes it.
+            // Dropping the session closes it. The next reader opens a new session.
             *self.open.lock().await = None;
         }
         read

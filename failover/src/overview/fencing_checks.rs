@@ -15,19 +15,20 @@ use crate::fence::CheckState;
 use crate::settings::{ControllerSettings, NameserviceSettings, fencing_test_interval};
 use crate::types::locked;
 
-/// The time of the first test after the start: by then the controller has joined the election.
+/// The delay before the first test. By then the controller has joined the election.
 const FIRST: Duration = Duration::from_secs(10);
 
-/// The time limit for testing all NameNodes.
+/// The timeout for testing all NameNodes.
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// The interval at which a test checks whether a failover has begun, which must not wait for it.
+/// How often a running test checks for a failover. A failover cancels the test.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The longest wait for a test that a tool asked for: it waits 5 s for a report.
+/// How long to wait for a test that a tool has requested. The tool itself waits 5 s for the report.
 const TOOL_PATIENCE: Duration = Duration::from_secs(4);
 
-/// The pause between two tests, even on request: hosts may lock out users that log in all the time.
+/// The minimum interval between tests, even on request. Hosts may lock out users that log in too
+/// often.
 const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// The last fencing test of each other NameNode. A test does the same as `zkfc-rs check-fence`: it
@@ -50,10 +51,10 @@ impl FencingTests {
         locked(&self.0.latest).clone()
     }
 
-    /// Has fencing tested again, and waits for the result, though not for long.
+    /// Requests a new test, and waits briefly for its result.
     pub(crate) async fn renew(&self) {
         let mut ended = self.0.ended.subscribe();
-        // The first test comes by itself.
+        // The first test has not finished yet, and runs without a request.
         let Some(last) = *ended.borrow_and_update() else { return };
         let renewed = async {
             sleep_until(last + SHORTEST_PAUSE).await;

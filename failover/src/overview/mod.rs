@@ -1,4 +1,4 @@
-//! The overview of the cluster, as a controller and the tools put it together.
+//! Collects the cluster overview for the controller and the tools.
 //!
 //! A [`Collector`] polls the cluster when the overview is read, and only then. [`FencingTests`] tests in
 //! advance whether another NameNode could be fenced.
@@ -19,8 +19,8 @@ pub(crate) use hadoop_cluster::internal::Reader;
 pub(crate) use observer::Observer;
 pub(crate) use reporter::Reporter;
 
-/// Returns the credentials towards web servers. A login without which they answer all the same is
-/// not worth an error.
+/// Returns the credentials for web servers. A login that cannot be set up is ignored, because the
+/// servers may respond without it.
 pub(crate) fn credentials(conf: &Configuration, login: Option<Login>) -> Credentials {
     let credentials = Credentials::from_conf(conf);
     match login.and_then(|login| KerberosLogin::from_conf(conf, login).ok()) {

@@ -16,17 +16,17 @@ use super::collector::Collector;
 use crate::rpc::Reports;
 use crate::types::locked;
 
-/// The pause between two polls of the cluster: a failover is seen this much later or longer.
+/// The interval between polls of the cluster. A failover can be seen this much later, or more.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// The number of failovers that are remembered.
 const MAX_FAILOVERS: usize = 10;
 
-/// The largest difference between the times at which a controller and the observer see one failover end.
+/// A recorded and an observed failover count as the same if their end times differ by at most this.
 const SAME_FAILOVER_MS: u64 = 15_000;
 
-/// A watcher of a cluster from outside, whatever daemons it has. It changes nothing, and remembers
-/// the failovers that it saw: Java's controllers record none.
+/// Watches a cluster from outside, whichever daemons it runs, and changes nothing. It remembers the
+/// failovers that it has seen, because Hadoop's ZKFC records none.
 pub(crate) struct Observer {
     collector: Collector,
     latest: PollCache<ClusterInfo>,
@@ -36,9 +36,9 @@ pub(crate) struct Observer {
 /// The observations of one nameservice.
 #[derive(Debug, Default)]
 struct Observations {
-    /// The last NameNode that was active alone, and when it was seen last.
+    /// The last NameNode that was the only active one, and when it was last seen active.
     active: Option<(Text, u64)>,
-    /// The latest first.
+    /// The observed failovers, newest first.
     failovers: Vec<Failover>,
 }
 
@@ -72,7 +72,7 @@ impl Observer {
 }
 
 impl Observations {
-    /// Adds the failovers that no controller has recorded to those that one has.
+    /// Adds the observed failovers that are missing from the recorded `failovers`.
     fn merge_into(&self, failovers: &mut Vec<Failover>) {
         let mut unmatched: Vec<_> =
             failovers.iter().filter(|one| one.outcome == Outcome::Activated).cloned().collect();

@@ -107,7 +107,7 @@ impl Reports for Reporter {
 
     fn tested_report(&self) -> BoxFuture<'_, ControllerReport> {
         async move {
-            // A failover suspends the tests, and no caller must wait for them then.
+            // Tests do not run during a failover, so a caller must not wait for one then.
             if self.controller.ongoing_failover().is_none() {
                 self.fencing.renew().await;
             }

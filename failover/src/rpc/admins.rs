@@ -43,7 +43,8 @@ impl Admins {
         self.authentication.label()
     }
 
-    /// Refuses all other users. Blocks while groups are looked up; each decision is logged.
+    /// Fails unless the caller is an administrator. Blocks on group lookups, and logs each
+    /// decision.
     pub fn check(&self, requester: &Requester) -> Result<(), CallFailure> {
         if self.admits(requester) {
             info!("Allowed RPC access from {requester}");
@@ -55,8 +56,8 @@ impl Admins {
         Err(CallFailure::AccessDenied(refusal))
     }
 
-    /// Whether a caller is admitted. A name that no rule maps could belong to any user: it is
-    /// admitted only if all users are.
+    /// Whether a caller is allowed. A principal that no `auth_to_local` rule maps could belong to
+    /// any user, so it is allowed only if all users are.
     fn admits(&self, requester: &Requester) -> bool {
         let user = requester.user.as_deref();
         let short = user.and_then(|user| self.names.short_name(user).ok()).unwrap_or_default();

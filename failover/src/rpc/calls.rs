@@ -18,11 +18,11 @@ use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind};
 
 pub(super) const PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
 
-/// The calls that a controller serves. Both return when they are done; a caller that hangs up does
-/// not stop them.
+/// The calls that a controller serves. Both return only when the operation is complete. A caller
+/// that disconnects does not cancel the operation.
 pub trait ControllerCalls: Send + Sync + 'static {
-    /// Gives up the active role and stays out of the election for `millis` milliseconds; 0 or less
-    /// ends that time.
+    /// Gives up the active role and stays out of the election for `millis` milliseconds. A value of
+    /// 0 or less lets the controller rejoin at once.
     fn cede_active(
         &self,
         millis: i32,
@@ -37,7 +37,7 @@ pub trait ControllerCalls: Send + Sync + 'static {
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 #[display("{} (auth:{authentication}) at {address}", user.as_deref().unwrap_or("null"))]
 pub struct Requester {
-    /// The user name, as claimed or proved; `None` for anonymous.
+    /// The claimed or authenticated user name; `None` for an anonymous caller.
     pub user: Option<String>,
     /// The authentication method: `SIMPLE` or `KERBEROS`.
     pub authentication: &'static str,
@@ -118,16 +118,16 @@ impl PeerController {
         self.client.target()
     }
 
-    /// Asks it to give up the active role and to stay out of the election for `millis`
-    /// milliseconds; -1 ends that time.
+    /// Asks the peer to give up the active role and to stay out of the election for `millis`
+    /// milliseconds. -1 lets the peer rejoin at once.
     pub async fn cede_active(&self, millis: i32, limit: Duration) -> Result<(), Fault> {
-        // Java's field is unsigned, and Java reads it as signed.
+        // The protobuf field is unsigned, but Hadoop reads it as signed.
         let request = CedeActiveRequestProto { millis_to_cede: millis as u32 };
         let CedeActiveResponseProto {} = self.client.call(limit, "cedeActive", &request).await?;
         Ok(())
     }
 
-    /// Asks it to make its NameNode the active one.
+    /// Asks the peer to make its NameNode active.
     pub async fn graceful_failover(&self, limit: Duration) -> Result<(), Fault> {
         let request = GracefulFailoverRequestProto {};
         let GracefulFailoverResponseProto {} =
@@ -144,13 +144,13 @@ impl PeerController {
     }
 }
 
-/// The reports of a controller: its own part of the overview for other daemons, and the complete
-/// overview for operators. They change nothing.
+/// A controller's read-only reports: its own part of the overview for other daemons, and the
+/// complete overview for operators.
 pub trait Reports: Send + Sync + 'static {
     /// Returns the data that only this controller has. Must not block.
     fn report(&self) -> ControllerReport;
 
-    /// The same after a new test of fencing, if that does not take long.
+    /// Like `report`, but first repeats the fencing test and waits briefly for the result.
     fn tested_report(&self) -> BoxFuture<'_, ControllerReport> {
         Box::pin(async { self.report() })
     }

@@ -1,7 +1,8 @@
 //! `ZKFCProtocol`: the calls of other controllers and of `hdfs haadmin`.
 //!
-//! [`ZkfcProtocol`] is the server side, over [`ControllerCalls`]; [`PeerController`] calls other
-//! controllers; [`Admins`] are the users with access. [`Reports`] is for other daemons' overview.
+//! [`ZkfcProtocol`] is the server side, and delegates to [`ControllerCalls`]. [`PeerController`] is
+//! the client for other controllers. [`Admins`] lists the authorized users. [`Reports`] provides
+//! data for the overview pages of other daemons.
 
 mod admins;
 mod calls;

@@ -22,9 +22,9 @@ use tokio::task::spawn_blocking;
 use super::calls::PROTOCOL;
 use super::{Admins, CallFailure, ControllerCalls, Reports, Requester};
 
-/// The maximum number of graceful failovers at a time; Java has this many handlers for all calls. A
-/// graceful failover may take more than a minute, but here it never delays a request to cede, for
-/// which another controller may be waiting.
+/// The maximum number of concurrent graceful failovers. Hadoop's ZKFC has this many handlers for
+/// all calls. A graceful failover may take over a minute, but here it never delays a `cedeActive`
+/// call, which another controller may be waiting for.
 const MAX_GRACEFUL_FAILOVERS: usize = 3;
 
 const DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
@@ -79,8 +79,8 @@ impl ZkfcProtocol {
         }
     }
 
-    /// Adds the methods with which other daemons read the overview. Java's controllers do not have
-    /// them. Every caller of this protocol may call them.
+    /// Adds the methods with which other daemons read the overview. Hadoop's ZKFC does not have
+    /// them. They are open to every caller of this protocol.
     #[must_use]
     pub fn reporting(self, reports: Arc<dyn Reports>) -> Self {
         Self { reports: Some(reports), ..self }
@@ -105,7 +105,7 @@ impl ZkfcProtocol {
                 };
                 let (report, additions) = tokio::join!(report, (self.additions)());
                 let report = FullControllerReport { report, ..additions };
-                // A report is made of texts and numbers: it always has a JSON form.
+                // Serialization cannot fail, because a report contains only strings and numbers.
                 serde_json::to_string(&report).unwrap_or_default()
             }
             Overview::METHOD => reports.overview().await.body.into_owned(),
@@ -141,7 +141,7 @@ impl ZkfcProtocol {
             address: caller.address.ip().to_canonical(),
         };
         let (admins, asking) = (Arc::clone(&self.admins), requester.clone());
-        // Looking up groups blocks. A look-up that panics admits no user.
+        // The group lookup blocks. If it panics, access is denied.
         let verdict = spawn_blocking(move || admins.check(&asking)).await.unwrap_or_else(|_| {
             Err(CallFailure::AccessDenied("the access check failed".to_owned()))
         });
@@ -161,7 +161,8 @@ const MAX_CALLS: usize = 3 + 300;
 /// Hadoop's default length of the listen queue, more than a controller ever needs.
 const DEFAULT_BACKLOG: i32 = 256;
 
-/// The maximum length of a request, in bytes. Real ones have some hundred. Java accepts 128 MB.
+/// The maximum request size, in bytes. Real requests have a few hundred bytes. Hadoop accepts 128
+/// MB.
 const MAX_REQUEST_BYTES: usize = 1 << 20;
 
 /// The maximum size of all waiting requests, in bytes.
@@ -170,7 +171,8 @@ const MAX_QUEUED_BYTES: usize = 16 << 20;
 /// The maximum number of connections, unless `ipc.server.max.connections` is lower.
 const MAX_CONNECTIONS: usize = 1024;
 
-/// The time for running calls to end after the controller has stopped and released its lock.
+/// How long running calls may take to finish after the controller has released its lock and
+/// stopped.
 const GRACE: Duration = Duration::from_secs(1);
 
 /// Returns the limits of a controller's RPC server.

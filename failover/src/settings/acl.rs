@@ -21,7 +21,8 @@ const ALL: u8 = READ | WRITE | CREATE | DELETE | ADMIN;
 /// The scheme of users with passwords.
 pub(super) const DIGEST: &str = "digest";
 
-/// The lengths of the hashes that ZooKeeper can be set to (`digestAlg`); 20 for SHA-1, the default.
+/// The hash lengths of the algorithms that ZooKeeper supports (`digestAlg`). The default, SHA-1,
+/// has 20.
 const HASH_BYTES: [usize; 5] = [20, 28, 32, 48, 64];
 
 /// One entry of `ha.zookeeper.acl`, with the permissions on a znode: `scheme:id:permissions`.
@@ -60,8 +61,7 @@ impl AclEntry {
         Self { scheme: "auth".to_owned(), id: String::new(), permissions: ALL }
     }
 
-    /// Reads a list with commas between its entries. An empty one gives all permissions to the
-    /// creator.
+    /// Parses a comma-separated list. An empty list gives all permissions to the creator.
     pub fn parse_list(text: &str) -> Result<Vec<Self>, BadAcl> {
         let entries = text.split(',').map(str::trim).filter(|entry| !entry.is_empty());
         let acl: Vec<Self> = entries.map(Self::parse).collect::<Result<_, _>>()?;
@@ -80,8 +80,9 @@ impl AclEntry {
         Ok(Self { scheme: scheme.to_owned(), id: id.to_owned(), permissions })
     }
 
-    /// Describes why no client can have this id. ZooKeeper takes most of these entries, and then
-    /// admits no client to the znode. A password is not repeated.
+    /// Explains why no client can ever match this entry, if that is so. ZooKeeper accepts most such
+    /// entries, and then denies every client access to the znode. The text never contains a
+    /// password.
     pub(super) fn objection(&self) -> Option<String> {
         let id = self.id.as_str();
         match self.scheme.as_str() {
@@ -121,7 +122,8 @@ fn is_hash(text: &str) -> bool {
     STANDARD.decode(text).is_ok_and(|hash| HASH_BYTES.contains(&hash.len()))
 }
 
-/// Returns an entry for a message. What stands behind the user of a digest may be a password.
+/// Redacts an entry for error messages. In a digest entry, the text after the user may be a
+/// password.
 fn without_password(entry: &str) -> String {
     match entry.strip_prefix(DIGEST).and_then(|rest| rest.strip_prefix(':')) {
         Some(rest) => format!("{DIGEST}:{}:…", rest.split(':').next().unwrap_or_default()),
@@ -168,7 +170,7 @@ pub struct BadAuth {
 }
 
 impl AuthEntry {
-    /// Reads a list with commas between its entries; a secret cannot hold one.
+    /// Parses a comma-separated list. A secret therefore cannot contain a comma.
     pub fn parse_list(text: &str) -> Result<Vec<Self>, BadAuth> {
         let entries = text.split(',').map(str::trim).filter(|entry| !entry.is_empty());
         let parse = |(index, entry): (usize, &str)| {

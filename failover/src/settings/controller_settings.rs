@@ -19,7 +19,7 @@ use crate::types::{ActiveNode, NameNodeId};
 pub struct ControllerSettings {
     /// The NameNode of this controller.
     pub local: NameNodeSettings,
-    /// The name of the local NameNode's host, for lock and breadcrumb.
+    /// The local NameNode's host name, as written to the lock and the breadcrumb.
     pub local_host_name: String,
     /// All other NameNodes of the nameservice, observers included, in the order of the files.
     pub peers: Vec<NameNodeSettings>,
@@ -33,13 +33,13 @@ pub struct ControllerSettings {
     pub zookeeper: ZooKeeperSettings,
     /// The settings of the local NameNode's health checks.
     pub health: HealthSettings,
-    /// The limits of calls that change a NameNode's state.
+    /// The timeouts of calls that change a NameNode's HA state.
     pub transitions: TransitionSettings,
     /// The conditions under which evidence replaces fencing; `None`: never.
     pub evidence: Option<EvidenceSettings>,
-    /// `dfs.cluster.administrators`: the users that may request failovers, besides our own user.
+    /// `dfs.cluster.administrators`: who may request failovers, besides the controller's own user.
     pub administrators: String,
-    /// Whether the process ends if ZooKeeper stays unreachable.
+    /// Whether the process exits if ZooKeeper stays unreachable.
     pub exit_without_zookeeper: bool,
     /// Whether `-formatZK` sets the ACL of ancestors that it did not create.
     pub format_ancestor_acls: bool,
@@ -48,8 +48,8 @@ pub struct ControllerSettings {
 }
 
 impl ControllerSettings {
-    /// Reads and checks the configuration, in Java's order: the first failure is the one whose
-    /// exit code Java gives. Names are resolved; nothing else touches the network.
+    /// Reads and validates the configuration in the same order as Hadoop's ZKFC, so that the first
+    /// failure gives the same exit status. The only network access is for DNS lookups.
     pub fn from_conf(conf: &Configuration) -> Result<Self, StartFailure> {
         Self::from_conf_on(conf, &SystemHost::default())
     }
@@ -74,7 +74,7 @@ impl ControllerSettings {
             zookeeper,
             health: timing::health(&promoted)?,
             transitions: timing::transitions(&promoted)?,
-            // Java's default is one blank: no user.
+            // Hadoop's default is a single space, which means no user.
             administrators: promoted.string(ADMINISTRATORS)?.unwrap_or_default(),
             exit_without_zookeeper: promoted.boolean_or(keys::EXIT_WITHOUT_ZOOKEEPER, false)?,
             format_ancestor_acls: promoted.boolean_or(keys::FORMAT_ANCESTOR_ACLS, false)?,
@@ -118,13 +118,13 @@ impl ControllerSettings {
         }
     }
 
-    /// Returns the configured NameNode that lock or breadcrumb name, with the ports that they name
-    /// (`DFSZKFailoverController.dataToTarget`). Hosts are compared by their resolved addresses,
-    /// because their names may be written differently. Resolving blocks.
+    /// Returns the settings of the NameNode that the lock or the breadcrumb names, with the ports
+    /// recorded there (`DFSZKFailoverController.dataToTarget`). Hosts are compared by IP address,
+    /// because their names may be written differently. This blocks on DNS lookups.
     ///
-    /// Java refuses a port that is not the configured one. But a NameNode that became active before
-    /// its configuration was changed still listens at its older port, and must be fenced there,
-    /// unless that port belongs to another NameNode now.
+    /// Hadoop rejects a port that differs from the configured one. But a NameNode that became
+    /// active before its configuration was changed still listens on its old port, and must be
+    /// fenced there, unless that port now belongs to another NameNode.
     pub fn target(
         &self,
         node: &ActiveNode,
@@ -152,27 +152,29 @@ impl ControllerSettings {
         }
     }
 
-    /// Returns the NameNode of a breadcrumb that [`target`](Self::target) refuses, at the address in
-    /// the breadcrumb. The rest is what the configuration has for its id, even if that is unknown.
+    /// Returns settings for a breadcrumb that [`target`](Self::target) rejects. The address comes
+    /// from the breadcrumb, and everything else from the configuration for that ID, even if the ID
+    /// is unknown.
     pub(crate) fn target_elsewhere(
         &self,
         node: &ActiveNode,
     ) -> Result<NameNodeSettings, StartFailure> {
-        // The methods get the port as it is written; a call to port 0 fails.
+        // Fencing methods get the port as recorded. An invalid port becomes 0, so that calls to it
+        // fail.
         let port = u16::try_from(node.port).unwrap_or(0);
         let address = HostPort { host: node.hostname.clone(), port };
         namenodes::settings_at(self.conf.base(), &node.id, address)
     }
 
-    /// Whether a name belongs to the host of the local NameNode. Resolving blocks.
+    /// Whether a name belongs to the host of the local NameNode. This blocks on DNS lookups.
     pub fn is_this_host(&self, name: &str, host: &dyn Host) -> bool {
         let is_local = |address: &IpAddr| host.is_local(*address);
         resolves_alike(&self.local.service_address.host, name, host)
             || host.addresses_of(name).iter().any(is_local)
     }
 
-    /// Returns a warning for the operator at start, about credentials that Java may find but this
-    /// program does not.
+    /// Returns a startup warning about credentials that Hadoop's ZKFC may find but `zkfc-rs` does
+    /// not.
     pub fn warning(&self) -> Option<String> {
         self.unread_provider().or_else(|| self.missing_login())
     }
@@ -189,7 +191,8 @@ impl ControllerSettings {
         })
     }
 
-    /// Returns a warning if the login configuration may be missing: Java's is an option of its JVM.
+    /// Warns if the JAAS configuration seems to be missing. Hadoop's ZKFC gets it through a JVM
+    /// option.
     fn missing_login(&self) -> Option<String> {
         let wanted = self.zookeeper.acl.iter().any(|entry| entry.scheme == "sasl");
         (wanted && self.zookeeper.sasl.is_none()).then(|| {

@@ -125,19 +125,19 @@ fn list(addresses: &[&NameNodeAddress]) -> String {
     names.collect::<Vec<_>>().join(", ")
 }
 
-/// Which key is to be corrected depends on the NameNode of this host.
+/// These methods are here because the key to correct depends on which NameNode is local.
 impl StartFailure {
     /// Returns the message with the key and the file to correct.
     pub fn explain(&self, conf: &Configuration) -> String {
         let Some(key) = self.missing_address(conf).or_else(|| self.key()) else {
             return self.to_string();
         };
-        // It may be set for this NameNode alone.
+        // The key may be set with this NameNode's suffix.
         let key = match local_namenode(conf) {
             Some(id) => effective_key(conf, &key, &id.nameservice, Some(&id.namenode)),
             None => key,
         };
-        // Usually it is not formatted yet, and the path is the default.
+        // With the default path, the likely cause is a missing -formatZK rather than a wrong key.
         let is_misspelled = || conf.misspellings().iter().any(|found| found.meant == key);
         match self {
             Self::NoParentZnode { .. } if conf.is_default(&key) && !is_misspelled() => {

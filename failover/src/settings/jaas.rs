@@ -1,14 +1,14 @@
-//! Java's login configuration (JAAS), as far as it concerns the login to ZooKeeper.
+//! Parses the part of a Java login configuration (JAAS) that concerns the login to ZooKeeper.
 //!
-//! Java's controller gets such a file by `-Djava.security.auth.login.config`. Entries that only a
-//! JVM could carry out are refused by name, not ignored. Errors never show values: one may be a
-//! password.
+//! Hadoop's ZKFC gets this file through `-Djava.security.auth.login.config`. Entries that need a
+//! JVM cause an error that names them, rather than being ignored. Errors never show option values,
+//! because a value may be a password.
 
 use std::iter::Peekable;
 use std::path::PathBuf;
 use std::str::Chars;
 
-/// A piece of a login configuration.
+/// A token of a login configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Token {
     /// One of `{`, `}`, `;` and `=`.
@@ -183,7 +183,7 @@ impl Parser {
         Ok(Module { class, options })
     }
 
-    /// Consumes the next token if it is that one.
+    /// Consumes the next token if it equals `token`, and returns whether it did.
     fn has(&mut self, token: &Token) -> bool {
         self.tokens.next_if(|(_, next)| next == token).is_some()
     }

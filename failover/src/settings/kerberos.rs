@@ -1,4 +1,4 @@
-//! The controller's login, which is its NameNode's.
+//! The controller's Kerberos login. The controller uses the identity of its NameNode.
 
 use std::path::PathBuf;
 
@@ -20,7 +20,7 @@ pub(super) fn kerberos_options(
     let why = "hadoop.security.authentication = kerberos, and the controller logs in as its \
                NameNode; set this key to the value that the NameNode uses";
     let principal = required(conf, keys::KERBEROS_PRINCIPAL, why)?;
-    // Java uses the host of the address for clients, even if there is a service address.
+    // Hadoop takes the host from the client RPC address, even if there is a service RPC address.
     let address = conf.optional_address(keys::RPC_ADDRESS, 0)?;
     let host = address.map(|address| address.host).unwrap_or_default();
     Ok(Some(KerberosOptions {

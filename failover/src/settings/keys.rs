@@ -1,5 +1,5 @@
-//! The names of the keys. Most are those of Hadoop's `DFSConfigKeys`, `CommonConfigurationKeys` and
-//! `ZKFailoverController`; this project's own are marked.
+//! The configuration keys. Most come from Hadoop's `DFSConfigKeys`, `CommonConfigurationKeys` and
+//! `ZKFailoverController`. Keys that start with `dfs.ha.zkfc.rs.` exist only in `zkfc-rs`.
 
 pub(super) const NAMESERVICES: &str = "dfs.nameservices";
 pub(super) const NAMENODES: &str = "dfs.ha.namenodes";
@@ -58,33 +58,33 @@ pub(super) const CONNECT_RETRY_PAUSE: &str = "ipc.client.connect.retry.interval"
 
 pub(super) const FENCING_METHODS: &str = "dfs.ha.fencing.methods";
 
-/// Our own: the HTTP address of overview, status, health and metrics. If it is not set, only this
-/// host can read them, at port 8029; `off` serves nothing.
+/// The HTTP address for the overview, status, health checks and metrics. By default they are served
+/// on the loopback interface at port 8029; `off` disables the server.
 pub const STATUS_HTTP_ADDRESS: &str = "dfs.ha.zkfc.rs.http-address";
-/// Our own: the interval at which the controller tests whether it could fence the other NameNodes;
-/// 0: never.
+/// The interval at which the controller tests whether it could fence the other NameNodes; 0
+/// disables the tests.
 pub(super) const FENCING_TEST_INTERVAL: &str = "dfs.ha.zkfc.rs.fencing.test-interval";
-/// Our own: whether the process ends if ZooKeeper stays unreachable, as in Java; by default it
-/// waits, out of the election.
+/// Whether the process exits if ZooKeeper stays unreachable, as Hadoop's ZKFC does. By default it
+/// stays out of the election and waits.
 pub(super) const EXIT_WITHOUT_ZOOKEEPER: &str = "dfs.ha.zkfc.rs.exit-without-zookeeper";
-/// Our own: whether `-formatZK` also sets the ACL of ancestors that it did not create.
+/// Whether `-formatZK` also sets the ACL of ancestor znodes that it did not create.
 pub(super) const FORMAT_ANCESTOR_ACLS: &str = "dfs.ha.zkfc.rs.format.set-ancestor-acls";
-/// Our own: the time limit for connecting to the old active before the methods run.
+/// The timeout for connecting to the old active NameNode before the fencing methods run.
 pub(super) const GRACEFUL_CONNECT_TIMEOUT: &str =
     "dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms";
-/// Our own: if every fencing method failed, evidence replaces fencing once the old active's host
-/// has been silent for this long; 0, the default: never.
+/// If every fencing method has failed, evidence replaces fencing once the old active NameNode's
+/// host has been silent for this long. The default, 0, disables this.
 pub(crate) const EVIDENCE_SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
-/// Our own: whether this controller stops its active NameNode when both are cut off, so that another
-/// one need not be able to fence it.
+/// Whether the controller suspends its active NameNode in a network partition, so that another
+/// controller can take over without fencing it.
 pub(crate) const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";
-/// Our own: the login configuration (JAAS) that Java's controller gets by
-/// `-Djava.security.auth.login.config`, for SASL towards ZooKeeper.
+/// The JAAS file for SASL authentication to ZooKeeper. Hadoop's ZKFC gets this file through
+/// `-Djava.security.auth.login.config`.
 pub(super) const JAAS_FILE: &str = "dfs.ha.zkfc.rs.zookeeper.jaas-file";
-/// Our own: the section of that file to use (Java: `zookeeper.sasl.clientconfig`).
+/// The section of the JAAS file to use (Java: `zookeeper.sasl.clientconfig`).
 pub(super) const JAAS_SECTION: &str = "dfs.ha.zkfc.rs.zookeeper.jaas-section";
-/// Our own: whether to log in to ZooKeeper as the NameNode, by Kerberos; this needs no such file.
+/// Whether to log in to ZooKeeper with the NameNode's Kerberos identity, which needs no JAAS file.
 pub(super) const ZOOKEEPER_KERBEROS: &str = "dfs.ha.zkfc.rs.zookeeper.kerberos";
-/// Our own: the principal of ZooKeeper's servers, in which `_HOST` stands for the host of each
+/// The principal of the ZooKeeper servers, in which `_HOST` stands for each server's host name
 /// (Java: `zookeeper.sasl.client.username`, `zookeeper.server.principal`).
 pub(super) const ZOOKEEPER_PRINCIPAL: &str = "dfs.ha.zkfc.rs.zookeeper.principal";

@@ -1,7 +1,8 @@
 //! The settings of the daemon, read from its configuration, typed and checked before anything
 //! starts.
 //!
-//! [`ControllerSettings::from_conf`] reads it; a [`StartFailure`] has Java's exit code.
+//! [`ControllerSettings::from_conf`] reads the settings. A [`StartFailure`] maps to the exit status
+//! that Hadoop's ZKFC would return.
 
 pub(crate) mod acl;
 mod controller_settings;
@@ -40,7 +41,7 @@ pub(crate) fn non_empty(conf: &Configuration, key: &str) -> Result<Option<String
     Ok(conf.trimmed(key)?.filter(|value| !value.is_empty()))
 }
 
-/// The same for a key that must be set, for this reason.
+/// Like `non_empty`, for a required key. `why` explains the requirement in the error.
 fn required(conf: &Configuration, key: &'static str, why: &str) -> Result<String, StartFailure> {
     non_empty(conf, key)?.ok_or_else(|| StartFailure::value(key, "", why))
 }

@@ -14,8 +14,8 @@ const HADOOP_2_HTTPS_PORT: u16 = 50470;
 
 const ZKFC_PORT: i32 = 8019;
 
-/// Returns the settings of one NameNode. `conf` is the configuration in the files: values for the
-/// local NameNode alone do not apply to the others (in Java they do).
+/// Returns the settings of one NameNode. `conf` must be the configuration as written in the site
+/// files, so that values for the local NameNode do not apply to the others (in Hadoop they do).
 pub(super) fn settings_of(
     conf: &Configuration,
     id: &NameNodeId,
@@ -32,7 +32,8 @@ pub(super) fn settings_of(
     settings_at(conf, id, service)
 }
 
-/// As [`settings_of`], at an address that the configuration need not have.
+/// Like [`settings_of`], but with a given service address, which may differ from the configured
+/// one.
 pub(super) fn settings_at(
     conf: &Configuration,
     id: &NameNodeId,
@@ -74,7 +75,7 @@ fn address(
     Ok(conf.optional_address(&key, default_port)?)
 }
 
-/// Returns the lifeline address. One without a port is an error: it would be called at port 0.
+/// Returns the lifeline address. The port is required, because calls would otherwise go to port 0.
 fn lifeline(conf: &Configuration, id: &NameNodeId) -> Result<Option<HostPort>, StartFailure> {
     let lifeline = address(conf, keys::LIFELINE_RPC_ADDRESS, id, 0)?;
     match lifeline {
@@ -86,7 +87,7 @@ fn lifeline(conf: &Configuration, id: &NameNodeId) -> Result<Option<HostPort>, S
     }
 }
 
-/// Returns the address of the web server. One that listens on every interface is reached at the
+/// Returns the address of the NameNode's web server. A wildcard address is replaced by the
 /// NameNode's host.
 fn http_address(
     own: &Configuration,
@@ -139,14 +140,15 @@ fn zkfc_port(own: &Configuration) -> Result<u16, StartFailure> {
 pub struct NameNodeSettings {
     /// The id of the NameNode.
     pub id: NameNodeId,
-    /// The address for transitions, and for health checks unless it has a lifeline.
+    /// The address for HA transitions, and for health checks unless there is a lifeline address.
     pub service_address: HostPort,
     /// The separate address for health checks, if it has one.
     pub lifeline_address: Option<HostPort>,
     /// The address of its web server.
     pub http_address: HostPort,
-    /// All addresses of its host in its configuration, even of web servers that may be disabled: a
-    /// running host refuses connections there, and a dead one is silent.
+    /// All configured addresses of the NameNode, including web servers that may be disabled. A
+    /// running host refuses connections to a disabled server, whereas a dead host does not respond
+    /// at all.
     pub addresses: Vec<HostPort>,
     /// Whether the web server uses only HTTPS.
     pub https: bool,
@@ -175,19 +177,20 @@ impl NameNodeSettings {
         std::iter::once(&self.http_address).chain(of_hadoop_2)
     }
 
-    /// Returns the same as URLs without a path.
+    /// Returns the web addresses as URLs without a path.
     pub(crate) fn web_servers(&self) -> impl Iterator<Item = String> {
         let scheme = if self.https { "https" } else { "http" };
         self.web_addresses().map(move |address| format!("{scheme}://{address}"))
     }
 
-    /// Returns the address of its controller, unless ZooKeeper has another port.
+    /// Returns the configured address of the NameNode's controller. ZooKeeper may record another
+    /// port.
     pub fn zkfc_address(&self) -> HostPort {
         HostPort { host: self.service_address.host.clone(), port: self.zkfc_port }
     }
 }
 
-/// The origin of the names of a NameNode, for messages.
+/// The source that messages give for keys that are derived from the NameNode's identity.
 const SOURCE: &str = "the NameNode";
 
 /// The keys that can have a separate value for each NameNode (`NameNode.NAMENODE_SPECIFIC_KEYS`).
@@ -225,8 +228,8 @@ const OF_NAMENODES: [&str; 26] = [
 const OF_CONTROLLERS: [&str; 5] =
     [keys::QUORUM, keys::SESSION_TIMEOUT, keys::PARENT_ZNODE, keys::ACL, keys::AUTH];
 
-/// Returns the configuration of one NameNode: its own values under the plain keys
-/// (`NameNode.initializeGenericKeys`).
+/// Returns the configuration as one NameNode sees it, with its suffixed keys copied to the plain
+/// keys (`NameNode.initializeGenericKeys`).
 pub(super) fn promoted(conf: &Configuration, id: &NameNodeId) -> Result<Configuration, ConfError> {
     let mut own = conf.derive();
     own.set(keys::NAMESERVICE_ID, &id.nameservice, SOURCE);
@@ -241,7 +244,7 @@ pub(super) fn promoted(conf: &Configuration, id: &NameNodeId) -> Result<Configur
     Ok(own)
 }
 
-/// As [`promoted`], with the keys of controllers.
+/// Like [`promoted`], but also copies the suffixed keys of the NameNode's controller.
 pub(super) fn promoted_for_controller(
     conf: &Configuration,
     id: &NameNodeId,

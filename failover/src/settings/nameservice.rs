@@ -83,26 +83,26 @@ fn each<T>(ids: &[NameNodeId], read: impl Fn(&NameNodeId) -> T) -> Vec<(NameNode
 /// The conditions under which evidence replaces fencing of an old active that no method reaches.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EvidenceSettings {
-    /// The time for which none of its host's ports must have answered.
+    /// How long all ports of the old active NameNode's host must have been silent.
     pub silent_for: Duration,
-    /// The JournalNodes whose promises prevent it from writing.
+    /// The JournalNodes whose epoch promise prevents the old active NameNode from writing.
     pub journal: QuorumJournalUri,
 }
 
-/// Returns the JournalNodes that can show whether an active NameNode was cut off; `None` if its
-/// controller must not stop it, or if the edits are shared by other means.
+/// Returns the JournalNodes that show whether an active NameNode is partitioned. Returns `None` if
+/// self-fencing is disabled, or if the shared edits are not on JournalNodes.
 pub(crate) fn self_fencing(
     conf: &Configuration,
     nameservice: &str,
 ) -> Result<Option<QuorumJournalUri>, ConfError> {
     let is_on = conf.boolean_or(keys::SELF_FENCING, true)?;
-    // The NameNode reports a wrong value.
+    // Ignore an invalid shared edits URI here, because the NameNode reports it.
     Ok(shared_journal(conf, Some(nameservice)).ok().flatten().filter(|_| is_on))
 }
 
-/// Returns the conditions; `None` if no silence is configured. A silence shorter than a session
-/// proves nothing, and without JournalNodes there is no quorum that could promise to refuse the old
-/// active.
+/// Reads the evidence settings; `None` if no silence period is configured. The period must be at
+/// least the session timeout, because a shorter silence proves nothing. JournalNodes are required,
+/// because only their quorum can promise to reject the old active NameNode's writes.
 pub(super) fn settings(
     conf: &Configuration,
     nameservice: &str,
@@ -124,7 +124,8 @@ pub(super) fn settings(
     }
     match shared_journal(conf, Some(nameservice)) {
         Ok(Some(journal)) => {
-            // If one name stands for all JournalNodes, their number is learned while all are there.
+            // If one DNS name stands for all JournalNodes, learn their number now, while all are
+            // present.
             let _ = SharedJournal::new(conf, journal.clone()).resolve();
             Ok(Some(EvidenceSettings { silent_for, journal }))
         }

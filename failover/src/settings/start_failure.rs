@@ -7,7 +7,7 @@ use thiserror::Error;
 
 use super::keys;
 
-/// A failure to start the controller. [`StartFailure::exit_code`] is Java's.
+/// A failure to start the controller. [`StartFailure::exit_code`] matches Hadoop's ZKFC.
 #[derive(Debug, Error)]
 pub enum StartFailure {
     /// A file or a value of the configuration cannot be read.
@@ -134,7 +134,7 @@ pub enum StartFailure {
     /// The access rules cannot be read.
     #[error("service-level authorization: {0}")]
     Authorization(#[from] SecurityError),
-    /// The signals cannot be handled.
+    /// The signal handlers cannot be installed.
     #[error("cannot install signal handlers: {0}")]
     Signals(String),
     /// The command line is invalid.

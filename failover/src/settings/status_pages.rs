@@ -8,9 +8,9 @@ use super::{keys, non_empty};
 /// Hadoop's key for the pages that probes and scrapers can read without a ticket.
 pub const OPEN_PAGES: &str = "hadoop.http.authentication.kerberos.endpoint.whitelist";
 
-/// Returns the pages of the controller that other hosts may read; `None` for all. Its port supports
-/// neither tickets nor TLS: if the cluster's web pages require them, other hosts can read only the
-/// pages that are configured as open.
+/// Returns the pages that other hosts may read, or `None` if they may read all pages. The
+/// controller's HTTP port supports neither Kerberos nor TLS. So if the cluster's web pages require
+/// either, other hosts can read only the pages listed in [`OPEN_PAGES`].
 pub fn pages_for_others(conf: &Configuration) -> Result<Option<Vec<String>>, ConfError> {
     let is = |key, value| conf.trimmed(key).map(|set| set.as_deref() == Some(value));
     let is_closed = is("hadoop.http.authentication.type", "kerberos")?

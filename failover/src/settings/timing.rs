@@ -4,7 +4,7 @@ use hadoop_common::conf::{ConfError, Configuration};
 
 use super::keys;
 
-/// The value for a timeout of 0, for which Java waits without a limit: 24 days.
+/// The substitute for a timeout of 0, which Hadoop treats as unlimited. It is about 24 days.
 const NO_LIMIT: Duration = Duration::from_millis(i32::MAX as u64);
 
 /// Reads the settings of the health checks.
@@ -20,7 +20,7 @@ pub(crate) fn health(conf: &Configuration) -> Result<HealthSettings, ConfError> 
     })
 }
 
-/// Reads the limits of connecting and transitions.
+/// Reads the timeouts for connections and HA transitions.
 pub(crate) fn transitions(conf: &Configuration) -> Result<TransitionSettings, ConfError> {
     let connect_timeout = limit(conf, keys::CONNECT_TIMEOUT, 20_000)?;
     let graceful = limit(conf, keys::GRACEFUL_FENCE_TIMEOUT, 5000)?;
@@ -68,7 +68,7 @@ pub(super) fn count(
 /// The settings of the local NameNode's health checks (`HealthMonitor`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HealthSettings {
-    /// The pause between two checks.
+    /// The interval between health checks.
     pub check_interval: Duration,
     /// The pause after a failed check.
     pub sleep_after_disconnect: Duration,
@@ -76,28 +76,28 @@ pub struct HealthSettings {
     pub connect_retry_interval: Duration,
     /// The number of retries after a refused connect.
     pub connect_retries: u32,
-    /// The longest wait for the answer to a check.
+    /// The RPC timeout of a health check.
     pub rpc_timeout: Duration,
-    /// The longest wait for the thread dump of an unhealthy NameNode; `None`: no dump.
+    /// The timeout for fetching an unhealthy NameNode's thread dump; `None` disables thread dumps.
     pub thread_dump_timeout: Option<Duration>,
 }
 
-/// The limits of calls that change the state of a NameNode (`FailoverController`).
+/// The timeouts of calls that change a NameNode's HA state (`FailoverController`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransitionSettings {
-    /// The longest wait for a NameNode to become active.
+    /// The timeout for a transition to active.
     pub new_active_timeout: Duration,
-    /// The longest wait for a NameNode to become standby; twice this is the time that a controller
-    /// stays out of the election after it ceded.
+    /// The timeout for a transition to standby. After ceding, a controller stays out of the
+    /// election for twice this time.
     pub graceful_fence_timeout: Duration,
-    /// The number of retries after a connect to an old active that timed out.
+    /// How often a timed-out connection attempt to the old active NameNode is retried.
     pub graceful_fence_retries: u32,
-    /// The longest wait for the connection to an old active.
+    /// The timeout for connecting to the old active NameNode.
     pub graceful_connect_timeout: Duration,
-    /// The longest wait for any other connection.
+    /// The timeout for all other connection attempts.
     pub connect_timeout: Duration,
-    /// The number of retries after a connect that timed out, where Java uses no other number.
+    /// How often a timed-out connection attempt is retried, unless Hadoop has a more specific key.
     pub connect_retries_on_timeouts: u32,
-    /// The pause between two connects.
+    /// The delay between connection attempts.
     pub connect_retry_pause: Duration,
 }

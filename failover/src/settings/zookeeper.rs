@@ -24,7 +24,7 @@ const OPERATION_RETRIES: i32 = 3;
 /// The maximum size of an `@file`, in bytes.
 const MAX_SECRET_BYTES: u64 = 1 << 20;
 
-/// Reads the settings in Java's order: ACL, credentials, ensemble, timeout, certificates.
+/// Reads the settings in Hadoop's order: ACL, credentials, ensemble, timeout, certificates.
 pub(super) fn settings(
     conf: &Configuration,
     nameservice: &str,
@@ -55,7 +55,8 @@ fn acl(conf: &Configuration) -> Result<Vec<AclEntry>, StartFailure> {
 
 fn auth(conf: &Configuration) -> Result<Vec<AuthEntry>, StartFailure> {
     let text = match conf.password(keys::AUTH) {
-        // It may serve another purpose; `ControllerSettings::warning` reports it.
+        // The provider may be meant for other credentials. `ControllerSettings::warning` reports
+        // it.
         Err(ConfError::Provider { .. }) => None,
         text => text?,
     };
@@ -101,7 +102,7 @@ fn quorum(conf: &Configuration) -> Result<String, StartFailure> {
     Ok(quorum)
 }
 
-/// Checks `host:port,host:port/path`, so that a mistake is not taken for a server that is away.
+/// Validates `host:port,host:port/path`, so that a typo is not mistaken for a server that is down.
 fn check_servers(quorum: &str) -> Result<(), StartFailure> {
     let servers = quorum.split('/').next().unwrap_or_default().split(',');
     for server in servers {
@@ -117,7 +118,7 @@ fn check_servers(quorum: &str) -> Result<(), StartFailure> {
     Ok(())
 }
 
-/// Returns the list of servers without blanks, which Java's client accepts.
+/// Removes the spaces from the server list. ZooKeeper's Java client tolerates them.
 fn without_blanks(quorum: &str) -> String {
     let servers = quorum.split(',').map(str::trim).filter(|server| !server.is_empty());
     servers.collect::<Vec<_>>().join(",")
@@ -186,8 +187,7 @@ fn pem(key: &'static str, location: String) -> Result<PathBuf, StartFailure> {
 /// The settings of the ZooKeeper client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ZooKeeperSettings {
-    /// The value of `ha.zookeeper.quorum`: `host:port,…`, possibly with a path below which all
-    /// znodes are.
+    /// The value of `ha.zookeeper.quorum`: `host:port,…`, optionally followed by a chroot path.
     pub quorum: String,
     /// The requested session timeout. The ensemble may grant another one.
     pub session_timeout: Duration,
@@ -197,7 +197,7 @@ pub struct ZooKeeperSettings {
     pub acl: Vec<AclEntry>,
     /// The credentials, in the order in which they are sent.
     pub auth: Vec<AuthEntry>,
-    /// The number of retries of a request without an answer.
+    /// How often a request that gets no response is retried.
     pub operation_retries: u32,
     /// The certificates, if TLS is enabled.
     pub tls: Option<TlsFiles>,
@@ -267,9 +267,10 @@ pub enum SaslLogin {
     Kerberos {
         /// The controller's principal: `service/host@REALM`.
         principal: String,
-        /// The file with its keys.
+        /// The keytab of that principal.
         keytab: PathBuf,
-        /// The servers' principal: `zookeeper/_HOST`, in which `_HOST` is the name of each.
+        /// The servers' principal, such as `zookeeper/_HOST`. `_HOST` stands for each server's host
+        /// name.
         servers: String,
     },
 }
@@ -283,11 +284,11 @@ impl fmt::Debug for SaslLogin {
     }
 }
 
-/// The PEM files of a client that authenticates itself.
+/// The PEM files for mutual TLS with ZooKeeper.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsFiles {
-    /// Our certificate, with the chain below it, and its private key.
+    /// The client certificate, followed by its chain, and its private key.
     pub keystore: PathBuf,
-    /// The certificates of the authorities that sign the servers' certificates.
+    /// The CA certificates that sign the servers' certificates.
     pub truststore: PathBuf,
 }

@@ -54,14 +54,15 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
     Ok(ToolExit::of("zkfc-rs", write_output(&text).map(|()| exit)))
 }
 
-/// Has the controller of this host test again: its last report may not be true any more.
+/// Makes the local controller repeat its fencing test, because its last result may be stale.
 async fn notify_controller(context: &Context) {
     let Some(local) = context.local() else { return };
     let mut namenodes = context.nameservices.iter().flat_map(|settings| settings.good_namenodes());
     let own = namenodes.find(|namenode| namenode.id == local);
     if let (Some(own), Ok(calls)) = (own, context.calls()) {
         let controller = PeerController::new(rpc_target(&own.zkfc_address()), &calls);
-        // Java's does not test, and one that does not run has reported nothing.
+        // Ignore errors: Hadoop's ZKFC runs no fencing tests, and a stopped controller has no
+        // result.
         let _ = controller.test_fencing(PATIENCE).await;
     }
 }

@@ -21,7 +21,7 @@ use crate::types::NameNodeId;
 /// The context that all tools share.
 #[derive(Debug)]
 pub struct Context {
-    /// The configuration in the files.
+    /// The configuration from the site files and the generic options.
     pub conf: Configuration,
     /// The nameservices with more than one NameNode.
     pub nameservices: Vec<NameserviceSettings>,
@@ -50,7 +50,7 @@ impl Context {
         Ok(Self { conf, nameservices })
     }
 
-    /// Returns the options for calls of NameNodes and JournalNodes; an error in a secure cluster if
+    /// Returns the options for calls to NameNodes and JournalNodes. Fails in a secure cluster if
     /// the user cannot authenticate.
     pub(super) fn calls(&self) -> Result<CallOptions, String> {
         let options = self.plain_calls();
@@ -62,13 +62,14 @@ impl Context {
         options.proved(&self.conf, &login).map_err(|error| error.to_string())
     }
 
-    /// Returns the collector of the state of these nameservices.
+    /// Creates a collector that polls these nameservices.
     pub(super) fn collector(
         &self,
         nameservices: Vec<NameserviceSettings>,
         reader: Reader,
     ) -> Collector {
-        // The user may have no ticket: ZooKeeper and web pages answer anyway.
+        // Continue without a Kerberos ticket, because ZooKeeper and the web pages may still
+        // respond.
         let calls = self.calls().unwrap_or_else(|why| {
             eprintln!("zkfc-rs: NameNodes and JournalNodes will refuse to answer: {why}");
             self.plain_calls()
@@ -102,8 +103,8 @@ impl Context {
         })
     }
 
-    /// Returns the credentials of this user towards web servers. One without a ticket reads those
-    /// that are open to all.
+    /// Returns this user's credentials for web servers. A user without a Kerberos ticket can still
+    /// read pages that need no authentication.
     pub(super) fn credentials(&self) -> Credentials {
         let secure = Authentication::from_configuration(&self.conf);
         let is_secure = secure.is_ok_and(Authentication::is_secure);
@@ -116,8 +117,8 @@ impl Context {
         CallOptions { connect_timeout: PATIENCE, ..options }
     }
 
-    /// Returns a login with the user's tickets; without any, with the NameNode's key if the user
-    /// may read it.
+    /// Logs in from the user's ticket cache. Without a ticket, falls back to the local NameNode's
+    /// keytab if the user may read it.
     fn login(&self) -> Result<Login, KerberosError> {
         Login::from_ticket_cache().or_else(|no_ticket| {
             let namenode = local_kerberos_options(&self.conf).ok_or(no_ticket.clone())?;
@@ -130,14 +131,14 @@ impl Context {
         local_namenode(&self.conf)
     }
 
-    /// Returns `user@host`, for the requests of operators in ZooKeeper.
+    /// Returns `user@host`, which identifies the operator in requests stored in ZooKeeper.
     pub(super) fn operator(&self) -> String {
         let user = self.conf.environment().property("user.name").unwrap_or("somebody");
         let uname = rustix::system::uname();
         format!("{user}@{}", uname.nodename().to_string_lossy())
     }
 
-    /// Reads `nn1` or `nameservice/nn1`. The NameNode need not be configured.
+    /// Parses `nn1` or `nameservice/nn1`. The NameNode need not be configured.
     pub(super) fn namenode(
         &self,
         name: &str,
@@ -172,7 +173,8 @@ impl Context {
     }
 }
 
-/// Uses the ledger of a nameservice, in a session that is closed whatever the result.
+/// Runs `request` on a nameservice's ledger in a new ZooKeeper session, and always closes the
+/// session.
 pub(super) async fn with_ledger<T>(
     settings: &NameserviceSettings,
     request: impl AsyncFnOnce(Arc<dyn Ledger>) -> Result<T, LedgerError>,

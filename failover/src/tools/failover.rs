@@ -126,7 +126,7 @@ async fn fail_over(
     }
     progress(format_args!("failing over from {} to {}", active.id, target.id));
     let begun = Instant::now();
-    // The controller's own timeouts end the call earlier.
+    // This is only an upper bound: the controller's own timeouts end the call earlier.
     let limit =
         longest_transition(transitions.new_active_timeout + transitions.graceful_fence_timeout);
     let controller = PeerController::new(rpc_target(&target.zkfc_address()), calls);
@@ -142,7 +142,7 @@ async fn fail_over(
     })
 }
 
-/// Rolls the edit log until the target has caught up. The error is the reason to stop earlier.
+/// Rolls the edit log until the target has caught up. An error says why the wait ended early.
 async fn warm_up(
     context: &Context,
     calls: &CallOptions,

@@ -1,4 +1,4 @@
-//! `zkfc-rs history`: the failovers that controllers of this kind recorded.
+//! `zkfc-rs history`: shows the failovers that `zkfc-rs` controllers have recorded in ZooKeeper.
 
 use clap::Args;
 use hadoop_common::tools::table::{Cell, shown};

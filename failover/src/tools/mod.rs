@@ -3,8 +3,8 @@
 //! nothing. `failover` performs a planned failover, and `bootstrap` prepares a NameNode for its first
 //! start.
 //!
-//! Each has three parts: its data (values without I/O), the queries and the output. [`cluster`] has
-//! the data that several tools use.
+//! Each tool has three parts: its data (plain values without I/O), its queries and its output.
+//! [`cluster`] holds the data types that several tools share.
 
 mod bootstrap;
 pub mod check_fence;
@@ -113,7 +113,7 @@ enum Tool {
     Bootstrap(bootstrap::Options),
 }
 
-/// The names of the tools. As an argument, each makes the binary a tool instead of the daemon.
+/// The tool names. If the first argument is one of them, the binary runs that tool, not the daemon.
 const NAMES: [&str; 12] = [
     "status",
     "history",
@@ -143,8 +143,9 @@ fn definition() -> Command {
 pub struct Tools;
 
 impl Tools {
-    /// Whether [`Tools::run`] must parse the arguments: they name a tool, or only ask for help or
-    /// the version. All others are the controller's, which checks them in Java's order.
+    /// Whether [`Tools::run`] handles these arguments: they name a tool, or only request help or
+    /// the version. The controller handles all other arguments, and checks them in the order of
+    /// Hadoop's ZKFC.
     pub fn accepts(arguments: &[String]) -> bool {
         let (_, own) = GenericOptions::split(arguments);
         let own: Vec<String> = own.into_iter().cloned().collect();
@@ -156,12 +157,12 @@ impl Tools {
         }
     }
 
-    /// Returns the argument of which an unknown one is probably a misspelling.
+    /// Returns the known argument that `unknown` is probably a misspelling of.
     pub fn suggestion(unknown: &str) -> Option<&'static str> {
         similar_name(unknown, NAMES.into_iter().chain(JAVA_ARGUMENTS))
     }
 
-    /// Returns the argument or the command that does what an unknown argument probably asks for.
+    /// Returns the argument or command that the user probably meant by `unknown`.
     pub fn meant_by(unknown: &str) -> Option<String> {
         let command = match unknown {
             "start" | "run" => Some("systemctl start zkfc-rs".to_owned()),
@@ -173,8 +174,8 @@ impl Tools {
         command.or_else(|| Self::suggestion(unknown).map(str::to_owned))
     }
 
-    /// Whether the first argument after Hadoop's options names a tool. Java's controller has no
-    /// such arguments.
+    /// Whether the first argument after Hadoop's generic options names a tool. No tool name is an
+    /// argument of Hadoop's ZKFC.
     pub fn is_tool_command(arguments: &[String]) -> bool {
         let (_, own) = GenericOptions::split(arguments);
         own.first().is_some_and(|first| NAMES.contains(&first.as_str()))

@@ -1,5 +1,5 @@
-//! `zkfc-rs pause`, `resume` and `confirm-fenced`: an operator's requests in ZooKeeper, which the
-//! controllers watch. No controller needs an open port for this.
+//! `zkfc-rs pause`, `resume` and `confirm-fenced`. Each command stores an operator's request in
+//! ZooKeeper, where the controllers watch for it, so no controller needs an open port.
 
 use std::io::{stderr, stdin};
 
@@ -179,7 +179,7 @@ async fn ask(context: &Context, breadcrumb: &NodeRecord) -> Result<ServiceStatus
     namenode.get_service_status(PATIENCE).await.map_err(|fault| fault.message)
 }
 
-/// Returns a text with the effect and the risk of the confirmation.
+/// Describes the effect and the risk of the confirmation, for the prompt.
 fn risk(breadcrumb: &NodeRecord, answer: &Result<ServiceStatus, String>) -> String {
     let answer = match answer {
         Ok(status) => format!("it responds and reports the state {}", status.state),

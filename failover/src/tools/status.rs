@@ -1,4 +1,4 @@
-//! `zkfc-rs status`: the state of every nameservice, with any kind of controller.
+//! `zkfc-rs status`: shows the state of every nameservice, under `zkfc-rs` or Hadoop's ZKFC.
 
 use std::io;
 use std::io::Write;
@@ -127,7 +127,7 @@ fn headline(info: &NameserviceInfo, style: OutputStyle) -> String {
     format!("{}: {headline}; {}\n", info.name, style.paint(Some(tone), word))
 }
 
-/// Returns the error of a server that is at fault. The verdict lists the calls that were denied.
+/// Returns the error if the server is at fault. Denied calls are listed in the verdict instead.
 fn fault<T>(fact: &Polled<T>) -> Option<&PollError> {
     fact.as_ref().err().filter(|error| error.is_fault())
 }
@@ -146,7 +146,7 @@ fn not_ready_reason(node: &NameNodeInfo) -> Option<&str> {
     }
 }
 
-/// Returns the servers' own messages where something is missing.
+/// Returns the error messages of the servers, which are printed below the table.
 fn errors(snapshot: &NameserviceSnapshot) -> Vec<String> {
     let NameserviceSnapshot { info, members, .. } = snapshot;
     let mut errors: Vec<_> = fault(&info.election).iter().map(ToString::to_string).collect();
@@ -262,7 +262,7 @@ fn to_json(ClusterSnapshot { cluster, nameservices }: &ClusterSnapshot) -> Value
     })
 }
 
-/// Returns what a verdict complains of, as single texts.
+/// Returns the problems in a verdict as a list of strings.
 fn problems(NameserviceInfo { verdict, .. }: &NameserviceInfo) -> Vec<String> {
     let first = format!("{} {}", verdict.headline, verdict.sentence);
     let all = std::iter::once(first).chain(verdict.steps.iter().map(|step| step.text.to_string()));

@@ -35,7 +35,7 @@ impl Check {
         }
     }
 
-    /// Whether ssh can be started on this machine.
+    /// Checks that ssh's control socket can be created in `dir`, and returns whether it can.
     pub(super) fn run_dir(&mut self, dir: &Path) -> bool {
         let made = ControlDir::make(dir);
         match &made {
@@ -45,7 +45,7 @@ impl Check {
         made.is_ok()
     }
 
-    /// Reports a forced command, which is not run: it may kill.
+    /// Reports a forced command. The check does not run it, because it might kill the NameNode.
     pub(super) fn forced_command(&mut self) {
         let found =
             "the key has a command of its own (command=) in authorized_keys; it was not run";

@@ -14,14 +14,14 @@ use super::place::Place;
 use super::private_key::public_key;
 use crate::fence::methods::SshLogin;
 
-/// The maximum output of a command that is read, in bytes.
+/// The maximum number of bytes that are read from a command's output.
 const MAX_OUTPUT_BYTES: u64 = 1 << 20;
 
-/// The time limit for the start of a shell. It exceeds the time of startup files that wait for a
-/// lock or for a home directory on a network. A failover does not wait for this shell.
+/// The timeout for starting the remote shell. It is long because startup files may wait for a lock
+/// or for a network home directory. A failover does not wait for this shell.
 const SHELL_START_LIMIT: Duration = Duration::from_secs(300);
 
-/// A login on the target. Dropping it ends the ssh behind it.
+/// An SSH connection to the target. Dropping it terminates the ssh process.
 #[derive(Debug)]
 pub(super) struct Connection {
     shell: Option<WaitingShell>,
@@ -30,7 +30,7 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    /// Connects and logs in within the limit of the options.
+    /// Connects and logs in within the connect timeout in `options`.
     pub(super) async fn open(
         host: &str,
         login: &SshLogin,
@@ -43,7 +43,7 @@ impl Connection {
                 .to_owned());
         }
         let limit = options.connect_timeout;
-        // The limit begins once the name is known.
+        // The timeout starts after the DNS lookup.
         let there = match options.client_config {
             Some(_) => None,
             None => {
@@ -95,7 +95,8 @@ impl Connection {
         }
     }
 
-    /// Whether ssh still runs. It ends when the target is silent for too long.
+    /// Whether ssh is still running. ssh exits if the target stops responding to keep-alive
+    /// messages.
     pub(super) fn is_open(&mut self) -> bool {
         self.master.is_running()
     }
@@ -106,7 +107,7 @@ impl Connection {
         self.master.has_forced_command().await
     }
 
-    /// Ends the connection.
+    /// Closes the connection.
     pub(super) async fn close(self) {
         self.master.close().await;
     }
@@ -141,8 +142,8 @@ async fn read_all(stream: &mut Option<impl AsyncRead + Unpin>, into: &mut Vec<u8
     }
 }
 
-/// Returns the problems of the keys, as an addition to the message of ssh: it reports little or
-/// nothing about a key that it cannot use.
+/// Describes any problems with the key files, to be appended to ssh's error. ssh itself says little
+/// or nothing about a key that it cannot use.
 async fn key_problems(options: &SshOptions) -> String {
     let mut text = String::new();
     for key in &options.key_files {
@@ -156,7 +157,7 @@ async fn key_problems(options: &SshOptions) -> String {
 /// The result of a command on the target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum CommandResult {
-    /// The command ended.
+    /// The command exited.
     Exited {
         /// The exit status; never 127.
         status: i32,
@@ -167,7 +168,7 @@ pub(super) enum CommandResult {
     },
     /// The shell found no such program (status 127).
     NoSuchCommand,
-    /// A signal ended the command, or the connection broke: its result is unknown.
+    /// The result is unknown, because a signal terminated the command or the connection broke.
     Lost(String),
 }
 
@@ -182,7 +183,7 @@ impl CommandResult {
         }
     }
 
-    /// Returns the output of a command that ended with 0.
+    /// Returns the standard output if the command exited with status 0.
     pub(super) fn success(self) -> Option<String> {
         match self {
             Self::Exited { status: 0, stdout, .. } => Some(stdout),
@@ -190,7 +191,7 @@ impl CommandResult {
         }
     }
 
-    /// Returns a short description, for reasons.
+    /// Returns a short description for error messages.
     pub(super) fn summary(&self) -> String {
         match self {
             Self::Exited { status, stderr, .. } => match stderr.lines().last() {
@@ -206,18 +207,18 @@ impl CommandResult {
 /// The last line of every script's output.
 pub(super) const END: &str = "zkfc-rs: end";
 
-/// The line that the shell prints after it has read its startup files, behind its host's uptime.
+/// The marker that the shell prints, after its host's uptime, once it has read its startup files.
 const READY: &str = "zkfc-rs: ready";
 
-/// The time that a script may take to reach a waiting shell. After an outage of the network the
-/// kernels still deliver it: by then it could kill a NameNode that was started since.
+/// The maximum time that a script may take to reach a waiting shell. TCP still delivers the script
+/// after a network outage, and by then it could kill a NameNode that has been restarted.
 const DELIVERY_LIMIT: Duration = Duration::from_secs(5);
 
-/// Reads the seconds since the host's start, which no one sets, into `$up`; nothing without Linux.
+/// Reads the uptime in seconds into `$up`; unlike the wall clock, it cannot be set. Linux only.
 const READ_UPTIME: &str = "{ read -r up _ </proc/uptime; } 2>/dev/null";
 
-/// A shell on the target that waits for its only script. Some startup files take a quarter of a
-/// second, for which HDFS would be unavailable.
+/// A shell that is started on the target in advance and runs one script. Some startup files take a
+/// quarter of a second, which would otherwise be added to the HDFS outage.
 #[derive(Debug)]
 struct WaitingShell {
     child: Child<Arc<Session>>,
@@ -227,7 +228,7 @@ struct WaitingShell {
 }
 
 impl WaitingShell {
-    /// Starts a shell and waits, without limit, until it reads its input.
+    /// Starts a shell and waits, without a timeout, until it is ready to read a script.
     pub(super) async fn start(session: &Arc<Session>) -> io::Result<Self> {
         let mut command = Arc::clone(session).arc_raw_command("exec sh");
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -249,7 +250,8 @@ impl WaitingShell {
         Ok(Self { child, stdin, stdout, clock })
     }
 
-    /// Runs a script, up to its line [`END`]: the exit status would arrive a round trip later.
+    /// Runs a script and returns at its [`END`] line, because the exit status takes another round
+    /// trip.
     pub(super) async fn run(self, script: &str) -> CommandResult {
         let Self { mut child, mut stdin, stdout, clock } = self;
         let guard = clock.map(|clock| clock.guard(DELIVERY_LIMIT)).unwrap_or_default();
@@ -298,7 +300,7 @@ impl RemoteClock {
         Some(Self { uptime_s: uptime_s.parse().ok()?, read: Instant::now() })
     }
 
-    /// Returns a line that ends the shell if it arrives later than this.
+    /// Returns a line that makes the shell exit if the line arrives more than `limit` from now.
     fn guard(self, limit: Duration) -> String {
         let latest_s = self.uptime_s + (self.read.elapsed() + limit).as_secs_f64();
         format!("{READ_UPTIME}; [ \"${{up%.*}}\" -le {latest_s:.0} ] || exit\n")

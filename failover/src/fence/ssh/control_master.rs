@@ -18,40 +18,41 @@ use super::place::{KnownAs, Place};
 use crate::fence::options::{RUN_DIR, is_unknown_host};
 use crate::fence::process::ProcessGroup;
 
-/// The status of a shell that does not find a command.
+/// The exit status of a shell that cannot find a command.
 pub(super) const NO_SUCH_COMMAND: i32 = 127;
 
-/// The pause between two attempts to use the control socket of a connecting ssh.
+/// The interval at which the control socket is polled while ssh connects.
 const POLL: Duration = Duration::from_millis(3);
 
-/// The time limit for sshd's remarks after a login. An old sshd sends none.
+/// How long to wait for sshd's debug messages about the key after a login. An old sshd sends none.
 const REMARK_LIMIT: Duration = Duration::from_millis(500);
 
-/// The time limit for ssh to exit on request.
+/// How long to wait for ssh to exit after SIGTERM.
 const CLOSE_LIMIT: Duration = Duration::from_secs(1);
 
-/// The interval of keep-alive messages. ssh disconnects after three without an answer.
+/// The keep-alive interval. ssh disconnects after three unanswered keep-alive messages.
 const ALIVE_INTERVAL: &str = "ServerAliveInterval=5";
 
-/// A script that runs a command until standard input ends, as it does when this process is killed:
-/// otherwise a logged-in ssh would remain. `kill 0` ends the process group.
+/// A wrapper script that runs a command until standard input closes, which happens when this
+/// process is killed. Without it, a logged-in ssh would be left behind. `kill 0` kills the process
+/// group.
 const UNTIL_ORPHANED: &str =
     r#"exec 3<&0; { read -r _; kill -KILL 0; } <&3 & exec "$@" 3<&- </dev/null"#;
 
 /// The ssh process that owns the connection; sessions use its control socket.
 ///
-/// It stays in the foreground, as a child in its own process group: `openssh` would start it in the
-/// background, where an abandoned start would leave it running indefinitely. This also allows
-/// several keys.
+/// ssh stays in the foreground, as a child in its own process group. The `openssh` crate would
+/// start it in the background, where a cancelled login would leave it running indefinitely.
+/// Starting ssh directly also allows several keys.
 #[derive(Debug)]
 pub(super) struct ControlMaster {
-    // Dropped in this order: the process first, the folder of its socket last.
+    // The drop order matters: first the process, then the directory of its socket.
     group: ProcessGroup,
     dir: ControlDir,
 }
 
 impl ControlMaster {
-    /// Starts ssh and waits, without limit, until it is logged in.
+    /// Starts ssh and waits, without a timeout, until it is logged in.
     pub(super) async fn login(
         place: &Place<'_>,
         user: Option<&str>,
@@ -75,9 +76,8 @@ impl ControlMaster {
         }
     }
 
-    /// Whether sshd runs a forced command for every login with this key. It reports this right
-    /// after a login with [`Remarks::Kept`]; it does not report a `ForceCommand` in its own
-    /// configuration.
+    /// Whether sshd runs a forced command for every login with this key. This is known only after a
+    /// login with [`Remarks::Kept`]. A `ForceCommand` in sshd's own configuration is not detected.
     pub(super) async fn has_forced_command(&self) -> bool {
         let deadline = Instant::now() + REMARK_LIMIT;
         loop {
@@ -146,7 +146,7 @@ impl ControlMaster {
         matches!(self.group.child().try_wait(), Ok(None))
     }
 
-    /// Ends ssh, and with it the connection.
+    /// Terminates ssh, which closes the connection.
     pub(super) async fn close(mut self) {
         self.group.signal(Signal::TERM);
         // If it does not exit, the drop kills it.
@@ -154,7 +154,7 @@ impl ControlMaster {
     }
 }
 
-/// The way in which ssh is started.
+/// The options that differ between attempts to start ssh.
 #[derive(Clone, Copy, Debug)]
 struct Mode {
     /// Whether to accept a host key that was not known before.
@@ -163,16 +163,16 @@ struct Mode {
     remarks: Remarks,
 }
 
-/// Whether ssh keeps what sshd remarks about the key.
+/// Whether ssh logs the debug messages that sshd sends about the key ("remarks").
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Remarks {
-    /// In its log, between messages of its own.
+    /// ssh writes the remarks to its log, among its own debug messages.
     Kept,
     Ignored,
 }
 
-/// Returns whether sshd's remarks name a forced command; `None` if there are no remarks yet. Before
-/// 7.7 it reports no other options of a key.
+/// Returns whether sshd's remarks mention a forced command, or `None` if there are no remarks yet.
+/// Before OpenSSH 7.7, sshd reports no other key options.
 fn forced_command_in(log: &str) -> Option<bool> {
     let remarks =
         log.lines().filter_map(|line| line.split_once("Remote: ").map(|(_, message)| message));
@@ -210,7 +210,8 @@ fn arguments(
 }
 
 fn settings(options: &SshOptions, mode: Mode) -> Vec<String> {
-    // ssh takes whole seconds, and 0 would mean no limit. The caller applies the exact limit.
+    // ssh takes whole seconds, and 0 would disable the timeout. The caller applies the exact
+    // timeout.
     let seconds = options.connect_timeout.as_millis().div_ceil(1000).max(1);
     let fixed = [
         "BatchMode=yes",
@@ -243,16 +244,16 @@ const MAX_SOCKET_BYTES: usize = 108 - 20;
 /// The name of the socket in a [`ControlDir`].
 const SOCKET: &str = "master";
 
-/// The beginning of the name of each [`ControlDir`].
+/// The name prefix of each [`ControlDir`].
 const PREFIX: &str = "zkfc-";
 
-/// The folder of one ssh: only this user can enter it, and its path is short. Dropping this deletes
-/// it.
+/// The private directory of one ssh process, with a path short enough for a socket. It is deleted
+/// on drop.
 #[derive(Debug)]
 pub(in crate::fence) struct ControlDir(TempDir);
 
 impl ControlDir {
-    /// Creates one in the run directory. The error names the remedy.
+    /// Creates the directory below `run_dir`. The error message includes the remedy.
     pub(in crate::fence) fn make(run_dir: &Path) -> Result<Self, String> {
         let private = Permissions::from_mode(0o700);
         let made = tempfile::Builder::new().prefix(PREFIX).permissions(private).tempdir_in(run_dir);
@@ -275,8 +276,8 @@ impl ControlDir {
         Ok(made)
     }
 
-    /// Deletes what killed processes of this user have left: folders with a socket at which no
-    /// process listens.
+    /// Deletes the directories that killed processes of this user have left behind, which are those
+    /// whose socket has no listener.
     pub(in crate::fence) async fn delete_abandoned(run_dir: &Path) {
         let Ok(entries) = fs::read_dir(run_dir) else { return };
         for entry in entries.flatten() {
@@ -297,7 +298,7 @@ impl ControlDir {
         self.0.path().join(SOCKET)
     }
 
-    /// Returns the path of ssh's output.
+    /// Returns the path of ssh's log file.
     pub(super) fn log(&self) -> PathBuf {
         self.0.path().join("log")
     }
@@ -326,7 +327,7 @@ mod tests {
         command.stdin(Stdio::piped()).process_group(0).kill_on_drop(true);
         let mut child = command.spawn().unwrap();
         assert!(child.try_wait().unwrap().is_none());
-        // As the kernel closes it when this process is killed.
+        // The kernel closes the pipe in the same way when this process is killed.
         drop(child.stdin.take());
         let ended = timeout(Duration::from_secs(60), child.wait()).await.unwrap().unwrap();
         assert!(!ended.success());

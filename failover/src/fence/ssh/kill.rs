@@ -9,10 +9,9 @@ use super::probe::{LIST, Listening, Probe, SBIN, owners_in_list, owners_in_ss};
 use crate::fence::Outcome;
 use crate::fence::process::{LogLevel, OutputLog};
 
-/// The time for which the port of a killed process may stay in use. A large process takes a while
-/// to exit.
+/// How long the port of a killed process may stay in use. A large process takes a while to exit.
 const GONE_LIMIT: Duration = Duration::from_secs(10);
-/// The pause between two checks of the port.
+/// The interval between checks of the port.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The number of checks of the port in one remote command, 50 ms apart.
@@ -21,19 +20,20 @@ const REMOTE_CHECKS: u32 = 40;
 /// The prefix of the lines that separate the output of several commands.
 const MARK: &str = "zkfc-rs:";
 
-/// The step that kills the owner of the port and proves it. The documentation of
-/// [`fence`](crate::fence) has the table of outcomes.
+/// Kills the process that listens on the port, and verifies that the port is free. The
+/// documentation of [`fence`](crate::fence) lists the outcomes.
 pub(super) struct Kill<'a> {
     pub(super) connection: &'a mut Connection,
     pub(super) probe: &'a Probe,
-    /// The user that logged in, named in reasons.
+    /// The login user, for error messages.
     pub(super) user: &'a str,
 }
 
 impl Kill<'_> {
     pub(super) async fn run(mut self) -> Outcome {
         let port = self.probe.port;
-        // Exactly Java's command: a forced command or sudo rule may refer to it.
+        // This is exactly Hadoop's command, because a forced command or a sudo rule may match on
+        // it.
         let fuser = format!("{SBIN} fuser -v -k -n tcp {port}");
         let (killed, seen) = match self.kill_and_check(&fuser).await {
             Some(both) => both,
@@ -56,12 +56,13 @@ impl Kill<'_> {
         }
     }
 
-    /// Kills, and checks the port until it is free, with one command: each command costs two round
-    /// trips, and some login shells start slowly. `None` if the shell does not run the script, for
-    /// example because of a forced command.
+    /// Kills the process and polls the port in a single remote command, because each command costs
+    /// two round trips and some login shells start slowly. Returns `None` if the shell does not run
+    /// the script, for example because of a forced command.
     async fn kill_and_check(&mut self, fuser: &str) -> Option<(CommandResult, Option<Listening>)> {
         let port = self.probe.port;
-        // A single write: over a slow link, TCP delays each further one by a round trip.
+        // Print everything in one write. On a slow link, TCP delays each further write by a round
+        // trip.
         let script = format!(
             "pids=$({fuser}); killed=$?; looks=0; \
              while list=$({SBIN} {LIST}) || {{ list=; break; }}; do \
@@ -85,7 +86,7 @@ impl Kill<'_> {
         Some((killed, self.probe.judge_list(table, sshd)))
     }
 
-    /// Returns the known state of the port, or else the result of a probe.
+    /// Returns `seen` if the state of the port is already known; otherwise probes the port.
     async fn check_port(&self, seen: Option<Listening>) -> Listening {
         match seen {
             Some(seen) => seen,
@@ -93,7 +94,8 @@ impl Kill<'_> {
         }
     }
 
-    /// Fences with BusyBox, whose `fuser` has none of the options and another syntax for ports.
+    /// Fences with BusyBox's `fuser`, which lacks the usual options and has another syntax for
+    /// ports.
     async fn by_busybox(&self, seen: Option<Listening>) -> Outcome {
         let fuser = format!("{SBIN} fuser -k {}/tcp", self.probe.port);
         let killed = self.connection.run(&fuser).await;
@@ -106,7 +108,8 @@ impl Kill<'_> {
         }
     }
 
-    /// Returns the outcome if `fuser` found no process, or may not see its owner.
+    /// Returns the outcome if `fuser` found no process: the port is free, or its owner is not
+    /// visible.
     async fn no_owner_found(&self, seen: Option<Listening>) -> Outcome {
         let port = self.probe.port;
         match self.check_port(seen).await {

@@ -25,11 +25,11 @@ use super::{CheckResult, FenceTarget, Outcome};
 pub use super::options::{KnownHosts, SshOptions};
 pub(super) use control_master::ControlDir;
 
-/// The time for an open login to fence a host that new ones cannot reach. It is dead then, unless a
-/// firewall lets only open connections through.
+/// How long an existing login gets to fence a host that new logins cannot reach. Such a host is
+/// dead, unless a firewall allows only established connections.
 const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
-/// The messages of ssh if nothing comes back from the host.
+/// The error messages of ssh that mean that the host is unreachable.
 const UNREACHABLE: [&str; 3] = ["No route to host", "Network is unreachable", "Host is down"];
 
 /// The method `sshfence`.
@@ -40,7 +40,7 @@ pub(super) struct SshMethod<'a> {
 }
 
 impl SshMethod<'_> {
-    /// Logs in, kills and proves the result. Java: `SshFenceByTcpPort.tryFence`.
+    /// Logs in, kills the NameNode and verifies the result. Java: `SshFenceByTcpPort.tryFence`.
     pub(super) async fn fence(self, target: &FenceTarget) -> Outcome {
         self.fence_through(self.log_in(target).await, target).await
     }
@@ -50,8 +50,8 @@ impl SshMethod<'_> {
         Login(self.connect(target, Remarks::Ignored).await)
     }
 
-    /// As [`log_in`](Self::log_in), for a login that is kept for a failover: it also starts a shell
-    /// on the target, unless the key has a forced command, which may kill.
+    /// Like [`log_in`](Self::log_in), for a login that is kept open until a failover. Also starts a
+    /// shell on the target, unless the key has a forced command, which might kill the NameNode.
     pub(super) async fn log_in_ahead(self, target: &FenceTarget) -> Login {
         let mut connection = self.connect(target, Remarks::Kept).await;
         if let Ok(connection) = &mut connection
@@ -71,15 +71,15 @@ impl SshMethod<'_> {
                 let limit = self.options.command_deadline;
                 let kill = Kill { connection: &mut connection, probe: &probe, user: self.user() };
                 let outcome = timeout(limit, kill.run()).await;
-                // A hanging command holds the channel; ending ssh ends it too.
+                // A hung command keeps its channel open. Terminating ssh closes the channel.
                 drop(connection);
                 outcome.unwrap_or_else(|_| Outcome::NotFenced(self.hung(target)))
             }
         }
     }
 
-    /// Fences through a login that was open before. That one may be dead by now, so a `fresh` one
-    /// does the same, and the first proof counts.
+    /// Fences through the existing login `ready` and a `fresh` login in parallel, because the
+    /// existing connection may be dead. The first success counts.
     pub(super) async fn race(
         self,
         ready: Login,
@@ -100,7 +100,7 @@ impl SshMethod<'_> {
             },
             (outcome, is_unreachable) = &mut by_fresh => match outcome {
                 fenced @ Outcome::Fenced(_) => fenced,
-                // A host can refuse new logins and still serve an old one.
+                // A host can refuse new logins and still serve an existing connection.
                 refused @ Outcome::NotFenced(_) => {
                     let patience =
                         if is_unreachable { GRACE_PERIOD } else { self.options.connect_timeout };
@@ -171,7 +171,8 @@ impl SshMethod<'_> {
         self.login.user.as_deref().unwrap_or("the user of this controller")
     }
 
-    /// Returns what to do about a login that failed, with all that is known of it.
+    /// Returns the remedy for a failed login, including the ssh command that reproduces the
+    /// failure.
     fn login_remedy(&self, target: &FenceTarget, why: &str) -> String {
         let (host, port) = (&target.node.hostname, self.login.port);
         let user = self.login.user.as_ref().map(|user| format!("{user}@")).unwrap_or_default();
@@ -216,15 +217,15 @@ impl Login {
         self.0.as_mut().is_ok_and(Connection::is_open)
     }
 
-    /// Whether it failed because no packet reaches the host.
+    /// Whether the login failed because the host is unreachable.
     pub(super) fn is_unreachable(&self) -> bool {
         let is_unreachable = |why: &String| UNREACHABLE.iter().any(|text| why.contains(text));
         self.0.as_ref().err().is_some_and(is_unreachable)
     }
 }
 
-/// Whether a host from the breadcrumb is safe to use in commands. By default every client can write
-/// ZooKeeper's nodes, so it must not reach a shell as more than a name.
+/// Whether a host name from the breadcrumb is safe to use in shell commands. By default every
+/// ZooKeeper client can write the breadcrumb, so the name must not allow command injection.
 pub(crate) fn is_plain_host(host: &str) -> bool {
     let allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | ':' | '%');
     !host.is_empty() && !host.starts_with('-') && host.chars().all(allowed)

@@ -5,17 +5,17 @@ use hadoop_ipc::net::Destination;
 
 use crate::fence::methods::SSH_PORT;
 
-/// A host for ssh, at the address where it can be reached. ssh itself would look the name up again,
-/// and try one address after the other, each for as long as the whole login may take.
+/// An SSH target with the address at which it is reachable. Left to itself, ssh would resolve the
+/// name again and try the addresses in sequence, allowing each the whole login timeout.
 #[derive(Debug)]
 pub(super) struct Place<'a> {
     pub(super) host: &'a str,
     pub(super) port: u16,
-    /// `None`: ssh finds the host.
+    /// `None` if ssh resolves the host itself.
     address: Option<SocketAddr>,
 }
 
-/// The name under which ssh looks for a key of the host.
+/// The name under which ssh looks up the host key in `known_hosts`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum KnownAs {
     /// `[host]:port`, or `host` at the standard port.
@@ -30,7 +30,8 @@ impl<'a> Place<'a> {
         Self { host, port, address: None }
     }
 
-    /// Finds an address that takes connections; a single one is not tried before ssh does.
+    /// Finds an address that accepts connections. If the host has only one address, it is not
+    /// tested.
     pub(super) async fn reach(
         host: &'a str,
         there: &Destination,
@@ -45,12 +46,13 @@ impl<'a> Place<'a> {
         Ok(Self { host, port, address: Some(address).filter(|address| is_other(host, *address)) })
     }
 
-    /// Whether a host that is unknown at its port may be known without it.
+    /// Whether the host key may also be listed under the plain host name, without the port.
     pub(super) fn has_second_name(&self) -> bool {
         self.address.is_some() && self.port != SSH_PORT
     }
 
-    /// Returns the settings for `ssh -o`. The key of the host stays that of its name.
+    /// Returns the settings for `ssh -o`. The host key is still looked up by host name, not by
+    /// address.
     pub(super) fn settings(&self, known_as: KnownAs) -> Vec<String> {
         let Some(address) = self.address else { return Vec::new() };
         let host = self.host.to_lowercase();
@@ -62,7 +64,8 @@ impl<'a> Place<'a> {
     }
 }
 
-/// Whether the address is more exact than the host. That of a link (`fe80::1%eth0`) is less so.
+/// Whether ssh should be given `address` instead of `host`. That is not so if both are the same, or
+/// if the address is link-local (`fe80::1%eth0`), because its scope would be lost.
 fn is_other(host: &str, address: SocketAddr) -> bool {
     let is_of_link = matches!(address, SocketAddr::V6(address) if address.scope_id() != 0);
     !is_of_link && host != address.ip().to_string()

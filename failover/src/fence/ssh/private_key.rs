@@ -1,4 +1,4 @@
-//! Why `ssh` cannot use a key file.
+//! Diagnoses why `ssh` cannot use a key file.
 
 use std::fs::File;
 use std::os::unix::fs::MetadataExt;
@@ -10,10 +10,10 @@ use rustix::process::geteuid;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-/// The time limit for reading a key, which takes milliseconds.
+/// The timeout for reading a key, which normally takes milliseconds.
 const READ_LIMIT: Duration = Duration::from_secs(5);
 
-/// The permissions of other users with which ssh refuses a key.
+/// The group and other permission bits. ssh refuses a key file that has any of them set.
 const OTHERS: u32 = 0o077;
 
 /// Returns the public half of a key as one line, or the reason why ssh cannot use the key, with the
@@ -46,7 +46,7 @@ fn check_file(path: &Path) -> Result<(), String> {
     if !metadata.is_file() {
         return Err(format!("it is not a file; {remedy}"));
     }
-    // ssh checks the mode only of files of its own user.
+    // ssh checks the mode only if the current user owns the file.
     let mode = metadata.mode() & 0o777;
     if metadata.uid() == geteuid().as_raw() && mode & OTHERS != 0 {
         return Err(format!(

@@ -6,28 +6,29 @@ use tokio::time::timeout;
 
 use super::connection::{CommandResult, Connection};
 
-/// The path with the administrators' programs, which some logins lack. Java does the same.
+/// Adds the sbin directories to the path, because some logins lack them. Hadoop does the same.
 pub(super) const SBIN: &str = "PATH=$PATH:/sbin:/usr/sbin";
 
 /// The command that lists all ports with a listener.
 pub(super) const LIST: &str = "ss -ltn";
 
-/// The command that prints the addresses of this connection: its port certainly has a listener.
+/// Prints the addresses of this SSH connection. Its server port is known to have a listener.
 const VARIABLE: &str = "echo $SSH_CONNECTION";
 
-/// The command that reads the kernel's table with the shell alone: the lines in state LISTEN.
+/// Prints the sockets in state LISTEN from the kernel's table, using only shell built-ins.
 const PROC: &str = "sh -c 'for f in /proc/net/tcp /proc/net/tcp6; do [ -r $f ] || continue; \
     while read -r l; do case \"$l\" in *\" 0A \"*) echo \"$l\";; esac; done <$f; done'";
 
-/// The time limit of a connect. One that is neither accepted nor refused proves nothing.
+/// The timeout for a test connection. An attempt that is neither accepted nor refused proves
+/// nothing.
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 
 /// The state of the port, according to a probe that works on the target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Listening {
-    /// It is in use, according to the named probe.
+    /// The port is in use, according to the named probe.
     Yes(&'static str),
-    /// It is free, according to the named probe.
+    /// The port is free, according to the named probe.
     No(&'static str),
     /// No probe works; the text has the result of each.
     Unknown(String),
@@ -42,7 +43,7 @@ pub(super) struct Probe {
 }
 
 impl Probe {
-    /// Runs one probe after the other until one gives a valid answer.
+    /// Tries the probes in order until one of them gives a valid result.
     pub(super) async fn check_port(&self, connection: &Connection) -> Listening {
         let mut failed = Vec::new();
         match self.first_check(connection).await {
@@ -66,8 +67,8 @@ impl Probe {
         Listening::Unknown(failed.join("; "))
     }
 
-    /// Runs the probe that works nearly everywhere together with its own check, in one command:
-    /// some login shells start slowly.
+    /// Runs `ss`, which works nearly everywhere, and reads sshd's port to validate its output. Both
+    /// happen in one command, because some login shells start slowly.
     async fn first_check(&self, connection: &Connection) -> Result<Listening, String> {
         let remote = connection.run(&format!("{VARIABLE}; {SBIN} {LIST}")).await;
         let variable = match &remote {
@@ -79,8 +80,8 @@ impl Probe {
         self.in_table(Table::Ss, remote, sshd_port)
     }
 
-    /// Returns the state of the port in a complete output of [`LIST`], if that is a proof.
-    /// `variable` is `SSH_CONNECTION`.
+    /// Returns the state of the port from the complete output of [`LIST`], or `None` if the output
+    /// is not conclusive. `variable` is the value of `SSH_CONNECTION`.
     pub(super) fn judge_list(&self, list: &str, variable: &str) -> Option<Listening> {
         let (_, sshd_port) = server_of(variable)?;
         let (stdout, stderr) = (list.to_owned(), String::new());
@@ -141,7 +142,7 @@ fn server_of(variable: &str) -> Option<(String, u16)> {
     Some(((*address).to_owned(), port.parse().ok()?))
 }
 
-/// The lists of all listening ports.
+/// A source that lists all listening ports.
 #[derive(Clone, Copy, Debug)]
 enum Table {
     Ss,
@@ -164,19 +165,19 @@ impl Table {
     }
 }
 
-/// The programs that try to connect.
+/// A program that tests a port by connecting to it.
 #[derive(Clone, Copy, Debug)]
 enum Tool {
     Bash,
     Nc,
 }
 
-/// The result of a connect.
+/// The result of a connection attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Connect {
     Accepted,
     Refused,
-    /// It proves nothing: no route, no such name, no such program, …
+    /// The attempt proves nothing, for example because of a missing route, host name or program.
     Unclear(String),
 }
 
@@ -204,8 +205,8 @@ impl Tool {
     }
 }
 
-/// Returns the result of a connect. Java takes any failure of `nc` for a free port. Only a refusal
-/// proves that.
+/// Interprets a connection attempt. Hadoop takes any failure of `nc` to mean that the port is free,
+/// but only a refused connection proves that.
 fn judge(remote: &CommandResult) -> Connect {
     match remote {
         CommandResult::Exited { status: 0, .. } => Connect::Accepted,
@@ -263,7 +264,7 @@ pub(super) fn owners_in_list(list: &str) -> Option<BTreeSet<u32>> {
     pids.ok().filter(|pids| !pids.is_empty() && !pids.contains(&0))
 }
 
-/// Returns the local port in a line of `ss`, if that is of a listener.
+/// Returns the local port in a line of `ss`, if the line describes a listening socket.
 fn listening_port(line: &str) -> Option<u16> {
     let address = line.split_whitespace().nth(3).filter(|_| line.starts_with("LISTEN"))?;
     address.rsplit_once(':')?.1.parse().ok()

@@ -21,15 +21,15 @@ use super::{Fault, FaultKind, NameNode, NameNodeProcess, ServiceStatus};
 use crate::settings::timing;
 use crate::types::{Health, ServiceState, locked};
 
-/// A NameNode is asked for its state this often between two checks. One that hangs does so at any
-/// time: the limit of the call that shows it must begin soon after.
+/// The NameNode's state is polled this many times per check interval. A NameNode can hang at any
+/// moment, and the timeout that detects the hang should start soon afterwards.
 const PARTS_OF_PAUSE: u32 = 10;
 
-/// The maximum number of reports that wait for the controller. It reads them at once; if it ever
-/// does not, the checks wait for it, as in Java.
+/// The capacity of the report channel. The controller normally reads reports at once. If the
+/// channel fills up, the health checks wait, as they do in Hadoop.
 const MAX_WAITING_REPORTS: usize = 64;
 
-/// The time limit of a bare connect. A longer one proves nothing.
+/// The timeout for a plain TCP connection probe. A probe that takes longer proves nothing.
 const PROBE_LIMIT: Duration = Duration::from_secs(1);
 
 /// The monitor of one NameNode, at its lifeline address if it has one (`HealthMonitor`).
@@ -39,7 +39,7 @@ const PROBE_LIMIT: Duration = Duration::from_secs(1);
 pub struct HealthMonitor {
     namenode: NameNode,
     settings: HealthSettings,
-    /// The address at which its process listens, if that is on this host.
+    /// The address on which the NameNode's process listens, if it runs on this host.
     process: Option<HostPort>,
     watch: HealthWatch,
     reports: mpsc::Sender<HealthReport>,
@@ -133,7 +133,8 @@ impl HealthMonitor {
         }
     }
 
-    /// Waits, or returns early with the end of the connection, or with a call that failed.
+    /// Waits for `pause`. Returns early with an observation if the connection closes or a poll
+    /// fails.
     async fn pause(&mut self, pause: Duration) -> Option<Observation> {
         if pause.is_zero() {
             return None;
@@ -148,7 +149,7 @@ impl HealthMonitor {
             if Instant::now() >= until || self.reports.is_closed() {
                 return None;
             }
-            // A NameNode without a connection failed the last check; the next one may come later.
+            // Without a connection the last check has failed, so do not poll before the next check.
             if self.namenode.peer().await.is_some()
                 && let Err(fault) = self.sign_of_life().await
             {
@@ -218,7 +219,7 @@ impl HealthMonitor {
         let limit = self.settings.rpc_timeout;
         self.status = None;
         let status = self.call(self.namenode.get_service_status(limit)).await?;
-        // If the next call fails, Java does not report this answer either.
+        // If the health call gets no answer, Hadoop does not report this status either.
         let health = self.call(self.namenode.monitor_health(limit)).await;
         let answered = match &health {
             Ok(()) => true,
@@ -297,29 +298,29 @@ pub struct HealthReport {
     pub changed: bool,
     /// The state it reported, if any.
     pub state: Option<ServiceState>,
-    /// The reason why it would not become active, if it reported one.
+    /// Why the NameNode is not ready to become active, if it gave a reason.
     pub not_ready_reason: Option<String>,
-    /// The reason why it is not healthy, in one line; empty if it is.
+    /// Why the NameNode is not healthy, in one line; empty if it is healthy.
     pub why: String,
     /// The time from the first sign (the connection broke, or the failing call began) to this
     /// report.
     pub detected_after: Duration,
 }
 
-/// The intervals and limits of the health checks. The defaults are Hadoop's.
+/// The intervals and timeouts of the health checks. The defaults are Hadoop's.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HealthSettings {
     /// The pause between two checks (`ha.health-monitor.check-interval.ms`).
     pub check_interval: Duration,
     /// The pause after a failed check (`ha.health-monitor.sleep-after-disconnect.ms`).
     pub sleep_after_disconnect: Duration,
-    /// The time limit of a call, connecting included (`ha.health-monitor.rpc-timeout.ms`). A slower
-    /// NameNode counts as not responding: keep this above the longest pause of garbage collection.
+    /// The RPC timeout, including connecting (`ha.health-monitor.rpc-timeout.ms`). A slower
+    /// NameNode counts as not responding, so keep this above the longest GC pause.
     pub rpc_timeout: Duration,
     /// The number of retries after a refused connect that nothing else explains
     /// (`ha.health-monitor.rpc.connect.max.retries`).
     pub connect_retries: u32,
-    /// The pause before each of them (`ipc.client.connect.retry.interval`).
+    /// The delay before each retry (`ipc.client.connect.retry.interval`).
     pub connect_retry_interval: Duration,
 }
 
@@ -336,7 +337,7 @@ impl Default for HealthSettings {
 }
 
 impl HealthSettings {
-    /// Reads the keys.
+    /// Reads the settings from the configuration.
     pub fn from_conf(conf: &Configuration) -> Result<Self, ConfError> {
         let health = timing::health(conf)?;
         Ok(Self {

@@ -5,33 +5,32 @@ use hadoop_ipc::client::HowClosed;
 use super::HealthSettings;
 use crate::types::Health;
 
-/// The pause between the two refusals that are required after a reset. A firewall can forge both a
-/// reset and a refusal, and does so for some milliseconds while it is reloaded.
+/// The delay between the two refused connections that are required after a reset. A firewall can
+/// produce both a reset and a refusal, and does so for a few milliseconds while it reloads.
 const PAUSE_AFTER_RESET: Duration = Duration::from_millis(200);
 
 /// The maximum number of consecutive broken connections without a complete check in between. A
-/// dying process may accept another connection before its listening socket is closed, so one is not
-/// enough.
+/// dying process may accept another connection before its listening socket closes, so this must
+/// exceed 1.
 const MAX_BREAKS: u32 = 3;
 
-/// The health of a NameNode, derived from its controller's observations. It does no I/O, but
-/// returns the next step.
+/// A state machine that derives a NameNode's health from observations. It does no I/O; it returns
+/// the next step to the monitor.
 ///
-/// Two observations together prove that the process is gone, and are believed at once: the server's
-/// system closed the connection that was in use (an end of stream), and the same address then
-/// refuses a connect. Neither is enough alone:
-/// - A server may close a connection and live on. Then it accepts the next one, and a full check
-///   decides.
-/// - A full listen queue drops connects, or (`tcp_abort_on_overflow`) resets them after they were
-///   accepted; it never refuses them, and it leaves open connections alone.
-/// - A firewall may refuse connects in the server's name, and reset connections; it does not end
-///   streams. So a reset needs a second refusal, a moment later.
-/// - A refused connect with nothing before it may be a server that restarts: as in Java, one more
-///   try follows a second later.
+/// Two observations together prove at once that the process is gone: the server's kernel closed the
+/// open connection (end of stream), and the same address then refuses a new connection. Neither
+/// observation is enough alone:
+/// - A server may close a connection and keep running. It then accepts the next connection, and a
+///   full check decides.
+/// - A full listen queue drops connection attempts, or resets them after the handshake
+///   (`tcp_abort_on_overflow`). It never refuses them, and does not affect open connections.
+/// - A firewall may refuse or reset connections on the server's behalf, but does not close them
+///   cleanly. A reset therefore needs a second refusal shortly afterwards.
+/// - A refused connection on its own may mean that the server is restarting. As in Hadoop, one
+///   retry follows a second later.
 ///
-/// A NameNode that restarts counts as gone, too: the next process at its address starts as standby.
-/// A silent one never counts as gone before the limit of its call: garbage collection looks the
-/// same.
+/// A restarting NameNode also counts as gone, because the new process starts as standby. A silent
+/// NameNode never counts as gone before the RPC timeout, because a GC pause looks the same.
 #[derive(Debug)]
 pub(super) struct HealthWatch {
     settings: HealthSettings,
@@ -62,7 +61,7 @@ impl HealthWatch {
                 (self.breaks, self.refusals, self.broken) = (0, 0, None);
                 check_now()
             }
-            // This side closed it because it was unused.
+            // The client closed the connection because it was idle.
             Observation::Disconnected(HowClosed::Here, _) => check_now(),
             Observation::Disconnected(how, why) => self.broke(how, why),
             Observation::Probed(probe) => self.probed(probe),
@@ -150,7 +149,7 @@ pub(super) struct HealthConclusion {
 pub(super) enum NextCheck {
     /// A complete check, after this pause.
     After(Duration),
-    /// A bare connect, after this pause.
+    /// A plain TCP connection attempt, after this delay.
     Probe(Duration),
 }
 
@@ -159,7 +158,7 @@ pub(super) enum NextCheck {
 pub(super) enum Observation {
     /// Both calls succeeded.
     Passed,
-    /// It reports that it is unhealthy.
+    /// The NameNode reports that it is unhealthy.
     Unhealthy(String),
     /// The check failed.
     Failed(Failure, String),
@@ -167,7 +166,7 @@ pub(super) enum Observation {
     TimeoutPassedOn,
     /// The connection ended between two checks.
     Disconnected(HowClosed, String),
-    /// The result of a bare connect to the address of the broken connection.
+    /// The result of a plain TCP connection attempt to the address of the broken connection.
     Probed(Probe),
 }
 
@@ -182,12 +181,12 @@ pub(super) enum Failure {
     Other,
 }
 
-/// The result of a bare connect.
+/// The result of a plain TCP connection attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Probe {
     Refused,
     Accepted,
-    /// It did not end in time, or failed in another way.
+    /// The attempt timed out, or failed in another way.
     Unclear,
 }
 
@@ -328,7 +327,7 @@ mod tests {
 
     #[test]
     fn a_full_listen_queue_proves_nothing() {
-        // The connect is dropped: the next check has the limit of a call.
+        // The connection attempt is dropped, so the next check runs with the RPC timeout.
         let mut watch = healthy();
         watch.step(disconnected(HowClosed::HungUp));
         let next = watch.step(Observation::Probed(Probe::Unclear));

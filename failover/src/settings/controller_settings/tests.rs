@@ -355,7 +355,7 @@ fn fc_008_a_node_that_is_not_as_configured_is_refused() {
     assert!(matches!(refused(node("nn3", "nn02", 8020)), UnknownNode::Unknown { .. }));
 }
 
-/// As when `dfs.namenode.servicerpc-address` is added while the NameNode is active.
+/// This happens if `dfs.namenode.servicerpc-address` is added while the NameNode is active.
 #[test]
 fn a_namenode_is_found_at_its_older_port() {
     let service = ("dfs.namenode.servicerpc-address.nsd1907.nn2", "nn02:8040");

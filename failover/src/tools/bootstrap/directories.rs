@@ -22,13 +22,13 @@ const TRANSITIONS: [&str; 4] =
 const PREVIOUS: &str = "previous";
 const PREVIOUS_TMP: &str = "previous.tmp";
 
-/// The most that any of them has.
+/// What a storage directory contains. For several directories, the greatest variant counts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Content {
     Nothing,
     /// The files of an interrupted `-format` or `-bootstrapStandby`.
     Beginning,
-    /// This file, which may be data, and nothing that a NameNode starts from.
+    /// The NameNode cannot start from the directory, but this file in it may hold data.
     Remains(PathBuf),
     Namespace,
 }
@@ -45,7 +45,8 @@ impl Directories {
                     Ok(_) => None,
                     Err(_) => Some(PathBuf::from(&text)),
                 };
-                // Hadoop decodes or cuts a path at these, and would format another one than was checked.
+                // Hadoop decodes or truncates a path at these characters, so it would format a
+                // different directory from the one checked here.
                 let path =
                     path.filter(|path| path.is_absolute() && !text.contains(['%', '#', '?', '$']));
                 paths.push(
@@ -56,8 +57,8 @@ impl Directories {
         Ok(Self(paths))
     }
 
-    /// Opens the file to lock against another run on this host. Hadoop's commands inherit it, since they
-    /// may outlive a run that is killed.
+    /// Opens the file whose lock excludes concurrent runs on this host. Hadoop's commands inherit
+    /// the descriptor, because they may outlive a run that is killed.
     pub(super) fn open_lock(&self) -> Result<File> {
         let path = self.0.first().with_context(|| format!("{} is empty", DIRECTORY_KEYS[0]))?;
         let file = fs::create_dir_all(path).and_then(|()| File::open(path));
@@ -83,8 +84,9 @@ impl Directories {
         Ok(())
     }
 
-    /// Compares the images that were just written with their digests. A bad one is given the name of an
-    /// unfinished one, so that the next run replaces it.
+    /// Verifies the newly written fsimage files against their MD5 files. A corrupt fsimage is
+    /// renamed to `fsimage.ckpt_*`, the name of an unfinished fsimage, so that the next run
+    /// replaces it.
     pub(super) fn check_new_images(&self) -> Result<()> {
         ensure!(self.content()? == Content::Namespace, "Hadoop did not write an fsimage");
         let mut currents: Vec<_> = self.0.iter().map(|path| path.join("current")).collect();

@@ -29,7 +29,7 @@ const INTERNAL_NAMESERVICES: &str = "dfs.internal.nameservices";
 
 const MAX_ERROR_PAGE_BYTES: usize = 64 << 10;
 
-/// The nameservices beside that of the local NameNode.
+/// The nameservices other than the local NameNode's.
 pub(super) struct Federation<'a> {
     /// The site files as written. In the survey's configuration, the values of the local NameNode have
     /// replaced the plain keys, which other nameservices may rely on.

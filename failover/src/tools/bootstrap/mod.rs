@@ -1,7 +1,8 @@
-//! `zkfc-rs bootstrap`: all that has to be done before a NameNode's first start.
+//! `zkfc-rs bootstrap`: performs every step that is needed before a NameNode's first start.
 //!
-//! It keeps no record of its progress: each step is chosen by what is there. Hadoop writes the image
-//! last, under another name at first, so a directory with one is complete, and so are the journals.
+//! The tool does not record its progress; it chooses each step from the current state. Hadoop
+//! writes the fsimage last, and under a temporary name. So if a directory has an fsimage, then the
+//! directory and the journals are completely formatted.
 
 mod directories;
 mod federation;
@@ -33,7 +34,7 @@ const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Hadoop's commands also fail if a server is restarted meanwhile.
+/// Hadoop's commands are retried, because they also fail if a server restarts while they run.
 const ATTEMPTS: u32 = 3;
 
 /// Prepare this host's NameNode to start
@@ -114,7 +115,7 @@ pub(super) async fn run(
     let hadoop = Hadoop { program: &options.hdfs, settings: &settings, generic };
     let federation = Federation { context, survey: &survey, requested: options.cluster_id.clone() };
     obtain_namespace(&survey, &federation, &directories, &hadoop).await?;
-    // An outage of ZooKeeper must not keep a NameNode from starting.
+    // A ZooKeeper outage must not keep a NameNode from starting.
     if let Err(error) = survey.lock(LockChange::Spend).await {
         log(format_args!("the znodes were not checked: {error:#}"));
     }
@@ -135,7 +136,7 @@ async fn obtain_namespace(
         }
         let (lock, journals, peer) =
             tokio::join!(survey.lock(LockChange::None), survey.journals(), survey.peer());
-        // The answers may have taken seconds.
+        // Check the directories again, because the queries may have taken seconds.
         let Some(was_interrupted) = was_interrupted(directories)? else { return Ok(()) };
         let step = match lock {
             Ok(lock) => next_step(Facts { was_interrupted, peer, lock, journals }),
@@ -185,7 +186,7 @@ async fn wait_for(what: String, awaited: &mut String) -> Result<()> {
     Ok(())
 }
 
-/// Returns whether an earlier attempt has left something; `None` if there is a namespace.
+/// Returns whether an earlier attempt has left files behind, or `None` if there is a namespace.
 fn was_interrupted(directories: &Directories) -> Result<Option<bool>> {
     match directories.content()? {
         Content::Namespace => Ok(None),
@@ -232,7 +233,8 @@ impl Hadoop<'_> {
         }
         command.args(["-D", &format!("dfs.nameservice.id={nameservice}")]);
         command.args(["-D", &format!("dfs.ha.namenode.id={namenode}")]);
-        // Whatever else Hadoop reads, `-force` reaches only what was found empty.
+        // Pass the directories explicitly, so that `-force` affects only storage that was found
+        // empty, whatever other configuration Hadoop reads.
         for key in DIRECTORY_KEYS.into_iter().chain([SHARED_EDITS]) {
             let own = suffixed_key(key, Some(nameservice), Some(namenode));
             command.args(["-D", &format!("{own}={}", conf.required(key)?)]);

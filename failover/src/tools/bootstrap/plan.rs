@@ -2,25 +2,25 @@
 
 use std::collections::BTreeMap;
 
-/// The lock on formatting. It outlives sessions: a holder that stands still, or is killed just after its
-/// format, must not find that another NameNode has formatted too.
+/// The lock that decides which NameNode formats. It is persistent rather than ephemeral: if its
+/// holder is suspended, or is killed just after formatting, no other NameNode may format as well.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum FormatLock {
     Free,
     Ours,
-    /// With the id of the NameNode that holds it.
+    /// Held by the NameNode with this ID.
     Held(String),
     /// A format is complete, or a NameNode was active.
     Spent,
 }
 
-/// The most that any JournalNode has.
+/// The state of the journal. Across several JournalNodes, the greatest variant counts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Journals {
     Unformatted,
-    /// Formatted, and no NameNode has ever been its writer.
+    /// Formatted, but no NameNode has ever been the journal's writer.
     Unused,
-    /// With the reason.
+    /// The state could not be read, for this reason.
     Unknown(String),
     Used,
 }
@@ -28,9 +28,9 @@ pub(super) enum Journals {
 /// The state of the cluster.
 #[derive(Clone, Debug)]
 pub(super) struct Facts {
-    /// Whether the local directories have a VERSION without an image.
+    /// Whether the local directories have a VERSION file but no fsimage.
     pub(super) was_interrupted: bool,
-    /// Another NameNode that runs.
+    /// The ID of another NameNode that is running.
     pub(super) peer: Option<String>,
     pub(super) lock: FormatLock,
     pub(super) journals: Journals,
@@ -41,7 +41,7 @@ pub(super) enum Step {
     Lock,
     Format,
     CopyFrom(String),
-    /// With what it waits for.
+    /// Wait and decide again. The text says what is awaited.
     Wait(String),
 }
 
@@ -59,7 +59,7 @@ pub(super) fn next_step(facts: Facts) -> Step {
         (FormatLock::Held(holder), _) => Step::Wait(format!("{holder} to format and start")),
         (_, Journals::Unknown(why)) => Step::Wait(format!("all JournalNodes: {why}")),
         (FormatLock::Ours, _) => Step::Format,
-        // Formatted by hand on another host.
+        // Someone has formatted the journals manually from another host.
         (FormatLock::Free, Journals::Unused) if !facts.was_interrupted => copy_later(),
         (FormatLock::Free, _) => Step::Lock,
     }
@@ -81,9 +81,9 @@ pub(super) enum OtherJournal {
     /// The site files name no journal for that nameservice, or only the local NameNode's journal.
     NotConfigured,
     Unformatted,
-    /// With the reason.
+    /// The state could not be read, for this reason.
     Unknown(String),
-    /// With the cluster ID.
+    /// Formatted with this cluster ID.
     Formatted(String),
 }
 
@@ -187,9 +187,9 @@ pub(super) enum ClusterIdStep {
     Format(Option<String>),
     /// Store this cluster ID in ZooKeeper, and decide again. `None` stands for a random ID.
     Propose(Option<String>),
-    /// With what it waits for.
+    /// Wait and decide again. The text says what is awaited.
     Wait(String),
-    /// With the error message.
+    /// Fail with this error message.
     Refuse(String),
 }
 

@@ -1,4 +1,5 @@
-//! The questions to ZooKeeper, JournalNodes and the other NameNodes.
+//! Queries ZooKeeper, the JournalNodes and the other NameNodes for the facts that `bootstrap`
+//! needs.
 
 use anyhow::{Context, Result};
 use futures_util::future::join_all;
@@ -16,10 +17,11 @@ use crate::coordination::{LockError, LockSession};
 use crate::namenode::{CallOptions, NameNode, rpc_target};
 use crate::settings::ControllerSettings;
 
-/// The content of the lock once the format is complete. Until then it is the id of its holder.
+/// The data of the format lock after the format is complete. Until then, the data is the holder's
+/// ID.
 const SPENT: &[u8] = b"";
 
-/// A change of the lock on formatting.
+/// A change to the format lock.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum LockChange {
     None,
@@ -99,7 +101,7 @@ impl Survey<'_> {
         join_all(each).await.into_iter().max().unwrap_or(Journals::Unformatted)
     }
 
-    /// Returns another NameNode that answers.
+    /// Returns the ID of another NameNode that responds, if there is one.
     pub(super) async fn peer(&self) -> Option<String> {
         let each = self.settings.peers.iter().map(async |peer| {
             let namenode =

@@ -5,8 +5,9 @@ use hadoop_common::tls::{IdentitySource, TrustSource, Weakness};
 use super::Finding;
 use crate::settings::{TlsFiles, ZooKeeperSettings};
 
-/// Checks the certificates for ZooKeeper: Java accepts many that are too weak for others. Those that
-/// cannot be used at all are reported with the servers.
+/// Checks the TLS certificates for ZooKeeper. Java accepts many certificates that other TLS
+/// libraries reject as too weak. Unusable certificates are reported by the check of the ZooKeeper
+/// servers.
 pub(super) fn check(zookeeper: &ZooKeeperSettings) -> Vec<Finding> {
     let Some(TlsFiles { keystore, truststore }) = &zookeeper.tls else { return Vec::new() };
     let passwords = Default::default;

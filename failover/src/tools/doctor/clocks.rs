@@ -12,14 +12,14 @@ use crate::settings::NameserviceSettings;
 
 const AREA: &str = "clocks";
 
-/// The smallest relevant difference: a date in HTTP has whole seconds, and the answer takes some
-/// time.
+/// Clock skew up to this value is not reported: an HTTP date has a resolution of one second, and
+/// the response takes time to arrive.
 const TOLERANCE_SECONDS: i64 = 2;
 
-/// The clock of a host, in seconds ahead of the local one, or the reason why it is unknown.
+/// A server's name with its clock offset in seconds (positive if ahead), or the error.
 pub(super) type Clock = (String, Result<i64, String>);
 
-/// Reads the clocks of all hosts with a web server of Hadoop. This changes nothing.
+/// Reads the clock of each NameNode and JournalNode from the `Date` header of its web server.
 pub(super) async fn measure(
     settings: &NameserviceSettings,
     journal: &JournalInfo,
@@ -36,7 +36,7 @@ pub(super) async fn measure(
     join_all(servers.map(async |(name, urls)| (name, first(&client, &urls).await))).await
 }
 
-/// Returns the clock of the first server that answers; otherwise the error of the first one.
+/// Returns the clock offset of the first server that responds, or else the first server's error.
 async fn first(client: &HttpClient, servers: &[String]) -> Result<i64, String> {
     let mut answer = Err("no web address is configured".to_owned());
     for (index, server) in servers.iter().enumerate() {
@@ -62,8 +62,8 @@ async fn ahead(client: &HttpClient, server: &str) -> Result<i64, String> {
         .ok_or_else(|| format!("{server}: the response has no valid Date header"))
 }
 
-/// Returns a finding for each clock. Elections do not depend on them: sessions and limits use
-/// durations.
+/// Returns a finding for each clock. Clock skew does not affect elections, because sessions and
+/// timeouts measure only durations.
 pub(super) fn check(clocks: &[Clock]) -> Vec<Finding> {
     let row = |(name, ahead): &Clock| match ahead {
         Err(why) => Finding::unknown(AREA, name, why),

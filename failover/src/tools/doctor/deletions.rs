@@ -1,4 +1,4 @@
-//! Checks whether anything protects the data from a wrong `rm`.
+//! Checks whether anything protects the data from an accidental `rm`.
 
 use std::time::Duration;
 

@@ -10,7 +10,7 @@ use crate::tools::check_fence::TargetCheck;
 
 const AREA: &str = "fencing";
 
-/// Returns one finding for a NameNode that may have to be fenced from here; `check-fence` has the
+/// Summarizes in one finding whether this host can fence a NameNode. `check-fence` shows the
 /// details.
 pub(super) fn check_fencing(check: &TargetCheck) -> Finding {
     let rows = match &check.rows {
@@ -19,7 +19,7 @@ pub(super) fn check_fencing(check: &TargetCheck) -> Finding {
             return Finding::bad(AREA, &check.id, why, "correct dfs.ha.fencing.methods");
         }
     };
-    // The first of the worst rows: later ones follow from it.
+    // Report the first row with the worst state, because later rows are its consequences.
     let worst = rows.iter().map(|row| row.state).max();
     match rows.iter().find(|row| Some(row.state) == worst) {
         Some(row) if !check.works() => Finding::bad(AREA, &check.id, found(row), remedy(row)),
@@ -56,9 +56,9 @@ pub(super) fn check_self_fencing(overview: &NameserviceInfo) -> Option<Finding> 
     })
 }
 
-/// Reports whether and when evidence replaces fencing for a host that no method reaches, and the
-/// risk. `None` if no controller has valid ZooKeeper settings: without a session timeout there is
-/// nothing to compare a silence with, and another check reports that.
+/// Reports whether and when evidence replaces fencing for an unreachable host, and the risk.
+/// Returns `None` if no controller has valid ZooKeeper settings, because the silence period must be
+/// compared with the session timeout. Another check reports the invalid settings.
 pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> {
     let policies = settings.evidence.iter().zip(&settings.zookeeper);
     let readable = policies.filter(|(_, (_, zookeeper))| zookeeper.is_ok());

@@ -8,8 +8,8 @@ const AREA: &str = "journalnodes";
 
 const KEY: &str = "dfs.namenode.shared.edits.dir";
 
-/// Checks each node, and whether a new active would get its majority. `login` fails if this user
-/// cannot ask them, for example since it may not read the keytab.
+/// Checks each JournalNode, and whether a new active NameNode would reach a quorum. `login` is an
+/// error if this user cannot authenticate, for example because the keytab is not readable.
 pub(super) fn check(
     conf: &Configuration,
     nameservice: &str,
@@ -87,7 +87,7 @@ fn majority_of(name: &str) -> String {
 }
 
 fn majority(name: &str, nodes: &[JournalNodeInfo]) -> Finding {
-    // A node without the journal takes no edits.
+    // A JournalNode whose journal is not formatted accepts no edits.
     let answers = |node: &&JournalNodeInfo| node.state.is_ok() && !node.is(SyncState::NotFormatted);
     let (all, up) = (nodes.len(), nodes.iter().filter(answers).count());
     let needed = all / 2 + 1;
@@ -132,7 +132,7 @@ mod tests {
         assert_eq!(verdicts(&[Some(3)]), [Good, Doubtful]);
     }
 
-    /// As with a keytab that this user may not read.
+    /// This happens, for example, if the user may not read the keytab.
     #[test]
     fn nodes_that_were_not_asked_are_not_to_be_started() {
         let findings = check_nodes("j", Err(&"no ticket".to_owned()), &nodes(&[None; 3]));

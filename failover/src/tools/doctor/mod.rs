@@ -136,12 +136,12 @@ async fn check_port(context: &Context, key: &'static str, address: &HostPort) ->
         }
     };
     let found = listening::check(ZKFC, &context.conf, key, address);
-    // Java's controller does the same work, so its use of the port is not an error.
+    // Hadoop's ZKFC does the same job, so it is not an error if that process uses the port.
     let owner = PortOwner::of(address).and_then(|owner| owner.kind(ZKFC));
     if owner == Some(Kind::Javas) { found.at_most(Verdict::Doubtful) } else { found }
 }
 
-/// Checks the login of the controller, whose user may differ from that of this tool.
+/// Checks the controller's Kerberos login. The controller may run as another user than this tool.
 async fn check_login(context: &Context, options: KerberosOptions) -> Finding {
     const AREA: &str = "security";
     let keytab = options.keytab.display().to_string();

@@ -49,7 +49,7 @@ pub(super) fn check_ensemble(
             why,
             match are_asked {
                 true => "start ZooKeeper, or correct ha.zookeeper.quorum and ha.zookeeper.auth",
-                // The servers have no part in it.
+                // No server was queried, so the servers are not at fault.
                 false => "fix the reported error, or run this command as the controller's user",
             },
         )),
@@ -132,7 +132,7 @@ fn majority(members: &Members, has_session: bool) -> Finding {
     let are_roles_known =
         members.seen.iter().all(|seen| !matches!(seen.role, Err(MemberFault::Disabled)));
     let doubtful = |found: &str, remedy| Finding::doubtful(ENSEMBLE, "majority", found, remedy);
-    // One name may stand for several servers, of which one was asked.
+    // One DNS name may stand for several servers, and only one of them was queried.
     if has_session && (!are_roles_known || up < needed) {
         Finding::good(ENSEMBLE, "majority", "a session was opened, so a majority is running")
     } else if !has_session && up < needed {
@@ -244,8 +244,9 @@ fn pause(election: &ElectionView) -> Option<Finding> {
 
 const BREADCRUMB: &str = "breadcrumb";
 
-/// Compares lock and breadcrumb with the configuration. If they differ, our controllers fence what
-/// the breadcrumb names, which may fail for an old name; Java's do not fail over at all.
+/// Compares the lock and the breadcrumb with the configuration. If they differ, `zkfc-rs` fences
+/// the address in the breadcrumb, which may fail for an obsolete host name. Hadoop's ZKFC does not
+/// fail over at all.
 pub(super) fn check_breadcrumb(
     settings: &NameserviceSettings,
     view: &NameserviceSnapshot,
@@ -280,7 +281,8 @@ fn against(settings: &NameserviceSettings, path: &str, named: &NodeRecord) -> Fi
     if node.hostname == configured.host && node.port == i32::from(configured.port) {
         return Finding::good(BREADCRUMB, path, node);
     }
-    // Only doubtful: Java compares addresses, so names that resolve to the same one are equal.
+    // This is only a warning: Hadoop compares IP addresses, and both names may resolve to the same
+    // one.
     let found = format!("names {node}, but the configured address is {configured}");
     Finding::doubtful(BREADCRUMB, path, found, way_out(path, node))
 }
@@ -319,7 +321,7 @@ mod tests {
         assert_eq!(by_one_name.found, "a session was opened, so a majority is running");
     }
 
-    /// As with a keytab that this user may not read.
+    /// This happens, for example, if the user may not read the keytab.
     #[test]
     fn servers_that_were_not_asked_are_not_to_be_started() {
         let fault = MemberFault::NotAsked("cannot read the keytab /k".to_owned());
