@@ -97,7 +97,7 @@ pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
 /// after 5 s, and the ZooKeeper session must be closed before then.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long calls in progress may take to finish at shutdown.
-const DRAIN: Duration = Duration::from_millis(500);
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A controller that is bound to its port and has a session, but has not joined the election.
 pub struct Daemon {
@@ -285,7 +285,7 @@ fn failed(ended: Result<ControllerExit, tokio::task::JoinError>) -> Exit {
 
 async fn drain(parts: Vec<JoinHandle<()>>) {
     for mut part in parts {
-        if timeout(DRAIN, &mut part).await.is_err() {
+        if timeout(DRAIN_TIMEOUT, &mut part).await.is_err() {
             part.abort();
         }
     }
@@ -335,7 +335,7 @@ async fn bind_rpc(
     let admins = Arc::new(Admins::from_conf(conf, &own, Arc::clone(&groups))?);
     let options = server_options(conf, ServiceLevel::from_conf(conf, groups)?)?;
     let auth = secure.map_or(Auth::Simple, Service::auth);
-    let options = ServerOptions { auth, shutdown_grace: DRAIN, ..options };
+    let options = ServerOptions { auth, shutdown_grace: DRAIN_TIMEOUT, ..options };
     let protocol = ZkfcProtocol::new(Arc::new(handle.clone()), admins);
     let reporter = Arc::clone(reports);
     let protocol = protocol.reporting(Arc::clone(reports) as Arc<dyn Reports>);
@@ -345,7 +345,7 @@ async fn bind_rpc(
     }));
     let address = resolve(&settings.rpc_bind, ZKFC_PORT).await?;
     let bound = Server::bind(address, options, vec![protocol]).await;
-    bound.map_err(|error| unbound(address, ZKFC_PORT, &error))
+    bound.map_err(|error| bind_failure(address, ZKFC_PORT, &error))
 }
 
 async fn bind_http(settings: &ControllerSettings) -> Result<Option<StatusServer>, StartFailure> {
@@ -354,7 +354,7 @@ async fn bind_http(settings: &ControllerSettings) -> Result<Option<StatusServer>
     };
     let address = resolve(address, STATUS_HTTP_ADDRESS).await?;
     let bound = StatusServer::bind(address);
-    let server = bound.map_err(|error| unbound(address, STATUS_HTTP_ADDRESS, &error))?;
+    let server = bound.map_err(|error| bind_failure(address, STATUS_HTTP_ADDRESS, &error))?;
     Ok(Some(match pages_for_others(&settings.conf)? {
         Some(pages) => server.open_to_others(pages),
         None => server,
@@ -389,7 +389,7 @@ pub(crate) async fn listen_address(address: &HostPort) -> io::Result<SocketAddr>
     spawn_blocking(move || address.listen_address()).await?
 }
 
-fn unbound(address: SocketAddr, key: &'static str, error: &io::Error) -> StartFailure {
+fn bind_failure(address: SocketAddr, key: &'static str, error: &io::Error) -> StartFailure {
     let reason = ports::explain(ZKFC, address, error).to_string();
     StartFailure::Bind { address: address.to_string(), key, reason }
 }

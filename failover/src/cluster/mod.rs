@@ -24,7 +24,7 @@ pub use view::{ElectionView, Member, MemberFault, Members, NodeRecord, Role, Ver
 pub(crate) use view::{NameserviceSnapshot, count};
 
 /// The timeout for each request that a tool sends.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
+pub(crate) const TOOL_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Opens a session with a nameservice's ensemble. If the user cannot read the controller's
 /// credentials, the error counts as a restriction of that user and not as a fault of ZooKeeper.
@@ -94,19 +94,21 @@ async fn named(znodes: &Znodes, path: &str) -> Result<Option<NodeRecord>, Ledger
 pub(crate) async fn ask_member(
     ensemble: &Ensemble,
     address: &HostPort,
-    patience: Duration,
+    request_timeout: Duration,
 ) -> (Member, String) {
-    let asked = ask_by(ensemble, address, "srvr", patience).await;
+    let asked = ask_by(ensemble, address, "srvr", request_timeout).await;
     match asked.0.role {
-        Err(MemberFault::Disabled) => ask_by(ensemble, address, "stat", patience).await,
+        Err(MemberFault::Disabled) => ask_by(ensemble, address, "stat", request_timeout).await,
         _ => asked,
     }
 }
 
 /// Returns the data directory of a server, from `conf`; `None` if it is not reported.
 pub(crate) async fn data_dir(ensemble: &Ensemble, address: &HostPort) -> Option<String> {
-    let answer =
-        timeout(PATIENCE, ensemble.ask(&address.host, address.port, "conf")).await.ok()?.ok()?;
+    let answer = timeout(TOOL_REQUEST_TIMEOUT, ensemble.ask(&address.host, address.port, "conf"))
+        .await
+        .ok()?
+        .ok()?;
     answer.lines().find_map(|line| line.strip_prefix("dataDir=")).map(|dir| dir.trim().to_owned())
 }
 
@@ -114,15 +116,17 @@ async fn ask_by(
     ensemble: &Ensemble,
     address: &HostPort,
     word: &'static str,
-    patience: Duration,
+    request_timeout: Duration,
 ) -> (Member, String) {
     let answer = match resolve(&address.host, address.port).await {
         Err(error) => Err(error.to_string()),
         // The timeout starts after the DNS lookup.
-        Ok(_) => match timeout(patience, ensemble.ask(&address.host, address.port, word)).await {
-            Err(_) => Err(format!("no answer within {patience:?}")),
-            Ok(answer) => answer.map_err(|error| error.to_string()),
-        },
+        Ok(_) => {
+            match timeout(request_timeout, ensemble.ask(&address.host, address.port, word)).await {
+                Err(_) => Err(format!("no answer within {request_timeout:?}")),
+                Ok(answer) => answer.map_err(|error| error.to_string()),
+            }
+        }
     };
     let version = answer.as_deref().ok().and_then(Version::from_answer);
     let (role, answer) = match answer {

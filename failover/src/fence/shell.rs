@@ -18,7 +18,7 @@ use super::{CheckResult, FenceTarget, Outcome};
 
 /// How long output is still read after the command has exited. A background child may hold the
 /// pipes open indefinitely; Hadoop waits for such a child.
-const DRAIN_LIMIT: Duration = Duration::from_millis(200);
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The method `shell(COMMAND)`.
 #[derive(Clone, Copy, Debug)]
@@ -108,13 +108,13 @@ async fn end_of(group: &mut ProcessGroup, log: &OutputLog) -> Result<ExitStatus,
         .map_err(|error| format!("cannot wait for the bash process: {error}"))
 }
 
-/// Runs both futures. After `main` has completed, `side` gets [`DRAIN_LIMIT`] to finish.
+/// Runs both futures. After `main` has completed, `side` gets [`DRAIN_TIMEOUT`] to finish.
 async fn drive<T>(main: impl Future<Output = T>, mut side: impl Future + Unpin) -> T {
     let mut main = pin!(main);
     tokio::select! {
         biased;
         done = &mut main => {
-            let _ = timeout(DRAIN_LIMIT, side).await;
+            let _ = timeout(DRAIN_TIMEOUT, side).await;
             done
         }
         _ = &mut side => main.await,
@@ -122,12 +122,12 @@ async fn drive<T>(main: impl Future<Output = T>, mut side: impl Future + Unpin) 
 }
 
 /// The timeout for checking the syntax of a command.
-const SYNTAX_LIMIT: Duration = Duration::from_secs(10);
+const SYNTAX_CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
 async fn syntax(method: &str, command: &str) -> CheckResult {
     let mut bash = Command::new("bash");
     bash.args(["-n", "-c", command]).stdin(Stdio::null()).kill_on_drop(true);
-    match timeout(SYNTAX_LIMIT, bash.output()).await {
+    match timeout(SYNTAX_CHECK_TIMEOUT, bash.output()).await {
         Ok(Ok(output)) if output.status.success() => {
             let found = format!("the syntax is valid; the command was not run: {command}");
             CheckResult::good(method, "command", found)

@@ -49,17 +49,17 @@ const BACKLOG: u32 = 64;
 const MAX_CONNECTIONS: usize = 64;
 
 /// The timeout for reading request headers, which is also the idle timeout between requests.
-const IDLE_LIMIT: Duration = Duration::from_secs(30);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a connection may keep its slot while all slots are taken. This is short because a load
 /// balancer treats a late response as a dead NameNode.
-const REQUEST_TIME: Duration = Duration::from_millis(500);
+const CONTENDED_SLOT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How long a probe or a scrape waits for a cluster poll. Kubernetes allows a probe one second.
-const OVERVIEW_TIME: Duration = Duration::from_millis(500);
+const OVERVIEW_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The maximum lifetime of a connection, so that a client that never reads cannot hold it forever.
-const CONNECTION_LIMIT: Duration = Duration::from_secs(600);
+const CONNECTION_TTL: Duration = Duration::from_secs(600);
 
 /// The maximum length of a request's head, in bytes. hyper requires at least this much.
 const MAX_HEADER_BYTES: usize = 8 << 10;
@@ -145,18 +145,18 @@ impl StatusServer {
 async fn serve_connection(stream: TcpStream, slot: Slot, router: Router) {
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
-        .header_read_timeout(IDLE_LIMIT)
+        .header_read_timeout(IDLE_TIMEOUT)
         .max_buf_size(MAX_HEADER_BYTES)
         .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
     let served = async {
         let mut connection = pin!(connection);
         tokio::select! {
             ended = connection.as_mut() => return ended,
-            () = slot.wanted(REQUEST_TIME) => connection.as_mut().graceful_shutdown(),
+            () = slot.wanted(CONTENDED_SLOT_TIMEOUT) => connection.as_mut().graceful_shutdown(),
         }
         connection.await
     };
-    match timeout(CONNECTION_LIMIT, served).await {
+    match timeout(CONNECTION_TTL, served).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => debug!("HTTP connection ended: {error}"),
         Err(_) => debug!("HTTP connection closed: it reached the maximum duration"),
@@ -188,7 +188,7 @@ impl Source {
         let collector = Arc::clone(reports);
         // Poll in a separate task, so that a late result is still cached for the next caller.
         let collected = tokio::spawn(async move { collector.overview().await });
-        let _ = timeout(OVERVIEW_TIME, collected).await;
+        let _ = timeout(OVERVIEW_TIMEOUT, collected).await;
         reports.last_poll()
     }
 }

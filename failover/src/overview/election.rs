@@ -19,7 +19,7 @@ use crate::coordination::zookeeper::{Ensemble, ZooKeeperSession};
 use crate::settings::NameserviceSettings;
 
 /// The time after which an unused session is closed.
-const IDLE_LIMIT: Duration = Duration::from_secs(15);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The number of failovers on the page; ZooKeeper has up to a hundred.
 const SHOWN_FAILOVERS: usize = 10;
@@ -57,11 +57,14 @@ impl KeptSession {
     pub(super) async fn read(
         &self,
         settings: &NameserviceSettings,
-        patience: Duration,
+        request_timeout: Duration,
     ) -> Polled<ElectionAnswer> {
-        let read = timeout(patience, self.denials.call(self.read_unbounded(settings))).await;
+        let read = timeout(request_timeout, self.denials.call(self.read_unbounded(settings))).await;
         let read = read.unwrap_or_else(|_| {
-            Err(PollError::new(PollErrorKind::Silent, format!("no answer within {patience:?}")))
+            Err(PollError::new(
+                PollErrorKind::Silent,
+                format!("no answer within {request_timeout:?}"),
+            ))
         });
         if read.is_err() {
             // Dropping the session closes it. The next reader opens a new session.
@@ -98,9 +101,9 @@ impl KeptSession {
 
     async fn close_when_idle(self) {
         loop {
-            sleep(IDLE_LIMIT).await;
+            sleep(IDLE_TIMEOUT).await;
             let mut kept = self.open.lock().await;
-            if kept.as_ref().is_none_or(|open| open.used.elapsed() >= IDLE_LIMIT) {
+            if kept.as_ref().is_none_or(|open| open.used.elapsed() >= IDLE_TIMEOUT) {
                 *kept = None;
                 return;
             }
@@ -111,13 +114,14 @@ impl KeptSession {
 /// Returns the state that the servers of ZooKeeper report.
 pub(super) async fn servers(
     settings: &NameserviceSettings,
-    patience: Duration,
+    request_timeout: Duration,
 ) -> (Vec<Member>, Vec<ZooKeeperServerInfo>) {
     let Ok(zookeeper) = settings.first_zookeeper() else { return Default::default() };
     let addresses = servers_of(&zookeeper.quorum);
     let answers = match Ensemble::new(zookeeper) {
         Ok(ensemble) => {
-            let asked = addresses.iter().map(|address| ask_member(&ensemble, address, patience));
+            let asked =
+                addresses.iter().map(|address| ask_member(&ensemble, address, request_timeout));
             join_all(asked).await
         }
         Err(why) => {

@@ -16,20 +16,20 @@ use crate::settings::{ControllerSettings, NameserviceSettings, fencing_test_inte
 use crate::types::locked;
 
 /// The delay before the first test. By then the controller has joined the election.
-const FIRST: Duration = Duration::from_secs(10);
+const FIRST_TEST_DELAY: Duration = Duration::from_secs(10);
 
 /// The timeout for testing all NameNodes.
-const LIMIT: Duration = Duration::from_secs(60);
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How often a running test checks for a failover. A failover cancels the test.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// How long to wait for a test that a tool has requested. The tool itself waits 5 s for the report.
-const TOOL_PATIENCE: Duration = Duration::from_secs(4);
+const REQUESTED_TEST_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The minimum interval between tests, even on request. Hosts may lock out users that log in too
 /// often.
-const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
+const MIN_TEST_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The last fencing test of each other NameNode. A test does the same as `zkfc-rs check-fence`: it
 /// checks keys, login, tools and permission, kills nothing, and runs no script.
@@ -57,11 +57,11 @@ impl FencingTests {
         // The first test has not finished yet, and runs without a request.
         let Some(last) = *ended.borrow_and_update() else { return };
         let renewed = async {
-            sleep_until(last + SHORTEST_PAUSE).await;
+            sleep_until(last + MIN_TEST_INTERVAL).await;
             self.0.wanted.notify_waiters();
             ended.changed().await
         };
-        let _ = timeout(TOOL_PATIENCE, renewed).await;
+        let _ = timeout(REQUESTED_TEST_TIMEOUT, renewed).await;
     }
 
     /// Tests at the configured interval, and never during a failover.
@@ -72,7 +72,7 @@ impl FencingTests {
         });
         let Some(interval) = interval else { return };
         let nameservice = settings.nameservice();
-        let mut wait = FIRST.min(interval);
+        let mut wait = FIRST_TEST_DELAY.min(interval);
         loop {
             tokio::select! {
                 () = sleep(wait) => {}
@@ -80,17 +80,17 @@ impl FencingTests {
             }
             wait = tokio::select! {
                 () = self.test(&settings, &nameservice) => jittered(interval),
-                () = failover_begins(&controller) => FIRST,
+                () = failover_begins(&controller) => FIRST_TEST_DELAY,
             };
         }
     }
 
     async fn test(&self, settings: &ControllerSettings, nameservice: &NameserviceSettings) {
         let local = Some(&settings.local.id);
-        let checks = timeout(LIMIT, check_fencing(&settings.conf, nameservice, local)).await;
+        let checks = timeout(TEST_TIMEOUT, check_fencing(&settings.conf, nameservice, local)).await;
         match checks {
             Ok(checks) => checks.iter().for_each(|check| self.note(check)),
-            Err(_) => warn!("the fencing test did not finish within {LIMIT:?}"),
+            Err(_) => warn!("the fencing test did not finish within {TEST_TIMEOUT:?}"),
         }
         self.0.ended.send_replace(Some(Instant::now()));
     }
@@ -172,7 +172,7 @@ mod tests {
     async fn who_asks_gets_a_new_test_after_the_first() {
         let tests = FencingTests::default();
         tests.renew().await;
-        tests.0.ended.send_replace(Some(Instant::now() - SHORTEST_PAUSE));
+        tests.0.ended.send_replace(Some(Instant::now() - MIN_TEST_INTERVAL));
         let tested = async {
             tests.0.wanted.notified().await;
             tests.0.ended.send_replace(Some(Instant::now()));
@@ -180,7 +180,7 @@ mod tests {
         let begun = Instant::now();
         // The test listens first, as the loop does.
         tokio::join!(biased; tested, tests.renew());
-        assert!(begun.elapsed() < TOOL_PATIENCE);
+        assert!(begun.elapsed() < REQUESTED_TEST_TIMEOUT);
     }
 
     #[test]

@@ -173,7 +173,7 @@ const MAX_CONNECTIONS: usize = 1024;
 
 /// How long running calls may take to finish after the controller has released its lock and
 /// stopped.
-const GRACE: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns the limits of a controller's RPC server.
 pub fn server_options(
@@ -191,7 +191,7 @@ pub fn server_options(
             _ => MAX_CONNECTIONS,
         },
         listen_backlog: u32::try_from(backlog).unwrap_or(DEFAULT_BACKLOG as u32),
-        shutdown_grace: GRACE,
+        shutdown_grace: SHUTDOWN_TIMEOUT,
         authorize,
         ..ServerOptions::default()
     })

@@ -5,7 +5,7 @@ use hadoop_common::conf::{ConfError, Configuration};
 use super::keys;
 
 /// The substitute for a timeout of 0, which Hadoop treats as unlimited. It is about 24 days.
-const NO_LIMIT: Duration = Duration::from_millis(i32::MAX as u64);
+const NO_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
 
 /// Reads the settings of the health checks.
 pub(crate) fn health(conf: &Configuration) -> Result<HealthSettings, ConfError> {
@@ -53,7 +53,7 @@ pub(crate) fn millis(
 /// As [`millis`], but 0 means no limit.
 fn limit(conf: &Configuration, key: &'static str, default: i32) -> Result<Duration, ConfError> {
     let limit = millis(conf, key, default)?;
-    Ok(if limit.is_zero() { NO_LIMIT } else { limit })
+    Ok(if limit.is_zero() { NO_TIMEOUT } else { limit })
 }
 
 /// Reads a number of retries. As in Java, a negative one means 0.

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::Context;
 use super::context::write_output;
-use crate::cluster::PATIENCE;
+use crate::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::fence::{CheckResult, CheckState};
 use crate::namenode::rpc_target;
 use crate::rpc::PeerController;
@@ -63,7 +63,7 @@ async fn notify_controller(context: &Context) {
         let controller = PeerController::new(rpc_target(&own.zkfc_address()), &calls);
         // Ignore errors: Hadoop's ZKFC runs no fencing tests, and a stopped controller has no
         // result.
-        let _ = controller.test_fencing(PATIENCE).await;
+        let _ = controller.test_fencing(TOOL_REQUEST_TIMEOUT).await;
     }
 }
 

@@ -10,7 +10,7 @@ use hadoop_common::internal::simple_user;
 use hadoop_common::security::Authentication;
 use hadoop_ipc::kerberos::{KerberosError, Login};
 
-use crate::cluster::{Members, NameserviceSnapshot, PATIENCE, open};
+use crate::cluster::{Members, NameserviceSnapshot, TOOL_REQUEST_TIMEOUT, open};
 use crate::coordination::LockSession;
 use crate::coordination::ledger::{Ledger, LedgerError};
 use crate::namenode::CallOptions;
@@ -114,7 +114,7 @@ impl Context {
 
     fn plain_calls(&self) -> CallOptions {
         let options = CallOptions::new(simple_user(&self.conf)).without_retries();
-        CallOptions { connect_timeout: PATIENCE, ..options }
+        CallOptions { connect_timeout: TOOL_REQUEST_TIMEOUT, ..options }
     }
 
     /// Logs in from the user's ticket cache. Without a ticket, falls back to the local NameNode's

@@ -14,7 +14,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::Context;
-use crate::cluster::PATIENCE;
+use crate::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::namenode::{CallOptions, longest_transition, rpc_target};
 use crate::rpc::PeerController;
 use crate::settings::{NameNodeSettings, timing};
@@ -151,8 +151,9 @@ async fn warm_up(
     wait: Duration,
 ) -> Result<(), String> {
     let credentials = context.credentials();
-    let pages = [active, target]
-        .map(|one| NameNodePages::new(one.web_servers().collect(), PATIENCE, &credentials));
+    let pages = [active, target].map(|one| {
+        NameNodePages::new(one.web_servers().collect(), TOOL_REQUEST_TIMEOUT, &credentials)
+    });
     let (name, begun, mut rolled) = (&target.id.namenode, Instant::now(), None::<Instant>);
     loop {
         let lag =

@@ -110,7 +110,7 @@ enum Tool {
     Pause(operator::PauseOptions),
     Resume(operator::ResumeOptions),
     ConfirmFenced(operator::ConfirmOptions),
-    Bootstrap(bootstrap::Options),
+    Bootstrap(bootstrap::BootstrapOptions),
 }
 
 /// The tool names. If the first argument is one of them, the binary runs that tool, not the daemon.

@@ -15,7 +15,7 @@ use super::Context;
 use super::cluster::{ElectionView, NodeRecord};
 use super::context::with_ledger;
 use crate::cli::confirm;
-use crate::cluster::PATIENCE;
+use crate::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::coordination::ledger::{Confirmation, Pause};
 use crate::namenode::{NameNode, ServiceStatus};
 use crate::types::{NameNodeId, ServiceState};
@@ -176,7 +176,7 @@ async fn ask(context: &Context, breadcrumb: &NodeRecord) -> Result<ServiceStatus
     let port = u16::try_from(node.port).map_err(|_| format!("{} is not a port", node.port))?;
     let target = Target::new(&node.hostname, port);
     let namenode = NameNode::new(node.id.clone(), target, &context.calls()?);
-    namenode.get_service_status(PATIENCE).await.map_err(|fault| fault.message)
+    namenode.get_service_status(TOOL_REQUEST_TIMEOUT).await.map_err(|fault| fault.message)
 }
 
 /// Describes the effect and the risk of the confirmation, for the prompt.

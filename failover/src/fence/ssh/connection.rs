@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout};
 
 use super::SshOptions;
 use super::control_master::{ControlMaster, NO_SUCH_COMMAND, Remarks};
-use super::place::Place;
+use super::place::SshTarget;
 use super::private_key::public_key;
 use crate::fence::methods::SshLogin;
 
@@ -19,7 +19,7 @@ const MAX_OUTPUT_BYTES: u64 = 1 << 20;
 
 /// The timeout for starting the remote shell. It is long because startup files may wait for a lock
 /// or for a network home directory. A failover does not wait for this shell.
-const SHELL_START_LIMIT: Duration = Duration::from_secs(300);
+const SHELL_START_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// An SSH connection to the target. Dropping it terminates the ssh process.
 #[derive(Debug)]
@@ -53,8 +53,8 @@ impl Connection {
         };
         let logging_in = async {
             let place = match &there {
-                Some(there) => Place::reach(host, there, login.port, limit).await?,
-                None => Place::found_by_ssh(host, login.port),
+                Some(there) => SshTarget::reach(host, there, login.port, limit).await?,
+                None => SshTarget::found_by_ssh(host, login.port),
             };
             ControlMaster::login(&place, login.user.as_deref(), options, remarks).await
         };
@@ -69,7 +69,7 @@ impl Connection {
 
     /// Starts a shell for the first script.
     pub(super) async fn start_shell(&mut self) {
-        let starting = timeout(SHELL_START_LIMIT, WaitingShell::start(&self.session));
+        let starting = timeout(SHELL_START_TIMEOUT, WaitingShell::start(&self.session));
         // If this fails, the script takes longer.
         self.shell = starting.await.ok().and_then(Result::ok);
     }
@@ -212,7 +212,7 @@ const READY: &str = "zkfc-rs: ready";
 
 /// The maximum time that a script may take to reach a waiting shell. TCP still delivers the script
 /// after a network outage, and by then it could kill a NameNode that has been restarted.
-const DELIVERY_LIMIT: Duration = Duration::from_secs(5);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reads the uptime in seconds into `$up`; unlike the wall clock, it cannot be set. Linux only.
 const READ_UPTIME: &str = "{ read -r up _ </proc/uptime; } 2>/dev/null";
@@ -254,7 +254,7 @@ impl WaitingShell {
     /// trip.
     pub(super) async fn run(self, script: &str) -> CommandResult {
         let Self { mut child, mut stdin, stdout, clock } = self;
-        let guard = clock.map(|clock| clock.guard(DELIVERY_LIMIT)).unwrap_or_default();
+        let guard = clock.map(|clock| clock.guard(DELIVERY_TIMEOUT)).unwrap_or_default();
         let lines = format!("{guard}{{ {script}\n}} </dev/null\nexit\n");
         let sent = stdin.write_all(lines.as_bytes()).await;
         if let Err(error) = sent {
@@ -323,9 +323,9 @@ mod tests {
         let greeting = output_of(&format!("echo Welcome; {READ_UPTIME}; echo \"$up {READY}\""));
         let clock = RemoteClock::of_greeting(greeting.lines().last().unwrap()).unwrap();
         let run =
-            |clock: RemoteClock| output_of(&format!("{}echo kill", clock.guard(DELIVERY_LIMIT)));
+            |clock: RemoteClock| output_of(&format!("{}echo kill", clock.guard(DELIVERY_TIMEOUT)));
         assert_eq!(run(clock), "kill\n");
-        let late = DELIVERY_LIMIT.as_secs_f64() + 2.0;
+        let late = DELIVERY_TIMEOUT.as_secs_f64() + 2.0;
         assert_eq!(run(RemoteClock { uptime_s: clock.uptime_s - late, ..clock }), "");
     }
 

@@ -14,7 +14,7 @@ use tokio::process::Command;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::SshOptions;
-use super::place::{KnownAs, Place};
+use super::place::{KnownAs, SshTarget};
 use crate::fence::options::{RUN_DIR, is_unknown_host};
 use crate::fence::process::ProcessGroup;
 
@@ -22,13 +22,13 @@ use crate::fence::process::ProcessGroup;
 pub(super) const NO_SUCH_COMMAND: i32 = 127;
 
 /// The interval at which the control socket is polled while ssh connects.
-const POLL: Duration = Duration::from_millis(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(3);
 
 /// How long to wait for sshd's debug messages about the key after a login. An old sshd sends none.
-const REMARK_LIMIT: Duration = Duration::from_millis(500);
+const REMARK_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How long to wait for ssh to exit after SIGTERM.
-const CLOSE_LIMIT: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The keep-alive interval. ssh disconnects after three unanswered keep-alive messages.
 const ALIVE_INTERVAL: &str = "ServerAliveInterval=5";
@@ -54,7 +54,7 @@ pub(super) struct ControlMaster {
 impl ControlMaster {
     /// Starts ssh and waits, without a timeout, until it is logged in.
     pub(super) async fn login(
-        place: &Place<'_>,
+        place: &SshTarget<'_>,
         user: Option<&str>,
         options: &SshOptions,
         remarks: Remarks,
@@ -79,18 +79,18 @@ impl ControlMaster {
     /// Whether sshd runs a forced command for every login with this key. This is known only after a
     /// login with [`Remarks::Kept`]. A `ForceCommand` in sshd's own configuration is not detected.
     pub(super) async fn has_forced_command(&self) -> bool {
-        let deadline = Instant::now() + REMARK_LIMIT;
+        let deadline = Instant::now() + REMARK_TIMEOUT;
         loop {
             let message = std::fs::read(self.dir.log()).unwrap_or_default();
             match forced_command_in(&String::from_utf8_lossy(&message)) {
-                None if Instant::now() < deadline => sleep(POLL).await,
+                None if Instant::now() < deadline => sleep(POLL_INTERVAL).await,
                 known => return known.unwrap_or_default(),
             }
         }
     }
 
     async fn start(
-        place: &Place<'_>,
+        place: &SshTarget<'_>,
         user: Option<&str>,
         options: &SshOptions,
         mode: Mode,
@@ -119,7 +119,7 @@ impl ControlMaster {
                 }
             }
             match ended {
-                Ok(None) => sleep(POLL).await,
+                Ok(None) => sleep(POLL_INTERVAL).await,
                 Ok(Some(status)) if status.code() == Some(NO_SUCH_COMMAND) => {
                     return Err("cannot start ssh: install openssh-client".to_owned());
                 }
@@ -150,7 +150,7 @@ impl ControlMaster {
     pub(super) async fn close(mut self) {
         self.group.signal(Signal::TERM);
         // If it does not exit, the drop kills it.
-        let _ = timeout(CLOSE_LIMIT, self.group.wait()).await;
+        let _ = timeout(CLOSE_TIMEOUT, self.group.wait()).await;
     }
 }
 
@@ -185,7 +185,7 @@ fn forced_command_in(log: &str) -> Option<bool> {
 }
 
 fn arguments(
-    place: &Place<'_>,
+    place: &SshTarget<'_>,
     user: Option<&str>,
     options: &SshOptions,
     dir: &ControlDir,

@@ -10,7 +10,7 @@ use crate::fence::Outcome;
 use crate::fence::process::{LogLevel, OutputLog};
 
 /// How long the port of a killed process may stay in use. A large process takes a while to exit.
-const GONE_LIMIT: Duration = Duration::from_secs(10);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval between checks of the port.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -42,7 +42,7 @@ impl Kill<'_> {
         log_output(&fuser, &killed);
         match killed {
             CommandResult::Exited { status: 0, stdout, .. } => {
-                self.await_gone(&format!("fuser killed {}", stdout.trim()), seen).await
+                self.wait_until_port_is_free(&format!("fuser killed {}", stdout.trim()), seen).await
             }
             CommandResult::Exited { status: 1, stderr, .. } if stderr.contains("BusyBox") => {
                 self.by_busybox(seen).await
@@ -102,7 +102,8 @@ impl Kill<'_> {
         log_output(&fuser, &killed);
         match killed {
             CommandResult::Exited { status: 0, .. } => {
-                self.await_gone("BusyBox's fuser killed the process on the port", None).await
+                self.wait_until_port_is_free("BusyBox's fuser killed the process on the port", None)
+                    .await
             }
             _ => self.no_owner_found(seen).await,
         }
@@ -148,8 +149,11 @@ impl Kill<'_> {
         let pids = pids.join(" ");
         match self.connection.run(&format!("kill -KILL {pids}")).await {
             CommandResult::Exited { status: 0, .. } => {
-                self.await_gone(&format!("killed {pids}, which {by} showed on the port"), None)
-                    .await
+                self.wait_until_port_is_free(
+                    &format!("killed {pids}, which {by} showed on the port"),
+                    None,
+                )
+                .await
             }
             other => Outcome::NotFenced(format!(
                 "{by} shows that {pids} listens on port {port}, but kill failed: {}",
@@ -159,7 +163,7 @@ impl Kill<'_> {
     }
 
     /// Checks the port until it is free.
-    async fn await_gone(&self, done: &str, mut seen: Option<Listening>) -> Outcome {
+    async fn wait_until_port_is_free(&self, done: &str, mut seen: Option<Listening>) -> Outcome {
         let (port, started) = (self.probe.port, Instant::now());
         loop {
             match self.check_port(seen.take()).await {
@@ -169,11 +173,11 @@ impl Kill<'_> {
                 Listening::Unknown(why) => {
                     return Outcome::NotFenced(format!("{done}; {}", no_proof(port, &why)));
                 }
-                Listening::Yes(by) if started.elapsed() > GONE_LIMIT => {
+                Listening::Yes(by) if started.elapsed() > EXIT_TIMEOUT => {
                     return Outcome::NotFenced(format!(
                         "{done}, but {} s later {by} still shows port {port} in use; check whether \
                          a supervisor restarts the process",
-                        GONE_LIMIT.as_secs()
+                        EXIT_TIMEOUT.as_secs()
                     ));
                 }
                 Listening::Yes(_) => sleep(CHECK_INTERVAL).await,

@@ -73,7 +73,7 @@ impl SshMethod<'_> {
                 let outcome = timeout(limit, kill.run()).await;
                 // A hung command keeps its channel open. Terminating ssh closes the channel.
                 drop(connection);
-                outcome.unwrap_or_else(|_| Outcome::NotFenced(self.hung(target)))
+                outcome.unwrap_or_else(|_| Outcome::NotFenced(self.timeout_message(target)))
             }
         }
     }
@@ -102,9 +102,9 @@ impl SshMethod<'_> {
                 fenced @ Outcome::Fenced(_) => fenced,
                 // A host can refuse new logins and still serve an existing connection.
                 refused @ Outcome::NotFenced(_) => {
-                    let patience =
+                    let grace_period =
                         if is_unreachable { GRACE_PERIOD } else { self.options.connect_timeout };
-                    match timeout_at(begun + patience, by_ready).await {
+                    match timeout_at(begun + grace_period, by_ready).await {
                         Ok(fenced @ Outcome::Fenced(_)) => fenced,
                         _ => refused,
                     }
@@ -158,7 +158,7 @@ impl SshMethod<'_> {
         Probe { hosts: iter::once(host).chain(ip).collect(), port }
     }
 
-    fn hung(&self, target: &FenceTarget) -> String {
+    fn timeout_message(&self, target: &FenceTarget) -> String {
         format!(
             "the commands on {} did not end within {} ms; check whether a program or a startup \
              file of the login shell hangs on that host",

@@ -8,7 +8,7 @@ use crate::fence::methods::SSH_PORT;
 /// An SSH target with the address at which it is reachable. Left to itself, ssh would resolve the
 /// name again and try the addresses in sequence, allowing each the whole login timeout.
 #[derive(Debug)]
-pub(super) struct Place<'a> {
+pub(super) struct SshTarget<'a> {
     pub(super) host: &'a str,
     pub(super) port: u16,
     /// `None` if ssh resolves the host itself.
@@ -24,7 +24,7 @@ pub(super) enum KnownAs {
     Host,
 }
 
-impl<'a> Place<'a> {
+impl<'a> SshTarget<'a> {
     /// Leaves everything to ssh, whose configuration may name another host or a proxy.
     pub(super) fn found_by_ssh(host: &'a str, port: u16) -> Self {
         Self { host, port, address: None }
@@ -77,12 +77,12 @@ mod tests {
 
     #[test]
     fn the_key_stays_that_of_the_name() {
-        let place = |host, port| Place {
+        let place = |host, port| SshTarget {
             host,
             port,
             address: Some(([10, 0, 0, 1], port).into()).filter(|at| is_other(host, *at)),
         };
-        let settings = |place: &Place<'_>, known_as| place.settings(known_as).join(" ");
+        let settings = |place: &SshTarget<'_>, known_as| place.settings(known_as).join(" ");
         let (standard, other) = (place("NN01", 22), place("nn01", 2222));
         let expected = "HostName=10.0.0.1 HostKeyAlias=nn01";
         assert_eq!(settings(&standard, KnownAs::HostAndPort), expected);

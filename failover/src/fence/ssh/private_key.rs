@@ -11,10 +11,10 @@ use tokio::process::Command;
 use tokio::time::timeout;
 
 /// The timeout for reading a key, which normally takes milliseconds.
-const READ_LIMIT: Duration = Duration::from_secs(5);
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The group and other permission bits. ssh refuses a key file that has any of them set.
-const OTHERS: u32 = 0o077;
+const GROUP_AND_OTHER_BITS: u32 = 0o077;
 
 /// Returns the public half of a key as one line, or the reason why ssh cannot use the key, with the
 /// remedy.
@@ -24,7 +24,7 @@ pub(super) async fn public_key(path: &Path) -> Result<String, String> {
     keygen.args(["-y", "-P", "", "-f"]).arg(path);
     keygen.stdin(Stdio::null()).kill_on_drop(true);
     let invalid = |why: &str| format!("ssh cannot read it: {why}");
-    let output = timeout(READ_LIMIT, keygen.output())
+    let output = timeout(READ_TIMEOUT, keygen.output())
         .await
         .map_err(|_| invalid("ssh-keygen timed out"))?
         .map_err(|error| invalid(&format!("cannot start ssh-keygen: {error}")))?;
@@ -48,7 +48,7 @@ fn check_file(path: &Path) -> Result<(), String> {
     }
     // ssh checks the mode only if the current user owns the file.
     let mode = metadata.mode() & 0o777;
-    if metadata.uid() == geteuid().as_raw() && mode & OTHERS != 0 {
+    if metadata.uid() == geteuid().as_raw() && mode & GROUP_AND_OTHER_BITS != 0 {
         return Err(format!(
             "other users can access the key (mode {mode:o}), so ssh refuses it; run chmod 600"
         ));

@@ -21,7 +21,7 @@ const PROC: &str = "sh -c 'for f in /proc/net/tcp /proc/net/tcp6; do [ -r $f ] |
 
 /// The timeout for a test connection. An attempt that is neither accepted nor refused proves
 /// nothing.
-const CONNECT_LIMIT: Duration = Duration::from_secs(3);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The state of the port, according to a probe that works on the target.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -198,7 +198,7 @@ impl Tool {
 
     async fn connect(self, connection: &Connection, host: &str, port: u16) -> Connect {
         let line = self.command(host, port);
-        match timeout(CONNECT_LIMIT, connection.run(&line)).await {
+        match timeout(CONNECT_TIMEOUT, connection.run(&line)).await {
             Ok(remote) => judge(&remote),
             Err(_) => Connect::Unclear("no answer".to_owned()),
         }

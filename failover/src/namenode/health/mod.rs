@@ -23,14 +23,14 @@ use crate::types::{Health, ServiceState, locked};
 
 /// The NameNode's state is polled this many times per check interval. A NameNode can hang at any
 /// moment, and the timeout that detects the hang should start soon afterwards.
-const PARTS_OF_PAUSE: u32 = 10;
+const POLLS_PER_INTERVAL: u32 = 10;
 
 /// The capacity of the report channel. The controller normally reads reports at once. If the
 /// channel fills up, the health checks wait, as they do in Hadoop.
 const MAX_WAITING_REPORTS: usize = 64;
 
 /// The timeout for a plain TCP connection probe. A probe that takes longer proves nothing.
-const PROBE_LIMIT: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The monitor of one NameNode, at its lifeline address if it has one (`HealthMonitor`).
 ///
@@ -142,7 +142,7 @@ impl HealthMonitor {
         let until = Instant::now() + pause;
         loop {
             let left = until.duration_since(Instant::now());
-            if let Some(ended) = self.wait(left.min(pause / PARTS_OF_PAUSE)).await {
+            if let Some(ended) = self.wait(left.min(pause / POLLS_PER_INTERVAL)).await {
                 return Some(ended);
             }
             // The check that follows asks for the state itself.
@@ -250,7 +250,7 @@ impl HealthMonitor {
     /// Checks whether a process listens at the address of the broken connection.
     async fn probe(&self) -> Probe {
         let Some(peer) = self.broken_peer else { return Probe::Unclear };
-        match timeout(PROBE_LIMIT, TcpStream::connect(peer)).await {
+        match timeout(PROBE_TIMEOUT, TcpStream::connect(peer)).await {
             Ok(Ok(_)) => Probe::Accepted,
             Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => Probe::Refused,
             Ok(Err(_)) | Err(_) => Probe::Unclear,

@@ -17,7 +17,7 @@ use super::plan::{
     FederationFacts, FormatLock, OtherJournal, OtherNameservice, OtherZnodes, Proposal, Servers,
 };
 use super::survey::{Survey, read_lock};
-use crate::cluster::PATIENCE;
+use crate::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::coordination::zookeeper::{ElectionPaths, Znodes};
 use crate::coordination::{LockError, LockSession};
 use crate::evidence::namespace_info;
@@ -151,10 +151,13 @@ impl Federation<'_> {
         let NameNodeAddress { nameservice, namenode, address } = server.clone();
         let id = NameNodeId::new(nameservice.unwrap_or_default(), namenode.unwrap_or_default());
         let calls = &self.survey.calls;
-        match NameNode::new(id, rpc_target(&address), calls).get_service_status(PATIENCE).await {
+        match NameNode::new(id, rpc_target(&address), calls)
+            .get_service_status(TOOL_REQUEST_TIMEOUT)
+            .await
+        {
             Err(fault) if fault.message.contains("Unknown protocol") => Servers::Routers,
             Err(fault) if fault.kind != FaultKind::ServiceFailed => Servers::Unreachable,
-            _ => match namespace_info(&address, calls, PATIENCE).await {
+            _ => match namespace_info(&address, calls, TOOL_REQUEST_TIMEOUT).await {
                 Ok(info) => Servers::NameNode(info.storage_info.cluster_id),
                 Err(_) => Servers::Unreachable,
             },
@@ -181,7 +184,7 @@ impl Federation<'_> {
     }
 
     async fn query_quorum(&self, name: &str, uri: &QuorumJournalUri) -> OtherJournal {
-        let http = HttpClient::new(PATIENCE, &self.context.credentials());
+        let http = HttpClient::new(TOOL_REQUEST_TIMEOUT, &self.context.credentials());
         let responses = uri.journal_nodes.iter().map(async |node| {
             let id = self.cluster_id_at(node, name, &uri.journal_id, &http).await;
             id.map_err(|error| format!("{node}: {error:#}"))
@@ -202,8 +205,13 @@ impl Federation<'_> {
     ) -> Result<Option<String>> {
         let caller = (Caller::NameNode, self.survey.calls.to_journalnodes.clone());
         let nameservice = Some(nameservice.to_owned());
-        let client =
-            JournalNodeClient::new(rpc_target(node), journal, nameservice, caller, PATIENCE);
+        let client = JournalNodeClient::new(
+            rpc_target(node),
+            journal,
+            nameservice,
+            caller,
+            TOOL_REQUEST_TIMEOUT,
+        );
         if !client.is_formatted().await.map_err(|error| anyhow!(reason(&error)))? {
             return Ok(None);
         }
@@ -220,7 +228,9 @@ impl Federation<'_> {
             cluster_id_in_refusal(&String::from_utf8_lossy(&page))
                 .with_context(|| format!("the response ({status}) contains no cluster ID"))
         };
-        let id = timeout(PATIENCE, download).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+        let id = timeout(TOOL_REQUEST_TIMEOUT, download)
+            .await
+            .unwrap_or_else(|elapsed| Err(elapsed.into()));
         id.map(Some).with_context(|| format!("{web}/getJournal"))
     }
 }

@@ -57,7 +57,7 @@ Examples:
   zkfc-rs bootstrap && hdfs namenode
   zkfc-rs bootstrap -clusterId CID-production
   zkfc-rs bootstrap --hdfs /opt/hadoop/bin/hdfs -D dfs.ha.namenode.id=nn1")]
-pub(super) struct Options {
+pub(super) struct BootstrapOptions {
     /// The path of Hadoop's hdfs command
     #[arg(long, value_name = "PROGRAM", default_value = "hdfs")]
     hdfs: PathBuf,
@@ -92,7 +92,7 @@ fn parse_cluster_id(text: &str) -> Result<String, &'static str> {
 /// `generic` are Hadoop's options on the command line.
 pub(super) async fn run(
     context: &Context,
-    options: &Options,
+    options: &BootstrapOptions,
     generic: &[String],
 ) -> Result<ToolExit> {
     let explain = |failure: StartFailure| anyhow!("{}", failure.explain(&context.conf));
@@ -264,7 +264,8 @@ mod tests {
     fn cluster_id_in(line: &str) -> Option<String> {
         let mut words: Vec<_> = line.split(' ').map(str::to_owned).collect();
         normalize_arguments(&mut words);
-        let matches = Options::augment_args(clap::Command::new("")).try_get_matches_from(words);
+        let matches =
+            BootstrapOptions::augment_args(clap::Command::new("")).try_get_matches_from(words);
         matches.ok()?.remove_one("cluster_id")
     }
 

@@ -9,7 +9,7 @@ use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::client::ClientError;
 
 use super::plan::{FormatLock, Journals};
-use crate::cluster::PATIENCE;
+use crate::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::coordination::zookeeper::{
     AncestorAcls, ElectionPaths, Znodes, ZooKeeperLock, ZooKeeperSession,
 };
@@ -92,7 +92,7 @@ impl Survey<'_> {
                 &uri.journal_id,
                 nameservice,
                 caller,
-                PATIENCE,
+                TOOL_REQUEST_TIMEOUT,
             );
             journal(&client)
                 .await
@@ -106,7 +106,7 @@ impl Survey<'_> {
         let each = self.settings.peers.iter().map(async |peer| {
             let namenode =
                 NameNode::new(peer.id.clone(), rpc_target(&peer.service_address), &self.calls);
-            let status = namenode.get_service_status(PATIENCE).await;
+            let status = namenode.get_service_status(TOOL_REQUEST_TIMEOUT).await;
             status.is_ok().then(|| peer.id.namenode.clone())
         });
         join_all(each).await.into_iter().flatten().next()

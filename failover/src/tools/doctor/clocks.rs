@@ -7,7 +7,7 @@ use hadoop_common::tools::time;
 use tokio::time::timeout;
 
 use super::Finding;
-use crate::cluster::PATIENCE;
+use crate::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::settings::NameserviceSettings;
 
 const AREA: &str = "clocks";
@@ -31,16 +31,17 @@ pub(super) async fn measure(
     let journalnodes = journal.nodes.iter().filter_map(|node| {
         Some((node.address.to_string(), vec![node.web_address.as_ref()?.to_string()]))
     });
-    let client = HttpClient::new(PATIENCE, credentials);
+    let client = HttpClient::new(TOOL_REQUEST_TIMEOUT, credentials);
     let servers = namenodes.chain(journalnodes);
-    join_all(servers.map(async |(name, urls)| (name, first(&client, &urls).await))).await
+    join_all(servers.map(async |(name, urls)| (name, first_clock_offset(&client, &urls).await)))
+        .await
 }
 
 /// Returns the clock offset of the first server that responds, or else the first server's error.
-async fn first(client: &HttpClient, servers: &[String]) -> Result<i64, String> {
+async fn first_clock_offset(client: &HttpClient, servers: &[String]) -> Result<i64, String> {
     let mut answer = Err("no web address is configured".to_owned());
     for (index, server) in servers.iter().enumerate() {
-        let clock = ahead(client, server).await;
+        let clock = clock_offset(client, server).await;
         if index == 0 || clock.is_ok() {
             answer = clock;
         }
@@ -51,10 +52,11 @@ async fn first(client: &HttpClient, servers: &[String]) -> Result<i64, String> {
     answer
 }
 
-async fn ahead(client: &HttpClient, server: &str) -> Result<i64, String> {
+async fn clock_offset(client: &HttpClient, server: &str) -> Result<i64, String> {
     let url = format!("{server}/").parse().map_err(|error| format!("{server}: {error}"))?;
-    let answer = timeout(PATIENCE, client.get(url)).await;
-    let answer = answer.map_err(|_| format!("{server}: no answer within {PATIENCE:?}"))?;
+    let answer = timeout(TOOL_REQUEST_TIMEOUT, client.get(url)).await;
+    let answer =
+        answer.map_err(|_| format!("{server}: no answer within {TOOL_REQUEST_TIMEOUT:?}"))?;
     let answer = answer.map_err(|error| format!("{server}: {error}"))?;
     let now = i64::try_from(time::now_ms() / 1000).unwrap_or(i64::MAX);
     let date = answer.headers().get("date").and_then(|date| seconds(date.to_str().ok()?));

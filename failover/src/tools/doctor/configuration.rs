@@ -3,7 +3,7 @@ use hadoop_common::tools::names::Hosts;
 use tokio::task::spawn_blocking;
 
 use super::Finding;
-use crate::cluster::PATIENCE;
+use crate::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::settings::keys::AUTOMATIC_FAILOVER;
 use crate::settings::{NameserviceSettings, ZooKeeperSettings};
 use crate::tools::Context;
@@ -17,14 +17,14 @@ pub(super) fn check_configuration(
     settings: &NameserviceSettings,
     local: Option<&NameNodeId>,
 ) -> Vec<Finding> {
-    let mut findings = vec![here(settings, local)];
+    let mut findings = vec![check_this_host(settings, local)];
     findings.push(automatic_failover(settings));
     findings.extend(namenodes(settings));
     findings.extend(zookeeper(settings));
     findings
 }
 
-fn here(settings: &NameserviceSettings, local: Option<&NameNodeId>) -> Finding {
+fn check_this_host(settings: &NameserviceSettings, local: Option<&NameNodeId>) -> Finding {
     match local.filter(|id| id.nameservice == settings.name) {
         Some(id) => Finding::good(AREA, "this host", format!("runs {id}")),
         None => Finding::good(
@@ -95,7 +95,7 @@ fn zookeeper(settings: &NameserviceSettings) -> Vec<Finding> {
             )),
             (Ok(zookeeper), None) => first = Some((id, zookeeper)),
             (Ok(zookeeper), Some((other, its))) => {
-                let (mine, theirs) = (meeting_point(zookeeper), meeting_point(its));
+                let (mine, theirs) = (lock_location(zookeeper), lock_location(its));
                 if mine.0 != theirs.0 {
                     findings.push(Finding::bad(
                         AREA,
@@ -116,7 +116,7 @@ fn zookeeper(settings: &NameserviceSettings) -> Vec<Finding> {
 }
 
 /// Returns the sorted servers and the path that identify the lock, and their text for messages.
-fn meeting_point(settings: &ZooKeeperSettings) -> (Vec<&str>, String) {
+fn lock_location(settings: &ZooKeeperSettings) -> (Vec<&str>, String) {
     let (servers, chroot) =
         settings.quorum.split_once('/').unwrap_or((settings.quorum.as_str(), ""));
     let mut all: Vec<_> = servers.split(',').collect();
@@ -142,7 +142,7 @@ pub(super) async fn check_names(context: &Context, settings: &NameserviceSetting
         let nodes = journal.journal_nodes.iter();
         nodes.for_each(|node| hosts.add(&node.host, "JournalNode"));
     }
-    spawn_blocking(move || hosts.check(PATIENCE)).await.unwrap_or_default()
+    spawn_blocking(move || hosts.check(TOOL_REQUEST_TIMEOUT)).await.unwrap_or_default()
 }
 
 #[cfg(test)]

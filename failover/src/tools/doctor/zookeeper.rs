@@ -252,9 +252,12 @@ pub(super) fn check_breadcrumb(
     view: &NameserviceSnapshot,
 ) -> Vec<Finding> {
     let Ok(election) = &view.election else { return Vec::new() };
-    let lock = election.lock.as_ref().map(|lock| against(settings, &election.paths.lock, lock));
+    let lock = election
+        .lock
+        .as_ref()
+        .map(|lock| compare_with_settings(settings, &election.paths.lock, lock));
     let breadcrumb = match &election.breadcrumb {
-        Some(breadcrumb) => against(settings, &election.paths.breadcrumb, breadcrumb),
+        Some(breadcrumb) => compare_with_settings(settings, &election.paths.breadcrumb, breadcrumb),
         None => {
             Finding::good(BREADCRUMB, &election.paths.breadcrumb, "none: no NameNode needs fencing")
         }
@@ -262,7 +265,11 @@ pub(super) fn check_breadcrumb(
     lock.into_iter().chain([breadcrumb]).collect()
 }
 
-fn against(settings: &NameserviceSettings, path: &str, named: &NodeRecord) -> Finding {
+fn compare_with_settings(
+    settings: &NameserviceSettings,
+    path: &str,
+    named: &NodeRecord,
+) -> Finding {
     let delete = format!("stop all controllers and run `deleteall {path}` in zkCli.sh");
     let node = match &named.node {
         Ok(node) => node,
@@ -275,7 +282,7 @@ fn against(settings: &NameserviceSettings, path: &str, named: &NodeRecord) -> Fi
         let known: Vec<_> = settings.namenodes.iter().map(|(id, _)| id.namenode.as_str()).collect();
         let (name, known) = (&settings.name, known.join(", "));
         let found = format!("names {node}, but dfs.ha.namenodes.{name} lists {known}");
-        return Finding::doubtful(BREADCRUMB, path, found, way_out(path, node));
+        return Finding::doubtful(BREADCRUMB, path, found, mismatch_remedy(path, node));
     };
     let configured = &namenode.service_address;
     if node.hostname == configured.host && node.port == i32::from(configured.port) {
@@ -284,10 +291,10 @@ fn against(settings: &NameserviceSettings, path: &str, named: &NodeRecord) -> Fi
     // This is only a warning: Hadoop compares IP addresses, and both names may resolve to the same
     // one.
     let found = format!("names {node}, but the configured address is {configured}");
-    Finding::doubtful(BREADCRUMB, path, found, way_out(path, node))
+    Finding::doubtful(BREADCRUMB, path, found, mismatch_remedy(path, node))
 }
 
-fn way_out(path: &str, node: &ActiveNode) -> String {
+fn mismatch_remedy(path: &str, node: &ActiveNode) -> String {
     let ActiveNode { id, hostname, port, .. } = node;
     format!(
         "the next failover runs the fencing methods for {hostname}:{port}. If they fail, make sure \
