@@ -34,13 +34,13 @@ pub(crate) fn format_command() -> Command {
         .about("Prepare ZooKeeper for the nameservice of this host")
         .long_about(
             "Prepare ZooKeeper for the nameservice of this host\n\nRun it once, on one NameNode \
-                  host, before the first controller starts. If the parent znode already exists, the \
-                  command prompts before it deletes the existing data.",
+             host, before the first controller starts. If the parent znode already exists, the \
+             command prompts before it deletes the existing data.",
         )
         .args([option(FORCE, force), option(NON_INTERACTIVE, non_interactive)])
         .after_help(
-            "Exit status:\n  0  ZooKeeper was formatted\n  2  The parent znode already exists, and \
-             nothing was changed\n  For other statuses, see the controller's in zkfc-rs --help",
+            "Exit status:\n  0  ZooKeeper was formatted\n  2  The parent znode already exists, \
+             and nothing was changed\n  For other statuses, see the controller's in zkfc-rs --help",
         )
 }
 

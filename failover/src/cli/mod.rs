@@ -136,8 +136,8 @@ async fn format_now(
         }
         FormatOutcome::Locked(owner) => error!(
             "nothing was changed: {parent} already exists, and its lock is held by session {}, so \
-              a controller is running. Stop all controllers and NameNodes of the nameservice \
-              first. To format anyway, which makes the controllers exit, give -force twice",
+             a controller is running. Stop all controllers and NameNodes of the nameservice \
+             first. To format anyway, which makes the controllers exit, give -force twice",
             owner.session
         ),
     }
@@ -148,8 +148,8 @@ async fn format_now(
 fn proceed(parent: &str) -> bool {
     eprintln!(
         "{parent} already exists in ZooKeeper. Formatting deletes the record of which NameNode \
-         was active\nlast, so that NameNode will not be fenced. Stop all NameNodes and \
-         failover controllers of the\nnameservice before you continue."
+         was active\nlast, so that NameNode will not be fenced. Stop all NameNodes and failover \
+         controllers of the\nnameservice before you continue."
     );
     let question = format!("Delete {parent} and all znodes below it?");
     confirm(&question, stdin().lock(), stderr()).unwrap_or_else(|problem| {

@@ -33,7 +33,7 @@ impl Methods {
         if matches!(self.list.last(), Some(Method::Shell { .. })) && whole.contains('#') {
             self.warnings.push(format!(
                 "dfs.ha.fencing.methods: only {line:?} of {whole:?} is run, since '#' starts a \
-                  comment; if the '#' is part of the command, put the command into a script"
+                 comment; if the '#' is part of the command, put the command into a script"
             ));
         }
     }

@@ -143,8 +143,8 @@ pub enum FenceConfigError {
     NoMethods,
     /// A line that is not `NAME` or `NAME(ARGUMENT)`.
     #[error(
-        "dfs.ha.fencing.methods: {line:?} is not NAME or NAME(ARGUMENT); write one method per line, \
-         and do not use '#' in an argument, because it starts a comment"
+        "dfs.ha.fencing.methods: {line:?} is not NAME or NAME(ARGUMENT); write one method per \
+         line, and do not use '#' in an argument, because it starts a comment"
     )]
     Unreadable {
         /// The line, without its comment.
@@ -153,8 +153,8 @@ pub enum FenceConfigError {
     /// The method is a class for Java, or misspelled.
     #[error(
         "dfs.ha.fencing.methods: {name:?} is neither sshfence nor shell (names are \
-          case-sensitive). Custom Java classes and powershell are not supported; call a script \
-          with shell(/path/to/script) instead"
+         case-sensitive). Custom Java classes and powershell are not supported; call a script \
+         with shell(/path/to/script) instead"
     )]
     UnknownMethod {
         /// The method that the line names.

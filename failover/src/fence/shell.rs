@@ -196,8 +196,8 @@ impl CommaRule {
                  cannot choose between them; put the fencing command into a script"
             )),
             (Self::Unambiguous, [first, second]) if may_be_commands(first, second) => Err(format!(
-                "the comma in {argument:?} may separate two commands, one per target HA state, and \
-                 a controller cannot choose between them. If it is one command, set \
+                "the comma in {argument:?} may separate two commands, one per target HA state, \
+                 and a controller cannot choose between them. If it is one command, set \
                  dfs.ha.zkfc.rs.fencing.shell.comma=whole-text, or put it into a script and call \
                  the script without a comma"
             )),
@@ -280,8 +280,8 @@ impl Environment {
         let (bytes, largest) = sizes.into_iter().max().unwrap_or_default();
         format!(
             "the environment is too large for the kernel: {total} bytes, of which {bytes} are \
-             {largest} (the limit per string is {MAX_STRING_BYTES}). Shorten that value, or set it \
-             only in the site files of the daemons that need it"
+             {largest} (the limit per string is {MAX_STRING_BYTES}). Shorten that value, or set \
+             it only in the site files of the daemons that need it"
         )
     }
 

@@ -105,7 +105,8 @@ impl Page {
         let seconds = stuck.map_or(0.0, |stuck| stuck.since_seconds);
         self.gauge("fencing_stuck_seconds", help, &[], seconds);
         if let Some(age) = status.breadcrumb_age_seconds {
-            let help = "Time since this controller wrote the breadcrumb; only while its NameNode is active.";
+            let help = "Time since this controller wrote the breadcrumb; only while its NameNode \
+                        is active.";
             self.gauge("breadcrumb_age_seconds", help, &[], age);
         }
         if let Some(last) = status.failovers.first() {
@@ -170,7 +171,8 @@ impl Page {
             for (kind, margin) in kinds {
                 let Some(spare) = margin.spare else { continue };
                 let labels = [("nameservice", name), ("kind", kind)];
-                let help = "Number of further server failures that can be tolerated; negative if too few are up.";
+                let help = "Number of further server failures that can be tolerated; negative if \
+                            too few are up.";
                 self.gauge("spare_servers", help, &labels, spare as f64);
             }
         }
@@ -199,7 +201,8 @@ impl Page {
         };
         let labels = [("nameservice", nameservice), ("namenode", &*node.id), ("role", role)];
         if let Ok(safe_mode) = &node.safe_mode {
-            let help = "1 if the NameNode is in safe mode. Safe mode on the active NameNode blocks writes.";
+            let help = "1 if the NameNode is in safe mode. Safe mode on the active NameNode \
+                        blocks writes.";
             self.gauge("namenode_safe_mode", help, &labels, bit(safe_mode.is_some()));
         }
         if node.is_active() {

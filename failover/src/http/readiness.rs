@@ -23,7 +23,8 @@ impl Readiness {
         if let Some(stuck) = &status.stuck_fencing {
             let (target, seconds) = (&stuck.target, stuck.since_seconds);
             reasons.push(format!(
-                "fencing {target} has been failing for {seconds:.0} s and no NameNode is active: {}; {}",
+                "fencing {target} has been failing for {seconds:.0} s and no NameNode is active: \
+                 {}; {}",
                 stuck.reason, stuck.what_to_do
             ));
         }

@@ -99,8 +99,8 @@ impl AclEntry {
                     let hash = STANDARD.encode(Sha1::digest(id));
                     let right = Self { id: format!("{user}:{hash}"), ..self.clone() };
                     Some(format!(
-                        "the entry for {user} has no valid password hash after the user name; if that \
-                         field is the plain password, write {right}"
+                        "the entry for {user} has no valid password hash after the user name; if \
+                         that field is the plain password, write {right}"
                     ))
                 }
                 None => Some(

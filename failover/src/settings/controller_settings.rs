@@ -197,8 +197,8 @@ impl ControllerSettings {
         let wanted = self.zookeeper.acl.iter().any(|entry| entry.scheme == "sasl");
         (wanted && self.zookeeper.sasl.is_none()).then(|| {
             format!(
-                "{} admits only clients that log in by SASL, but this controller has no SASL login. \
-                 Set {} to the file that Hadoop's ZKFC gets through \
+                "{} admits only clients that log in by SASL, but this controller has no SASL \
+                 login. Set {} to the file that Hadoop's ZKFC gets through \
                  -Djava.security.auth.login.config, or set {} to true",
                 keys::ACL,
                 keys::JAAS_FILE,
@@ -213,8 +213,8 @@ impl ControllerSettings {
         }
         let problem = self.conf.password(keys::AUTH).err()?;
         Some(format!(
-            "{problem}; if that provider holds the ZooKeeper credentials, put them into a file that \
-             only this user can read, and set {} to @FILE",
+            "{problem}; if that provider holds the ZooKeeper credentials, put them into a file \
+             that only this user can read, and set {} to @FILE",
             keys::AUTH
         ))
     }

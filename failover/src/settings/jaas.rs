@@ -92,16 +92,15 @@ impl Reader<'_> {
                     escape => {
                         let escape = escape.unwrap_or('\n');
                         return Err(format!(
-                            "line {line}: \\{escape} in a quoted value is not supported; write the \
-                             character itself"
+                            "line {line}: \\{escape} in a quoted value is not supported; write \
+                             the character itself"
                         ));
                     }
                 },
                 Some(end) if end == quote => return Ok(Token::Text(text)),
                 Some('{') if text.ends_with('$') => {
                     return Err(format!(
-                        "line {line}: only a JVM can expand ${{…}}; write the \
-                         value itself"
+                        "line {line}: only a JVM can expand ${{…}}; write the value itself"
                     ));
                 }
                 Some(other) => text.push(other),

@@ -118,7 +118,7 @@ pub(super) fn settings(
     if silent_for < session_timeout {
         return Err(bad(&format!(
             "must be at least the {} ms of ha.zookeeper.session-timeout.ms; 60s is a good start, \
-              and 0 disables fencing by evidence",
+             and 0 disables fencing by evidence",
             session_timeout.as_millis()
         )));
     }

@@ -73,7 +73,7 @@ pub enum StartFailure {
     /// Automatic failover is not enabled.
     #[error(
         "automatic failover is not enabled for {nameservice}: set \
-          dfs.ha.automatic-failover.enabled to true on all its NameNodes, and restart them"
+         dfs.ha.automatic-failover.enabled to true on all its NameNodes, and restart them"
     )]
     AutomaticFailoverOff {
         /// The nameservice.
@@ -88,7 +88,7 @@ pub enum StartFailure {
     /// The ensemble does not answer.
     #[error(
         "cannot connect to ZooKeeper at {quorum}: {reason}; check ha.zookeeper.quorum and that \
-          ZooKeeper is running"
+         ZooKeeper is running"
     )]
     NoZooKeeper {
         /// `ha.zookeeper.quorum`.

@@ -56,8 +56,9 @@ struct CommandLine {
 const LONG_ABOUT: &str = "\
 A replacement for the HDFS ZKFailoverController, and its tools.
 
-If no tool is given, zkfc-rs runs as the failover controller of the NameNode on this host. It reads \
-the same site files as Hadoop's ZKFC. Hadoop's generic options may come before or after the tool name.";
+If no tool is given, zkfc-rs runs as the failover controller of the NameNode on this host. It \
+reads the same site files as Hadoop's ZKFC. Hadoop's generic options may come before or after the \
+tool name.";
 
 const AFTER_HELP: &str = "\
 Environment:

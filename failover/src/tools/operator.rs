@@ -186,10 +186,11 @@ fn risk(breadcrumb: &NodeRecord, answer: &Result<ServiceStatus, String>) -> Stri
         Err(why) => printable(why).into_owned(),
     };
     format!(
-        "The breadcrumb names {}, written {}.\nCurrent status: {answer}.\nIf this NameNode is still \
-         running, it serves stale reads until it tries to write and the\nJournalNodes reject the \
-         write. If the shared edits are not on JournalNodes, both NameNodes\nwould write and the \
-         namespace would be lost.\nMake sure that the process has exited or its host is powered off.",
+        "The breadcrumb names {}, written {}.\nCurrent status: {answer}.\nIf this NameNode is \
+         still running, it serves stale reads until it tries to write and the\nJournalNodes \
+         reject the write. If the shared edits are not on JournalNodes, both NameNodes\nwould \
+         write and the namespace would be lost.\nMake sure that the process has exited or its \
+         host is powered off.",
         printable(&breadcrumb.text()),
         time::utc(breadcrumb.written_ms),
     )
@@ -205,8 +206,8 @@ fn is_confirmed(namenode: &NameNodeId) -> bool {
 pub enum Refusal {
     /// The NameNode is active.
     #[error(
-        "{0} responds and says that it is active. Stop it first; confirming it as fenced now would \
-         leave two active NameNodes (split-brain)"
+        "{0} responds and says that it is active. Stop it first; confirming it as fenced now \
+         would leave two active NameNodes (split-brain)"
     )]
     Active(NameNodeId),
     /// There is no breadcrumb, so no NameNode needs fencing.

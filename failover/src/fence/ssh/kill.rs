@@ -140,8 +140,9 @@ impl Kill<'_> {
         }
         let Some((owners, by)) = owners(self.connection, port).await else {
             return Outcome::NotFenced(format!(
-                "port {port} is in use, but the target has no fuser, and {} cannot see the process \
-                 with ss or lsof; install psmisc there, and log in as root or the NameNode's own user",
+                "port {port} is in use, but the target has no fuser, and {} cannot see the \
+                 process with ss or lsof; install psmisc there, and log in as root or the \
+                 NameNode's own user",
                 self.user
             ));
         };
@@ -175,8 +176,8 @@ impl Kill<'_> {
                 }
                 Listening::Yes(by) if started.elapsed() > EXIT_TIMEOUT => {
                     return Outcome::NotFenced(format!(
-                        "{done}, but {} s later {by} still shows port {port} in use; check whether \
-                         a supervisor restarts the process",
+                        "{done}, but {} s later {by} still shows port {port} in use; check \
+                         whether a supervisor restarts the process",
                         EXIT_TIMEOUT.as_secs()
                     ));
                 }

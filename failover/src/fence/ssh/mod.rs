@@ -143,8 +143,8 @@ impl SshMethod<'_> {
         let host = bare_host(target);
         if !is_plain_host(host) {
             return Err(format!(
-                "{host:?} is not a valid host name, so no command was run; find out which \
-                 client wrote the breadcrumb in ZooKeeper"
+                "{host:?} is not a valid host name, so no command was run; find out which client \
+                 wrote the breadcrumb in ZooKeeper"
             ));
         }
         port_of(target)?;
@@ -186,7 +186,8 @@ impl SshMethod<'_> {
             format!("check that {host} is up and that its sshd listens on port {port}")
         };
         format!(
-            "{what}. To test, run this on this host as this user: ssh -p {port} -i {key} {user}{host} true"
+            "{what}. To test, run this on this host as this user: ssh -p {port} -i {key} \
+             {user}{host} true"
         )
     }
 

@@ -47,8 +47,8 @@ pub(super) enum Step {
 
 pub(super) fn next_step(facts: Facts) -> Step {
     let copy_later = || {
-        let why = "a NameNode that has the namespace: the cluster was formatted before and will not \
-                   be formatted again. If no NameNode has the namespace, see docs/restore.md";
+        let why = "a NameNode that has the namespace: the cluster was formatted before and will \
+                   not be formatted again. If no NameNode has the namespace, see docs/restore.md";
         Step::Wait(why.to_owned())
     };
     if let Some(peer) = facts.peer {

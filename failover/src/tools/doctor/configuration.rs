@@ -71,8 +71,8 @@ fn namenodes(settings: &NameserviceSettings) -> Vec<Finding> {
                         format!("dfs.ha.fencing.methods of {}", id.namenode),
                         "not set",
                         "set it, for example to sshfence, with \
-                          dfs.ha.fencing.ssh.private-key-files; a controller does not start \
-                          without a fencing method",
+                         dfs.ha.fencing.ssh.private-key-files; a controller does not start \
+                         without a fencing method",
                     ));
                 }
             }

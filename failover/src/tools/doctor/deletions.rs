@@ -68,8 +68,8 @@ fn judge(nameservice: &str, protections: Protections) -> Finding {
     Finding::doubtful(
         AREA,
         nameservice,
-        "no trash, no protected directories and no snapshots that this user can see: an accidental \
-         `rm` destroys the data within seconds",
+        "no trash, no protected directories and no snapshots that this user can see: an \
+         accidental `rm` destroys the data within seconds",
         "set fs.trash.interval, and run `journalnode archive` with --snapshot DIRECTORY (docs/restore.md)",
     )
 }

@@ -82,13 +82,13 @@ pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> 
 
 fn described(silence: Option<Duration>) -> String {
     match silence {
-        None => "off: if no fencing method reaches a host, the failover waits for \
-                 `zkfc-rs confirm-fenced`"
+        None => "off: if no fencing method reaches a host, the failover waits for `zkfc-rs \
+                 confirm-fenced`"
             .to_owned(),
         Some(silence) => format!(
-            "on: if every fencing method fails, the old active NameNode counts as fenced after {} s \
-             of silence and an epoch promise by the JournalNodes; if it is still running, it may \
-             serve stale reads until it tries to write",
+            "on: if every fencing method fails, the old active NameNode counts as fenced after {} \
+             s of silence and an epoch promise by the JournalNodes; if it is still running, it \
+             may serve stale reads until it tries to write",
             silence.as_secs_f64()
         ),
     }

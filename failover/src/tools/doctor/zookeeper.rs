@@ -87,8 +87,8 @@ pub(super) fn check_data_dirs(dirs: &[DataDir]) -> Vec<Finding> {
                 ENSEMBLE,
                 subject,
                 dir,
-                "move dataDir out of /tmp, one server at a time. The operating system cleans /tmp, \
-                 and a voter that loses its state can cause data loss for the whole ensemble",
+                "move dataDir out of /tmp, one server at a time. The operating system cleans \
+                 /tmp, and a voter that loses its state can cause data loss for the whole ensemble",
             ),
             Some(dir) => Finding::good(ENSEMBLE, subject, dir),
         }
@@ -229,7 +229,8 @@ fn lock(view: &NameserviceSnapshot, election: &ElectionView) -> Finding {
             ZNODES,
             SUBJECT,
             "free",
-            "start the controllers; if they are running, their logs show why none joins the election",
+            "start the controllers; if they are running, their logs show why none joins the \
+             election",
         ),
     }
 }
@@ -297,9 +298,9 @@ fn compare_with_settings(
 fn mismatch_remedy(path: &str, node: &ActiveNode) -> String {
     let ActiveNode { id, hostname, port, .. } = node;
     format!(
-        "the next failover runs the fencing methods for {hostname}:{port}. If they fail, make sure \
-          that no NameNode runs there, and run `zkfc-rs confirm-fenced {id}`. Hadoop's ZKFC does \
-          not fail over (\"Mismatched address\") until {path} is deleted or rewritten"
+        "the next failover runs the fencing methods for {hostname}:{port}. If they fail, make \
+         sure that no NameNode runs there, and run `zkfc-rs confirm-fenced {id}`. Hadoop's ZKFC \
+         does not fail over (\"Mismatched address\") until {path} is deleted or rewritten"
     )
 }
 
