@@ -173,7 +173,9 @@ fn under_a_pause(cluster: &mut HaCluster, page: SocketAddrV4) -> Result<()> {
     let killed = Instant::now();
     await_seen(page, "No NameNode is active.", |seen| {
         let verdict = seen.verdict.as_ref();
-        verdict.is_some_and(|verdict| verdict.sentence.contains("is paused, so none takes over"))
+        verdict.is_some_and(|verdict| {
+            verdict.sentence.contains("is paused, so no standby will take over")
+        })
     })?;
     ensure!(tool(cluster, &["status"])? == Some(1));
     let metrics = String::from_utf8(http_body(page, "/metrics")?)?;

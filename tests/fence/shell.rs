@@ -62,7 +62,7 @@ async fn the_deadline_kills_the_whole_group() {
     options.shell.deadline = Some(Duration::from_millis(300));
     let command = format!("sleep 60 & echo $! > {}; wait", file.display());
     let report = run_with(&command, options, &target(1)).await;
-    assert!(reason(&report).contains("killed with all it started"), "{report}");
+    assert!(reason(&report).contains("child processes were killed after the timeout"), "{report}");
     await_end_of(&file);
 }
 

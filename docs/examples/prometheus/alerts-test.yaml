@@ -121,7 +121,7 @@ tests:
         values: -1x20
       - series: zkfc_spare_servers{nameservice="nsd1907",kind="zookeeper", instance="nn01:8029"}
         values: 1x20
-      - series: zkfc_verdict{nameservice="nsd1907",level="trouble",sentence="No NameNode is active. Automatic failover is paused, so none takes over.", instance="nn01:8029"}
+      - series: zkfc_verdict{nameservice="nsd1907",level="trouble",sentence="No NameNode is active. Automatic failover is paused, so no standby will take over.", instance="nn01:8029"}
         values: 1x20
     alert_rule_test:
       - eval_time: 2m
@@ -130,7 +130,7 @@ tests:
           - exp_labels: {severity: critical, nameservice: nsd1907}
             exp_annotations:
               summary: No NameNode of nsd1907 is active
-              description: No NameNode is active. Automatic failover is paused, so none takes over. Run zkfc-rs status.
+              description: No NameNode is active. Automatic failover is paused, so no standby will take over. Run zkfc-rs status.
               manual: docs/monitoring.md#alert-hdfsnoactivenamenode
 
   - name: the key of sshfence was removed on the active's host
@@ -146,7 +146,7 @@ tests:
         values: 0x20
       - series: zkfc_spare_servers{nameservice="nsd1907",kind="zookeeper", instance="nn01:8029"}
         values: 1x20
-      - series: 'zkfc_verdict{nameservice="nsd1907",level="warning",sentence="nn2 is active. If it fails, no other takes over: nn1 cannot fence nn2.", instance="nn01:8029"}'
+      - series: 'zkfc_verdict{nameservice="nsd1907",level="warning",sentence="nn2 is active. If the active NameNode fails, no standby will take over: nn1 cannot fence nn2.", instance="nn01:8029"}'
         values: 1x20
       - series: zkfc_active_namenodes{nameservice="nsd1907", instance="nn02:8029"}
         values: 1x20
@@ -158,7 +158,7 @@ tests:
         values: 0x20
       - series: zkfc_spare_servers{nameservice="nsd1907",kind="zookeeper", instance="nn02:8029"}
         values: 1x20
-      - series: 'zkfc_verdict{nameservice="nsd1907",level="warning",sentence="nn2 is active. If it fails, no other takes over: nn1 cannot fence nn2.", instance="nn02:8029"}'
+      - series: 'zkfc_verdict{nameservice="nsd1907",level="warning",sentence="nn2 is active. If the active NameNode fails, no standby will take over: nn1 cannot fence nn2.", instance="nn02:8029"}'
         values: 1x20
     alert_rule_test:
       - eval_time: 15m
@@ -167,7 +167,7 @@ tests:
           - exp_labels: {severity: warning, nameservice: nsd1907, kind: namenode}
             exp_annotations:
               summary: nsd1907 would not survive the loss of one more namenode
-              description: "nn2 is active. If it fails, no other takes over: nn1 cannot fence nn2. Run zkfc-rs status."
+              description: "nn2 is active. If the active NameNode fails, no standby will take over: nn1 cannot fence nn2. Run zkfc-rs status."
               manual: docs/monitoring.md#alert-hdfsnospareserver
       - eval_time: 15m
         alertname: HdfsFencingWouldFail

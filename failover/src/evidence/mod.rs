@@ -111,7 +111,7 @@ fn log(endpoints: &[HostPort], probe: &ProbeResult) {
     let host = endpoints.first().map_or("no host", |endpoint| endpoint.host.as_str());
     match probe {
         ProbeResult::Silent => {
-            info!("{host} does not respond on any port (ports probed: {})", endpoints.len())
+            info!("{host} does not respond on any port (ports probed: {})", endpoints.len());
         }
         ProbeResult::Answered(why) | ProbeResult::Unclear(why) => {
             info!("{host} no longer counts as unreachable: {why}");

@@ -350,8 +350,8 @@ mod tests {
             "zkfc_backup_timestamp_seconds{nameservice=\"nsd1907\"} 9",
             "zkfc_spare_servers{nameservice=\"nsd1907\",kind=\"namenode\"} 0",
             "zkfc_spare_servers{nameservice=\"nsd1907\",kind=\"journalnode\"} 1",
-            "zkfc_verdict{nameservice=\"nsd1907\",level=\"warning\",sentence=\"nn1 is active. If it \
-             fails, no other takes over: nn2 cannot fence nn1.\"} 1",
+            "zkfc_verdict{nameservice=\"nsd1907\",level=\"warning\",sentence=\"nn1 is active. If the \
+             active NameNode fails, no standby will take over: nn2 cannot fence nn1.\"} 1",
         ] {
             assert!(text.lines().any(|found| found == line), "{line} is not in\n{text}");
         }

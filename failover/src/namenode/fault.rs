@@ -1,5 +1,6 @@
 use std::io::ErrorKind;
 
+use hadoop_common::internal::without_error_codes;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::{ClientError, HowClosed, RemoteException, Target};
 use thiserror::Error;
@@ -77,7 +78,7 @@ impl Fault {
                 (FaultKind::TimedOut, format!("no answer within {after:?}"))
             }
             ClientError::Closed(closed) => {
-                let cause = without_os_codes(&closed.to_string());
+                let cause = without_error_codes(&closed.to_string());
                 (FaultKind::Broken(closed.how), format!("the connection broke: {cause}"))
             }
             ClientError::Frame(_) | ClientError::Malformed(_) => {
@@ -134,19 +135,9 @@ fn of_connect(kind: ErrorKind) -> FaultKind {
 /// The advice for a DNS failure is kept.
 fn connect_cause(kind: FaultKind, error: &str) -> String {
     match error.split_once("; ") {
-        Some((cause, _)) if kind != FaultKind::Unresolved => without_os_codes(cause),
-        _ => without_os_codes(error),
+        Some((cause, _)) if kind != FaultKind::Unresolved => without_error_codes(cause),
+        _ => without_error_codes(error),
     }
-}
-
-/// Removes every ` (os error N)`. A host with several addresses has one such code per address.
-fn without_os_codes(error: &str) -> String {
-    let mut parts = error.split(" (os error ");
-    let mut text = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        text.push_str(part.split_once(')').map_or(part, |(_, rest)| rest));
-    }
-    text
 }
 
 /// Returns the first line of a Java message. The rest is a stack trace, or advice for Java

@@ -103,7 +103,7 @@ async fn fc_042_a_silent_host_counts_as_fenced_once_its_epoch_is_over() {
 async fn a_host_that_refuses_is_not_silent_and_is_not_cut_off() {
     let lost = Lost::on_a_living_host().await.with_policy();
     let node = lost.world.run("nn1").await;
-    let reason = lost.stays_stuck(&node, "no evidence of its death yet").await;
+    let reason = lost.stays_stuck(&node, "no evidence yet that the NameNode is down").await;
     assert!(reason.contains("answers: Connection refused"), "{reason}");
     assert_eq!(lost.epochs(), [ITS_EPOCH; 3]);
 }

@@ -185,7 +185,7 @@ async fn fc_008_a_name_that_does_not_resolve_proves_nothing() {
     let node = world.run("nn1").await;
     let timeline = node.failover().await;
     let Outcome::Failed(why) = timeline.outcome else { panic!("{timeline:?}") };
-    assert!(why.contains("our configuration has ns1/nn2"), "{why}");
+    assert!(why.contains("the configuration has ns1/nn2"), "{why}");
     assert!(!world.nn1.is_active());
 }
 

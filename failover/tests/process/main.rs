@@ -57,7 +57,7 @@ fn the_first_line_names_the_key_the_file_and_the_remedy() {
             &[],
             1,
             [
-                "dfs.nameservices names none; list them there",
+                "dfs.nameservices is empty; list the nameservices there",
                 "hdfs-site.xml of DIR (from --config)",
             ],
         ),
@@ -92,7 +92,7 @@ fn the_first_line_names_the_key_the_file_and_the_remedy() {
             &["ha.zookeeper.quorum"],
             &[],
             1,
-            ["ha.zookeeper.quorum is not set", "belongs into core-site.xml of DIR (from --config)"],
+            ["ha.zookeeper.quorum is not set", "belongs in core-site.xml of DIR (from --config)"],
         ),
         (
             &["ha.zookeeper.quorum"],
@@ -119,7 +119,7 @@ fn the_first_line_names_the_key_the_file_and_the_remedy() {
             &["dfs.ha.namenode.id"],
             &[],
             1,
-            ["set dfs.ha.namenode.id", "dfs.ha.namenode.id belongs into hdfs-site.xml of DIR"],
+            ["set dfs.ha.namenode.id", "dfs.ha.namenode.id belongs in hdfs-site.xml of DIR"],
         ),
         (
             &["dfs.namenode.rpc-address.ns1.nn2"],

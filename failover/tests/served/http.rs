@@ -200,7 +200,7 @@ async fn a_dump_without_end_is_cut_off() {
     let head = b"HTTP/1.1 200 OK\r\n\r\n".to_vec();
     let address = web_server([head, vec![b'x'; 5 << 20]].concat()).await;
     let output = soon(dump(address, Duration::from_secs(5)).fetch()).await.unwrap();
-    assert!(output.ends_with("x\n(the rest is cut off)"));
+    assert!(output.ends_with("x\n(truncated)"));
     assert!(output.len() < (4 << 20) + 100);
 }
 
@@ -208,7 +208,7 @@ async fn a_dump_without_end_is_cut_off() {
 async fn other_answers_are_no_dump() {
     let address = web_server(b"HTTP/1.1 403 Forbidden\r\n\r\n".to_vec()).await;
     let error = soon(dump(address, Duration::from_secs(5)).fetch()).await.unwrap_err();
-    assert_eq!(error.to_string(), "it answered 403 Forbidden");
+    assert_eq!(error.to_string(), "the server responded with 403 Forbidden");
 }
 
 /// Hadoop 2 has its web server at another port.

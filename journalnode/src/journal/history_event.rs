@@ -99,7 +99,7 @@ pub enum HistoryKind {
         from: String,
     },
     /// This node rejoined the quorum after losing its directory.
-    #[display("rejoined in epoch {epoch} with {segments} segments")]
+    #[display("rejoined in epoch {epoch}; segments: {segments}")]
     Rejoined {
         /// The promised epoch.
         epoch: Epoch,
@@ -131,7 +131,7 @@ pub enum HistoryKind {
     #[display("in step again")]
     InStep,
     /// The index was built from the files. Earlier events were derived from the files' timestamps.
-    #[display("index built from {segments} segments")]
+    #[display("index built; segments: {segments}")]
     IndexRebuilt {
         /// The number of finalized segments that the index was built from.
         segments: u64,

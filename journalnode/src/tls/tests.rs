@@ -161,14 +161,14 @@ async fn what_java_refuses_is_refused_with_the_remedy() {
             "UnknownIssuer",
         ),
         ("authority $RSA; request $RSA; sign -days 9 -md5", "MD5"),
-        ("authority $RSA; request rsa:512; sign -days 9", "private key is of a kind"),
+        ("authority $RSA; request rsa:512; sign -days 9", "private key has an unsupported type"),
         ("authority $P256; request $P256; extend keyUsage=keyAgreement", "keyUsage"),
-        ("authority $P256; request $P256; extend extendedKeyUsage=clientAuth", "a server of TLS"),
+        ("authority $P256; request $P256; extend extendedKeyUsage=clientAuth", "a TLS server"),
         (
             "authority $P256 -addext basicConstraints=critical,CA:FALSE; request $P256; sign -days 9",
-            "is not an authority",
+            "is not a CA",
         ),
-        (&format!("RIGHTS=basicConstraints=CA:FALSE{BETWEEN}"), "is not an authority"),
+        (&format!("RIGHTS=basicConstraints=CA:FALSE{BETWEEN}"), "is not a CA"),
         (
             &format!("RIGHTS='basicConstraints=CA:TRUE\nnameConstraints=permitted;DNS:a'{BETWEEN}"),
             "for names like these",
@@ -176,7 +176,7 @@ async fn what_java_refuses_is_refused_with_the_remedy() {
         (
             "authority $P256; request $P256; sign -days 9; openssl ecparam -name prime256v1 \
              -genkey -noout -out key.pem",
-            "not the one of its certificate",
+            "does not match its certificate",
         ),
     ] {
         let refusal = outcome(script).await.expect_err(script);
@@ -206,7 +206,7 @@ fn what_is_weak_is_named_with_the_remedy() {
     let directory = TempDir::new().unwrap();
     make(directory.path(), "authority rsa:1024; request rsa:1024; sign -days 9 -sha1");
     let weakness = identity(directory.path()).weakness().unwrap().unwrap();
-    for text in ["ends on", "version 1", "1024 bits", "SHA-1"] {
+    for text in ["expires on", "version 1", "1024 bits", "SHA-1"] {
         assert!(weakness.found.contains(text), "{weakness:?}");
     }
     assert!(weakness.remedy.contains("-extfile"), "{weakness:?}");

@@ -23,7 +23,7 @@ use super::{block_on, failed, load_conf};
 #[command(after_help = "\
 Examples:
   journalnode history --limit 10
-  journalnode history --node jn2:8486 --journal nsd1907")]
+  journalnode history --journal nsd1907")]
 pub struct Options {
     /// Print one JSON line per event instead of a table.
     #[arg(long)]

@@ -26,7 +26,7 @@ use crate::inspect::InspectClient;
 #[command(after_help = "\
 Examples:
   journalnode scrub
-  journalnode scrub --node jn2:8486 --journal nsd1907 --unpaced")]
+  journalnode scrub --journal nsd1907 --unpaced")]
 pub struct Options {
     /// Print JSON lines: one for each finding, and a summary.
     #[arg(long)]

@@ -36,7 +36,7 @@ use crate::types::{JournalId, TxId};
 #[command(after_help = "\
 Examples:
   journalnode tail --config /etc/hadoop/conf
-  journalnode tail --node jn2:8486 --from-start --count 100")]
+  journalnode tail --node 127.0.0.1:8486 --from-start --count 100")]
 pub struct Options {
     /// Start with this transaction instead of the next one that is committed.
     #[arg(long, value_name = "TXID", value_parser = clap::value_parser!(i64).range(1..),

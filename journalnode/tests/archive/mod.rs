@@ -165,7 +165,7 @@ fn two_archivers_write_one_timeline() {
     drop(one);
     site.quorum.segment(&ALL, 7, 8);
     site.await_listed("timeline 1: transactions 0 to 8,");
-    assert_ended(&site.archive("--verify"), 0, "8 transactions");
+    assert_ended(&site.archive("--verify"), 0, "transactions verified: 8");
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn unnoticed(site: &mut Site, change: impl FnOnce(&mut Site), logged: &str, list
     site.await_listed(listed);
     let old = ["--namespace", "CID-test.12345", "--timeline", "1"];
     assert_eq!(restored_ops(site, &old), requests::records(1, 5));
-    assert_ended(&site.archive("--verify"), 0, "are whole");
+    assert_ended(&site.archive("--verify"), 0, "are intact");
 }
 
 #[test]

@@ -36,7 +36,7 @@ fn missing_and_damaged_segments_are_copied_again() {
     spoil();
     let archiver = site.service("one");
     archiver.await_logged(&segment(1, 2));
-    assert_ended(&site.archive("--verify"), 0, "40 transactions");
+    assert_ended(&site.archive("--verify"), 0, "transactions verified: 40");
 }
 
 #[test]

@@ -121,7 +121,7 @@ fn a_call_that_does_not_end_keeps_the_process() {
     let body = prost::Message::encode_to_vec(&accept);
     recovering.send(Q_JOURNAL, "acceptRecovery", &body).unwrap();
     let _silent = peer.accept().unwrap();
-    upgraded.fails_with("calls in flight did not end");
+    upgraded.fails_with("calls in flight did not finish");
 }
 
 #[test]

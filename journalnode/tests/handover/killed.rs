@@ -204,7 +204,7 @@ fn a_process_whose_parent_was_killed_before_it_looked_ends_without_serving() {
 fn another_version_is_refused_with_the_way_out() {
     let played = Played::begin();
     played.greet(2);
-    played.assert_refused("restart it plainly");
+    played.assert_refused("restart it normally");
 }
 
 #[test]

@@ -149,7 +149,7 @@ async fn only_a_client_with_a_certificate_of_the_authority_is_admitted() {
     assert!(status(&node, Some(&operator)).await.unwrap().starts_with("3.4.3"));
 
     let refused = status(&node, None).await.unwrap_err();
-    assert!(refused.contains("hung up") && refused.contains("wants TLS"), "{refused}");
+    assert!(refused.contains("hung up") && refused.contains("requires TLS"), "{refused}");
 
     let other = Authority::new();
     let stranger = files(other.vouch_for("stranger"));
@@ -181,7 +181,9 @@ fn files_that_are_no_identity_leave_the_service_out_and_never_open() {
     let good = files(authority.vouch_for("node"));
     let missing = TlsFiles { key: authority.path("no-such-file"), ..good.clone() };
     let nonsense = TlsFiles { certificate: authority.path("v3"), ..good };
-    for (files, text) in [(missing, "no-such-file"), (nonsense, "do not make an identity")] {
+    for (files, text) in
+        [(missing, "no-such-file"), (nonsense, "do not contain a valid certificate and key")]
+    {
         let owned = settings(&files);
         let settings: Vec<_> = owned.iter().map(|(key, value)| (*key, value.as_str())).collect();
         let config = ConfigDir::new(&settings);

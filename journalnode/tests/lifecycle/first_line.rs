@@ -105,7 +105,7 @@ fn it_names_the_key_the_file_and_the_remedy() {
         (
             &[SECURE],
             "hadoop.security.authentication = kerberos, but dfs.journalnode.kerberos.principal is \
-             not set; dfs.journalnode.kerberos.principal belongs into hdfs-site.xml of DIR (from \
+             not set; dfs.journalnode.kerberos.principal belongs in hdfs-site.xml of DIR (from \
              --config)",
         ),
         (
@@ -158,19 +158,22 @@ fn the_owner_of_the_port_is_named() {
     let javas = Node::start(java);
     let (other, own) = (listener.local_addr().unwrap(), std::process::id());
     for (address, who, remedy) in [
-        (other, format!("(process {own})"), "stop that (`ss -ltnp` as root shows it)"),
-        (ours.rpc, format!("journalnode (process {})", ours.pid()), "stop that first"),
+        (
+            other,
+            format!("(process {own})"),
+            "stop that process (run `ss -ltnp` as root to identify it)",
+        ),
+        (ours.rpc, format!("journalnode (process {})", ours.pid()), "stop that process first"),
         (
             javas.rpc,
-            format!("Java's JournalNode (process {})", javas.pid()),
+            format!("Hadoop's JournalNode (process {})", javas.pid()),
             "replace Hadoop's JournalNode as described in docs/swap.md (run `journalnode ok-to-stop \
              --wait` first, because the active NameNode aborts without a quorum)",
         ),
     ] {
         let config = ConfigDir::new(&[("dfs.journalnode.rpc-address", &address.to_string())]);
         let expected = format!(
-            "cannot listen on {address} (dfs.journalnode.rpc-address): Address already in use \
-             (os error 98): …{who} listens there; {remedy}, or change dfs.journalnode.rpc-address \
+            "cannot listen on {address} (dfs.journalnode.rpc-address): Address already in use: …{who} listens there; {remedy}, or change dfs.journalnode.rpc-address \
              or dfs.journalnode.rpc-bind-host; dfs.journalnode.rpc-address is set by \
              DIR/hdfs-site.xml"
         );
@@ -196,7 +199,7 @@ fn the_owner_of_a_directory_or_file_is_named() {
     std::os::unix::fs::chown(config.edits(), Some(NOBODY), None).unwrap();
     fs::set_permissions(config.edits(), std::os::unix::fs::PermissionsExt::from_mode(0o700))
         .unwrap();
-    let expected = "Edits directory DIR/edits cannot be used: Permission denied (os error 13): \
+    let expected = "Edits directory DIR/edits cannot be used: Permission denied: \
                     DIR/edits belongs to nobody and has mode 700, and this process runs as root: \
                     `chown -R root DIR/edits`, or start it as nobody…; dfs.journalnode.edits.dir is \
                     set by DIR/hdfs-site.xml";
@@ -205,8 +208,7 @@ fn the_owner_of_a_directory_or_file_is_named() {
     let site = config.path().join("hdfs-site.xml");
     std::os::unix::fs::chown(&site, Some(NOBODY), None).unwrap();
     fs::set_permissions(&site, std::os::unix::fs::PermissionsExt::from_mode(0o600)).unwrap();
-    let expected = "cannot read configuration file DIR/hdfs-site.xml: Permission denied (os error \
-                    13): DIR/hdfs-site.xml belongs to nobody and has mode 600…";
+    let expected = "cannot read configuration file DIR/hdfs-site.xml: Permission denied: DIR/hdfs-site.xml belongs to nobody and has mode 600…";
     assert_first_line(&config, restricted(&config), expected);
 }
 
@@ -217,7 +219,7 @@ fn the_keystore_is_looked_for_where_its_own_file_says() {
     let config = ConfigDir::new(&https);
     let keystore = [("ssl.server.keystore.location", "/no/such/keystore")];
     config.write("ssl-server.xml", &site_file(&keystore));
-    let expected = "HTTPS: /no/such/keystore: No such file or directory (os error 2); \
+    let expected = "HTTPS: /no/such/keystore: No such file or directory; \
                     ssl.server.keystore.location is set by DIR/ssl-server.xml";
     assert_first_line(&config, config.command(), expected);
 }

@@ -77,7 +77,7 @@ fn every_mistake_is_found_at_once() {
         ("configuration", "dfs.journalnode.handler.count", "bad", file.as_str()),
         ("configuration", "dfs.journalnode.edits.dir.perm", "bad", &file),
         ("configuration", "dfs.journalnode.kerberos.principal", "bad", "(from --config)"),
-        ("configuration", "dfs.journalnode.keytab.file", "bad", "belongs into hdfs-site.xml"),
+        ("configuration", "dfs.journalnode.keytab.file", "bad", "belongs in hdfs-site.xml"),
         ("configuration", "dfs.journalnode.sync.intervall", "doubtful", "sync.interval,"),
         ("directories", "dfs.journalnode.edits.dir", "bad", &file),
         ("ports", "dfs.journalnode.http-address", "bad", &file),
@@ -114,7 +114,7 @@ fn two_servers_on_one_port_are_found() {
     ]);
     let report = check(&config, &["--json"]).json();
     let row = row(&report, "ports", "dfs.journalnode.http-address");
-    assert_eq!(row["found"], "0.0.0.0:1 is also that of dfs.journalnode.rpc-address");
+    assert_eq!(row["found"], "0.0.0.0:1 is also used by dfs.journalnode.rpc-address");
 }
 
 #[test]

@@ -21,7 +21,11 @@ fn operations_are_listed_with_hadoops_names() {
     assert!(lines[0].ends_with("layout version -67"), "{}", ran.out);
     assert!(lines[2].ends_with("OP_START_LOG_SEGMENT"), "{}", ran.out);
     assert!(lines[8].ends_with("OP_END_LOG_SEGMENT"), "{}", ran.out);
-    assert!(lines[9].starts_with("7 operations, 1 to 7; 0 damaged"), "{}", ran.out);
+    assert!(
+        lines[9].starts_with("operations: 7, transactions 1 to 7; damaged ranges: 0"),
+        "{}",
+        ran.out
+    );
 }
 
 #[test]
@@ -54,7 +58,11 @@ fn damage_ends_the_list_unless_all_is_asked_for() {
     assert_eq!(ran.status, 1);
     assert!(ran.err.contains("no operation at byte 25, after 1: "), "{}", ran.err);
     assert!(ran.err.contains("--all"), "{}", ran.err);
-    assert!(ran.out.contains("1 operations, 1 to 1; 1 damaged"), "{}", ran.out);
+    assert!(
+        ran.out.contains("operations: 1, transactions 1 to 1; damaged ranges: 1"),
+        "{}",
+        ran.out
+    );
 
     let ran = dump(&copy, FIRST, &["--all", "--json"]);
     let lines = ran.json_lines();

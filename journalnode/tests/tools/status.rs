@@ -79,7 +79,7 @@ fn nodes_in_step_are_a_table_of_figures() {
     (1..=5).for_each(|txid| quorum.write(&[0, 1, 2], txid));
     let ran = status(&quorum.uri(), &[]);
     assert_eq!(ran.status, 0, "{ran:?}");
-    let headline = "(no nameservice), journal j: 3 of 3 in step, 2 needed: quorum; committed 4\n";
+    let headline = "(no nameservice), journal j: 3 of 3 in sync, 2 needed: quorum; committed 4\n";
     assert!(ran.out.starts_with(headline), "{}", ran.out);
     assert_eq!(ran.out.lines().filter(|line| line.contains("  ok  ")).count(), 3, "{}", ran.out);
 
@@ -168,7 +168,7 @@ fn each_node_that_is_not_in_step_is_a_row_with_the_reason() {
     quorum.nodes[2].take().unwrap().stop(Signal::KILL);
     let ran = status(&uri, &[]);
     assert_eq!(ran.status, 1);
-    assert!(ran.out.contains("1 of 3 in step, 2 needed: NO QUORUM; committed 5"), "{}", ran.out);
+    assert!(ran.out.contains("1 of 3 in sync, 2 needed: NO QUORUM; committed 5"), "{}", ran.out);
     assert!(ran.out.contains("cannot connect: Connection refused"), "{}", ran.out);
 }
 
@@ -199,7 +199,7 @@ fn a_node_that_cannot_list_its_segments_is_shown_with_all_else_that_it_says() {
     let ran = status(&quorum.uri(), &[]);
     assert!(ran.out.contains(refusal), "{refusal} is not in {}", ran.out);
     // Java's NameNode ends itself if it loses one more before the next roll.
-    assert!(ran.out.contains("2 of 3 in step, 2 needed: quorum"), "{}", ran.out);
+    assert!(ran.out.contains("2 of 3 in sync, 2 needed: quorum"), "{}", ran.out);
     assert!(ran.out.contains("if it does not rejoin within seconds"), "{}", ran.out);
 }
 
@@ -217,7 +217,7 @@ fn the_configuration_is_found_as_the_daemon_finds_it() {
     assert_eq!((ran.status, &ran.json()["quorums"][0]["nameservice"]), (0, &"j".into()));
     let mut command = bare_command();
     command.arg("status").env("HADOOP_CONF_DIR", config.path());
-    assert!(run(command).out.starts_with("j, journal j: 3 of 3 in step"));
+    assert!(run(command).out.starts_with("j, journal j: 3 of 3 in sync"));
 }
 
 #[test]

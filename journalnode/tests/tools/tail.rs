@@ -104,7 +104,7 @@ fn a_quorum_that_is_lost_is_waited_for() {
     for node in [1, 2] {
         quorum.nodes[node].take().unwrap().stop(Signal::KILL);
     }
-    assert!(tail.next_output().contains("asking again"));
+    assert!(tail.next_output().contains("retrying"));
     tail.signal(Signal::INT);
     assert_eq!(tail.end().0, Some(0));
 }

@@ -13,7 +13,7 @@ pub mod web;
 
 use std::time::Duration;
 
-use hadoop_common::overview::without_code;
+use hadoop_common::internal::without_error_codes;
 use hadoop_ipc::call::class_name::RPC_NO_SUCH_METHOD;
 use hadoop_ipc::client::ClientError;
 
@@ -30,7 +30,7 @@ pub fn reason(error: &ClientError) -> String {
             format!("{}: {message}", remote.exception.simple_name())
         }
         ClientError::Connect { source, .. } => {
-            format!("cannot connect: {}", without_code(&source.to_string()))
+            format!("cannot connect: {}", without_error_codes(&source.to_string()))
         }
         ClientError::Timeout { after, .. } => format!("no answer within {after:?}"),
         other => other.to_string().lines().next().unwrap_or_default().to_owned(),

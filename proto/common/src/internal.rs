@@ -10,6 +10,7 @@ use crate::tools::time::utc;
 pub use crate::compat::overview_data;
 pub use crate::conf::own_journal::{JournalLookupError, own_journal};
 pub use crate::host::dns::is_name_absent;
+pub use crate::logging::without_error_codes;
 pub use crate::poll_cache::PollCache;
 
 /// The cluster model.

@@ -51,6 +51,17 @@ impl<W> OneLine<W> {
     }
 }
 
+/// Removes every ` (os error N)`, which adds nothing to the system's description of an error.
+#[doc(hidden)]
+pub fn without_error_codes(text: &str) -> String {
+    let mut parts = text.split(" (os error ");
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |kept, part| match part.split_once(')') {
+        Some((code, rest)) if code.parse::<u16>().is_ok() => kept + rest,
+        _ => kept + " (os error " + part,
+    })
+}
+
 /// Escapes the control characters in `text`, except those that `passes` accepts.
 pub(crate) fn escape_controls(text: &str, passes: impl Fn(char) -> bool) -> Cow<'_, str> {
     if text.chars().all(&passes) {
@@ -72,7 +83,8 @@ impl<W: Write> Write for OneLine<W> {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(event);
         let (body, end) = text.strip_suffix('\n').map_or((&*text, ""), |body| (body, "\n"));
-        self.to.write_all(format!("{}{end}", self.escaped(body)).as_bytes())?;
+        self.to
+            .write_all(format!("{}{end}", self.escaped(&without_error_codes(body))).as_bytes())?;
         Ok(event.len())
     }
 
@@ -84,6 +96,12 @@ impl<W: Write> Write for OneLine<W> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn error_codes_are_removed_and_the_text_after_them_stays() {
+        let text = "refused (os error 111), reset (os error 104); see /a (os error b)";
+        assert_eq!(without_error_codes(text), "refused, reset; see /a (os error b)");
+    }
 
     #[test]
     fn json_is_asked_for_by_name() {

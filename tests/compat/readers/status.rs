@@ -107,7 +107,7 @@ fn verify_while_written(cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// The directories of both kinds are whole, except for the segments that jn1 missed while it was
+/// The directories of both kinds are intact, except for the segments that jn1 missed while it was
 /// down.
 fn verify_at_rest(cluster: &mut Cluster) -> Result<()> {
     for node in &mut cluster.journalnodes {

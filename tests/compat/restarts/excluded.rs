@@ -74,7 +74,7 @@ fn spare_an_idle_namenode(cluster: &mut Cluster) -> Result<()> {
         node.start()?;
         await_logged(node, "the NameNode would abort without a quorum")?;
     }
-    ensure_tool(&cluster.journalnodes[2], &["status"], 1, "1 of 3 in step, 2 needed: NO QUORUM")?;
+    ensure_tool(&cluster.journalnodes[2], &["status"], 1, "1 of 3 in sync, 2 needed: NO QUORUM")?;
     let last = &mut cluster.journalnodes[2];
     last.daemon()?.signal(Signal::TERM)?;
     await_logged(last, DELAYED)?;

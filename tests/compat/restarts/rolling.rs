@@ -185,7 +185,7 @@ fn notice_a_restart_on_a_quiet_cluster(cluster: &mut Cluster) -> Result<()> {
         if has_missed_an_edit {
             cluster.mkdirs("/one-edit")?;
         }
-        ensure_tool(ours, &["status"], 1, "2 of 3 in step")?;
+        ensure_tool(ours, &["status"], 1, "2 of 3 in sync")?;
         ensure_tool(ours, &["ok-to-stop"], 1, "must NOT be stopped")?;
         ensure_tool(ours, &["ok-to-stop", &address, "--json"], 1, r#""ok_to_stop":false"#)?;
         ensure_tool(restarted, &["ok-to-stop"], 0, "would keep 2 of 3")?;

@@ -131,7 +131,7 @@ async fn fc_017_the_login_configuration_of_javas_controller_is_used(secure: &Sec
     let stranger = controller(&secure.logins.of_user("other", "wrong")?)?;
     known.stderr(0, &["-formatZK"], "").await?;
     let output = stranger.stderr(1, &[], "").await?;
-    ensure!(output.contains("does not take our credentials"), "{output}");
+    ensure!(output.contains("rejected the credentials from ha.zookeeper.auth"), "{output}");
     let output = stranger.stderr(1, &["-formatZK"], "").await?;
     ensure!(output.contains("jaas-file"), "{output}");
     // Formatted, and without a way to fence.

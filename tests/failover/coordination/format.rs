@@ -72,7 +72,7 @@ fn fc_010_the_acl_of_shared_ancestors_changes_only_on_demand() {
         zookeeper.create("/hadoop-ha", b"", &theirs, CreateMode::Persistent).await?;
         let controller = Zkfc::of_nn1(server.address(), &[])?;
         let text = controller.stderr(0, &["-formatZK"], "").await?;
-        ensure!(text.contains("/hadoop-ha was there before"), "{text}");
+        ensure!(text.contains("/hadoop-ha already exists with ACL"), "{text}");
         ensure!(zookeeper.get_acl("/hadoop-ha").await?.0 == theirs);
         ensure!(zookeeper.get_acl(PARENT).await?.0 == world());
         Ok(())

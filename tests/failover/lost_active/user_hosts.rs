@@ -135,7 +135,7 @@ fn evidence_stands_in_for_a_person_with_javas_journalnodes(
     load: &Load,
 ) -> Result<()> {
     hosts.lab.cut("nn01")?;
-    hosts.await_logged("nn02", "it does not answer: logging in to its host")?;
+    hosts.await_logged("nn02", "the NameNode does not respond: logging in to its host")?;
     hosts.await_logged("nn02", "by evidence: its host has been silent for")?;
     hosts.await_state("nn2", "active")?;
     hosts.await_logged("nn02", "failover from nsd1907/nn1 to nsd1907/nn2 done")?;

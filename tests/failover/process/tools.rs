@@ -105,7 +105,7 @@ async fn dead_host(
         "{text}"
     );
     let other = tool.stderr(1, &["confirm-fenced", "nn2", "--yes"], "").await?;
-    ensure!(other.contains("the breadcrumb is of nsd1907/nn1"), "{other}");
+    ensure!(other.contains("the breadcrumb names nsd1907/nn1"), "{other}");
     let asked = tool.stderr(1, &["confirm-fenced", "nn1"], "n\n").await?;
     ensure!(asked.contains("certainly gone?") && asked.contains("nothing was changed"), "{asked}");
     ensure!(winner.ledger().confirmation().await?.is_none());

@@ -38,7 +38,7 @@ fn the_namespace_comes_back_after_wrong_deletions_a_format_and_a_lost_quorum() {
         go_back_in_time(&mut site).context("--to-txid")?;
         let namespace = undo_a_format(&mut site).context("-format")?;
         replace_a_lost_quorum(&mut site, &namespace).context("lost quorum")?;
-        site.expect("nn01", "journalnode archive --to $PLACE --verify", 0, "are whole").map(drop)
+        site.expect("nn01", "journalnode archive --to $PLACE --verify", 0, "are intact").map(drop)
     });
 }
 

@@ -31,7 +31,7 @@ fn a_point_inside_a_rolling_upgrade_from_hadoop_2_7_is_restored() {
         site.dfsadmin("nn01", "-safemode leave")?;
         site.dfs("-mkdir /during")?;
         site.save_namespace()?;
-        site.expect("nn01", ARCHIVE, 0, "archived the image")?;
+        site.expect("nn01", ARCHIVE, 0, "archived the fsimage")?;
 
         site.stop_namenodes()?;
         let restore = "journalnode restore --from $PLACE --in-place --yes";

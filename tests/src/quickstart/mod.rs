@@ -78,10 +78,10 @@ impl<'a> Commands<'a> {
         Self::write(folder, hosts)
     }
 
-    /// Returns the rungs of docs/swap.md for this cluster.
+    /// Returns the steps of docs/swap.md for this cluster.
     pub fn ladder(&self, page: &str) -> String {
         format!(
-            "The ladder of docs/swap.md, after `cd {}`:
+            "The steps of docs/swap.md, after `cd {}`:
 
 1  bin/zkfc-rs observe --listen 0.0.0.0:8029      # its page is {page}
 2  mkdir backup; bin/journalnode archive --to backup --once

@@ -120,7 +120,7 @@ fn an_unusable_breadcrumb_is_reported_and_retried_with_backoff() {
     let mut sim = Sim::joining();
     for seconds in [1, 2, 4, 8, 16, 30, 30] {
         sim.created(Ok(()));
-        sim.crumb(Ok(Some(junk.clone()))).logs("these bytes name no NameNode");
+        sim.crumb(Ok(Some(junk.clone()))).logs("cannot decode the znode data as a NameNode");
         assert_eq!(sim.did[1], format!("Rejoin in {seconds}000 ms"));
         sim.rings(Timer::Rejoin, Duration::from_secs(seconds));
         sim.opened(false);

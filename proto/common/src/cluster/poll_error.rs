@@ -1,6 +1,7 @@
 //! The reasons why a fact about a server is missing.
 
-use super::text::{Text, without_code};
+use super::text::Text;
+use crate::logging::without_error_codes;
 
 /// A fact about a server, or the reason why it is missing.
 pub type Polled<T> = Result<T, PollError>;
@@ -39,7 +40,7 @@ pub enum PollErrorKind {
 impl PollError {
     /// Creates an error.
     pub fn new(kind: PollErrorKind, message: impl AsRef<str>) -> Self {
-        Self { kind, message: without_code(message.as_ref()).into() }
+        Self { kind, message: without_error_codes(message.as_ref()).into() }
     }
 
     /// Returns the error for a fact that nobody has polled for.

@@ -54,7 +54,8 @@ impl ToolExit {
 /// Prints a message of `program` to standard error. Control characters other than newlines are
 /// escaped.
 pub fn report(program: &str, text: impl Display) {
-    format!("{program}: {text}").lines().for_each(|text| eprint!("{}", terminal::line(text)));
+    let text = crate::logging::without_error_codes(&format!("{program}: {text}"));
+    text.lines().for_each(|text| eprint!("{}", terminal::line(text)));
 }
 
 impl From<ToolExit> for ExitCode {

@@ -86,7 +86,7 @@ fn health(active: &NameNodeInfo, findings: &mut Findings) {
             findings.warn(format!("Its health check fails: {error}."));
         }
         Err(_) => {
-            findings.missing.push("the active NameNode does not report its health".to_owned())
+            findings.missing.push("the active NameNode does not report its health".to_owned());
         }
     }
 }
