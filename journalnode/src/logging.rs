@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_131_a_level_set_under_hadoops_name_holds_for_our_module() {
+    fn jn_131_level_set_for_a_hadoop_logger_applies_to_the_matching_module() {
         let levels = LogLevels::default();
         assert_eq!(levels.effective(JOURNAL).to_string(), "INFO");
         set(&levels, JOURNAL, "debug");
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn the_root_level_applies_to_all_without_their_own() {
+    fn root_level_applies_to_loggers_without_their_own_level() {
         let levels = LogLevels::default();
         set(&levels, JOURNAL, "trace");
         set(&levels, "root", "error");
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn names_from_the_network_do_not_pile_up() {
+    fn logger_names_from_requests_do_not_accumulate() {
         let levels = LogLevels::default();
         let set = |index: usize| levels.set(&format!("x{index}"), LevelName(LevelFilter::INFO));
         assert!((0..MAX_LOGGERS).all(|index| set(index).is_ok()));
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn hadoops_loggers_stand_for_our_modules() {
+    fn hadoop_logger_names_map_to_modules() {
         let server = "org.apache.hadoop.hdfs.qjournal.server";
         assert_eq!(target_of(&format!("{server}.Journal")), Some("journalnode::journal"));
         assert_eq!(target_of(&format!("{server}.JournalNode")), Some("journalnode::node"));
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn the_root_stands_for_everything_and_other_names_for_themselves() {
+    fn root_logger_maps_to_all_targets_and_other_names_are_unchanged() {
         assert_eq!(target_of("root"), None);
         assert_eq!(target_of("org.apache.hadoop"), None);
         assert_eq!(target_of("journalnode::rpc"), Some("journalnode::rpc"));

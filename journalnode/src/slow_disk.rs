@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_queue_is_reported_later_and_as_severely() {
+    fn stuck_queue_is_reported_later_than_a_stuck_disk_and_also_escalates() {
         let start = Instant::now();
         let waiting = Some(Running { since: start, what: "a request" });
         let mut alarm = Alarm::of_queue();

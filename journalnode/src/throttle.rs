@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_128_an_idle_throttle_saves_up_little() {
+    fn jn_128_idle_throttle_allows_only_a_small_burst() {
         let start = Instant::now();
         let mut throttle = Throttle::new(1000, start);
         let later = start + Duration::from_secs(60);
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn one_byte_a_second_is_slow_but_ends() {
+    fn transfer_at_one_byte_per_second_completes() {
         let start = Instant::now();
         let mut throttle = Throttle::new(1, start);
         assert_eq!(throttle.piece_bytes(), 1);

@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn an_in_progress_file_sorts_before_its_finalized_twin() {
+    fn in_progress_file_sorts_before_the_finalized_file_with_the_same_start() {
         assert!(SegmentFile::in_progress(TxId(5)) < SegmentFile::finalized(TxId(5), TxId(6)));
         assert!(SegmentFile::finalized(TxId(4), TxId(9)) < SegmentFile::in_progress(TxId(5)));
     }

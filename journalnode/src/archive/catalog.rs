@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn names_lead_back_to_what_they_name() {
+    fn object_names_round_trip() {
         let catalog = catalog(&[
             &edits(1, 9),
             "open/00000000000000000010-00000000000000000012.zst",
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn segments_go_before_parts_and_overlaps_do_no_harm() {
+    fn finalized_segments_are_preferred_and_overlaps_are_tolerated() {
         let open = |first: i64, last: i64| format!("open/{first:020}-{last:020}.zst");
         let catalog = catalog(&[
             &edits(1, 9),
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_without_a_gap_can_be_restored() {
+    fn only_gapless_ranges_are_restorable() {
         let catalog = catalog(&[
             "images/00000000000000000005-a.zst",
             "images/00000000000000000005-a.json",

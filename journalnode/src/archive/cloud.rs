@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn credentials_come_from_one_source_and_other_programs_variables_do_not_count() {
+    fn credentials_come_from_one_source_and_unrelated_variables_are_ignored() {
         let home = tempfile::tempdir().unwrap();
         fs::create_dir(home.path().join(".aws")).unwrap();
         let file =
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_string_of_azure_is_read() {
+    fn azure_connection_string_is_parsed() {
         let text =
             "DefaultEndpointsProtocol=http;AccountName=a;AccountKey=k==;BlobEndpoint=http://h/a;";
         assert_eq!(
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_connection_string_leads_to_its_server() {
+    fn every_kind_of_connection_string_yields_its_endpoint() {
         let read = |text| {
             chosen(&ObjectStoreScheme::MicrosoftAzure, &[("AZURE_STORAGE_CONNECTION_STRING", text)])
         };
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_of_google_is_read_behind_a_byte_order_mark() {
+    fn google_key_file_may_start_with_a_byte_order_mark() {
         let (file, key) =
             (tempfile::NamedTempFile::new().unwrap(), r#"{"type": "service_account"}"#);
         fs::write(&file, format!("\u{feff}{key}")).unwrap();
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn the_files_of_amazons_tools_are_read() {
+    fn aws_cli_files_are_read() {
         let text = "\u{feff}[default]\r\naws_access_key_id = A\r\n# c = d\r\n\r\n[profile backup]\rregion=eu-1\r\n";
         assert_eq!(of_profile(text, "default"), [("aws_access_key_id".to_owned(), "A".to_owned())]);
         assert_eq!(of_profile(text, "backup"), [("region".to_owned(), "eu-1".to_owned())]);

@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_a_path_vanish_is_recognized() {
+    fn operations_that_remove_a_path_are_recognized() {
         let at = 1_795_397_753_847_i64.to_be_bytes();
         let deleted = meaning(2, &[&text("/user/anna"), &at, &[0; 21]]);
         assert_eq!(deleted.at_ms, Some(1_795_397_753_847));
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_vanishes_with_its_snapshot() {
+    fn deleting_a_snapshot_removes_its_files() {
         for (root, file) in [("/a", "/a/.snapshot/monday/b"), ("/", "/.snapshot/monday/b")] {
             let change = meaning(27, &[&text(root), &text("monday"), &[0; 21]]).change.unwrap();
             assert!(change.concerns(file) && !change.concerns("/a/b"), "{change}");
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_loses_what_is_deleted_in_it_or_moved_out() {
+    fn deletions_and_moves_out_of_a_directory_are_recognized() {
         let renamed = |from: &str, to: &str| Change::Renamed(from.to_owned(), to.to_owned());
         assert!(Change::Deleted("/a/b/c".to_owned()).takes_from("/a"));
         assert!(!Change::Deleted("/a2/b".to_owned()).takes_from("/a"));
@@ -345,13 +345,13 @@ mod tests {
     }
 
     #[test]
-    fn a_path_beyond_the_basic_plane_is_found() {
+    fn path_with_supplementary_unicode_characters_is_found() {
         let path = b"\x00\x07/\xed\xa1\x82\xed\xbe\xb7";
         assert_eq!(meaning(2, &[path, &[1; 8]]).change, Some(Change::Deleted("/𠮷".to_owned())));
     }
 
     #[test]
-    fn half_an_operation_and_others_mean_nothing() {
+    fn truncated_and_unrelated_operations_are_ignored() {
         assert_eq!(meaning(2, &[&text("/user/anna")]), Meaning::default());
         assert_eq!(meaning(16, &[&text("/t"), &u32::MAX.to_be_bytes()]), Meaning::default());
         assert_eq!(meaning(24, &[]), Meaning::default());

@@ -35,7 +35,7 @@ mod tests {
     use crate::types::TxId;
 
     #[test]
-    fn a_month_of_hourly_images_shrinks_to_about_one_a_day_and_restores_the_same() {
+    fn hourly_fsimages_are_thinned_to_daily_without_losing_restore_points() {
         let mut catalog = Catalog::default();
         for hour in 0..720 {
             let (txid, written_ms) = (TxId(hour * 10), hour.cast_unsigned() * HOUR_MS);

@@ -301,7 +301,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_was_stored_comes_back_in_parts() {
+    async fn stored_object_is_downloaded_in_parts() {
         let directory = tempfile::tempdir().unwrap();
         let store =
             Store::open(directory.path().to_str().unwrap()).unwrap().folder("a b%").folder("c");
@@ -356,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn credentials_in_the_place_are_refused_and_not_shown() {
+    fn credentials_in_the_location_are_rejected_and_not_shown() {
         for place in ["s3://key:very/secret@bucket/x", "az://c/x?sig=secret"] {
             let error = format!("{:#}", Store::open(place).unwrap_err());
             assert!(error.contains("credentials") && !error.contains("secret"), "{error}");
@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_readable() {
+    fn rejected_request_has_a_readable_error() {
         let answer = "403 Forbidden: <?xml version=\"1.0\"?>\n<Error><Code>AccessDenied</Code><Message>No \
                       right.\nRequestId:1</Message></Error>";
         assert_eq!(plain(answer), "AccessDenied: No right.");

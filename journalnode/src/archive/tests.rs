@@ -160,7 +160,7 @@ fn edits(directory: &Path) -> Vec<(i64, i64)> {
 }
 
 #[tokio::test]
-async fn a_directory_holds_the_namespace_of_the_moment_and_no_more() {
+async fn restored_directory_ends_exactly_at_the_restore_point() {
     let archive = Archive::whole().await;
     let restorer = archive.restorer().await;
     for (target, image, expected) in [
@@ -260,7 +260,7 @@ async fn a_time_is_restored_exactly_or_refused() {
 }
 
 #[tokio::test]
-async fn a_time_after_a_restore_is_of_the_new_timeline_even_before_that_is_archived() {
+async fn time_after_a_restore_belongs_to_the_new_timeline_even_if_unarchived() {
     let mut archive = Archive::whole().await;
     let store = Store::open(archive.directory.path().to_str().unwrap()).unwrap();
     archive.timeline = store.folder("CID-a.7").folder("timeline-1001");
@@ -280,7 +280,7 @@ async fn a_time_after_a_restore_is_of_the_new_timeline_even_before_that_is_archi
 }
 
 #[tokio::test]
-async fn an_older_image_stands_in_for_a_damaged_one() {
+async fn older_fsimage_is_used_if_the_newer_is_damaged() {
     let archive = Archive::whole().await;
     let name = format!("images/{:020}-{}.zst", 30, hex::encode(Md5::digest(b"thirty")));
     archive.timeline.put(&name, b"rotten".to_vec()).await.unwrap();
@@ -290,7 +290,7 @@ async fn an_older_image_stands_in_for_a_damaged_one() {
 }
 
 #[tokio::test]
-async fn a_part_that_an_archiver_replaces_meanwhile_is_read_from_its_segment() {
+async fn part_replaced_during_a_restore_is_read_from_its_segment() {
     let archive = Archive::whole().await;
     fs::create_dir(archive.directory.path().join("lost+found")).unwrap();
     let restorer = archive.restorer().await;
@@ -303,14 +303,14 @@ async fn a_part_that_an_archiver_replaces_meanwhile_is_read_from_its_segment() {
 }
 
 #[tokio::test]
-async fn what_removed_a_path_is_shown_once() {
+async fn operation_that_removed_a_path_is_reported_once() {
     let archive = Archive::whole().await;
     archive.add_edits(15, 25, false).await;
     assert_eq!(archive.restorer().await.reported("/d/17", false, true).await, [17]);
 }
 
 #[tokio::test]
-async fn a_star_finds_the_latest_deletions_in_a_directory_first() {
+async fn wildcard_search_lists_the_latest_deletions_first() {
     let archive = Archive::whole().await;
     archive.add_image(500, b"later").await;
     archive.add_edits(501, 503, true).await;
@@ -332,7 +332,7 @@ async fn a_damaged_segment_hides_no_other_deletion() {
 }
 
 #[tokio::test]
-async fn the_loss_counts_later_files_and_only_their_new_blocks() {
+async fn loss_report_counts_later_files_and_only_their_new_blocks() {
     let archive = Archive::whole().await;
     let file = |blocks: &[(i64, i64)]| {
         let listed =
@@ -370,7 +370,7 @@ async fn reserved_ids_are_above_those_of_a_restore_with_a_wrong_clock() {
 }
 
 #[tokio::test]
-async fn a_deletion_is_left_out_or_becomes_a_rename_if_its_place_is_taken() {
+async fn undone_deletion_is_omitted_or_becomes_a_rename_if_its_path_is_reused() {
     let archive = Archive::whole().await;
     let directory = tempfile::tempdir().unwrap();
     let restorer = archive.restorer().await;
@@ -407,7 +407,7 @@ async fn a_deletion_is_left_out_or_becomes_a_rename_if_its_place_is_taken() {
 }
 
 #[tokio::test]
-async fn a_deletion_is_left_out_once_where_pieces_overlap() {
+async fn undone_deletion_is_omitted_once_where_pieces_overlap() {
     let archive = Archive::new().await;
     archive.add_image(10, b"ten").await;
     archive.add_edits(11, 20, false).await;
@@ -419,7 +419,7 @@ async fn a_deletion_is_left_out_once_where_pieces_overlap() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_written_is_said_once_and_leaves_nothing() {
+async fn failed_upload_reports_its_cause_once_and_leaves_no_file() {
     let directory = tempfile::tempdir().unwrap();
     let store = Store::open(directory.path().to_str().unwrap()).unwrap();
     fs::write(directory.path().join("taken"), "").unwrap();

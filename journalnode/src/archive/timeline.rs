@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_kept_can_be_restored_and_only_the_rest_is_deleted() {
+    async fn pruning_keeps_the_retention_period_restorable_and_deletes_the_rest() {
         let directory = tempfile::tempdir().unwrap();
         let namespace = Store::open(directory.path().to_str().unwrap()).unwrap();
         let name = timeline_name(3);

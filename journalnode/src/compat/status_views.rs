@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_in_step_may_differ_by_what_is_not_committed() {
+    fn nodes_in_sync_may_differ_by_uncommitted_edits() {
         let view = view([node(|_| {}), node(|a| a.last = Some(TxId(99))), node(|_| {})]);
         assert_eq!(states(&view), [NodeState::Ok; 3]);
         assert!(view.has_quorum());
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn one_bad_node_is_found_and_the_quorum_stands() {
+    fn one_bad_node_is_reported_and_the_quorum_remains() {
         let gone = NodeView { answer: Err("refused".to_owned()), ..node(|_| {}) };
         let empty = node(|a| a.formatted = false);
         let behind = node(|a| a.last = Some(TxId(90)));
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restarted_node_is_out_of_step_while_the_writer_continues_with_the_others() {
+    fn restarted_node_is_out_of_sync_while_the_writer_uses_the_others() {
         let standing = |word: &str| {
             let standing = Some(word.to_owned());
             node(|a| a.jmx = Ok(JmxFigures { standing, ..JmxFigures::default() }))
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn two_bad_nodes_of_three_are_no_quorum() {
+    fn two_bad_nodes_of_three_break_the_quorum() {
         let gone = || NodeView { answer: Err("refused".to_owned()), ..node(|_| {}) };
         let view = view([gone(), node(|_| {}), gone()]);
         assert_eq!((view.in_step(), view.majority(), view.has_quorum()), (1, 2, false));
@@ -356,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rebuild_says_how_far_it_is() {
+    fn index_rebuild_reports_its_progress() {
         let view = |state: &str, rebuilt, needed| {
             IndexView { state: state.to_owned(), rebuilt, needed }.to_string()
         };

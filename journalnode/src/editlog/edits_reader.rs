@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_position_is_not_followed() {
+    fn wrong_position_hint_is_ignored() {
         let file = segment(5..=9);
         let inside = at(5, 8 + OP_BYTES + 1, 6);
         for wrong in [inside, at(5, 8, 6), at(5, 9999, 6), at(4, 8, 5), at(5, 3, 6), at(5, 92, 9)] {
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn segments_follow_each_other_while_their_layout_is_the_same() {
+    fn reading_spans_segments_with_the_same_layout_version() {
         let mut reader = EditsReader::new(TxId(2), 9, MANY);
         read(&mut reader, &segment(1..=3), (1, 3), None).unwrap();
         assert!(!reader.is_full() && reader.next_txid() == TxId(4));
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_longer_than_the_window_is_whole() {
+    fn transaction_longer_than_the_read_window_is_returned_intact() {
         let long = encode_op(3, TxId(2), &vec![7; 700_000]);
         let file = log(&[ops([1]), long.clone(), ops([3])].concat());
         let mut reader = EditsReader::new(TxId(2), 9, MANY);
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_good_before_a_flaw_counts_and_nothing_else_does() {
+    fn only_edits_before_the_damage_are_returned() {
         let mut file = segment(1..=5);
         file[8 + 2 * OP_BYTES + 15] ^= 1;
         for (since, count) in [(1, 2), (3, 0), (4, 0)] {
@@ -366,7 +366,7 @@ mod tests {
     proptest! {
         /// For any damage and any hint, the output matches what was written.
         #[test]
-        fn no_damage_gets_through(
+        fn damaged_edits_are_never_returned(
             noise in proptest::collection::vec((8..150_usize, any::<u8>()), 0..5),
             since in 1..8_i64,
             max in 1..9_u32,

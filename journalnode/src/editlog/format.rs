@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_119_layouts_since_56_and_future_ones_have_eight_bytes() {
+    fn jn_119_header_has_eight_bytes_in_recent_and_future_layouts() {
         for version in [-50, -56, -66, -67, -68, -99, i32::MIN] {
             let header = encode_header(LayoutVersion(version));
             assert_eq!(read_header(&header), intact(version, 8));
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_those_of_hadoop() {
+    fn opcode_names_match_hadoop() {
         for (opcode, name) in [
             (0, "OP_ADD"),
             (9, "OP_CLOSE"),

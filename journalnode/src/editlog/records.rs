@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_says_why_and_where_the_next_operation_is() {
+    fn damage_record_has_the_reason_and_the_next_operations_offset() {
         let good = log(1..=3);
         let damaged = |at: usize, value: u8| {
             let mut file = good.clone();
@@ -287,7 +287,7 @@ mod tests {
     proptest! {
         /// For any bytes, reading terminates and finds the same last transaction as a scan.
         #[test]
-        fn any_damage_is_read_as_a_scan_reads_it(
+        fn records_and_scan_agree_on_any_damage(
             at in 8..100_usize,
             noise in proptest::collection::vec(any::<u8>(), 1..60),
         ) {

@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_validated_is_not_read_again() {
+    fn validated_prefix_is_not_read_again() {
         let (file, checkpoints) = log(&[1000; 8000]);
         let counted = Counted(&file, std::cell::Cell::new(0));
         let tail = scan_from(&counted, checkpoints[7990]).unwrap();
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_that_hides_the_rest_from_a_whole_scan_does_not_lower_the_end() {
+    fn resumed_scan_passes_damage_that_stops_a_full_scan() {
         let (mut file, checkpoints) = log(&[4, 5, 6, 7]);
         // The length of the second operation points past the end of the file.
         file[checkpoints[1].last_op_offset as usize + 2] = 1;
@@ -314,7 +314,7 @@ mod tests {
     proptest! {
         /// Allows anything after the checkpoint: truncation, torn operations, padding or noise.
         #[test]
-        fn with_an_intact_prefix_the_result_is_that_of_a_whole_scan(
+        fn resumed_scan_matches_full_scan_if_the_prefix_is_intact(
             bodies in proptest::collection::vec(0..40_usize, 1..30),
             chosen in any::<proptest::sample::Index>(),
             padding in 0..100_usize,
@@ -356,7 +356,7 @@ mod tests {
         /// With damage before the checkpoint, and possibly after it, the verified part is kept, and
         /// the rest is judged as if the earlier damage did not exist.
         #[test]
-        fn damage_before_the_checkpoint_lowers_nothing(
+        fn damage_before_the_checkpoint_does_not_lower_the_last_txid(
             bodies in proptest::collection::vec(0..40_usize, 2..30),
             chosen in any::<proptest::sample::Index>(),
             before in noise(),
@@ -379,7 +379,7 @@ mod tests {
         /// For any bytes and any checkpoint, the scan does not panic, and a wrong checkpoint is not
         /// trusted beyond the operation that it names.
         #[test]
-        fn any_checkpoint_is_taken_on_any_file(
+        fn arbitrary_checkpoint_gives_the_same_result_as_a_full_scan(
             file in proptest::collection::vec(any::<u8>(), 0..200),
             offset in any::<u64>(),
             last in any::<i64>(),

@@ -135,13 +135,13 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_segment_is_good_with_and_without_padding() {
+    fn complete_segment_is_valid_with_and_without_padding() {
         assert_eq!(check(segment(5..=7)), Ok(()));
         assert_eq!(check([segment(5..=7), vec![0xff; 5000]].concat()), Ok(()));
     }
 
     #[test]
-    fn short_long_doubled_and_shuffled_segments_are_not() {
+    fn short_long_duplicated_and_shuffled_segments_are_invalid() {
         let (five, six) = (TxId(5), TxId(6));
         assert_eq!(
             check(segment(5..=6)),

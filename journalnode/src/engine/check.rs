@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_047_a_higher_epoch_is_promised_and_starts_a_new_count() {
+    fn jn_047_higher_epoch_is_promised_and_resets_the_ipc_serial() {
         let state = promised_3();
         decided(&state, heartbeat(&state, &info(7, 0)))
             .does([Effect::PromiseEpoch(Epoch(7)), Effect::NoteIpcSerial(0)])
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_047_the_promise_outlives_the_refusal_behind_it() {
+    fn jn_047_epoch_promise_is_kept_if_the_request_is_then_rejected() {
         let state = promised_3();
         let promise = Effect::PromiseEpoch(Epoch(7));
         decided(&state, heartbeat(&state, &info(7, -1)))
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_048_a_serial_comes_once_and_may_leave_gaps() {
+    fn jn_048_ipc_serial_must_increase_and_may_skip_values() {
         let state = promised_3();
         for serial in [10, 9, 0] {
             let text = format!("IPC serial {serial} was not higher than prior highest");
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_049_unknown_counts_as_minus_12345() {
+    fn jn_049_unknown_committed_txid_counts_as_minus_12345() {
         let state = Given::formatted().state();
         decided(&state, heartbeat(&state, &with_committed(0, 0, -12346)))
             .fails("IllegalArgumentException", "backward from -12345 to -12346")
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unformatted_journal_has_no_file_to_promise_in() {
+    fn unformatted_journal_cannot_persist_a_promise() {
         let state = Given::unformatted().state();
         let cases: [(RequestInfo, &[Effect]); 2] =
             [(info(1, 0), &[]), (with_committed(0, 0, 5), &[Effect::NoteIpcSerial(0)])];
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn out_of_service_refuses_writers_but_fences_first() {
+    fn out_of_service_journal_checks_the_epoch_before_rejecting_a_writer() {
         let state = Given::written_by(3).out_of_service().state();
         decided(&state, heartbeat(&state, &info(2, 0)))
             .fails("IOException", "is less than the last promised epoch 3")

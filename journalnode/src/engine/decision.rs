@@ -300,7 +300,7 @@ mod tests {
     use crate::engine::fixture::{Given, decided};
 
     #[test]
-    fn a_draft_sees_what_its_effects_will_do() {
+    fn draft_state_reflects_its_pending_effects() {
         let state = Given::formatted().promised(3).serial(9).committed(5).state();
         decided(
             &state,
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn out_of_service_nothing_durable_happens() {
+    fn out_of_service_journal_performs_no_durable_effect() {
         let state = Given::formatted().out_of_service().state();
         for effect in [Effect::PreUpgrade, Effect::SetCommittedTxId(TxId(1)), Effect::AbortSegment]
         {
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_of_another_kind_is_a_fault_and_no_panic() {
+    fn mismatched_query_result_is_a_fault_instead_of_a_panic() {
         let mut facts = Facts::default();
         facts.learn(Query::FreeSpace, Ok(Answer::Fetched));
         facts.learn(Query::Paxos(TxId(1)), Ok(Answer::FreeSpace(1)));

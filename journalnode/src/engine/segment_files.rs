@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn near_the_end_of_a_long_log_only_the_end_is_looked_at() {
+    fn query_near_the_end_of_a_long_log_visits_only_the_last_segments() {
         let finalized = |n: i64| SegmentFile::finalized(TxId(n * 10 + 1), TxId(n * 10 + 10));
         let mut files: SegmentFiles = (0..100_000).map(finalized).collect();
         files.insert(SegmentFile::in_progress(TxId(1_000_001)));

@@ -370,12 +370,12 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "a promise went down")]
-    fn a_promise_never_goes_down() {
+    fn promised_epoch_never_decreases() {
         commit(&mut Given::formatted().promised(3).state(), &Effect::PromiseEpoch(Epoch(2)));
     }
 
     #[test]
-    fn jn_047_only_a_higher_promise_forgets_the_serial() {
+    fn jn_047_only_a_higher_promise_resets_the_ipc_serial() {
         for (epoch, serial) in [(3, 9), (4, State::NO_SERIAL)] {
             let mut state = Given::formatted().promised(3).serial(9).state();
             commit(&mut state, &Effect::PromiseEpoch(Epoch(epoch)));
@@ -385,7 +385,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "writer epoch above the promise")]
-    fn the_writer_epoch_never_passes_the_promise() {
+    fn writer_epoch_never_exceeds_the_promised_epoch() {
         commit(&mut Given::formatted().promised(3).state(), &Effect::SetWriterEpoch(Epoch(4)));
     }
 
@@ -404,14 +404,14 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "two segments open")]
-    fn one_segment_is_open() {
+    fn at_most_one_segment_is_open() {
         let (first, layout_version) = (TxId(6), LayoutVersion::CURRENT);
         let mut state = Given::written_by(1).open(1, 5).state();
         commit(&mut state, &Effect::OpenSegment { first, layout_version });
     }
 
     #[test]
-    fn jn_074_a_later_sync_covers_what_was_not_waited_for() {
+    fn jn_074_later_sync_covers_earlier_unsynced_batches() {
         let mut state = Given::written_by(1).open(1, None).state();
         let synced = |state: &State| state.open.unwrap().last_synced;
         commit(&mut state, &append(1, 2, false));
@@ -421,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_segment_ends_where_it_was_synced_and_is_not_the_end_of_the_journal() {
+    fn failed_segment_ends_at_its_last_sync_and_the_journal_stays_in_service() {
         let mut state = Given::written_by(1).open(1, 5).state();
         commit(&mut state, &append(6, 7, false));
         state.segment_failed("EIO", cut_back());
@@ -439,7 +439,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_075_a_batch_that_never_reached_the_file_may_come_again() {
+    fn jn_075_batch_that_never_reached_the_file_may_be_retried() {
         let mut state = Given::written_by(1).open(1, 5).state();
         commit(&mut state, &append(6, 7, false));
         let fault = SegmentFault { tail_restored: true, still_open: true };
@@ -448,7 +448,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tail_that_was_not_restored_takes_the_journal_out_of_service_for_good() {
+    fn failed_truncation_takes_the_journal_out_of_service_permanently() {
         let mut state = Given::written_by(1).open(1, 5).state();
         let lost = SegmentFault { tail_restored: false, still_open: false };
         state.segment_failed("EIO", lost);
@@ -458,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_failure_no_file_in_progress_is_believed_to_be_what_it_was() {
+    fn failure_invalidates_cached_scans_of_in_progress_files() {
         let (one, open) = (file(1, 4), file(5, None));
         let given = || Given::written_by(1).known(one, tail(4));
         let mut state = given().known(open, tail(5)).state();
@@ -467,7 +467,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_remembered_of_files_that_are_gone() {
+    fn cached_scans_of_removed_files_are_dropped() {
         let mut state = Given::written_by(1).known(file(1, None), tail(5)).state();
         state.failed_segments.insert(TxId(1), "EIO".into());
         let contents = Contents { segments: [file(6, None)].into(), ..Contents::default() };
@@ -479,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn an_installed_download_is_scanned_before_it_is_believed() {
+    fn installed_download_is_scanned_before_it_is_trusted() {
         let mut state = Given::written_by(1).known(file(1, None), tail(5)).cached(1, 5).state();
         commit(&mut state, &Effect::InstallDownload { first: TxId(1), epoch: Epoch(1) });
         assert_eq!(state.tail(file(1, None)), None);
@@ -488,7 +488,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_055_formatting_forgets_everything() {
+    fn jn_055_formatting_resets_all_state() {
         let given = Given::written_by(3).serial(9).committed(5).open(1, 5).cached(1, 5);
         let mut state = given.state();
         let contents = Contents { info: Some(namespace()), ..Contents::default() };
@@ -517,7 +517,7 @@ mod tests {
     }
 
     #[test]
-    fn lag_counts_what_is_committed_and_not_here() {
+    fn lag_counts_committed_edits_that_are_missing_locally() {
         for (committed, highest, lag) in [(9, 4, 5), (4, 9, 0), (0, 0, 0)] {
             let state = Given::written_by(1).committed(committed).highest(highest).state();
             assert_eq!(state.lag_txns(), lag);

@@ -60,7 +60,7 @@ mod tests {
     use crate::types::LayoutVersion;
 
     #[test]
-    fn jn_138_host_from_here_scheme_and_port_from_there() {
+    fn jn_138_peer_url_uses_the_configured_host_and_the_reported_scheme_and_port() {
         let namespace = StorageInfo {
             layout_version: LayoutVersion(-67),
             namespace_id: 7,
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn the_host_is_ours_and_the_port_theirs() {
+    fn base_url_uses_the_configured_host_and_the_reported_port() {
         assert_eq!(http_base("jn1", Some("http://0.0.0.0:8480"), 1), "http://jn1:8480");
         assert_eq!(http_base("jn1", Some("https://x:8481"), 1), "https://jn1:8481");
         assert_eq!(http_base("jn1", None, 8480), "http://jn1:8480");
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn the_address_of_a_segment_is_javas() {
+    fn segment_url_matches_hadoop() {
         let storage = StorageInfo {
             layout_version: LayoutVersion(-67),
             namespace_id: 12345,

@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_leaves_is_not_active_any_more() {
+    fn disconnected_client_no_longer_counts_as_active() {
         let activity = Arc::new(Activity::default());
         drop(Activity::begin(&activity));
         Activity::begin(&activity).answered(404, 1);
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rate_is_that_since_the_last_reading() {
+    fn rate_covers_the_time_since_the_last_sample() {
         let start = Instant::now();
         let rate = RequestRate::new(start);
         assert_eq!(rate.per_second(50, start), 0);

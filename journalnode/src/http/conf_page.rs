@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn own_patterns_replace_the_usual_ones() {
+    fn configured_patterns_replace_the_defaults() {
         let redactor = redactor(Some("token\n, ^my\\."));
         assert!(redactor.hides("a.token.b") && redactor.hides("my.key"));
         assert!(!redactor.hides("password"));
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_131_json_shows_replaced_values() {
+    fn jn_131_json_shows_expanded_values() {
         let conf = conf();
         let listing = Listing { conf: &conf, redactor: &Redactor::new(&conf) };
         let properties: Vec<Property> = conf.properties().collect();

@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn without_proc_there_is_still_an_answer() {
+    fn thread_dump_works_without_procfs() {
         let text = describe(Path::new("/nonexistent"), &[]);
         assert_eq!(text, "Process Thread Dump: \n0 active threads\n");
     }
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_131_daemonlog_sees_what_it_set() {
+    fn jn_131_daemonlog_reads_back_the_level_it_set() {
         let levels = LogLevels::default();
         assert_eq!(output("", &levels), [""; 0]);
         assert_eq!(

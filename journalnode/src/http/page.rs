@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn jn_125_the_page_is_byte_for_byte_as_long_as_jettys() {
+    fn jn_125_error_page_has_the_same_length_as_in_jetty() {
         let page = ErrorPage {
             status: StatusCode::NOT_FOUND,
             message: "No edit log found starting at txid 99999999",
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_client_sent_is_escaped_and_cut() {
+    fn client_input_is_escaped_and_truncated() {
         let long = format!("<b>{}", "é".repeat(MAX_MESSAGE_BYTES));
         let page = ErrorPage {
             status: StatusCode::INTERNAL_SERVER_ERROR,
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_of_a_script_survives() {
+    fn script_markup_is_escaped() {
         assert_eq!(
             escape("<script a='\"'>&</script>"),
             "&lt;script a=&apos;&quot;&apos;&gt;&amp;&lt;/script&gt;"
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn parameters_are_decoded_and_the_first_counts() {
+    fn parameters_are_decoded_and_the_first_value_wins() {
         let query = Query::parse(Some("jid=a%3Ab+c&jid=other&flag&empty=&bad=%zz"));
         assert_eq!(query.value("jid"), Some("a:b c"));
         assert_eq!(query.value("flag"), Some(""));

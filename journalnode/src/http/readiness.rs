@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_disk_is_the_reason_and_not_what_follows_from_it() {
+    fn full_disk_is_reported_instead_of_its_consequences() {
         let edits = tempfile::tempdir().unwrap();
         let (directory, standing) = (edits.path().to_owned(), WriterRelation::OutOfStep);
         let full =

@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn with_authorization_levels_are_for_administrators() {
+    fn with_authorization_log_levels_require_an_administrator() {
         let conf =
             conf_of(&[ON, ("dfs.cluster.administrators", "hdfs,bob ops"), (STATIC_USER, "x")]);
         assert!(is_guarded(&conf, "/logLevel"));
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_about_the_process_can_be_closed_too() {
+    fn process_pages_can_be_restricted_too() {
         let closed = ("hadoop.security.instrumentation.requires.admin", "true");
         let conf = conf_of(&[ON, closed]);
         for path in ["/jmx", "/stacks", "/metrics", "/prom", "/overview", "/overview.json"] {
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn scrapers_are_let_in_by_path() {
+    fn scrapers_are_admitted_by_path() {
         let open =
             ("hadoop.http.authentication.kerberos.endpoint.whitelist", "/ready, /metrics,/jmx");
         let closed = ("hadoop.security.instrumentation.requires.admin", "true");

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pages_refer_to_nothing_that_is_not_here() {
+    fn pages_reference_no_external_resources() {
         let links = regex::Regex::new(r#"(?:href|src)="([^"]+)""#).unwrap();
         for (page, _, content) in ASSETS {
             assert!(!content.contains("://"), "{page} refers to another site");

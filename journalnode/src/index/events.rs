@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_event_comes_back_as_it_was() {
+    fn every_kind_of_event_round_trips() {
         use HistoryKind as K;
         let (epoch, first, last) = (Epoch(3), TxId(5), TxId(9));
         let text = || "said so".to_owned();
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_of_a_newer_build_is_passed_over() {
+    fn event_kind_from_a_newer_build_is_skipped() {
         let stored = StoredEvent { kind: 99, ..StoredEvent::default() };
         assert_eq!(stored.event(1, &JournalId::new("j").unwrap()), None);
     }

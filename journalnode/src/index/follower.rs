@@ -304,7 +304,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn idle_journals_are_checked_seldom_until_one_changes() {
+    fn idle_journals_are_polled_less_often_until_one_changes() {
         let since = Instant::now();
         let mut idleness = Idleness { summaries: Vec::new(), since };
         let intervals = [(0, 1), (2, 1), (8, 1), (600, 1), (605, 2)].map(|(second, txid)| {

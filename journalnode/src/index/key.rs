@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn transactions_sort_as_numbers_do() {
+    fn keys_sort_in_txid_order() {
         let keys = keys("j");
         let txids = [i64::MIN, -5, 0, 1, 255, 256, i64::MAX];
         let encoded = txids.map(|txid| keys.position(TxId(1), TxId(txid)));
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn no_journal_has_a_key_of_another() {
+    fn keys_of_different_journals_never_collide() {
         let (short, long) = (keys("j"), keys("j\u{1}"));
         for (from, to) in [short.segments(), short.events(), short.positions_of(TxId(-1))] {
             let other = long.segment(SegmentFile::finalized(TxId(1), TxId(2)));
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_holds_its_kind_and_no_other() {
+    fn key_range_contains_only_its_own_kind() {
         let keys = keys("j");
         let file = SegmentFile::finalized(TxId(1), TxId(i64::MAX));
         let (from, to) = keys.segments();

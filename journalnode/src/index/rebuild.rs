@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rebuild_says_how_far_it_is_and_how_long_it_takes() {
+    fn rebuild_reports_progress_and_remaining_time() {
         let left = Some(Duration::from_secs(150));
         assert_eq!(
             progress(25, 100, left),

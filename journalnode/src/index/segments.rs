@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_position_is_that_of_the_segment_with_the_transaction() {
+    fn lookup_returns_the_nearest_position_at_or_before_the_txid() {
         let (entries, journal) = (entries(), journal());
         let positions = [at(1, 1, 8), at(1, 50, 70_000), at(101, 101, 8), at(101, 150, 66_000)];
         entries.write_positions(&journal, &positions, None).unwrap();
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_that_is_finished_keeps_its_positions() {
+    fn finalized_segment_keeps_its_positions() {
         let (entries, journal) = (entries(), journal());
         let header = LayoutVersion::CURRENT;
         let checkpoint = Checkpoint { offset: 9, last: TxId(7), last_op_offset: 8, header };
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_scrub_knows_is_not_replaced_by_what_the_index_read() {
+    fn indexing_does_not_overwrite_a_scrub_record() {
         let (entries, journal) = (entries(), journal());
         let segment = FinishedSegment { content_bytes: 90, len_bytes: 99 };
         let file = SegmentFile::finalized(TxId(1), TxId(9));

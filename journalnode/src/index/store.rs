@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_put_is_found_in_order() {
+    fn stored_keys_are_read_in_order() {
         both_kinds(|store| {
             filled(store);
             assert_eq!(store.value(b"b").unwrap(), Some(b"b!".to_vec()));
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_of_a_range_is_at_its_end_or_before() {
+    fn last_returns_the_highest_key_within_the_range() {
         both_kinds(|store| {
             filled(store);
             let last = |from: &[u8], through: &[u8]| {
@@ -162,7 +162,7 @@ mod tests {
 
     #[cfg(feature = "rocksdb")]
     #[test]
-    fn a_store_is_there_again_after_it_was_closed() {
+    fn data_survives_reopening_the_store() {
         let directory = tempfile::tempdir().unwrap();
         filled(open(directory.path()).unwrap().as_ref());
         let again = open(directory.path()).unwrap();

@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_that_cannot_be_made_leaves_no_index_and_a_reason() {
+    fn failure_to_create_the_directory_disables_the_index_with_a_reason() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let (index, mut store) = manager(&file.path().join("index"));
         assert!(store.entries().is_none());
@@ -234,7 +234,7 @@ mod tests {
 
     #[cfg(feature = "rocksdb")]
     #[test]
-    fn a_broken_index_is_moved_aside_and_one_of_them_is_kept() {
+    fn broken_index_is_moved_aside_and_only_one_copy_is_kept() {
         let directory = tempfile::tempdir().unwrap();
         for round in 1..=2 {
             let (index, mut store) = manager(directory.path());

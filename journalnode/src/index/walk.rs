@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn positions_are_sparse_and_where_operations_begin() {
+    fn positions_are_sparse_and_at_operation_boundaries() {
         let (positions, end, _) = walk(&segment(1..=200), None, 200);
         assert_eq!(end, Some(behind(200)));
         let txids: Vec<_> = positions.iter().map(|position| position.txid.0).collect();
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_walk_ends_where_readers_may_not_go() {
+    fn walk_stops_at_the_highest_readable_txid() {
         assert_eq!(walk(&segment(1..=9), None, 5).1, Some(behind(5)));
         assert_eq!(walk(&segment(1..=9), None, 0).1, None);
     }
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_whole_segment_is_finished() {
+    fn only_a_complete_segment_is_indexed_as_finalized() {
         let finished = |content: &[u8], last: i64| {
             let (file, pace) = (file(content), ReadPace::new(None));
             let paced = PacedFile::cached(file.as_ref(), &pace);

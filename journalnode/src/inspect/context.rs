@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn long_calls_are_limited_and_a_caller_that_goes_makes_room() {
+    async fn long_calls_are_limited_and_a_disconnect_frees_a_slot() {
         let calls = LongCalls::new(CancellationToken::new());
         let start = || calls.start::<(), _>(|_| pending::<Result<(), Status>>());
         let mut running: Vec<_> = (0..MAX_LONG_CALLS).map(|_| start().unwrap()).collect();

@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn an_operation_is_what_the_file_says_and_belongs_to_the_last_start() {
+    fn described_operation_matches_the_file_and_names_its_segment() {
         let mut describer = TransactionDescriber::within(Some(TxId(3)));
         let reported = describer.describe(&op(3, 7), false);
         let bytes = op(3, 7).bytes;

@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_is_from_an_answer_to_the_next_request_of_the_same_writer() {
+    fn writer_gap_is_the_time_from_a_response_to_the_next_request() {
         let mut followed = Followed::new();
         assert_eq!(followed.request("10.0.0.1:4000", 1, [5, 10]), None);
         assert_eq!(followed.request("10.0.0.1:4000", 1, [110, 3110]), Some(100));
@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_waits_for_an_answer_is_not_late_with_the_next_request() {
+    fn time_spent_waiting_for_a_response_is_not_a_writer_gap() {
         let mut followed = Followed::new();
         assert_eq!(followed.ask("10.0.0.1:4000", 1, 0), None);
         assert_eq!(followed.request("10.0.0.1:4000", 1, [50, 60]), None);
@@ -377,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fenced_writer_is_not_followed() {
+    fn requests_of_a_fenced_writer_are_not_tracked() {
         let mut followed = Followed::new();
         followed.request("10.0.0.2:4000", 2, [0, 1]);
         assert_eq!(followed.ask("10.0.0.1:4000", 1, 500), None);
@@ -405,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_loaded_late_was_silent_since_the_process_started() {
+    fn idle_time_of_a_journal_loaded_late_counts_from_process_start() {
         let start = Instant::now();
         let mut watch = WriterWatch::new(start + Duration::from_secs(600));
         watch.served_since(start);

@@ -356,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sample_counts_what_came_since_the_last_and_a_pause_is_a_gap() {
+    fn sample_covers_the_time_since_the_last_and_a_missed_sample_is_a_gap() {
         let mut samples = Samples::default();
         assert!(samples.hours().is_none());
         for (step, txns) in [(10, 500), (11, 740), (13, 740)] {
@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn samples_do_not_pile_up() {
+    fn number_of_samples_is_bounded() {
         let mut samples = Samples::default();
         (0..500).for_each(|step| samples.take(step * Hours::STEP_MS, step, None, 0));
         assert_eq!(samples.hours().unwrap().txns_per_second.len(), Hours::SAMPLES);

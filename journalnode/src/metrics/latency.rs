@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bound_belongs_to_its_bucket_and_buckets_add_up() {
+    fn bucket_bounds_are_inclusive_and_counts_are_cumulative() {
         let histogram = LatencyHistogram::default();
         for micros in [0, 100, 101, 20_000_000, 20_000_001, 30_000_001, u64::MAX >> 20] {
             histogram.record(Duration::from_micros(micros));

@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_in_the_way_is_reported() {
+    fn file_at_the_directory_path_is_reported() {
         let file = tempfile::NamedTempFile::new().unwrap();
         for directory in [file.path().to_owned(), file.path().join("edits")] {
             let directories = EditsDirectories::new(directory, BTreeMap::new());

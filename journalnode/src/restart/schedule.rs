@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn no_request_follows_without_a_new_sign() {
+    fn roll_is_not_requested_again_without_a_new_exclusion() {
         assert_eq!(requests(600, |second| second == 0), [0]);
     }
 
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_postponed_roll_is_checked_again_without_a_sign_and_at_once_after_one() {
+    fn postponed_roll_is_rechecked_later_or_at_once_after_an_exclusion() {
         let (mut schedule, mut now) = (RollSchedule::new(), Duration::ZERO);
         let mut intervals = Vec::new();
         for _ in 0..12 {

@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_good_segment_is_sound_whatever_padding_it_has() {
+    fn intact_segment_is_valid_with_any_padding() {
         let good = segment(-67);
         let record = recorded(&good);
         assert_eq!(record.len_bytes, good.len() as u64);
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn every_flipped_bit_is_damage_once_the_segment_was_known() {
+    fn every_flipped_bit_is_detected_once_the_segment_is_recorded() {
         let good = segment(-67);
         let record = recorded(&good);
         for bit in 0..good.len() * 8 {

@@ -209,14 +209,14 @@ mod tests {
     }
 
     #[test]
-    fn against_the_record_it_takes_a_majority_of_all_nodes() {
+    fn overriding_the_record_requires_a_majority_of_all_nodes() {
         assert_eq!(choose(3, true, None, &copies(&[1], None)), Disagreement);
         assert_eq!(choose(3, true, None, &copies(&[1, 1], None)), Take(0));
         assert_eq!(choose(3, true, Some(id(9)), &copies(&[1], None)), Disagreement);
     }
 
     #[test]
-    fn a_record_that_another_node_contradicts_as_we_do_is_wrong() {
+    fn local_copy_overrides_the_record_if_a_peer_has_the_same_copy() {
         assert_eq!(choose(3, true, Some(id(1)), &copies(&[1], None)), Ours);
         assert_eq!(choose(3, true, Some(id(1)), &copies(&[2, 1], None)), Ours);
         assert_eq!(choose(3, true, Some(id(1)), &[]), NoCopy);

@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_129_every_namenode_of_every_nameservice_may_ask() {
+    fn jn_129_namenodes_of_all_nameservices_are_authorized() {
         let conf = conf_of(&[
             ("dfs.nameservices", "ns1,ns2"),
             ("dfs.ha.namenodes.ns1", "a,b"),

@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_140_a_wrong_address_among_the_journalnodes_ends_the_start() {
+    fn jn_140_invalid_journalnode_address_fails_startup() {
         let dir = ("dfs.namenode.shared.edits.dir", "qjournal://node1:8485;node2:848S/ns");
         let error = sync_options(&conf_of(&[dir]), 7).unwrap_err();
         assert!(error.to_string().contains("node2:848S") && error.key() == Some(dir.0), "{error}");
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_140_as_hadoop_but_a_blank_node_rejoins_by_itself() {
+    fn jn_140_defaults_match_hadoop_except_that_a_blank_node_rejoins() {
         let seconds = Duration::from_secs;
         let expected = SyncOptions {
             enabled: true,
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn once_a_week_and_slowly_by_default() {
+    fn scrub_is_weekly_and_throttled_by_default() {
         let default =
             ScrubOptions { interval: Some(DEFAULT_SCRUB_INTERVAL), bandwidth: Some(8 << 20) };
         assert_eq!(scrub(&[]), default);
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn zero_turns_the_checks_and_the_limit_off() {
+    fn zero_disables_the_scrub_and_its_bandwidth_limit() {
         let off = scrub(&[(keys::SCRUB_INTERVAL, "0"), (keys::SCRUB_BANDWIDTH, "0")]);
         assert_eq!(off, ScrubOptions { interval: None, bandwidth: None });
     }
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn beside_the_edits_by_default() {
+    fn index_is_next_to_the_edits_directory_by_default() {
         let default = IndexOptions {
             directory: Some(PathBuf::from("/data/jn-index")),
             bandwidth: Some(16 << 20),
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn inside_an_edits_directory_it_is_refused() {
+    fn index_inside_an_edits_directory_is_refused() {
         for inside in ["/data/jn", "/data/jn/index", "/data/ns1/x", "/ssd/../data/./jn/x"] {
             let refused = options(&[(keys::INDEX_DIR, inside)]).unwrap_err().to_string();
             assert!(refused.contains("inside an edits directory"), "{refused}");

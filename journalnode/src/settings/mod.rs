@@ -264,7 +264,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn standbys_ask_as_often_as_the_namenodes_configuration_says() {
+    fn tail_period_comes_from_the_namenode_configuration() {
         for (value, millis) in [("100ms", 100), ("0", 0), ("5", 5000), ("often", 60_000)] {
             let conf = conf_of(&[(keys::TAIL_PERIOD, value)]);
             assert_eq!(tail_period(&conf).as_millis(), millis, "{value}");

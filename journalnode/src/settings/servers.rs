@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn it_listens_on_loopback_by_default() {
+    fn inspection_service_listens_on_loopback_by_default() {
         let default = on(&[], false);
         assert_eq!((default.address.to_string().as_str(), &default.tls), ("127.0.0.1:8486", &None));
         assert!(!default.is_open_to_all());
@@ -228,13 +228,13 @@ mod tests {
     }
 
     #[test]
-    fn it_can_be_turned_off() {
+    fn inspection_service_can_be_disabled() {
         let off = options(&[(keys::INSPECT_ADDRESS, "off")], false).unwrap();
         assert!(matches!(off, InspectOptions::Off { asked_for: false, .. }), "{off:?}");
     }
 
     #[test]
-    fn a_secure_cluster_has_it_with_mutual_tls_or_not_at_all() {
+    fn secure_cluster_enables_inspection_only_with_mutual_tls() {
         for (pairs, expected) in
             [(&[][..], false), (&[(keys::INSPECT_ADDRESS, "127.0.0.1:1")], true)]
         {
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn half_of_the_tls_keys_is_a_mistake_and_so_is_a_bad_address() {
+    fn incomplete_tls_keys_and_invalid_addresses_are_errors() {
         for left_out in 0..3 {
             let mut some = TLS.to_vec();
             some.remove(left_out);

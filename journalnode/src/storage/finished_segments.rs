@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_083_what_ends_before_the_minimum_is_deleted() {
+    fn jn_083_segments_that_end_before_the_minimum_txid_are_deleted() {
         for name in [
             "edits_1-9",
             "edits_0000000000000000005-0000000000000000009",

@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_118_any_number_of_digits_is_a_segment() {
+    fn jn_118_segment_names_may_have_any_number_of_digits() {
         assert_eq!(segment("edits_1-3"), finalized(1, 3));
         assert_eq!(segment("edits_0000000000000000001-0000000000000000003"), finalized(1, 3));
         assert_eq!(segment("edits_00000000000000000000001-3"), finalized(1, 3));
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_118_everything_else_is_invisible() {
+    fn jn_118_other_file_names_are_ignored() {
         let last = "edits_0000000000000000001-0000000000000000003";
         for suffix in [".trash", ".empty", ".tmp", ".epoch=1", " ", "-4", ".md5"] {
             assert_eq!(segment(&format!("{last}{suffix}")), None, "{suffix}");
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_083_leftovers_are_what_follows_an_in_progress_name() {
+    fn jn_083_leftover_files_have_an_in_progress_name_with_a_suffix() {
         for suffix in [".empty", ".stale", ".corrupt", ".trash", ".epoch=12", "x", "-9"] {
             assert_eq!(
                 leftover(&format!("edits_inprogress_0000000000000000007{suffix}")),
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_083_paxos_files_are_digits() {
+    fn jn_083_paxos_file_names_consist_of_digits() {
         assert_eq!(paxos("4"), Some(TxId(4)));
         assert_eq!((paxos("4.tmp"), paxos("")), (None, None));
     }

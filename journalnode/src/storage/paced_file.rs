@@ -207,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slow_scrub_ends_at_once_when_cancelled() {
+    fn throttled_scrub_stops_at_once_when_cancelled() {
         let pace = ReadPace::new(Some(1));
         std::thread::scope(|scope| {
             // At one byte per second, this read would take eleven days.

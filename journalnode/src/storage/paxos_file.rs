@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_114_written_and_read_as_hadoop_does() {
+    fn jn_114_paxos_file_format_matches_hadoop() {
         assert_eq!(encode(&golden_record()), GOLDEN);
         assert_eq!(parse(Bytes::from_static(GOLDEN)).unwrap(), golden_record());
         // The text after the message is not read.
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_114_a_cut_message_is_an_error() {
+    fn jn_114_truncated_message_is_an_error() {
         for cut in 1..11 {
             assert!(parse(Bytes::from_static(&GOLDEN[..cut])).is_err());
         }
@@ -136,7 +136,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_bytes_are_read_or_refused(content in proptest::collection::vec(any::<u8>(), 0..40)) {
+        fn parser_never_panics_on_arbitrary_bytes(content in proptest::collection::vec(any::<u8>(), 0..40)) {
             let _ = parse(Bytes::from(content));
         }
     }

@@ -226,18 +226,18 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read_back(key in ".{0,20}", value in ".{0,20}") {
+        fn properties_round_trip(key in ".{0,20}", value in ".{0,20}") {
             let (read_key, read_value) = only(&encode(&key, &value));
             prop_assert_eq!((read_key, read_value), (key, value));
         }
 
         #[test]
-        fn any_bytes_are_read_or_refused(content in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn parser_never_panics_on_arbitrary_bytes(content in proptest::collection::vec(any::<u8>(), 0..200)) {
             let _ = parse(&content);
         }
 
         #[test]
-        fn any_line_is_read_or_refused(content in "[a-c=: \\\\\n\r\t#!u0]{0,40}") {
+        fn parser_never_panics_on_arbitrary_lines(content in "[a-c=: \\\\\n\r\t#!u0]{0,40}") {
             let _ = parse(content.as_bytes());
         }
     }

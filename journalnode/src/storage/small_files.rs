@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_113_eight_bytes_or_none() {
+    fn jn_113_committed_txid_file_has_eight_bytes_or_no_value() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("committed-txid");
         let mut committed = BestEffortLong::new(path.clone());

@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_117_every_row_of_the_table() {
+    fn jn_117_interrupted_upgrade_recovery_covers_every_directory_state() {
         for (there, expected) in [
             ("V", Step::Normal),
             ("VP", Step::Normal),

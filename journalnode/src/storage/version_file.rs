@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_110_written_as_hadoop_wrote_it() {
+    fn jn_110_version_file_format_matches_hadoop() {
         let now = UNIX_EPOCH + Duration::from_secs(1_795_397_546);
         assert_eq!(encode(&golden_info(), now), GOLDEN);
         assert_eq!(parse(GOLDEN).unwrap(), golden_info());

@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn every_writer_that_won_with_the_lost_vote_is_fenced() {
+    fn every_writer_elected_with_the_lost_promise_is_fenced() {
         // A writer won epoch 9 with the votes of the wiped node and just enough peers.
         for nodes in [3, 5, 7] {
             let (others, won_with) = (nodes - 1, nodes / 2);
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_lost_node_may_have_acknowledged_is_waited_for() {
+    fn rejoin_waits_for_edits_that_the_lost_node_may_have_acknowledged() {
         let before =
             agreed(3, &[peer(2, 12, &[log(1, 9), open(10, 12)]), peer(1, 9, &[log(1, 9)])]);
         let before = before.unwrap();
@@ -266,14 +266,14 @@ mod tests {
     }
 
     #[test]
-    fn a_finished_segment_counts_once_it_is_known_to_be_committed() {
+    fn finalized_segment_counts_once_it_is_known_to_be_committed() {
         let early = agreed(3, &[peer(2, 8, &[log(1, 9)]), peer(2, 8, &[])]).unwrap();
         assert_eq!(early.segments, []);
         assert_eq!(Goal::of(&early).reached(&early), Err(RejoinBlocked::InProgress(TxId(1))));
     }
 
     #[test]
-    fn gaps_and_contradictions_are_not_papered_over() {
+    fn gaps_and_contradictions_block_the_rejoin() {
         let a = peer(2, 30, &[log(1, 9), log(20, 30)]);
         let gap = agreed(3, &[a.clone(), a.clone()]).unwrap();
         assert_eq!(Goal::of(&gap).reached(&gap), Err(RejoinBlocked::Gap(TxId(10))));

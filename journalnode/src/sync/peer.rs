@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_name_that_does_not_resolve_is_a_peer_all_the_same() {
+    async fn unresolvable_host_is_still_a_peer() {
         let uri = "qjournal://no-such-host.invalid:8485;127.0.0.1:1;127.0.0.1:2/j";
         assert_eq!(others("127.0.0.1:1", uri).await.len(), 2);
     }

@@ -388,7 +388,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn jn_137_the_first_request_and_the_first_that_names_the_nameservice() {
+    fn jn_137_syncer_starts_on_the_first_request_and_the_first_with_a_nameservice() {
         let trigger = SyncTrigger::default();
         let fired = [false, false, true, true, false].map(|named| trigger.should_start(named));
         assert_eq!(fired, [true, false, true, false, false]);
@@ -411,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_138_what_starts_where_nothing_of_ours_does_is_missing() {
+    fn jn_138_peer_segment_is_missing_if_no_local_segment_has_its_first_txid() {
         let theirs = [log(1, 4), log(5, 9), log(10, 12), log(13, 13)];
         assert_eq!(missing(&[], &theirs).len(), 4);
         assert_eq!(missing(&theirs, &theirs), []);
@@ -421,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_talks_nonsense_is_not_followed() {
+    fn invalid_peer_manifest_is_ignored() {
         let open = ManifestEntry { in_progress: true, ..log(14, 20) };
         let endless = ManifestEntry { end: None, ..log(14, 20) };
         for nonsense in [open, endless, log(0, 4), log(-3, 4), log(9, 8)] {

@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn names_and_patterns_choose_among_what_is_safe() {
+    fn names_and_patterns_select_among_safe_cipher_suites() {
         let all = offered(&[], &["TLS_DHE_RSA_WITH_AES_128_CBC_SHA", "SSL_RSA_.*"]).unwrap();
         assert_eq!(all.len(), default_provider().cipher_suites.len());
         let one = offered(&["TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"], &[]).unwrap();

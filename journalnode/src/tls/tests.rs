@@ -102,7 +102,7 @@ async fn outcome(script: &str) -> Result<(), String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_java_takes_from_a_private_authority_is_taken() {
+async fn private_ca_certificates_that_java_accepts_are_accepted() {
     for (kind, script) in [
         ("X.509 v1", "authority $RSA; request $RSA; sign -days 9"),
         (
@@ -146,7 +146,7 @@ async fn what_java_takes_from_a_private_authority_is_taken() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_java_refuses_is_refused_with_the_remedy() {
+async fn certificates_that_java_rejects_are_rejected_with_a_remedy() {
     for (script, reason) in [
         ("authority $P256; request $P256; sign -days -1", "expired"),
         (
@@ -185,7 +185,7 @@ async fn what_java_refuses_is_refused_with_the_remedy() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_renewed_authority_is_used_at_the_next_connection_and_half_a_file_is_not() {
+async fn renewed_ca_is_used_for_the_next_connection_unless_the_file_is_partial() {
     let directory = TempDir::new().unwrap();
     let script = "authority $P256; request $P256; sign -days 9";
     make(directory.path(), script);
@@ -202,7 +202,7 @@ async fn a_renewed_authority_is_used_at_the_next_connection_and_half_a_file_is_n
 }
 
 #[test]
-fn what_is_weak_is_named_with_the_remedy() {
+fn weak_cryptography_is_reported_with_a_remedy() {
     let directory = TempDir::new().unwrap();
     make(directory.path(), "authority rsa:1024; request rsa:1024; sign -days 9 -sha1");
     let weakness = identity(directory.path()).weakness().unwrap().unwrap();

@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_says_between_which_operations_it_is() {
+    fn damage_is_reported_with_the_surrounding_operations() {
         let text = damage_text(50, &Damage::Checksum, Some(7), Some(90));
         assert_eq!(
             text,

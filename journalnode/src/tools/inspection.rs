@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn the_local_node_is_asked_unless_one_is_named() {
+    fn local_node_is_queried_unless_another_is_named() {
         let key = INSPECT_ADDRESS;
         assert_eq!(asked(None, &[]).unwrap(), "127.0.0.1:8486");
         assert_eq!(asked(None, &[(key, "0.0.0.0:9")]).unwrap(), "127.0.0.1:9");

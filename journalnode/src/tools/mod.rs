@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_start_scripts_pass_starts_the_daemon() {
+    fn only_start_script_arguments_start_the_daemon() {
         for line in [
             "status",
             "--config d status --json",
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn a_misspelled_tool_suggests_the_right_one_and_ends_with_2() {
+    fn misspelled_tool_gets_a_suggestion_and_exits_with_2() {
         for (line, meant) in [
             ("verfy d", "verify"),
             ("--config d stauts", "status"),
@@ -361,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_147_a_word_that_is_no_tool_starts_nothing_and_leads_to_the_right_command() {
+    fn jn_147_unknown_tool_name_starts_nothing_and_suggests_the_right_command() {
         for (line, command) in [
             ("stop", "`systemctl stop journalnode`"),
             ("--config d restart now", "`systemctl restart journalnode`"),
@@ -401,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn completions_and_manual_pages_know_the_whole_command_line() {
+    fn completions_and_man_pages_cover_the_whole_command_line() {
         definition().debug_assert();
         for shell in [Shell::Bash, Shell::Zsh, Shell::Fish] {
             let script = completions(shell, definition());

@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_done_as_far_as_it_is_read_now() {
+    fn file_progress_follows_the_latest_read_offset() {
         let (progress, content) = (Progress::hidden(), [0_u8; 8]);
         let read = |offsets: &[u64]| {
             let reader = ProgressReader::new(&content[..], &progress);

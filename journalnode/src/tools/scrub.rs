@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_found_and_what_cannot_be_read_is_a_failure() {
+    fn damage_is_a_finding_and_an_unreadable_segment_is_a_failure() {
         let exit = |damaged, healed, unknown| {
             exit(&ScrubSummary { segments: 3, bytes: 1, damaged, healed, unknown })
         };

@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_than_wanted_are_printed() {
+    fn output_stops_at_the_requested_count() {
         let transactions = [Transaction::default(), Transaction::default()];
         let mut out = Vec::new();
         let mut lines = Lines::new(&mut out, Some(3));

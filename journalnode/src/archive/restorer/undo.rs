@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_stays_in_place_unless_later_work_needs_the_place() {
+    fn undeleted_path_is_renamed_only_if_a_later_operation_conflicts() {
         for (operations, expected) in [
             (&["!rm /d/a", "mkdir /d/a2", "rm /d/b", "mv /d/c /d/e"][..], &["/d/a"][..]),
             (&["!rm /d/a", "!rm /d/b", "mkdir /d/b"], &["/d/a", "/recovered-2"]),

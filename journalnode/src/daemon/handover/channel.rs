@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_bring_their_own_bytes_and_descriptors() {
+    fn each_message_carries_its_own_bytes_and_descriptors() {
         let (from, to) = pair();
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let body = vec![7; 3_000_000];

@@ -180,7 +180,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn sockets_are_packed_in_the_order_of_the_releases_however_they_were_opened() {
+    async fn sockets_are_packed_in_the_released_order_regardless_of_opening_order() {
         let (mut sockets, asked) = (Sockets::default(), "127.0.0.1:0".parse().unwrap());
         let mut bound = Vec::new();
         for endpoint in [Endpoint::Https, Endpoint::Inspect, Endpoint::Http, Endpoint::Rpc] {

@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_102_a_hit_is_cut_at_both_ends_behind_a_header() {
+    fn jn_102_cache_hit_returns_a_header_and_exactly_the_requested_range() {
         let cache = cache_of(&[(1, 5), (6, 10), (11, 15)], 1000);
         let edits = cache.retrieve(TxId(3), 10).unwrap();
         assert_eq!(edits.count, 10);
@@ -242,14 +242,14 @@ mod tests {
     }
 
     #[test]
-    fn jn_102_no_more_than_there_is() {
+    fn jn_102_response_ends_at_the_last_cached_transaction() {
         let cache = cache_of(&[(1, 5)], 1000);
         assert_eq!(cache.retrieve(TxId(4), 5000).unwrap().count, 2);
         assert_eq!(cache.retrieve(TxId(6), 5000).unwrap(), CachedEdits::default());
     }
 
     #[test]
-    fn jn_103_misses_say_how_far_they_were_off() {
+    fn jn_103_cache_miss_reports_its_distance() {
         let miss = |cache: &EditsCache, since| match cache.retrieve(TxId(since), 1).unwrap_err() {
             CacheMiss::Missed { text, by_txns } => (text, by_txns),
             other => panic!("{other}"),
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_104_the_oldest_batches_make_room() {
+    fn jn_104_oldest_batches_are_evicted_first() {
         let cache = cache_of(&[(1, 2), (3, 4), (5, 6)], 80);
         assert!(cache.retrieve(TxId(2), 1).is_err());
         assert_eq!(cache.retrieve(TxId(3), 9).unwrap().count, 4);
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_104_a_gap_or_a_new_layout_starts_again() {
+    fn jn_104_gap_or_new_layout_version_resets_the_cache() {
         let mut cache = cache_of(&[(1, 2), (7, 8)], 1000);
         assert!(cache.retrieve(TxId(2), 1).is_err());
         assert_eq!(cache.retrieve(TxId(7), 9).unwrap().count, 2);
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn records_that_do_not_frame_are_an_error_not_a_panic() {
+    fn malformed_records_are_an_error_instead_of_a_panic() {
         let mut cache = EditsCache::new(1000);
         cache.store(Bytes::from_static(b"junk"), TxId(1), TxId(5), LayoutVersion::CURRENT);
         assert_eq!(cache.retrieve(TxId(3), 1), Err(CacheMiss::Malformed { first: TxId(1) }));

@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn finalized_segments_are_committed_and_of_the_open_one_what_the_writer_confirmed() {
+    fn finalized_segments_and_confirmed_in_progress_edits_are_committed() {
         let given = || Given::written_by(1).files([file(1, 4)]).open(5, 9);
         let state = given().state();
         assert_eq!(asked(&state, 1, 99), Some((4, 4)));
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cache_gives_no_more_than_what_is_committed() {
+    fn only_committed_edits_are_served_from_the_cache() {
         let state = Given::written_by(1).open(1, 9).cached(1, 9).committed(6).state();
         let header: &[u8] = &[0xff, 0xff, 0xff, 0xbd, 0, 0, 0, 0];
         let edit_log = [header, &records(3..=6, 1)].concat().into();

@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_100_without_a_cache_the_key_is_named() {
+    fn jn_100_error_for_a_disabled_cache_names_the_configuration_key() {
         let state = Given::written_by(1).open(1, 5).state();
         decided(&state, ask(&state, 1, 10))
             .fails("IOException", "dfs.ha.tail-edits.in-progress")
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_101_the_next_transaction_is_not_there_yet_and_later_ones_are_an_error() {
+    fn jn_101_next_txid_gets_an_empty_response_and_later_txids_an_error() {
         let state = Given::written_by(1).open(1, 5).cached(1, 5).state();
         decided(&state, ask(&state, 6, 10))
             .answers((CachedEdits::default(), EditsSource::Nowhere))
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_102_a_hit_starts_exactly_there() {
+    fn jn_102_cache_hit_starts_at_the_requested_txid() {
         let state = Given::written_by(1).open(1, 5).cached(1, 5).state();
         decided(&state, ask(&state, 2, 3))
             .answers((log(2..=4), EditsSource::Cache))
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_103_a_miss_says_by_how_much() {
+    fn jn_103_cache_miss_error_reports_its_distance() {
         let state = Given::written_by(1).open(5, 9).cached(5, 9).state();
         let miss = Refusal::CacheMiss {
             text: "Cache started at txn ID 5 but requested txns starting at 2.".into(),
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_103_what_no_file_has_is_a_miss() {
+    fn jn_103_edits_that_no_segment_contains_are_a_cache_miss() {
         let purged = Given::written_by(1).files([file(5, 9)]).open(10, 12).cached(11, 12).state();
         let text = "Cache started at txn ID 11 but requested txns starting at 4.";
         decided(&purged, ask(&purged, 4, 10))
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_that_only_differs_from_what_was_recorded_is_read() {
+    fn segment_that_only_differs_from_its_scrub_record_is_still_read() {
         let damage = SegmentDamage { what: "another digest".into(), withheld: false };
         let state = three_segments().damaged(file(5, 9), damage).state();
         assert_eq!(query(&state, 5, 2).segments, [file(5, 9)]);
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn what_another_writer_may_have_replaced_meanwhile_is_a_miss() {
+    fn edits_that_a_new_writer_may_have_replaced_are_a_cache_miss() {
         let asked = three_segments().state();
         let promised = three_segments().promised(2).state();
         let again = |then| given_by_the_files(&asked, then, 10, 9, AT_ONCE, log(10..=12));
@@ -345,7 +345,7 @@ mod tests {
     /// A node that missed the last segment fetched it from a peer, so its cache ends before that
     /// segment.
     #[test]
-    fn a_cache_that_ends_early_does_not_end_the_log() {
+    fn edits_after_the_end_of_the_cache_are_read_from_segments() {
         let state = Given::written_by(1).files([file(1, 4), file(5, 9)]).cached(1, 4);
         let state = state.highest(9).state();
         assert_eq!(query(&state, 6, 10).segments, [file(5, 9)]);
@@ -364,14 +364,14 @@ mod tests {
     }
 
     #[test]
-    fn a_standby_that_asks_often_may_be_further_behind() {
+    fn standby_that_polls_often_may_lag_further() {
         assert!(keeps_up(1000, 55_000) && !keeps_up(1000, 55_001));
         assert!(keeps_up(100, 505_000) && !keeps_up(100, 505_001));
         assert!(keeps_up(0, u64::from(u32::MAX)), "it asks again at once");
     }
 
     #[test]
-    fn hostile_numbers_are_only_slow() {
+    fn extreme_lag_and_tail_period_do_not_overflow() {
         assert!(!TailPeriod(Duration::MAX).keeps_up(u64::MAX, 0));
         assert!(TailPeriod(Duration::ZERO).keeps_up(u64::MAX, 0));
     }

@@ -28,12 +28,12 @@ fn directory() -> std::path::PathBuf {
 }
 
 #[test]
-fn jn_045_not_formatted() {
+fn jn_045_not_formatted_refusal_matches_hadoop() {
     all_are(NOT_FORMATTED, &[(NotFormatted { directory: directory() }, "not formatted")]);
 }
 
 #[test]
-fn jn_048_070_072_078_080_out_of_sync() {
+fn jn_048_070_072_078_080_out_of_sync_refusals_match_hadoop() {
     let (first, end, written, on_disk) = (TxId(1), TxId(6), TxId(3), Some(TxId(3)));
     let segment = file(1, None);
     let failed = SegmentFailed { segment: first, reason: "EIO".into() };
@@ -57,7 +57,7 @@ fn jn_048_070_072_078_080_out_of_sync() {
 }
 
 #[test]
-fn jn_046_057_058_068_100_io() {
+fn jn_046_057_058_068_100_io_refusals_match_hadoop() {
     let (epoch, promised) = (Epoch(1), Epoch(3));
     let cluster = |name: &str| format!("CID-{name}");
     let segment = TxId(1);
@@ -84,7 +84,7 @@ fn jn_046_057_058_068_100_io() {
 }
 
 #[test]
-fn jn_049_081_092_102_bad_arguments() {
+fn jn_049_081_092_102_illegal_argument_refusals_match_hadoop() {
     let (from, to) = (TxId(5), TxId(4));
     let bad = segment(5, 0);
     all_are(
@@ -109,7 +109,7 @@ fn jn_049_081_092_102_bad_arguments() {
 }
 
 #[test]
-fn jn_056_064_098_105_bad_states() {
+fn jn_056_064_098_105_illegal_state_refusals_match_hadoop() {
     let (previous, next) = ("[1,5]".to_owned(), "[5,9]".to_owned());
     let (segment, first, end) = (file(1, 4), TxId(1), TxId(9));
     let other = file(5, 9);
@@ -132,7 +132,7 @@ fn jn_056_064_098_105_bad_states() {
 }
 
 #[test]
-fn jn_093_094_broken_invariants() {
+fn jn_093_094_broken_invariant_refusals_match_hadoop() {
     let (ours, theirs, committed) = (segment(1, 9), segment(1, 4), TxId(6));
     let (old, new) = (Epoch(4), Epoch(3));
     all_are(
@@ -149,7 +149,7 @@ fn jn_093_094_broken_invariants() {
 }
 
 #[test]
-fn jn_054_101_103_109_the_rest() {
+fn jn_054_101_103_109_remaining_refusals_match_hadoop() {
     let (highest, since) = (TxId(5), TxId(7));
     let reason = "cluster Id is incompatible with others.".to_owned();
     let text = "Cache is empty".to_owned();

@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_of_equal_length_that_a_writer_in_between_may_have_overtaken_is_replaced() {
+    fn copy_of_equal_length_is_replaced_if_an_intervening_writer_is_possible() {
         let state = Given::written_by(1).promised(3).known(file(5, None), tail(9)).state();
         let asked = accept_recovery(&state, &with_paxos(None), &accept(segment(5, 9)));
         assert_eq!(asked, Decision::Ask(fetch(segment(5, 9))));
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_088_what_was_not_synced_is_synced_by_the_abort_before_it_is_vouched_for() {
+    fn jn_088_unsynced_edits_are_synced_before_the_recovery_is_accepted() {
         let state = Given::written_by(3).open(5, 9).state();
         decided(&state, accept_recovery(&state, &with_paxos(None), &accept(segment(5, 9))))
             .does([Effect::NoteIpcSerial(4), Effect::AbortSegment, record(segment(5, 9))])
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_089_another_length_is_replaced_and_the_cache_forgets_it() {
+    fn jn_089_copy_of_different_length_is_replaced_and_evicted_from_the_cache() {
         for (ours, theirs) in [(7, 9), (12, 9)] {
             let given = recovering().known(file(5, None), tail(ours)).highest(ours).committed(6);
             let state = given.cached(1, ours).state();
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn an_older_segment_leaves_the_end_that_readers_see() {
+    fn recovering_an_older_segment_keeps_the_highest_readable_txid() {
         let given = recovering().known(file(5, None), tail(7)).files([file(10, 20)]).highest(20);
         let state = given.state();
         let facts = fetched(segment(5, 9));
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_090_a_fetch_that_fails_leaves_the_record_alone() {
+    fn jn_090_failed_fetch_leaves_the_paxos_record_unchanged() {
         let state = recovering().state();
         let mut facts = with_paxos(None);
         facts.learn(fetch(segment(5, 9)), Err(not_found()));
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn out_of_service_does_not_even_fetch() {
+    fn out_of_service_journal_fetches_nothing() {
         let state = recovering().out_of_service().state();
         decided(&state, accept_recovery(&state, &Facts::default(), &accept(segment(5, 9))))
             .fails("IOException", "out of service")

@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_077_082_the_open_segment_is_cut_renamed_and_its_recovery_forgotten() {
+    fn jn_077_082_open_segment_is_truncated_and_renamed_and_its_paxos_record_deleted() {
         let state = Given::written_by(2).open(5, 9).state();
         decided(&state, finalize_log_segment(&state, &Facts::default(), &finalize(5, 9)))
             .does([
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_078_nothing_written_is_not_finalized() {
+    fn jn_078_empty_segment_is_not_finalized() {
         let state = Given::written_by(2).open(5, None).state();
         decided(&state, finalize_log_segment(&state, &Facts::default(), &finalize(5, 4)))
             .fails("JournalOutOfSyncException", "disk only contains up to txid -12345")
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_079_a_closed_segment_is_finalized_by_what_a_scan_finds() {
+    fn jn_079_closed_segment_is_scanned_before_it_is_finalized() {
         let state = Given::written_by(2).files([file(5, None)]).state();
         let scan = Query::Scan(ScanTarget::Segment(file(5, None)));
         let asked = finalize_log_segment(&state, &Facts::default(), &finalize(5, 9));
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_that_the_writer_did_not_write_is_finished_only_if_it_had_it_accepted() {
+    fn copy_from_another_writer_is_finalized_only_after_an_accepted_recovery() {
         let state = Given::written_by(1).promised(3).known(file(5, None), tail(9)).state();
         let request = FinalizeLogSegment { info: info(3, 4), start: TxId(5), end: TxId(9) };
         let with_record = |accepted_in: Option<i64>| {
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_080_there_must_be_something_to_finalize() {
+    fn jn_080_missing_segment_cannot_be_finalized() {
         let state = Given::written_by(2).files([file(1, 4)]).state();
         decided(&state, finalize_log_segment(&state, &Facts::default(), &finalize(1000, 1001)))
             .fails("JournalOutOfSyncException", "No log file to finalize at transaction ID 1000")
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_081_again_with_the_same_end_succeeds_with_another_it_does_not() {
+    fn jn_081_finalizing_again_succeeds_only_with_the_same_last_txid() {
         let state = Given::written_by(2).files([file(5, 9)]).state();
         decided(&state, finalize_log_segment(&state, &Facts::default(), &finalize(5, 9)))
             .does([Effect::NoteIpcSerial(4), Effect::DeletePaxos(TxId(5))])
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_that_the_syncer_finished_beside_its_twin_in_progress_is_finished() {
+    fn synced_finalized_segment_takes_precedence_over_its_in_progress_copy() {
         let state = Given::written_by(2).files([file(5, None), file(5, 9)]).state();
         decided(&state, finalize_log_segment(&state, &Facts::default(), &finalize(5, 9)))
             .does([Effect::NoteIpcSerial(4), Effect::DeletePaxos(TxId(5))])
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn two_finished_files_that_start_together_are_refused() {
+    fn two_finalized_files_with_the_same_first_txid_are_refused() {
         let state = Given::written_by(2).files([file(5, 7), file(5, 9)]).state();
         decided(&state, finalize_log_segment(&state, &Facts::default(), &finalize(5, 9)))
             .fails("IllegalStateException", "More than one log segment")

@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_073_a_batch_is_appended_as_it_came_and_synced() {
+    fn jn_073_batch_is_appended_unchanged_and_synced() {
         let state = writing().cached(1, 9).state();
         let request = batch(info(2, 4), 5, 10, 12);
         decided(&state, journal(&state, &request))
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_074_what_a_quorum_has_is_not_waited_for() {
+    fn jn_074_already_committed_batch_is_not_synced() {
         for (committed, sync) in [(11, true), (12, false), (13, false)] {
             let state = writing().committed(9).state();
             let request = batch(with_committed(2, 4, committed), 5, 10, 12);
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_071_072_a_writer_out_of_step_gets_the_difference() {
+    fn jn_071_072_out_of_sync_writer_is_told_the_expected_segment_or_txid() {
         let note = || Effect::NoteIpcSerial(4);
         let other_segment =
             "Writer out of sync: it thinks it is writing segment 6 but current segment is 5";
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_075_a_segment_whose_disk_failed_takes_no_more() {
+    fn jn_075_segment_accepts_no_batches_after_a_disk_failure() {
         let state = writing().with(|state| state.segment_failed("ENOSPC", cut_back())).state();
         decided(&state, journal(&state, &batch(info(2, 4), 5, 10, 10)))
             .fails(
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn counts_beyond_java_are_refused_and_the_segment_stays() {
+    fn counts_beyond_javas_range_are_refused_and_the_segment_stays_open() {
         let state = writing().state();
         let request = Journal { count: u32::MAX, ..batch(info(2, 4), 5, 10, 10) };
         decided(&state, journal(&state, &request))
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_076_epoch_0_may_knock_on_an_unformatted_journal() {
+    fn jn_076_heartbeat_with_epoch_0_succeeds_on_an_unformatted_journal() {
         let state = Given::unformatted().state();
         decided(&state, heartbeat(&state, &info(0, 0)))
             .does([Effect::NoteIpcSerial(0)])
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_076_needs_no_segment_and_touches_none() {
+    fn jn_076_heartbeat_neither_needs_nor_changes_a_segment() {
         let state = Given::written_by(1).open(1, 5).state();
         decided(&state, heartbeat(&state, &info(1, 3)))
             .does([Effect::NoteIpcSerial(3)])

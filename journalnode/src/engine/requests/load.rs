@@ -104,7 +104,7 @@ mod tests {
     use crate::types::TxId;
 
     #[test]
-    fn the_log_ends_where_the_newest_segment_with_a_transaction_does() {
+    fn log_ends_with_the_newest_non_empty_segment() {
         let state = Given::written_by(1).files([file(1, 4), file(5, None), file(9, None)]).state();
         let scans = facts([(file(9, None), tail(None)), (file(5, None), tail(8))]);
         decided(&state, load(&state, &scans))
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_batch_and_serial_are_accepted_as_if_nothing_had_happened() {
+    fn resumed_journal_accepts_the_next_batch_and_serial() {
         let before = writing();
         let mut after = read_again(&before);
         after.resume(&before.memory().unwrap()).unwrap();
@@ -162,13 +162,13 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_whose_disk_failed_is_not_passed_on() {
+    fn journal_with_a_failed_disk_is_not_handed_over() {
         let state = Given::written_by(2).out_of_service().state();
         assert_eq!(state.memory(), None);
     }
 
     #[test]
-    fn a_batch_that_is_not_synced_is_not_passed_on_before_it_is() {
+    fn journal_is_not_handed_over_until_its_last_batch_is_synced() {
         let mut state = writing();
         state.open.as_mut().unwrap().last_synced = Some(TxId(8));
         assert_eq!(state.memory(), None);

@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_in_progress_of_a_finished_segment_is_not_listed() {
+    fn in_progress_copy_of_a_finalized_segment_is_not_listed() {
         let files = [file(1, 4), file(5, None), file(5, 9)];
         let state = Given::written_by(1).files(files).highest(9).state();
         let facts = facts([(file(5, None), tail(7))]);
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_095_097_finalized_segments_that_hold_or_follow_since() {
+    fn jn_095_097_manifest_lists_finalized_segments_from_the_requested_txid() {
         let given = || Given::written_by(1).files([file(1, 4), file(5, 9)]).open(10, 12);
         let (one, five) = (entry_of(1, 4, false), entry_of(5, 9, false));
         for (since, expected) in [
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_096_the_segment_in_progress_comes_last_and_ends_where_readers_may_read_to() {
+    fn jn_096_in_progress_segment_is_listed_last_up_to_the_highest_readable_txid() {
         let state = Given::written_by(1).files([file(1, 4)]).open(5, 9).state();
         let open = entry_of(5, 9, true);
         decided(&state, ask(&state, &Facts::default(), 1, true))
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_killed_node_had_of_an_earlier_segment_is_not_listed() {
+    fn earlier_in_progress_segment_left_by_a_crash_is_not_listed() {
         let killed = || Given::written_by(1).known(file(1, None), tail(3));
         let back_at_the_next_roll = killed().open(6, 8).highest(8);
         let mended_from_there = killed().files([file(6, 9)]).highest(9);
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_052_the_state_of_a_journal_is_its_promise() {
+    fn jn_052_journal_state_reports_the_promised_epoch() {
         let state = Given::formatted().promised(7).state();
         decided(&state, journal_state(&state)).answers(Epoch(7)).changes_nothing();
         let state = Given::unformatted().state();

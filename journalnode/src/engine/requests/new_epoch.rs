@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_060_the_open_segment_is_aborted_behind_the_promise() {
+    fn jn_060_open_segment_is_aborted_after_the_promise() {
         let state = Given::written_by(1).serial(8).open(5, 9).state();
         decided(&state, new_epoch(&state, &Facts::default(), &proposed(2)))
             .does([Effect::PromiseEpoch(Epoch(2)), Effect::AbortSegment])
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_061_the_newest_segment_with_a_transaction_counts() {
+    fn jn_061_newest_non_empty_segment_is_reported() {
         let files = [file(1, 4), file(5, 9), file(10, None), file(12, None)];
         let state = Given::formatted().files(files).state();
         let unscanned = Query::Scan(ScanTarget::Segment(file(12, None)));
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn out_of_service_promises_nothing() {
+    fn out_of_service_journal_promises_no_epoch() {
         let state = Given::formatted().out_of_service().state();
         decided(&state, new_epoch(&state, &Facts::default(), &proposed(1)))
             .fails("IOException", "out of service")

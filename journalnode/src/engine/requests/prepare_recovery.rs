@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_085_086_none_in_progress_and_finalized() {
+    fn jn_085_086_reports_missing_in_progress_and_finalized_segments() {
         let finalized = SegmentState { in_progress: false, ..segment(5, 9) };
         let cases = [
             (Given::written_by(1).promised(2).committed(3), None),
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_that_the_syncer_finished_beside_its_twin_in_progress_is_finished() {
+    fn synced_finalized_segment_takes_precedence_over_its_in_progress_copy() {
         let files = [file(5, None), file(5, 9)];
         let state = Given::written_by(1).promised(2).committed(9).files(files).state();
         let segment = Some(SegmentState { in_progress: false, ..segment(5, 9) });
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_085_an_empty_segment_is_moved_aside_and_counts_as_none() {
+    fn jn_085_empty_segment_is_moved_aside_and_reported_as_missing() {
         let state = Given::written_by(2).known(file(5, None), tail(None)).state();
         decided(&state, prepare_recovery(&state, &with_paxos(None), &prepare(5)))
             .does([Effect::NoteIpcSerial(4), Effect::MoveAsideEmpty(file(5, None))])
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_085_what_was_accepted_before_comes_with_its_epoch() {
+    fn jn_085_previously_accepted_recovery_is_reported_with_its_epoch() {
         let state = Given::written_by(2).known(file(5, None), tail(8)).state();
         let facts = with_download(accepted(5, 8, 1), None);
         decided(&state, prepare_recovery(&state, &facts, &prepare(5)))
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_085_a_finalized_segment_outranks_what_was_accepted_and_any_download() {
+    fn jn_085_finalized_segment_overrides_an_accepted_recovery_and_any_download() {
         let state = Given::written_by(2).files([file(5, 8)]).state();
         let finalized = SegmentState { in_progress: false, ..segment(5, 8) };
         for facts in
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_087_a_download_of_something_else_than_was_accepted_stays_where_it_is() {
+    fn jn_087_download_that_differs_from_the_accepted_recovery_is_not_installed() {
         let state = Given::written_by(2).known(file(5, None), tail(9)).state();
         for found in [tail(8), tail(10), tail(None)] {
             let facts = with_download(accepted(5, 9, 1), Some(found));
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_087_only_the_download_of_that_epoch_is_asked_for() {
+    fn jn_087_only_the_download_of_the_accepted_epoch_is_queried() {
         let state = Given::written_by(2).state();
         let facts = with_paxos(Some(accepted(5, 9, 1)));
         let asked = prepare_recovery(&state, &facts, &prepare(5));
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn out_of_service_vouches_for_no_segment() {
+    fn out_of_service_journal_reports_no_segment() {
         let state = Given::written_by(2).open(5, 9).out_of_service().state();
         decided(&state, prepare_recovery(&state, &with_paxos(None), &prepare(5)))
             .fails("IOException", "out of service")

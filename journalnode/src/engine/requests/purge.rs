@@ -48,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_083_a_writer_says_what_must_stay() {
+    fn jn_083_purge_keeps_edits_from_the_writers_minimum_txid() {
         let state = Given::written_by(2).files([file(1, 4), file(5, 9)]).state();
         decided(&state, purge_logs(&state, &purge(6)))
             .does([Effect::NoteIpcSerial(4), purged(6, None)])
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_105_a_boundary_is_checked_before_anything_is_renamed() {
+    fn jn_105_discard_checks_the_segment_boundary_before_renaming() {
         let state = Given::written_by(2).files([file(1, 4), file(5, 9)]).open(10, 12).state();
         for from in [2, 4, 6, 9] {
             decided(&state, discard_segments(&state, TxId(from)))
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_105_the_committed_txid_may_move_back_and_readers_lose_sight() {
+    fn jn_105_discard_may_lower_the_committed_txid_and_hides_discarded_edits() {
         let files = [file(1, 4), file(5, 9)];
         let state = Given::written_by(2).files(files).committed(9).highest(9).cached(1, 9).state();
         decided(&state, discard_segments(&state, TxId(5))).does(discarded(5)).answers(()).leaves(
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_105_nothing_to_discard_sets_the_committed_txid_all_the_same() {
+    fn jn_105_discard_sets_the_committed_txid_even_if_no_segment_is_affected() {
         let state = Given::written_by(2).files([file(1, 4)]).highest(4).cached(1, 4).state();
         decided(&state, discard_segments(&state, TxId(5)))
             .does(discarded(5))
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_105_needs_no_format_and_hostile_txids_do_not_overflow() {
+    fn jn_105_discard_works_unformatted_and_extreme_txids_do_not_overflow() {
         let state = Given::unformatted().state();
         decided(&state, discard_segments(&state, TxId(i64::MIN)))
             .does(discarded(i64::MIN))

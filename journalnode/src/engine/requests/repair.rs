@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_finished_segment_is_marked_once() {
+    fn finalized_segment_is_marked_as_damaged_once() {
         let state = given().state();
         decided(&state, note_damaged(&state, file(1, 4), &damage()))
             .does([Effect::NoteDamaged { file: file(1, 4), damage: damage() }])
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_purged_meanwhile_or_is_being_written_is_not_damaged() {
+    fn purged_or_open_segment_is_not_marked_as_damaged() {
         let state = given().state();
         for other in [file(1, 5), file(20, 30), file(10, None)] {
             decided(&state, note_damaged(&state, other, &damage()))
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_known_to_be_damaged_is_replaced() {
+    fn only_segments_marked_as_damaged_are_replaced() {
         let state = damaged();
         let effect =
             Effect::ReplaceDamaged { first: TxId(1), last: TxId(4), from: "jn2:8485".into() };
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn out_of_service_nothing_is_replaced_but_damage_is_reported() {
+    fn out_of_service_journal_reports_damage_but_replaces_nothing() {
         let state = given().damaged(file(1, 4), damage()).out_of_service().state();
         decided(&state, replace(&state, file(1, 4)))
             .fails("IOException", "out of service")
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_segment_is_here_and_not_fetched_as_missing() {
+    fn damaged_segment_is_not_fetched_as_missing() {
         let state = damaged();
         decided(&state, install_synced(&state, TxId(1), TxId(4)))
             .fails("IllegalStateException", "is here")
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_139_what_is_committed_is_installed_and_nothing_else_changes() {
+    fn jn_139_committed_segment_is_installed_and_nothing_else_changes() {
         let given = || Given::written_by(2).files([file(1, 4)]).committed(9).highest(4);
         let state = given().state();
         decided(&state, install(&state, 5, 9))
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_139_what_is_not_known_to_be_committed_is_not() {
+    fn jn_139_segment_not_known_to_be_committed_is_not_installed() {
         for given in [Given::written_by(2).committed(8), Given::written_by(2)] {
             let state = given.state();
             decided(&state, install(&state, 5, 9))
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_138_what_is_here_or_being_written_is_left_alone() {
+    fn jn_138_existing_or_open_segment_is_not_overwritten() {
         for given in [
             Given::written_by(2).files([file(5, 9)]),
             Given::written_by(2).files([file(1, 5)]),
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leftover_twin_in_progress_does_no_harm_and_stays() {
+    fn leftover_in_progress_copy_is_harmless_and_kept() {
         let state = Given::written_by(2).files([file(5, None)]).open(10, 12).committed(11).state();
         decided(&state, install(&state, 5, 9)).answers(()).leaves(|state| {
             state.segments.insert(file(5, 9));
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_140_an_unformatted_journal_takes_nothing() {
+    fn jn_140_unformatted_journal_installs_no_segment() {
         let state = Given::unformatted().state();
         decided(&state, install(&state, 1, 2))
             .fails("JournalNotFormattedException", "not formatted")
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn promise_segments_and_namespace_come_in_one_step() {
+    fn rejoin_installs_promise_segments_and_namespace_atomically() {
         let state = Given::unformatted().state();
         decided(&state, rejoin(&state, &request()))
             .does([Effect::Rejoin(request()), Effect::NoteHighestWritten(TxId(9))])
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wiped_node_does_not_help_an_old_writer_before_or_after_it_rejoined() {
+    fn wiped_node_rejects_an_old_writer_before_and_after_rejoining() {
         let old: RequestInfo = info(6, 100);
         let blank = Given::unformatted().state();
         decided(&blank, heartbeat(&blank, &old))

@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_067_the_writer_epoch_comes_before_the_file_and_the_old_recovery_goes() {
+    fn jn_067_writer_epoch_is_persisted_first_and_the_old_paxos_record_is_deleted() {
         let state = Given::written_by(1).promised(2).state();
         decided(&state, start_log_segment(&state, &Facts::default(), &start(1)))
             .does([
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_067_a_writer_epoch_that_is_known_is_not_written_again() {
+    fn jn_067_unchanged_writer_epoch_is_not_written_again() {
         let state = Given::written_by(2).known(file(1, 4), tail(4)).highest(4).state();
         decided(&state, start_log_segment(&state, &Facts::default(), &start(5)))
             .does([Effect::NoteIpcSerial(4), Effect::DeletePaxos(TxId(5)), open(5)])
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_063_the_layout_version_is_the_writers() {
+    fn jn_063_segment_uses_the_writers_layout_version() {
         let state = Given::written_by(2).state();
         let layout_version = LayoutVersion(-99);
         let request = StartLogSegment { layout_version, ..start(1) };
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_064_two_files_that_start_together_are_refused() {
+    fn jn_064_two_files_with_the_same_first_txid_are_refused() {
         let state = Given::written_by(2).files([file(5, None), file(5, 7)]).state();
         decided(&state, start_log_segment(&state, &Facts::default(), &start(5)))
             .fails("IllegalStateException", "More than one log segment")
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_065_one_transaction_is_overwritten_and_readers_lose_sight_of_it() {
+    fn jn_065_segment_with_one_transaction_is_overwritten_and_hidden_from_readers() {
         let one = file(5, None);
         let state = Given::written_by(1).promised(2).files([one]).highest(5).cached(5, 5).state();
         let scan = Query::Scan(ScanTarget::Segment(one));
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_older_writer_left_in_progress_is_not_passed_off_as_the_new_ones() {
+    fn older_writers_in_progress_segment_is_not_attributed_to_the_new_writer() {
         let left = file(1, None);
         let given = || Given::written_by(1).promised(2).known(left, tail(4));
         let moved = |before: &[Effect]| {
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_new_writer_itself_recovered_here_stays_in_progress() {
+    fn segment_recovered_by_the_new_writer_stays_in_progress() {
         let state = Given::written_by(1).promised(2).known(file(1, None), tail(4)).state();
         decided(&state, start_log_segment(&state, &with_record(Some(2)), &start(5)))
             .does([
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_that_no_name_can_hold_is_refused() {
+    fn txid_that_no_file_name_can_represent_is_refused() {
         let state = Given::written_by(2).serial(3).open(5, 9).state();
         decided(&state, start_log_segment(&state, &Facts::default(), &start(-3)))
             .fails("IllegalArgumentException", "cannot start at txid -3")

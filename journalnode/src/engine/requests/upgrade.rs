@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_107_finalizing_is_left_to_the_disk_even_unformatted() {
+    fn jn_107_finalizing_an_upgrade_is_delegated_to_storage_even_if_unformatted() {
         for given in [Given::unformatted(), Given::written_by(2).open(5, 9)] {
             let state = given.state();
             decided(&state, finalize_upgrade(&state))
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_106_a_rollback_keeps_the_promises_given_meanwhile() {
+    fn jn_106_rollback_keeps_epochs_promised_since_the_upgrade() {
         let state = Given::written_by(2).promised(3).serial(7).open(5, 9).state();
         let facts = versions(Some(storage(-66, 0)), Some(storage(-67, 9)));
         let [promise, writer] = kept(3, 2);
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_108_previous_decides_if_it_exists() {
+    fn jn_108_rollback_check_uses_the_previous_directory_if_it_exists() {
         let state = Given::formatted().state();
         let current = || Some(storage(-67, 9));
         assert_eq!(
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_108_what_does_not_fit_is_refused() {
+    fn jn_108_incompatible_storage_info_is_refused() {
         let other_cluster = StorageInfo { cluster_id: "CID-y".into(), ..storage(-66, 0) };
         let other_namespace = StorageInfo { namespace_id: 1, ..storage(-66, 0) };
         let inconsistent = "InconsistentFSStateException";
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_108_zero_and_the_empty_name_fit_everything() {
+    fn jn_108_namespace_id_0_and_empty_cluster_id_match_any_namespace() {
         let state = Given::formatted().state();
         let blank = StorageInfo { namespace_id: 0, cluster_id: String::new(), ..storage(-66, 0) };
         let facts = versions(Some(blank), None);
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn the_new_promises_are_the_old_ones_after_the_exchange() {
+    fn epochs_are_unchanged_after_a_rollback_swaps_directories() {
         let older = crate::engine::Contents {
             info: Some(storage(-66, 0)),
             last_promised_epoch: Epoch(1),
@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn out_of_service_is_not_healed_by_formatting() {
+    fn formatting_does_not_return_a_journal_to_service() {
         let state = Given::written_by(2).out_of_service().state();
         decided(&state, format(&state, &formatting(true).0))
             .fails("IOException", "restart this JournalNode")

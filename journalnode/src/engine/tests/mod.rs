@@ -48,7 +48,7 @@ fn generated_turns_make_progress() {
 
 /// Runs the life cycle of a healthy segment, with a crash after each effect of each request.
 #[test]
-fn jn_089_each_request_survives_a_crash_behind_each_of_its_effects() {
+fn jn_089_each_request_survives_a_crash_after_each_of_its_effects() {
     let actions = [
         Action::NewEpoch { above: 1 },
         Action::Start { off: 0 },
@@ -126,7 +126,7 @@ fn finalize(node: &mut Sim, epoch: i64) -> bool {
 }
 
 #[test]
-fn a_node_that_started_the_next_segment_does_not_vouch_for_what_it_missed_the_end_of() {
+fn node_that_started_the_next_segment_does_not_offer_its_incomplete_copy() {
     let mut node = left_behind();
     start(&mut node, 2, 10);
     promise(&mut node, 3);
@@ -137,7 +137,7 @@ fn a_node_that_started_the_next_segment_does_not_vouch_for_what_it_missed_the_en
 }
 
 #[test]
-fn a_recovery_that_did_not_reach_a_node_does_not_finish_its_copy() {
+fn recovery_that_missed_a_node_does_not_finalize_its_copy() {
     let mut node = left_behind();
     assert!(!finalize(&mut node, 2), "writer 2 wrote its transactions elsewhere");
     promise(&mut node, 3);

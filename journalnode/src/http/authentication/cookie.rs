@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_found_among_others_with_quotes_and_without() {
+    fn cookie_is_found_among_others_with_or_without_quotes() {
         let mut headers = HeaderMap::new();
         assert_eq!(shown(&headers), None);
         headers.append(COOKIE, "a=b; hadoop.auth=\"u=x&s=y=\"; c=d".parse().unwrap());
@@ -256,7 +256,7 @@ mod tests {
         "u=hdfs&p=hdfs&t=simple&e=1795397753847&s=uhu9gmdBv0UTWIOQjMiB5Dl3GA43j8Fb/0iGBeLAS4g=";
 
     #[test]
-    fn nodes_with_the_same_secret_sign_alike() {
+    fn nodes_with_the_same_secret_produce_the_same_signature() {
         let file = NamedTempFile::new().unwrap();
         fs::write(&file, "secret\n").unwrap();
         let (ours, other) = (Signer::new(Some(file.path())), Signer::new(None));
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn random_bytes_are_read_as_java_reads_them() {
+    fn binary_secret_is_decoded_as_in_java() {
         let read = |bytes: &[u8]| String::from_utf8(as_java_reads(bytes)).unwrap();
         for (bytes, text) in [
             (&b"a\xed\xa0\x80b"[..], "a\u{fffd}b"),

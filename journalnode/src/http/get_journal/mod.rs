@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_126_only_the_word_false_refuses_segments_in_progress() {
+    fn jn_126_only_the_value_false_excludes_in_progress_segments() {
         let ok = |query| SegmentRequest(&Query::parse(Some(query))).in_progress_ok();
         assert!(ok("") && ok("inProgressOk=") && ok("inProgressOk=no") && ok("inProgressOk=true"));
         assert!(!ok("inProgressOk=false") && !ok("inProgressOk=FALSE"));

@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn jn_133_the_layout_is_jacksons() {
+    fn jn_133_json_formatting_matches_jackson() {
         let bean = Value::Record(vec![
             ("name".into(), "a\"b".into()),
             ("ids".into(), vec!["x".to_owned(), "y".to_owned()].into()),

@@ -194,7 +194,7 @@ mod tests {
     use crate::types::LayoutVersion;
 
     #[test]
-    fn jn_134_storage_infos_are_texts_of_java_maps() {
+    fn jn_134_storage_infos_are_formatted_like_java_maps() {
         let info = StorageInfo {
             layout_version: LayoutVersion(-67),
             namespace_id: 1_711_363_522,

@@ -290,14 +290,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_read_or_refused(text in "\\PC{0,40}", name in "\\PC{0,20}") {
+        fn object_name_parser_never_panics(text in "\\PC{0,40}", name in "\\PC{0,20}") {
             if let Ok(pattern) = ObjectName::parse(&text) {
                 pattern.matches(&hadoop(&name));
             }
         }
 
         #[test]
-        fn a_text_matches_itself_with_any_part_replaced(a in "[a-z]{0,8}", b in "[a-z]{0,8}", c in "[a-z]{0,8}") {
+        fn text_matches_itself_with_any_part_replaced_by_a_wildcard(a in "[a-z]{0,8}", b in "[a-z]{0,8}", c in "[a-z]{0,8}") {
             let text = format!("{a}{b}{c}");
                         let pattern = format!("*:name={a}*{c},*");
             prop_assert!(fits(&pattern, &text));

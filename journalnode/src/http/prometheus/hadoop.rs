@@ -64,7 +64,7 @@ mod tests {
 
     /// The first four cases come from Hadoop's own test of its sink.
     #[test]
-    fn names_are_those_of_hadoops_sink() {
+    fn metric_names_match_hadoops_prometheus_sink() {
         for (record, metric, expected) in [
             ("rpcTime", "some", "rpc_time_some"),
             ("OMRpcTime", "OMInfoKeys", "om_rpc_time_om_info_keys"),

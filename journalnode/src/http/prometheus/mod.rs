@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn jn_132_only_an_explicit_no_turns_prom_off() {
+    fn jn_132_prom_endpoint_is_on_unless_explicitly_disabled() {
         let mut conf = Configuration::empty(Environment::empty());
         assert!(!is_refused(&conf));
         conf.set(ENABLED, "false", BUILT_IN);

@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_errors_of_the_system_can_be_temporary() {
+    fn only_operating_system_errors_can_be_transient() {
         let is_broken =
             |kind, text: &str| matches!(judge_text(kind, text.to_owned()), StoreError::Broken(_));
         let mismatch = "Corruption: block checksum mismatch: stored = 1, computed = 2 in /i/9.sst";

@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn one_call_is_on_its_way_at_a_time_and_serials_start_at_0() {
+    fn one_call_is_in_flight_at_a_time_and_serials_start_at_0() {
         let mut channel = Channel::new(100);
         channel.enqueue(ROUND, Call::StartSegment(TxId(1))).unwrap();
         channel.enqueue(ROUND, batch(1, 10)).unwrap();
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_uses_its_serial_up_and_ends_the_writing_until_the_next_segment() {
+    fn failed_call_consumes_its_serial_and_stops_writes_until_the_next_segment() {
         let mut channel = Channel::new(100);
         channel.enqueue(ROUND, batch(1, 10)).unwrap();
         channel.enqueue(ROUND, batch(2, 10)).unwrap();
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn heartbeats_go_once_a_second_even_if_they_fail() {
+    fn heartbeats_are_sent_once_a_second_even_if_they_fail() {
         let mut channel = Channel::new(100);
         channel.in_sync = false;
         let mut sent = |now| {
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn edits_beyond_the_limit_fail_for_this_node() {
+    fn edits_beyond_the_queue_limit_fail_for_this_node() {
         let mut channel = Channel::new(100);
         channel.enqueue(ROUND, batch(1, 150)).unwrap();
         let refused = channel.enqueue(ROUND, batch(2, 1));
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_asked_where_it_serves_segments_before_it_prepares() {
+    fn http_address_is_requested_before_preparing_recovery() {
         let mut channel = Channel::new(100);
         channel.enqueue(ROUND, Call::PrepareRecovery(TxId(1))).unwrap();
         let next = channel.next(at(0), EPOCH, None);

@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn our_own_pause_does_not_count() {
+    fn local_process_pause_does_not_count_toward_the_timeout() {
         let mut deadline = Deadline::new(Duration::ZERO, 20 * SECOND);
         assert!(!deadline.is_over(30 * SECOND), "28 seconds were slept away");
         assert!(!deadline.is_over(32 * SECOND));

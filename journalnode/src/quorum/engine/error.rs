@@ -177,7 +177,7 @@ mod tests {
     use crate::quorum::engine::{NodeFailure, NodeIndex};
 
     #[test]
-    fn an_error_names_every_node_and_why() {
+    fn error_names_every_node_and_its_reason() {
         let names = ["a:1", "b:2", "c:3"].map(str::to_owned);
         let mut tally = Tally::majority_of(3);
         tally.note(NodeIndex(2), Ok(()));

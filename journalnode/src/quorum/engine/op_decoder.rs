@@ -177,7 +177,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn pieces_do_not_matter(at in 0_usize..100, other in 0_usize..100) {
+        fn result_does_not_depend_on_chunk_boundaries(at in 0_usize..100, other in 0_usize..100) {
             let bytes = log(4);
             let (a, b) = (at.min(other), at.max(other).min(bytes.len()));
             let a = a.min(b);
@@ -186,7 +186,7 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_make_it_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+        fn decoder_never_panics(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
             let _ = decode(&[&log(1), &bytes]);
             let _ = decode(&[&bytes]);
         }
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn what_two_of_three_hold_is_durable() {
+    fn edits_on_two_of_three_nodes_are_durable() {
         let copies = [copy(b"abcde"), copy(b"abc"), copy(b"a")];
         assert_eq!(agreed_prefix(&copies, 2), copy(b"abc"));
         assert_eq!(agreed_prefix(&copies[..2], 2), copy(b"abc"));

@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_accepted_before_counts_with_its_epoch() {
+    fn previously_accepted_recovery_is_ranked_by_its_epoch() {
         let accepted = PreparedRecovery { accepted_in: Some(Epoch(5)), ..answer(11, true, 1) };
         assert_eq!(chosen(&[answer(19, true, 4), accepted]), (1, 11));
         assert_eq!(chosen(&[answer(19, true, 6), accepted]), (0, 19));
@@ -156,14 +156,14 @@ mod tests {
     }
 
     #[test]
-    fn two_finalized_ends_are_fatal() {
+    fn finalized_copies_with_different_ends_are_fatal() {
         let answers = numbered(&[answer(14, false, 1), answer(13, false, 1), nothing(1)]);
         let fault = RecoveryContradiction::TwoEnds { first: FIRST, one: TxId(13), other: TxId(14) };
         assert_eq!(choose(FIRST, &answers), Err(fault));
     }
 
     #[test]
-    fn what_is_committed_may_not_be_lost() {
+    fn recovery_must_not_lose_committed_edits() {
         let reported = PreparedRecovery { committed_txid: Some(TxId(13)), ..nothing(1) };
         let answers = numbered(&[answer(12, true, 1), reported]);
         assert!(matches!(
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_with_another_segment_is_refused() {
+    fn response_for_another_segment_is_refused() {
         let fault = RecoveryContradiction::OtherSegment { asked: TxId(11), told: FIRST };
         assert_eq!(choose(TxId(11), &numbered(&[answer(12, true, 1)])), Err(fault));
     }
@@ -197,7 +197,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_order_of_the_answers_does_not_matter(
+        fn order_of_responses_does_not_matter(
             (answers, shuffled) in prop::collection::vec(any_answer(), 0..6).prop_flat_map(|answers| {
                 let answers = numbered(&answers);
                 (Just(answers.clone()), Just(answers).prop_shuffle())
@@ -207,7 +207,7 @@ mod tests {
         }
 
         #[test]
-        fn a_choice_is_a_copy_that_holds_what_is_committed(
+        fn chosen_copy_contains_all_committed_edits(
             answers in prop::collection::vec(any_answer(), 0..6)
         ) {
             let answers = numbered(&answers);

@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn two_of_three_win_and_two_failures_lose() {
+    fn two_of_three_responses_decide_success_or_failure() {
         let mut tally = Tally::majority_of(3);
         assert_eq!(tally.note(NodeIndex(2), Ok(())), Verdict::Open);
         assert_eq!(tally.note(NodeIndex(2), Ok(())), Verdict::Open, "a node has one vote");
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn all_means_all() {
+    fn call_that_needs_all_nodes_fails_if_one_fails() {
         let mut tally = Tally::all_of(3);
         tally.note(NodeIndex(0), Ok(()));
         tally.note(NodeIndex(1), Ok(()));

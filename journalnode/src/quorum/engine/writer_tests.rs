@@ -166,7 +166,7 @@ fn a_segment_that_no_majority_has_needs_no_recovery() {
 }
 
 #[test]
-fn a_contradiction_ends_the_recovery() {
+fn contradictory_responses_abort_the_recovery() {
     let mut sim = Sim::new();
     sim.order(Order::Open);
     sim.answer_all(&state(1));
@@ -239,7 +239,7 @@ fn a_node_that_failed_gets_heartbeats_until_the_next_segment() {
 }
 
 #[test]
-fn a_lost_majority_ends_the_writer() {
+fn writer_aborts_when_it_loses_the_majority() {
     let mut sim = Sim::in_segment();
     sim.order(write(1, 1));
     sim.answer(0, Err(gone()));
@@ -274,7 +274,7 @@ fn timeout_applies_only_to_current_round() {
 }
 
 #[test]
-fn a_node_too_far_behind_fails_alone() {
+fn node_that_lags_too_far_fails_without_affecting_the_others() {
     let mut sim = Sim::in_segment();
     let mut first = 1;
     let dropped = loop {

@@ -109,12 +109,12 @@ fn check(name: &str, bounds: Bounds) {
 }
 
 #[test]
-fn every_promise_holds_without_faults() {
+fn invariants_hold_without_faults() {
     check("two writers", BASE);
 }
 
 #[test]
-fn every_promise_holds_when_a_node_crashes_under_a_writer() {
+fn invariants_hold_when_a_node_crashes_during_writing() {
     check("one writer, one crash", Bounds { writers: 1, crashes: 1, ..BASE });
 }
 
@@ -124,13 +124,13 @@ mod larger {
 
     #[test]
     #[ignore = "half a minute: `scripts/test all`"]
-    fn every_promise_holds_when_a_message_is_lost() {
+    fn invariants_hold_when_a_message_is_lost() {
         check("one loss", Bounds { losses: 1, wishes: ONE_TRANSACTION, ..BASE });
     }
 
     #[test]
     #[ignore = "half a minute: `scripts/test all`"]
-    fn every_promise_holds_when_a_node_crashes_behind_any_effect() {
+    fn invariants_hold_when_a_node_crashes_after_any_effect() {
         check("one crash", Bounds { crashes: 1, wishes: ONE_TRANSACTION, ..BASE });
     }
 }
@@ -141,7 +141,7 @@ mod largest {
 
     #[test]
     #[ignore = "minutes: `make model`"]
-    fn every_promise_holds_in_larger_bounds() {
+    fn invariants_hold_with_larger_bounds() {
         let shorter = Bounds { wishes: ONE_TRANSACTION, ..BASE };
         let two_segments = Wishes { segments: 2, ..TWO_TRANSACTIONS };
         check("one loss", Bounds { losses: 1, ..BASE });
@@ -156,7 +156,7 @@ mod largest {
     /// wrote or that was accepted in its recovery.
     #[test]
     #[ignore = "minutes: `make model`"]
-    fn every_promise_holds_for_segments_that_begin_unlike() {
+    fn invariants_hold_for_segments_whose_first_transactions_differ() {
         let wishes = Wishes { alike: false, ..ONE_TRANSACTION };
         check("begin unlike", Bounds { wishes, losses: 1, holds: 1, ..BASE });
     }

@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn a_finalized_copy_goes_before_one_in_progress() {
+    fn finalized_copy_is_preferred_to_an_in_progress_copy() {
         let stale = manifest("a", 3, &[(1, 9, true)]);
         let good = manifest("b", 8, &[(1, 5, false), (6, 8, true)]);
         let planned = plan(TxId(4), &[stale, good]);
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_in_progress_is_read_as_far_as_it_is_committed() {
+    fn in_progress_segment_is_read_up_to_the_committed_txid() {
         let behind = manifest("a", 4, &[(3, 5, true)]);
         let ahead = manifest("b", 6, &[(3, 9, true)]);
         let manifests = [behind, ahead];
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_purged_is_gone() {
+    fn purged_edits_are_reported_as_gone() {
         let purged = manifest("a", 30, &[(21, 30, false)]);
         let gone = ReadError::Gone { since: TxId(5), oldest: TxId(21) };
         assert_eq!(plan(TxId(5), std::slice::from_ref(&purged)), Err(gone));

@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn on_an_old_kernel_a_second_attempt_does_not_give_the_lock_back() {
+    fn second_attempt_does_not_release_the_lock_on_an_old_kernel() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("in_use.lock");
         // Closing this descriptor would release the lock.

@@ -267,7 +267,7 @@ mod tests {
     const MANY: usize = 5_000;
 
     #[test]
-    fn the_names_that_are_visited_are_those_that_are_listed() {
+    fn visiting_and_listing_a_directory_yield_the_same_names() {
         let directory = tempfile::tempdir().unwrap();
         for number in 0..MANY {
             let name = format!("edits_{number:019}-{number:019}");
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_that_is_not_there_is_not_found() {
+    fn missing_directory_is_reported_as_not_found() {
         let directory = tempfile::tempdir().unwrap();
         let gone = directory.path().join("gone");
         let error = RealDisk.visit_names(&gone, &mut |_| {}).unwrap_err();

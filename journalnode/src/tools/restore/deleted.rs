@@ -261,7 +261,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_missed_path_is_found_below_a_directory_that_was_moved() {
+    fn missing_path_is_found_below_a_moved_directory() {
         let moved = Change::Renamed("/a".to_owned(), "/t/a".to_owned());
         let place = |text| affected(&parse_query(text).unwrap(), &moved);
         assert_eq!(place("hdfs://ns//a/b/"), ("/a/b".to_owned(), Some("/t/a/b".to_owned())));

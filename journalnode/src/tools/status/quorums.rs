@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn one_quorum_of_several_nameservices_is_asked_once() {
+    fn quorum_shared_by_several_nameservices_is_queried_once() {
         let uri = "qjournal://n1:1/b";
         let found = of(&[("dfs.nameservices", "a,b"), (KEY, uri)]);
         assert_eq!(found, [(Some("b".into()), uri.into())]);

@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn an_in_progress_segment_with_successors_was_left() {
+    fn in_progress_segment_with_successors_is_reported_as_leftover() {
         assert_eq!(problems(&[(1, 3), (9, 12)], &[4, 13]), [Problem::LeftInProgress, gap(4, 8)]);
         assert_eq!(problems(&[(1, 3)], &[1]), [Problem::LeftInProgress], "and its own twin");
         assert_eq!(problems(&[(9, 3)], &[]), [Problem::Backwards]);

@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_segment_is_clean_and_counted() {
+    fn complete_segment_is_clean_and_counted() {
         let file = finalized(5, 7);
         let (facts, problems) = check_segment("n", file, &log(&[5, 6, 7])[..]).unwrap();
         assert_eq!(problems, []);

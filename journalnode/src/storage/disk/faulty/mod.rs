@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_synced_survives_and_the_rest_may_not() {
+    fn synced_data_survives_a_crash_and_unsynced_data_may_not() {
         let mut seen = [false; 2];
         for seed in 0..32 {
             let disk = FaultyDisk::new(seed);
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_lost_unless_its_directory_was_synced() {
+    fn directory_entry_is_lost_unless_its_directory_was_synced() {
         let survived = (0..32).filter(|seed| {
             let disk = FaultyDisk::new(*seed);
             create(&disk, "/a").sync_all().unwrap();
@@ -425,7 +425,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_disk_takes_what_fits() {
+    fn full_disk_accepts_a_partial_write() {
         let disk = FaultyDisk::new(0);
         let file = create(&disk, "/a");
         disk.set_free_space_bytes(3);
