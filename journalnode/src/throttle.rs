@@ -1,7 +1,7 @@
 use std::time::{Duration, Instant};
 
 /// The period in which one share of the bandwidth may be sent.
-const PERIOD: Duration = Duration::from_millis(500);
+const THROTTLE_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of periods whose unused shares are kept.
 const PERIODS_KEPT: u32 = 3;
 
@@ -17,7 +17,7 @@ pub(crate) struct Throttle {
 impl Throttle {
     /// Creates a throttle for the given rate, starting with one period's quota.
     pub(crate) fn new(bytes_per_second: u64, now: Instant) -> Self {
-        let share = u128::from(bytes_per_second) * PERIOD.as_millis() / 1000;
+        let share = u128::from(bytes_per_second) * THROTTLE_INTERVAL.as_millis() / 1000;
         // Java waits indefinitely if the share is 0.
         let share_bytes = i64::try_from(share).unwrap_or(i64::MAX).max(1);
         Self { share_bytes, period_start: now, left_bytes: share_bytes }
@@ -34,9 +34,9 @@ impl Throttle {
         self.left_bytes = self.left_bytes.saturating_sub(bytes);
         let mut free_at = now;
         while self.left_bytes <= 0 {
-            let period_end = self.period_start + PERIOD;
+            let period_end = self.period_start + THROTTLE_INTERVAL;
             free_at = free_at.max(period_end);
-            if free_at < self.period_start + PERIOD * PERIODS_KEPT {
+            if free_at < self.period_start + THROTTLE_INTERVAL * PERIODS_KEPT {
                 self.period_start = period_end;
                 self.left_bytes = self.left_bytes.saturating_add(self.share_bytes);
             } else {
@@ -80,7 +80,7 @@ mod tests {
         let start = Instant::now();
         let mut throttle = Throttle::new(1, start);
         assert_eq!(throttle.piece_bytes(), 1);
-        assert!(throttle.sent(1, start) <= PERIOD);
+        assert!(throttle.sent(1, start) <= THROTTLE_INTERVAL);
         let mut fast = Throttle::new(u64::MAX, start);
         assert_eq!(fast.sent(1 << 30, start), Duration::ZERO);
     }

@@ -39,15 +39,15 @@ fn options_of(
     variables.retain(|_, value| !value.is_empty());
     let prefix = match scheme {
         ObjectStoreScheme::AmazonS3 => {
-            add_amazons_files(&mut variables)?;
+            add_aws_files(&mut variables)?;
             "AWS_"
         }
         ObjectStoreScheme::MicrosoftAzure => {
-            add_azures_names(&mut variables);
+            add_azure_variables(&mut variables);
             "AZURE_"
         }
         ObjectStoreScheme::GoogleCloudStorage => {
-            add_googles_key(&mut variables);
+            add_google_key(&mut variables);
             "GOOGLE_"
         }
         _ => return Ok(None),
@@ -65,7 +65,7 @@ fn options_of(
     Ok(Some(defaults.chain(variables).collect()))
 }
 
-fn add_amazons_files(variables: &mut Variables) -> Result<()> {
+fn add_aws_files(variables: &mut Variables) -> Result<()> {
     let uses_profile = !variables.contains_key(AWS_CREDENTIALS[0]);
     let profile = variables.get("AWS_PROFILE").map_or("default", String::as_str).to_owned();
     let home = variables.get("HOME").cloned().unwrap_or_default();
@@ -104,7 +104,7 @@ fn unsupported_key(settings: &[(String, String)]) -> Option<&'static str> {
 }
 
 /// Translates the variable names of the `az` command into the names that the library expects.
-fn add_azures_names(variables: &mut Variables) {
+fn add_azure_variables(variables: &mut Variables) {
     rename(variables, "AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_ACCOUNT_NAME");
     rename(variables, "AZURE_STORAGE_KEY", "AZURE_STORAGE_ACCOUNT_KEY");
     let connection = variables.remove("AZURE_STORAGE_CONNECTION_STRING").unwrap_or_default();
@@ -132,7 +132,7 @@ fn add_azures_names(variables: &mut Variables) {
 
 /// Reads the service account key, because the library accepts the key file only as UTF-8 without a
 /// byte order mark.
-fn add_googles_key(variables: &mut Variables) {
+fn add_google_key(variables: &mut Variables) {
     let key = variables.get("GOOGLE_APPLICATION_CREDENTIALS").map(|path| read_text(path));
     let has_other = variables.keys().any(|name| name.starts_with("GOOGLE_SERVICE_ACCOUNT"));
     let key = key.filter(|key| key.contains("\"service_account\"") && !has_other);

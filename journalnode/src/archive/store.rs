@@ -201,7 +201,7 @@ impl Store {
 
     fn failed(&self, what: &str, name: &str, error: &object_store::Error) -> anyhow::Error {
         let place = format!("{}/{name}", self.shown);
-        explained(place.trim_end_matches('/'), error).context(format!("cannot {what}"))
+        located_error(place.trim_end_matches('/'), error).context(format!("cannot {what}"))
     }
 }
 
@@ -235,7 +235,7 @@ fn decoded(part: &str) -> String {
 
 /// Returns an error with the location and the root cause. The outer errors are omitted, because
 /// they only name the libraries' own types.
-fn explained(place: &str, error: &(dyn std::error::Error + 'static)) -> anyhow::Error {
+fn located_error(place: &str, error: &(dyn std::error::Error + 'static)) -> anyhow::Error {
     StoreError(format!("{place}: {}", plain(&root_cause(error).to_string()))).into()
 }
 
@@ -292,7 +292,7 @@ impl Upload {
     }
 
     fn failed(&self, error: &io::Error) -> anyhow::Error {
-        explained(&self.shown, error).context("cannot write")
+        located_error(&self.shown, error).context("cannot write")
     }
 }
 

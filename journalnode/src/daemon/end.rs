@@ -29,7 +29,7 @@ pub(super) enum ShutdownCause {
 impl HandOverTrigger {
     /// Waits for a hand-over request. The next process waits only for this process to exit, so the
     /// previous process must have exited first.
-    async fn asked(&mut self) {
+    async fn await_request(&mut self) {
         self.requests.next().await;
         if !self.alone.is_set() {
             info!("the previous process is still running; handing over once it has exited");
@@ -49,7 +49,7 @@ impl ShutdownCause {
             tokio::select! {
                 biased;
                 exit = stop.as_mut() => return Self::Stopped(exit),
-                () = replaceable.asked() => {}
+                () = replaceable.await_request() => {}
             }
             let mut requested = None;
             let stopped = async { requested = Some(stop.as_mut().await) };

@@ -191,7 +191,7 @@ pub fn scan_from<S: ReadAt + ?Sized>(
     let mut window = Window::new(source);
     let start = begin(&mut window)?;
     let same = start.header == Some(checkpoint.header);
-    if !same || !checkpoint.is_there(&mut window, start.valid_bytes) {
+    if !same || !checkpoint.matches_file(&mut window, start.valid_bytes) {
         return scan(source, None).map(|scan| scan.whole_tail());
     }
     let last = Some(checkpoint.last);
@@ -201,7 +201,7 @@ pub fn scan_from<S: ReadAt + ?Sized>(
 
 impl Checkpoint {
     /// Whether its last operation is still in place. False if the offset cannot be read.
-    fn is_there<S: ReadAt + ?Sized>(&self, window: &mut Window<'_, S>, first_op: u64) -> bool {
+    fn matches_file<S: ReadAt + ?Sized>(&self, window: &mut Window<'_, S>, first_op: u64) -> bool {
         let possible = first_op <= self.last_op_offset && self.last_op_offset < self.offset;
         if !possible || TxId::from_java(self.last.0).is_none() {
             return false;

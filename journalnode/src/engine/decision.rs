@@ -203,7 +203,7 @@ impl Facts {
     }
 
     /// Returns the result of a query, or stops the decision to request it.
-    fn ask(&self, query: Query) -> Result<Answer, Stop> {
+    fn require_answer(&self, query: Query) -> Result<Answer, Stop> {
         match self.known.iter().find(|(known, _)| *known == query) {
             Some((_, Ok(answer))) => Ok(answer.clone()),
             Some((_, Err(fault))) => Err(fault.clone().into()),
@@ -212,35 +212,35 @@ impl Facts {
     }
 
     pub(super) fn tail(&self, target: ScanTarget) -> Result<Tail, Stop> {
-        match self.ask(Query::Scan(target))? {
+        match self.require_answer(Query::Scan(target))? {
             Answer::Tail(tail) => Ok(tail),
             other => Err(mismatch(&other)),
         }
     }
 
     pub(super) fn paxos(&self, first: TxId) -> Result<Option<PaxosRecord>, Stop> {
-        match self.ask(Query::Paxos(first))? {
+        match self.require_answer(Query::Paxos(first))? {
             Answer::Paxos(record) => Ok(record),
             other => Err(mismatch(&other)),
         }
     }
 
     pub(super) fn free_space_bytes(&self) -> Result<u64, Stop> {
-        match self.ask(Query::FreeSpace)? {
+        match self.require_answer(Query::FreeSpace)? {
             Answer::FreeSpace(bytes) => Ok(bytes),
             other => Err(mismatch(&other)),
         }
     }
 
     pub(super) fn download(&self, first: TxId, epoch: Epoch) -> Result<bool, Stop> {
-        match self.ask(Query::Download { first, epoch })? {
+        match self.require_answer(Query::Download { first, epoch })? {
             Answer::Download(exists) => Ok(exists),
             other => Err(mismatch(&other)),
         }
     }
 
     pub(super) fn fetched(&self, fetch: Fetch) -> Result<(), Stop> {
-        match self.ask(Query::Fetch(fetch))? {
+        match self.require_answer(Query::Fetch(fetch))? {
             Answer::Fetched => Ok(()),
             other => Err(mismatch(&other)),
         }
@@ -263,7 +263,7 @@ impl Facts {
     }
 
     pub(super) fn version(&self, query: Query) -> Result<Option<StorageInfo>, Stop> {
-        match self.ask(query)? {
+        match self.require_answer(query)? {
             Answer::Version(info) => Ok(info),
             other => Err(mismatch(&other)),
         }

@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 #[derive(Debug)]
 pub(super) struct Activity {
     started: Instant,
-    figures: Mutex<Figures>,
+    stats: Mutex<RequestStats>,
 }
 
 /// A snapshot of the counters. Times are in milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(super) struct Figures {
+pub(super) struct RequestStats {
     pub(super) requests: u64,
     pub(super) active: u64,
     pub(super) active_max: u64,
@@ -34,19 +34,19 @@ pub(super) struct Ongoing {
 
 impl Default for Activity {
     fn default() -> Self {
-        Self { started: Instant::now(), figures: Mutex::default() }
+        Self { started: Instant::now(), stats: Mutex::default() }
     }
 }
 
 impl Activity {
     /// Counts a request until the returned value is dropped.
     pub(super) fn begin(activity: &Arc<Self>) -> Ongoing {
-        activity.update(Figures::begin);
+        activity.update(RequestStats::begin);
         Ongoing { activity: Arc::clone(activity), since: Instant::now(), answer: None }
     }
 
-    pub(super) fn figures(&self) -> Figures {
-        *self.figures.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn stats(&self) -> RequestStats {
+        *self.stats.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the time since counting began.
@@ -54,8 +54,8 @@ impl Activity {
         self.started.elapsed()
     }
 
-    fn update(&self, change: impl FnOnce(&mut Figures)) {
-        change(&mut self.figures.lock().unwrap_or_else(PoisonError::into_inner));
+    fn update(&self, change: impl FnOnce(&mut RequestStats)) {
+        change(&mut self.stats.lock().unwrap_or_else(PoisonError::into_inner));
     }
 }
 
@@ -69,11 +69,11 @@ impl Ongoing {
 impl Drop for Ongoing {
     fn drop(&mut self) {
         let (took, answer) = (self.since.elapsed(), self.answer);
-        self.activity.update(|figures| figures.end(took, answer));
+        self.activity.update(|stats| stats.end(took, answer));
     }
 }
 
-impl Figures {
+impl RequestStats {
     fn begin(&mut self) {
         self.requests += 1;
         self.active += 1;
@@ -109,7 +109,7 @@ impl Figures {
 
 /// Shortest period for measuring a rate, so that pages requested in quick succession show the same
 /// value.
-const PERIOD: Duration = Duration::from_secs(1);
+const MIN_SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// `TotalRequestsPerSecond`: the growth rate of a counter between its last two readings.
 #[derive(Debug)]
@@ -131,7 +131,7 @@ impl RequestRate {
     pub(super) fn per_second(&self, total: u64, now: Instant) -> u64 {
         let mut sample = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let elapsed = now.saturating_duration_since(sample.at);
-        if elapsed >= PERIOD {
+        if elapsed >= MIN_SAMPLE_INTERVAL {
             let grown = total.saturating_sub(sample.total) as f64;
             let per_second = (grown / elapsed.as_secs_f64()).round() as u64;
             *sample = Sample { at: now, total, per_second };
@@ -146,14 +146,14 @@ mod tests {
 
     #[test]
     fn times_are_summed_up() {
-        let mut figures = Figures::default();
+        let mut stats = RequestStats::default();
         for millis in [2, 4, 9] {
-            figures.begin();
-            figures.end(Duration::from_millis(millis), Some((200, 10)));
+            stats.begin();
+            stats.end(Duration::from_millis(millis), Some((200, 10)));
         }
-        assert_eq!((figures.time_mean(), figures.time_max, figures.time_total), (5.0, 9, 15));
-        assert!((figures.time_deviation() - 13.0_f64.sqrt()).abs() < 1e-9);
-        assert_eq!((figures.responses, figures.response_bytes), ([0, 3, 0, 0, 0], 30));
+        assert_eq!((stats.time_mean(), stats.time_max, stats.time_total), (5.0, 9, 15));
+        assert!((stats.time_deviation() - 13.0_f64.sqrt()).abs() < 1e-9);
+        assert_eq!((stats.responses, stats.response_bytes), ([0, 3, 0, 0, 0], 30));
     }
 
     #[test]
@@ -161,9 +161,9 @@ mod tests {
         let activity = Arc::new(Activity::default());
         drop(Activity::begin(&activity));
         Activity::begin(&activity).answered(404, 1);
-        let figures = activity.figures();
-        assert_eq!((figures.requests, figures.active, figures.active_max), (2, 0, 1));
-        assert_eq!(figures.responses, [0, 0, 0, 1, 0]);
+        let stats = activity.stats();
+        assert_eq!((stats.requests, stats.active, stats.active_max), (2, 0, 1));
+        assert_eq!(stats.responses, [0, 0, 0, 1, 0]);
     }
 
     #[test]
@@ -171,8 +171,11 @@ mod tests {
         let start = Instant::now();
         let rate = RequestRate::new(start);
         assert_eq!(rate.per_second(50, start), 0);
-        assert_eq!(rate.per_second(100, start + 10 * PERIOD), 10);
-        assert_eq!(rate.per_second(900, start + 10 * PERIOD + PERIOD / 2), 10);
-        assert_eq!(rate.per_second(100, start + 12 * PERIOD), 0);
+        assert_eq!(rate.per_second(100, start + 10 * MIN_SAMPLE_INTERVAL), 10);
+        assert_eq!(
+            rate.per_second(900, start + 10 * MIN_SAMPLE_INTERVAL + MIN_SAMPLE_INTERVAL / 2),
+            10
+        );
+        assert_eq!(rate.per_second(100, start + 12 * MIN_SAMPLE_INTERVAL), 0);
     }
 }

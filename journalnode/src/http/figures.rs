@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use crate::journal::{Journal, JournalStatus};
 
 /// One metric.
-pub(super) struct Figure<T> {
+pub(super) struct JournalMetric<T> {
     /// The name in `/metrics`, without the `journalnode_` prefix.
     pub(super) metric: &'static str,
     /// The attribute name in the `Journal-<jid>` bean, if any.
@@ -39,11 +39,11 @@ impl Reading {
     }
 }
 
-fn figure<T>(metric: &'static str, help: &'static str, value: T) -> Figure<T> {
-    Figure { metric, bean: None, help, value }
+fn metric<T>(metric: &'static str, help: &'static str, value: T) -> JournalMetric<T> {
+    JournalMetric { metric, bean: None, help, value }
 }
 
-impl<T> Figure<T> {
+impl<T> JournalMetric<T> {
     fn bean(self, name: &'static str) -> Self {
         Self { bean: Some(name), ..self }
     }
@@ -54,47 +54,47 @@ fn count(value: impl TryInto<i64>) -> Reading {
 }
 
 /// Returns the journal's counters.
-pub(super) fn counters(journal: &Journal) -> Vec<Figure<u64>> {
+pub(super) fn counters(journal: &Journal) -> Vec<JournalMetric<u64>> {
     let (metrics, scrub) = (journal.metrics(), journal.scrub_metrics());
     let (counted, [cache, disk]) = (metrics.counters(), metrics.edits_answers());
     let (misses, unsynced) =
         (metrics.cache_misses().misses(), counted.batches_written_while_lagging);
     vec![
-        figure("cache_misses", "Requests for edits that got a cache miss.", misses)
+        metric("cache_misses", "Requests for edits that got a cache miss.", misses)
             .bean("RpcRequestCacheMissAmountNumMisses"),
-        figure("batches_written", "Batches written.", counted.batches_written)
+        metric("batches_written", "Batches written.", counted.batches_written)
             .bean("BatchesWritten"),
-        figure("batches_unsynced", "Batches written without a sync.", unsynced)
+        metric("batches_unsynced", "Batches written without a sync.", unsynced)
             .bean("BatchesWrittenWhileLagging"),
-        figure("bytes_served", "Bytes of edits served to standbys.", counted.bytes_served_via_rpc)
+        metric("bytes_served", "Bytes of edits served to standbys.", counted.bytes_served_via_rpc)
             .bean("BytesServedViaRpc"),
-        figure("bytes_written", "Bytes of edits written.", counted.bytes_written)
+        metric("bytes_written", "Bytes of edits written.", counted.bytes_written)
             .bean("BytesWritten"),
-        figure(
+        metric(
             "segments_fetched",
             "Missing segments fetched from peers.",
             counted.edit_logs_synced,
         )
         .bean("NumEditLogsSynced"),
-        figure("empty_answers", "Requests for edits that found none.", counted.rpc_empty_responses)
+        metric("empty_answers", "Requests for edits that found none.", counted.rpc_empty_responses)
             .bean("RpcEmptyResponses"),
-        figure("txns_served", "Transactions served to standbys.", counted.txns_served_via_rpc)
+        metric("txns_served", "Transactions served to standbys.", counted.txns_served_via_rpc)
             .bean("TxnsServedViaRpc"),
-        figure("txns_written", "Transactions written.", counted.txns_written).bean("TxnsWritten"),
-        figure("edits_from_cache", "Requests answered from the cache.", cache),
-        figure("edits_from_disk", "Requests answered from the files.", disk),
-        figure(
+        metric("txns_written", "Transactions written.", counted.txns_written).bean("TxnsWritten"),
+        metric("edits_from_cache", "Requests answered from the cache.", cache),
+        metric("edits_from_disk", "Requests answered from the files.", disk),
+        metric(
             "scrub_segments",
             "Finalized segments checked by the scrub.",
             scrub.segments_checked(),
         ),
-        figure("scrub_bytes", "Bytes read by the scrub.", scrub.bytes_checked()),
-        figure("segments_healed", "Damaged segments replaced.", scrub.segments_healed()),
+        metric("scrub_bytes", "Bytes read by the scrub.", scrub.bytes_checked()),
+        metric("segments_healed", "Damaged segments replaced.", scrub.segments_healed()),
     ]
 }
 
 /// Returns the journal's gauges. Reads the free space from a disk that may hang.
-pub(super) fn gauges(journal: &Journal, status: &JournalStatus) -> Vec<Figure<Reading>> {
+pub(super) fn gauges(journal: &Journal, status: &JournalStatus) -> Vec<JournalMetric<Reading>> {
     use Reading::{Absent, Age, Flag, Number, OfFormatted};
     const STALLED: &str =
         "Age of the oldest pending disk operation, or of a request queued behind it.";
@@ -109,35 +109,35 @@ pub(super) fn gauges(journal: &Journal, status: &JournalStatus) -> Vec<Figure<Re
     let disk = status.running.map_or(Duration::ZERO, |running| now - running.since);
     let [filled, needed] = journal.metrics().back_fill().map(count);
     vec![
-        figure("last_txid", "Last transaction written.", Number(status.highest_written.0))
+        metric("last_txid", "Last transaction written.", Number(status.highest_written.0))
             .bean("LastWrittenTxId"),
-        figure(
+        metric(
             "promised_epoch",
             "Last promised epoch; lower epochs are rejected.",
             OfFormatted(promised),
         )
         .bean("LastPromisedEpoch"),
-        figure("writer_epoch", "Epoch that last started a segment.", OfFormatted(writer))
+        metric("writer_epoch", "Epoch that last started a segment.", OfFormatted(writer))
             .bean("LastWriterEpoch"),
-        figure("lag_txns", "Transactions behind the quorum.", OfFormatted(status.lag_txns))
+        metric("lag_txns", "Transactions behind the quorum.", OfFormatted(status.lag_txns))
             .bean("CurrentLagTxns"),
-        figure("failed_segments", "Segments closed because the disk failed.", count(failed))
+        metric("failed_segments", "Segments closed because the disk failed.", count(failed))
             .bean("FailedSegments"),
-        figure("out_of_service", "1 if the journal rejects changes.", Flag(is_out))
+        metric("out_of_service", "1 if the journal rejects changes.", Flag(is_out))
             .bean("OutOfService"),
-        figure("free_space_bytes", "Free space for this journal.", free).bean("FreeSpaceBytes"),
-        figure("free_space_reserve_bytes", "Free space required to start a segment.", reserve)
+        metric("free_space_bytes", "Free space for this journal.", free).bean("FreeSpaceBytes"),
+        metric("free_space_reserve_bytes", "Free space required to start a segment.", reserve)
             .bean("FreeSpaceReserveBytes"),
-        figure("cache_bytes", "Size of the edits cache.", cached).bean("EditsCacheBytes"),
-        figure("damaged_segments", "Damaged finalized segments.", count(damaged))
+        metric("cache_bytes", "Size of the edits cache.", cached).bean("EditsCacheBytes"),
+        metric("damaged_segments", "Damaged finalized segments.", count(damaged))
             .bean("DamagedSegments"),
-        figure("stalled_seconds", STALLED, Age(status.stalled_for(now))).bean("StalledMillis"),
-        figure("disk_stalled_seconds", "Age of the pending disk operation.", Age(disk)),
-        figure("formatted", "1 if the journal is formatted.", Flag(status.is_formatted())),
-        figure("committed_txid", "Last transaction known to be committed.", Number(committed)),
-        figure("segments", "Segments on disk.", count(status.segments)),
-        figure("out_of_step", "1 if the writer has excluded this node.", Flag(is_left_out)),
-        figure("backfill_segments", "Segments fetched after the directory was lost.", filled),
-        figure("backfill_segments_needed", "Segments to fetch before rejoining.", needed),
+        metric("stalled_seconds", STALLED, Age(status.stalled_for(now))).bean("StalledMillis"),
+        metric("disk_stalled_seconds", "Age of the pending disk operation.", Age(disk)),
+        metric("formatted", "1 if the journal is formatted.", Flag(status.is_formatted())),
+        metric("committed_txid", "Last transaction known to be committed.", Number(committed)),
+        metric("segments", "Segments on disk.", count(status.segments)),
+        metric("out_of_step", "1 if the writer has excluded this node.", Flag(is_left_out)),
+        metric("backfill_segments", "Segments fetched after the directory was lost.", filled),
+        metric("backfill_segments_needed", "Segments to fetch before rejoining.", needed),
     ]
 }

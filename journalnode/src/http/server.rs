@@ -197,7 +197,7 @@ struct End {
 }
 
 impl End {
-    async fn comes(&self) {
+    async fn wait(&self) {
         tokio::select! {
             () = self.stop.cancelled() => {}
             () = self.slot.wanted(self.request_time) => {}
@@ -222,15 +222,15 @@ async fn accept_connection(
         let files = FileQueue::default();
         let stream = FileSocket::new(stream, files.clone(), blocking);
         let router = router.layer(Extension(files));
-        return serve(stream, router, options, end.comes()).await;
+        return serve(stream, router, options, end.wait()).await;
     };
     let handshake = timeout(options.idle_timeout, tls.accept(stream));
     let shaken = tokio::select! {
         shaken = handshake => shaken,
-        () = end.comes() => return,
+        () = end.wait() => return,
     };
     match shaken {
-        Ok(Ok(stream)) => serve(stream, router, options, end.comes()).await,
+        Ok(Ok(stream)) => serve(stream, router, options, end.wait()).await,
         Ok(Err(error)) => debug!("TLS handshake with a client failed: {error}"),
         // The handshake timed out.
         Err(_) => {}

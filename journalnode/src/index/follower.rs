@@ -79,7 +79,7 @@ impl Follower {
                 Err(panic) => return self.give_up(&panic.to_string()),
             };
             if !more {
-                self.stopping.run_until_cancelled(self.rest(&mut idleness)).await;
+                self.stopping.run_until_cancelled(self.await_next_poll(&mut idleness)).await;
             }
         }
         if let Err(panic) = spawn_blocking(move || index_loop.close()).await {
@@ -94,7 +94,7 @@ impl Follower {
     }
 
     /// Waits for the next check. History events are not delayed further on an idle node.
-    async fn rest(&self, idleness: &mut Idleness) {
+    async fn await_next_poll(&self, idleness: &mut Idleness) {
         let summaries = self.journals.loaded().iter().map(|journal| journal.summary()).collect();
         let interval = idleness.next_interval(summaries, Instant::now());
         if interval == POLL_INTERVAL {
@@ -127,7 +127,7 @@ impl Idleness {
 }
 
 /// The maximum time spent on finalized segments before everything else is checked again.
-const TURN: Duration = Duration::from_secs(1);
+const TIME_SLICE: Duration = Duration::from_secs(1);
 
 /// Polls all journals in a loop. Blocking.
 #[derive(Debug)]
@@ -242,10 +242,10 @@ impl IndexLoop {
         entries: &Entries,
         journals: &[Arc<Journal>],
     ) -> Result<(), IndexFault> {
-        let deadline = Instant::now() + TURN;
+        let deadline = Instant::now() + TIME_SLICE;
         let is_new = self.followed.values().any(IndexedJournal::is_new);
         let mut missing = self.missing();
-        if self.rebuild.is_none() && Rebuild::is_worth(missing, is_new) {
+        if self.rebuild.is_none() && Rebuild::is_worth_reporting(missing, is_new) {
             self.rebuild = Some(Rebuild::begin(missing));
         }
         while missing > 0 && Instant::now() < deadline {

@@ -84,14 +84,14 @@ impl Index {
     /// Returns the newest position at or before a transaction from which a scan of its segment may
     /// start. Reads the index: blocks the thread.
     pub fn position(&self, journal: &JournalId, txid: TxId) -> Option<Position> {
-        let found = self.ask(|entries| entries.position(journal, txid)).ok().flatten();
-        self.0.counters.asked(found)
+        let found = self.with_entries(|entries| entries.position(journal, txid)).ok().flatten();
+        self.0.counters.count_lookup(found)
     }
 
     /// Returns the point up to which the segment in progress that starts with `first` was read and
     /// found good. Answers from memory.
     pub fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint> {
-        self.0.counters.asked(self.0.checkpoint(journal, first))
+        self.0.counters.count_lookup(self.0.checkpoint(journal, first))
     }
 
     /// Queues an event for a journal's history. Never blocks: if the queue is full, the event is
@@ -108,28 +108,28 @@ impl Index {
         journal: &JournalId,
         query: HistoryQuery,
     ) -> Result<Vec<HistoryEvent>, IndexError> {
-        self.ask(|entries| entries.events(journal, query))
+        self.with_entries(|entries| entries.events(journal, query))
     }
 
     /// Returns the record of a finalized segment. Reads the index, which blocks the thread.
     pub fn segment_record(&self, journal: &JournalId, file: SegmentFile) -> Option<SegmentRecord> {
-        self.ask(|entries| entries.record(journal, file)).ok().flatten()
+        self.with_entries(|entries| entries.record(journal, file)).ok().flatten()
     }
 
     /// Returns the records of all finalized segments of a journal. Blocks the thread.
     pub fn segment_records(&self, journal: &JournalId) -> Vec<SegmentRecord> {
-        self.ask(|entries| entries.records(journal)).unwrap_or_default()
+        self.with_entries(|entries| entries.records(journal)).unwrap_or_default()
     }
 
     /// Writes the record of a finalized segment. Blocks the thread.
     pub fn put_segment_record(&self, journal: &JournalId, record: &SegmentRecord) {
         // If this fails, the segment is read again later.
-        let _ = self.ask(|entries| entries.write_record(journal, record));
+        let _ = self.with_entries(|entries| entries.write_record(journal, record));
     }
 
     /// Removes the entries for a finalized segment whose file was replaced. Blocks the thread.
     pub fn forget_segment(&self, journal: &JournalId, file: SegmentFile) {
-        let _ = self.ask(|entries| entries.forget_finished(journal, &[file]));
+        let _ = self.with_entries(|entries| entries.forget_finished(journal, &[file]));
         self.0.generation.fetch_add(1, Relaxed);
     }
 
@@ -140,7 +140,7 @@ impl Index {
         let _ = timeout(max_wait, opened).await;
     }
 
-    fn ask<T>(
+    fn with_entries<T>(
         &self,
         question: impl FnOnce(&entries::Entries) -> Result<T, StoreError>,
     ) -> Result<T, IndexError> {
@@ -259,7 +259,7 @@ struct Counters {
 
 impl Counters {
     /// Counts a lookup as a hit or a miss, and returns its result.
-    fn asked<T>(&self, answer: Option<T>) -> Option<T> {
+    fn count_lookup<T>(&self, answer: Option<T>) -> Option<T> {
         let counter = if answer.is_some() { &self.hits } else { &self.misses };
         counter.fetch_add(1, Relaxed);
         answer

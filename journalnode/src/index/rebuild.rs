@@ -11,7 +11,7 @@ use super::IndexState;
 const MANY: u64 = 8;
 
 /// The time until progress is first logged: most rebuilds are complete by then.
-const FIRST_REPORT: Duration = Duration::from_secs(10);
+const FIRST_REPORT_DELAY: Duration = Duration::from_secs(10);
 
 /// The interval of the later progress messages.
 const REPORT_INTERVAL: Duration = Duration::from_secs(60);
@@ -26,14 +26,14 @@ pub(crate) struct Rebuild {
 
 impl Rebuild {
     /// Whether this many missing segments are worth a progress report.
-    pub(crate) fn is_worth(missing: u64, is_new: bool) -> bool {
+    pub(crate) fn is_worth_reporting(missing: u64, is_new: bool) -> bool {
         missing >= MANY || (missing > 0 && is_new)
     }
 
     pub(crate) fn begin(missing: u64) -> Self {
         info!("index: reading {missing} finalized segments");
         let begun = Instant::now();
-        Self { done: 0, begun, report_at: begun + FIRST_REPORT }
+        Self { done: 0, begun, report_at: begun + FIRST_REPORT_DELAY }
     }
 
     pub(crate) fn read_one(&mut self) {

@@ -58,7 +58,7 @@ impl StoreManager {
     /// Returns the entries, opened now if necessary; `None` if the index is unavailable.
     pub(super) fn entries(&mut self) -> Option<Entries> {
         if let Some(entries) = self.shared.entries() {
-            if self.is_there() {
+            if self.exists_on_disk() {
                 return Some(entries);
             }
             drop(entries);
@@ -73,10 +73,10 @@ impl StoreManager {
 
     /// Handles a failed read or write of the store.
     pub(super) fn failed(&mut self, error: &StoreError) {
-        let is_there = self.is_there();
+        let exists_on_disk = self.exists_on_disk();
         self.close();
         match error {
-            _ if !is_there => self.removed(),
+            _ if !exists_on_disk => self.removed(),
             StoreError::Broken(why) => self.set_aside(why),
             StoreError::Failed(why) => self.off(why),
         }
@@ -94,7 +94,7 @@ impl StoreManager {
         }
     }
 
-    fn is_there(&self) -> bool {
+    fn exists_on_disk(&self) -> bool {
         self.store.join(MARK).exists()
     }
 

@@ -64,7 +64,7 @@ impl Tail {
                 Err(failure) => {
                     let since = *missing_since.get_or_insert_with(Instant::now);
                     if self.is_purged() || since.elapsed() > MISSING_TXN_TIMEOUT {
-                        return Err(not_had(&failure));
+                        return Err(failure_status(&failure));
                     }
                     let _ = timeout(POLL_INTERVAL, self.wait()).await;
                 }
@@ -148,7 +148,7 @@ fn segment_of(journal: &Journal, txid: TxId) -> Option<TxId> {
     finished.or_else(|| journal.status().open_segment.filter(|first| *first <= txid))
 }
 
-fn not_had(failure: &Failure) -> Status {
+fn failure_status(failure: &Failure) -> Status {
     match failure {
         Failure::Refused(Refusal::CacheMiss { text, .. }) => Status::not_found(text.clone()),
         other => Status::internal(other.to_string()),

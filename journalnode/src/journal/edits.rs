@@ -59,7 +59,7 @@ impl Journal {
     /// Reads the edits that the engine requests. A read error is logged instead of being returned,
     /// so the reader only learns that the edits are not available on this node.
     pub(super) fn read_edits(&self, query: &EditsQuery) -> Answer {
-        let read = self.files.read_edits(query, self.place(query));
+        let read = self.files.read_edits(query, self.start_position(query));
         if let Some(next) = read.next {
             self.positions.remember(next);
         }
@@ -71,7 +71,7 @@ impl Journal {
 
     /// Returns the position to start reading at: the end of an earlier read, or a position from the
     /// hints, whichever is closer.
-    fn place(&self, query: &EditsQuery) -> Option<Position> {
+    fn start_position(&self, query: &EditsQuery) -> Option<Position> {
         let first = query.segments.first()?.first;
         let read = self.positions.nearest(first, query.since);
         if read.is_some_and(|read| read.txid == query.since) {
@@ -79,7 +79,7 @@ impl Journal {
         }
         let hint = self.hints.get().and_then(|hints| hints.position(&self.id, query.since));
         let hint = hint.filter(|hint| hint.segment_first == first && hint.txid <= query.since);
-        hint.into_iter().chain(read).max_by_key(|place| place.txid)
+        hint.into_iter().chain(read).max_by_key(|position| position.txid)
     }
 
     /// Finds the end of a file. The already verified part of an in-progress segment is not reread.

@@ -10,7 +10,7 @@ use crate::engine::{Effect, Outcome, SegmentDamage};
 use crate::types::SegmentFile;
 
 /// A sync that takes longer than this is logged. The writer times out after 20 seconds.
-const SLOW_SYNC: Duration = Duration::from_secs(1);
+const SLOW_SYNC_THRESHOLD: Duration = Duration::from_secs(1);
 
 /// Counts and logs effects that became durable.
 impl Journal {
@@ -22,7 +22,7 @@ impl Journal {
         };
         let txns = (last.0 - first.0 + 1) as u64;
         self.metrics.batch_written(txns, records.len() as u64, !sync, *took);
-        if *took > SLOW_SYNC {
+        if *took > SLOW_SYNC_THRESHOLD {
             warn!(journal = %self.id, txid = first.0, took_ms = took.as_millis() as u64,
                 "slow disk: writing and syncing a batch took {took:?} (transactions: {txns})");
         }

@@ -57,7 +57,7 @@ impl WriterWatch {
 
     /// Records a request. If the previous response went to the same writer, returns the time
     /// between that response and this request.
-    pub(super) fn asked(
+    pub(super) fn record_request(
         &mut self,
         by: SocketAddr,
         epoch: Epoch,
@@ -78,7 +78,7 @@ impl WriterWatch {
         answered.map(|answered| now.saturating_duration_since(answered))
     }
 
-    /// Notes that a request counted by [`asked`](Self::asked) was answered.
+    /// Notes that a request counted by [`record_request`](Self::record_request) was answered.
     pub(super) fn answered(&mut self, now: Instant) {
         self.waiting = self.waiting.saturating_sub(1);
         self.answered = (self.waiting == 0).then_some(now);
@@ -128,7 +128,7 @@ impl Journal {
         if epoch < self.state().last_promised_epoch {
             return TrackedRequest(None);
         }
-        let gap = self.writer_watch().asked(by, epoch, Instant::now(), SystemTime::now());
+        let gap = self.writer_watch().record_request(by, epoch, Instant::now(), SystemTime::now());
         if let Some(gap) = gap {
             self.metrics.times().gaps.record(gap);
         }
@@ -161,7 +161,12 @@ impl Journal {
 
     /// Records how long a request waited for the owner lock. A late batch does not indicate a
     /// problem, because an idle writer sends no batches, but a long wait in the queue does.
-    pub(super) fn note_turn(&self, by: Option<SocketAddr>, waited: Duration, asked: Instant) {
+    pub(super) fn note_turn(
+        &self,
+        by: Option<SocketAddr>,
+        waited: Duration,
+        requested_at: Instant,
+    ) {
         let Some(by) = by else { return };
         self.metrics.times().waits.record(waited);
         if waited >= SLOW_WAIT_THRESHOLD
@@ -169,7 +174,7 @@ impl Journal {
         {
             warn!(journal = %self.id, peer = %by, "this node was slow, not the writer: a request \
                 waited {waited:.1?} for other work on this journal to finish, and was answered \
-                after {:.1?} (similar messages suppressed: {unreported})", asked.elapsed());
+                after {:.1?} (similar messages suppressed: {unreported})", requested_at.elapsed());
         }
     }
 
@@ -341,7 +346,7 @@ mod tests {
         fn ask(&mut self, by: &str, epoch: i64, ms: u64) -> Option<u128> {
             let at = SystemTime::UNIX_EPOCH + Duration::from_millis(ms);
             let now = self.start + Duration::from_millis(ms);
-            let gap = self.watch.asked(by.parse().unwrap(), Epoch(epoch), now, at);
+            let gap = self.watch.record_request(by.parse().unwrap(), Epoch(epoch), now, at);
             gap.map(|gap| gap.as_millis())
         }
 

@@ -178,7 +178,7 @@ impl JournalNode {
 
     /// Returns the journals loaded so far, by name.
     pub fn loaded(&self) -> Vec<Arc<Journal>> {
-        self.places().values().filter_map(|place| place.journal.get().cloned()).collect()
+        self.slots().values().filter_map(|slot| slot.journal.get().cloned()).collect()
     }
 
     /// Returns the journal of this name if it is loaded.
@@ -196,10 +196,7 @@ impl JournalNode {
 
     /// Returns the journals that failed to load on their last request, with the reasons.
     pub fn failed(&self) -> Vec<(JournalId, String)> {
-        self.places()
-            .iter()
-            .filter_map(|(id, place)| Some((id.clone(), place.failure()?)))
-            .collect()
+        self.slots().iter().filter_map(|(id, slot)| Some((id.clone(), slot.failure()?))).collect()
     }
 
     /// Returns the writer relation of a journal that has had a writer, but has received no request
@@ -248,8 +245,8 @@ impl JournalNode {
         let journal = Journal::resume(passed, disk, fetcher, &self.options, hints)?;
         self.share_disk(&journal);
         let journal = OnceCell::new_with(Some(Arc::new(journal)));
-        let place = JournalSlot { journal, ..JournalSlot::default() };
-        self.places().insert(id, Arc::new(place));
+        let slot = JournalSlot { journal, ..JournalSlot::default() };
+        self.slots().insert(id, Arc::new(slot));
         Ok(())
     }
 
@@ -276,20 +273,20 @@ impl JournalNode {
         journal
     }
 
-    fn places(&self) -> MutexGuard<'_, BTreeMap<JournalId, Arc<JournalSlot>>> {
+    fn slots(&self) -> MutexGuard<'_, BTreeMap<JournalId, Arc<JournalSlot>>> {
         self.journals.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn loaded_journal(&self, id: &JournalId) -> Option<Arc<Journal>> {
-        self.places().get(id)?.journal.get().cloned()
+        self.slots().get(id)?.journal.get().cloned()
     }
 
     async fn load(&self, id: JournalId, base: PathBuf) -> Result<Arc<Journal>, NodeError> {
         if self.left.load(Relaxed) {
             return Err(NodeError::Left);
         }
-        let place = self.place(&id)?;
-        let journal = place.journal.get_or_try_init(|| self.load_from(id, base, &place)).await?;
+        let slot = self.slot(&id)?;
+        let journal = slot.journal.get_or_try_init(|| self.load_from(id, base, &slot)).await?;
         Ok(Arc::clone(journal))
     }
 
@@ -297,18 +294,18 @@ impl JournalNode {
         &self,
         id: JournalId,
         base: PathBuf,
-        place: &JournalSlot,
+        slot: &JournalSlot,
     ) -> Result<Arc<Journal>, Failure> {
         let directory = base.join(id.as_str());
         // A writer retries every second, so log only the first attempt.
-        if place.failure().is_none() {
+        if slot.failure().is_none() {
             info!(journal = %id, "loading journal from {}", directory.display());
         }
         let (disk, fetcher) = (Arc::clone(&self.disk), Arc::clone(&self.fetcher));
         let hints = Arc::clone(&self.hints);
         let loaded =
             Journal::load(id.clone(), directory, disk, fetcher, &self.options, hints).await;
-        place.note(&id, loaded.as_ref().err());
+        slot.note(&id, loaded.as_ref().err());
         let journal = loaded?;
         self.share_disk(&journal);
         journal.served_since(self.started);
@@ -323,13 +320,13 @@ impl JournalNode {
     }
 
     /// Returns the slot of a journal, which is shared by all callers that wait for it to load.
-    fn place(&self, id: &JournalId) -> Result<Arc<JournalSlot>, NodeError> {
-        let mut journals = self.places();
-        if let Some(place) = journals.get(id) {
-            return Ok(Arc::clone(place));
+    fn slot(&self, id: &JournalId) -> Result<Arc<JournalSlot>, NodeError> {
+        let mut journals = self.slots();
+        if let Some(slot) = journals.get(id) {
+            return Ok(Arc::clone(slot));
         }
         if journals.len() >= EVICTION_THRESHOLD {
-            journals.retain(|_, place| is_formatted_or_in_use(place));
+            journals.retain(|_, slot| is_formatted_or_in_use(slot));
         }
         if journals.len() >= MAX_JOURNALS {
             return Err(NodeError::TooMany);
@@ -368,9 +365,9 @@ impl JournalSlot {
 }
 
 /// Whether the journal is formatted, or in use right now.
-fn is_formatted_or_in_use(place: &Arc<JournalSlot>) -> bool {
-    match place.journal.get() {
+fn is_formatted_or_in_use(slot: &Arc<JournalSlot>) -> bool {
+    match slot.journal.get() {
         Some(journal) => Arc::strong_count(journal) > 1 || journal.status().is_formatted(),
-        None => Arc::strong_count(place) > 1,
+        None => Arc::strong_count(slot) > 1,
     }
 }

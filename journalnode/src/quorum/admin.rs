@@ -5,7 +5,7 @@ use std::sync::Arc;
 use hadoop_ipc::client::Target;
 
 use super::engine::{Operation, QuorumError, Tally};
-use super::node_client::{NodeClient, ask};
+use super::node_client::{NodeClient, call_nodes};
 use super::{NamespaceInfo, QuorumOptions};
 use crate::types::JournalId;
 
@@ -32,7 +32,7 @@ impl QuorumAdmin {
         let call = async |node: Arc<NodeClient>| node.format(force).await;
         let limit = self.options.timeouts.administration;
         let tally = Tally::all_of(self.nodes.len());
-        ask(&self.nodes, Operation::Format, tally, limit, call).await.map(drop)
+        call_nodes(&self.nodes, Operation::Format, tally, limit, call).await.map(drop)
     }
 
     /// Whether each node has the journal, in the order of the nodes.
@@ -40,7 +40,7 @@ impl QuorumAdmin {
         let call = async |node: Arc<NodeClient>| node.is_formatted().await;
         let limit = self.options.timeouts.administration;
         let tally = Tally::all_of(self.nodes.len());
-        let tally = ask(&self.nodes, Operation::IsFormatted, tally, limit, call).await?;
+        let tally = call_nodes(&self.nodes, Operation::IsFormatted, tally, limit, call).await?;
         Ok(tally.successes().map(|(_, formatted)| *formatted).collect())
     }
 

@@ -160,7 +160,7 @@ fn failure(error: ClientError) -> NodeFailure {
 /// Calls all nodes in parallel, until `tally` is decided or the timeout expires. Calls that are
 /// still running are then abandoned, so this suits only reads and operations that must succeed on
 /// all nodes.
-pub(super) async fn ask<T, F>(
+pub(super) async fn call_nodes<T, F>(
     nodes: &[Arc<NodeClient>],
     operation: Operation,
     mut tally: Tally<T>,

@@ -93,7 +93,7 @@ impl Scrubber {
     }
 
     /// Returns the results for a journal's segments, locked against other checks.
-    async fn known_of(&self, journal: &Journal) -> MappedMutexGuard<'_, ScrubState> {
+    async fn lock_state(&self, journal: &Journal) -> MappedMutexGuard<'_, ScrubState> {
         let id = journal.id();
         let mut known = self.known.lock().await;
         if !known.contains_key(id) {
@@ -104,21 +104,21 @@ impl Scrubber {
 
     async fn scrub(&self, journal: &Arc<Journal>, interval: Duration) {
         let version = journal.segments_version();
-        if self.known_of(journal).await.rests(version) {
+        if self.lock_state(journal).await.is_idle(version) {
             return;
         }
         let segments = journal.finished_segments();
-        self.known_of(journal).await.forget_all_but(&segments);
+        self.lock_state(journal).await.forget_all_but(&segments);
         for &segment in &segments {
             if self.stopping.is_cancelled() {
                 return;
             }
-            let mut known = self.known_of(journal).await;
+            let mut known = self.lock_state(journal).await;
             if known.is_due(segment, interval) {
                 self.scrub_segment(journal, &mut known, segment, &self.pace).await;
             }
         }
-        self.known_of(journal).await.rest(version, &segments, interval);
+        self.lock_state(journal).await.become_idle(version, &segments, interval);
     }
 
     async fn scrub_segment(
@@ -148,7 +148,7 @@ impl Scrubber {
                 Finding::Sound
             }
             ScrubVerdict::Damaged(damage, content) => {
-                known.rest = None;
+                known.idle_until = None;
                 let ours = content.as_ref().map(Content::identity);
                 let repair = Repair { journal, peers, segment, record: record.as_ref(), ours };
                 let finding = self.heal(repair, &damage).await;
@@ -162,7 +162,7 @@ impl Scrubber {
             }
             ScrubVerdict::Unknown(why) => {
                 warn!(journal = %journal.id(), "{segment} could not be checked: {why}");
-                known.rest = None;
+                known.idle_until = None;
                 known.later.insert(segment, Instant::now() + pause(peers));
                 Finding::Unknown(why)
             }
@@ -279,7 +279,7 @@ struct ScrubState {
     /// The segments that must not be tried again before a time.
     later: BTreeMap<SegmentFile, Instant>,
     /// The time until which nothing is due, unless the list of segments changes from this version.
-    rest: Option<(u64, Instant)>,
+    idle_until: Option<(u64, Instant)>,
 }
 
 impl ScrubState {
@@ -291,16 +291,16 @@ impl ScrubState {
 
     /// Whether no segment can be due yet. This avoids a pass over all segments, of which there may
     /// be 100,000.
-    fn rests(&self, version: u64) -> bool {
-        self.rest.is_some_and(|(same, until)| same == version && Instant::now() < until)
+    fn is_idle(&self, version: u64) -> bool {
+        self.idle_until.is_some_and(|(same, until)| same == version && Instant::now() < until)
     }
 
     /// Pauses for [`MAX_IDLE_INTERVAL`] at most, because the age of a check depends on a clock
     /// that can be set. Does not pause if a segment was replaced and must be checked again.
-    fn rest(&mut self, version: u64, segments: &[SegmentFile], interval: Duration) {
+    fn become_idle(&mut self, version: u64, segments: &[SegmentFile], interval: Duration) {
         let known = |one: &SegmentFile| self.good.contains_key(one) || self.later.contains_key(one);
         if !segments.iter().all(known) {
-            self.rest = None;
+            self.idle_until = None;
             return;
         }
         let now = Instant::now();
@@ -309,7 +309,7 @@ impl ScrubState {
             interval.saturating_sub(SystemTime::now().duration_since(oldest).unwrap_or_default())
         });
         let retry = self.later.values().min().copied().unwrap_or(now + MAX_IDLE_INTERVAL);
-        self.rest = Some((version, retry.min(now + left.min(MAX_IDLE_INTERVAL))));
+        self.idle_until = Some((version, retry.min(now + left.min(MAX_IDLE_INTERVAL))));
     }
 
     fn is_due(&self, segment: SegmentFile, interval: Duration) -> bool {
@@ -423,7 +423,7 @@ impl Scrubber {
                 let _ = events.send(totals.progress(of)).await;
                 next_report = Instant::now() + REPORT_INTERVAL;
             }
-            let mut known = self.known_of(journal).await;
+            let mut known = self.lock_state(journal).await;
             // No other check adds to this counter while `known` is held.
             let before = journal.scrub_metrics().bytes_checked();
             let finding = self.scrub_segment(journal, &mut known, segment, pace).await;

@@ -94,7 +94,12 @@ impl Purged {
 
     /// Deletes `file` now if it is waiting to be deleted, because a new file is about to take its
     /// name.
-    pub(super) fn make_way(&mut self, disk: &dyn Disk, layout: &Layout, file: SegmentFile) {
+    pub(super) fn delete_if_pending(
+        &mut self,
+        disk: &dyn Disk,
+        layout: &Layout,
+        file: SegmentFile,
+    ) {
         if let Some(name) = self.0.remove(&file) {
             delete(disk, layout, &name);
         }

@@ -161,7 +161,7 @@ impl JournalStorage {
     pub fn settle(&mut self) -> Result<Option<(u64, u64, u64)>, StorageError> {
         let Some(segment) = self.segment.as_mut() else { return Ok(None) };
         match segment.sync() {
-            Ok(()) => Ok(Some(segment.place())),
+            Ok(()) => Ok(Some(segment.offsets())),
             Err(failure) => Err(self.recover_segment(failure)),
         }
     }
@@ -446,7 +446,7 @@ impl JournalStorage {
     fn install_synced(&mut self, first: TxId, last: TxId) -> Result<(), StorageError> {
         let file = SegmentFile::finalized(first, last);
         // A peer that missed a purge can bring back a segment that is still waiting to be deleted.
-        self.purged.make_way(self.disk.as_ref(), &self.layout, file);
+        self.purged.delete_if_pending(self.disk.as_ref(), &self.layout, file);
         let to = self.layout.segment(file);
         self.rename_new(&self.layout.synced(file), &to)?;
         Ok(self.disk.sync_dir(&self.layout.current)?)

@@ -136,7 +136,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn parser_never_panics_on_arbitrary_bytes(content in proptest::collection::vec(any::<u8>(), 0..40)) {
+        fn parser_never_panics_on_arbitrary_bytes(
+            content in proptest::collection::vec(any::<u8>(), 0..40),
+        ) {
             let _ = parse(Bytes::from(content));
         }
     }

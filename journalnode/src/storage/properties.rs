@@ -232,7 +232,9 @@ mod tests {
         }
 
         #[test]
-        fn parser_never_panics_on_arbitrary_bytes(content in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn parser_never_panics_on_arbitrary_bytes(
+            content in proptest::collection::vec(any::<u8>(), 0..200),
+        ) {
             let _ = parse(&content);
         }
 

@@ -106,7 +106,7 @@ impl SegmentWriter {
 
     /// Returns the offset of the next batch, the length of the file, and the offset of the last
     /// batch.
-    pub(super) fn place(&self) -> (u64, u64, u64) {
+    pub(super) fn offsets(&self) -> (u64, u64, u64) {
         (self.offset, self.len, self.last_batch)
     }
 

@@ -34,7 +34,7 @@ impl Membership {
     pub(super) async fn find(&mut self) -> Option<QuorumMembers> {
         let mut is_logged = false;
         while self.journal.strong_count() > 0 {
-            match self.ask().await {
+            match self.resolve_members().await {
                 Ok(Some(found)) if !found.others.is_empty() => {
                     self.known = Some(found.clone());
                     return Some(found);
@@ -66,10 +66,10 @@ impl Membership {
 
     /// Whether the set of nodes has changed since it was last found.
     pub(super) async fn has_changed(&self) -> bool {
-        self.can_change() && self.ask().await.is_ok_and(|now| now != self.known)
+        self.can_change() && self.resolve_members().await.is_ok_and(|now| now != self.known)
     }
 
-    async fn ask(&self) -> Result<Option<QuorumMembers>, SharedEditsError> {
+    async fn resolve_members(&self) -> Result<Option<QuorumMembers>, SharedEditsError> {
         let nameservice = self.nameservice.as_deref();
         QuorumMembers::of(&self.conf, self.id.as_str(), nameservice, self.own).await
     }

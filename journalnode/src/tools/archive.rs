@@ -87,7 +87,7 @@ pub struct Options {
 
 /// The interval between passes. If the whole cluster is lost, edits acknowledged since the last
 /// pass are lost too.
-const INTERVAL: Duration = Duration::from_secs(2);
+const PASS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The interval between passes, as a multiple of the time that Hadoop's JournalNodes spent
 /// resending known edits.
@@ -199,7 +199,7 @@ impl Options {
         snapshots: &RefCell<SnapshotStatus>,
     ) {
         let mut failure = None;
-        let mut pause = INTERVAL;
+        let mut pause = PASS_INTERVAL;
         loop {
             let begun = Instant::now();
             match self.pass(archiver, name, snapshots).await {
@@ -207,12 +207,16 @@ impl Options {
                     if failure.take().is_some() {
                         info!("archiving again, up to transaction {}", progress.last);
                     }
-                    pause = (progress.reading * PAUSE_FACTOR).clamp(INTERVAL, LONGEST_INTERVAL);
+                    pause =
+                        (progress.reading * PAUSE_FACTOR).clamp(PASS_INTERVAL, LONGEST_INTERVAL);
                 }
                 Err(error) => {
                     let text = format!("{error:#}");
-                    pause =
-                        if failure.is_some() { (pause * 2).min(RETRY_INTERVAL) } else { INTERVAL };
+                    pause = if failure.is_some() {
+                        (pause * 2).min(RETRY_INTERVAL)
+                    } else {
+                        PASS_INTERVAL
+                    };
                     if failure.as_ref() != Some(&text) {
                         warn!("{text}; trying again");
                     }

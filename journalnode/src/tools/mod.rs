@@ -128,7 +128,7 @@ fn definition() -> Command {
 }
 
 /// Returns the command that the user probably meant, if the arguments do not begin with a tool.
-fn meant_by(arguments: &[OsString]) -> Option<String> {
+fn suggested_command(arguments: &[OsString]) -> Option<String> {
     let words: Vec<_> = arguments.iter().map(|argument| argument.to_string_lossy()).collect();
     let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
     match words[..] {
@@ -185,7 +185,7 @@ impl Tools {
         }
         let given = own.get(1..).unwrap_or_default();
         let unknown = after_ignored(given);
-        let meant = meant_by(unknown).map(|command| format!("did you mean `{command}`?"));
+        let meant = suggested_command(unknown).map(|command| format!("did you mean `{command}`?"));
         let misplaced = (unknown.len() < given.len()).then(|| "nothing was started".to_owned());
         if let Some((word, advice)) = unknown.first().zip(meant.or(misplaced)) {
             let message = format!("unexpected argument '{}'; {advice}", word.display());

@@ -12,7 +12,7 @@ use crate::editlog::ReadAt;
 const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The rate and the remaining time are not shown until this much time has passed.
-const KNOWN_AFTER: Duration = Duration::from_secs(1);
+const ESTIMATE_DELAY: Duration = Duration::from_secs(1);
 
 /// A narrower bar is not drawn.
 const MIN_BAR_WIDTH: usize = 10;
@@ -103,7 +103,7 @@ impl Work {
         // Without any work the bar is full.
         let share = |whole: usize| (whole as u64 * done).checked_div(self.of);
         let share = |whole: usize| share(whole).map_or(whole, |share| share as usize);
-        let is_known = elapsed >= KNOWN_AFTER;
+        let is_known = elapsed >= ESTIMATE_DELAY;
         let left = remaining(done, self.of, elapsed).filter(|_| is_known);
         let left = left.map(|left| format!("{} left", span(left)));
         let mib = self.bytes as f64 / f64::from(1 << 20);

@@ -92,7 +92,7 @@ fn print(line: &str) -> io::Result<()> {
 }
 
 /// Returns the verdict as a word that scripts can rely on.
-fn word(verdict: Verdict) -> &'static str {
+fn verdict_name(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Damaged => "damaged",
         Verdict::Healed => "healed",
@@ -107,7 +107,7 @@ fn text(finding: &ScrubFinding, style: OutputStyle) -> String {
         Verdict::Damaged => Tone::Bad,
         Verdict::Healed | Verdict::Unknown | Verdict::Unspecified => Tone::Warning,
     };
-    let verdict = style.paint(Some(tone), word(finding.verdict()));
+    let verdict = style.paint(Some(tone), verdict_name(finding.verdict()));
     let rest = match (finding.verdict(), &finding.not_healed) {
         (Verdict::Healed, _) => {
             "; replaced by a good copy, the damaged file is kept next to it".into()
@@ -125,7 +125,7 @@ fn finding_json(finding: &ScrubFinding) -> Value {
         "journal": finding.journal,
         "first_txid": finding.first_txid,
         "last_txid": finding.last_txid,
-        "verdict": word(finding.verdict()),
+        "verdict": verdict_name(finding.verdict()),
         "what": finding.what,
         "not_healed": finding.not_healed,
     })

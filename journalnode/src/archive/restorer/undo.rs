@@ -26,13 +26,13 @@ pub(crate) struct UndoneDeletion {
 /// Follows the operations from the first wrong deletion to the restore point.
 pub(super) struct UndoPlanner<'a> {
     wanted: &'a [RangeInclusive<TxId>],
-    deletions: Vec<(TxId, String, Fate)>,
+    deletions: Vec<(TxId, String, Destination)>,
     /// The deletions that have had no conflict so far, by their paths.
     in_place: BTreeMap<String, usize>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
+enum Destination {
     InPlace,
     Renamed,
     /// A directory above the path was deleted too, and that deletion is undone as well.
@@ -50,16 +50,16 @@ impl<'a> UndoPlanner<'a> {
                 if self.wanted.iter().any(|range| range.contains(&txid)) =>
             {
                 let index = self.deletions.len();
-                self.settle_within(path, Fate::Inside(index));
-                self.deletions.push((txid, path.clone(), Fate::InPlace));
+                self.settle_within(path, Destination::Inside(index));
+                self.deletions.push((txid, path.clone(), Destination::InPlace));
                 self.in_place.insert(path.clone(), index);
             }
             Some(Change::Deleted(path) | Change::Renamed(path, _)) => {
-                self.settle_within(path, Fate::Renamed);
+                self.settle_within(path, Destination::Renamed);
             }
             Some(Change::Replaced(from, to)) => {
-                self.settle_within(from, Fate::Renamed);
-                self.settle_within(to, Fate::Renamed);
+                self.settle_within(from, Destination::Renamed);
+                self.settle_within(to, Destination::Renamed);
             }
             _ => {}
         }
@@ -68,7 +68,7 @@ impl<'a> UndoPlanner<'a> {
         }
         for made in meaning.made.iter().chain(&meaning.made_inside) {
             let ends = made.match_indices('/').map(|(at, _)| at).chain([made.len()]);
-            ends.for_each(|end| self.settle(&made[..end], Fate::Renamed));
+            ends.for_each(|end| self.settle(&made[..end], Destination::Renamed));
         }
     }
 
@@ -87,23 +87,25 @@ impl<'a> UndoPlanner<'a> {
         }
         let mut undone: Vec<UndoneDeletion> = Vec::new();
         let count = self.deletions.len();
-        for (txid, path, fate) in self.deletions.into_iter().rev() {
-            let restored_path = match fate {
-                Fate::InPlace => path.clone(),
-                Fate::Renamed => format!("{}/recovered-{txid}", directory.trim_end_matches('/')),
-                Fate::Inside(index) => {
+        for (txid, path, destination) in self.deletions.into_iter().rev() {
+            let restored_path = match destination {
+                Destination::InPlace => path.clone(),
+                Destination::Renamed => {
+                    format!("{}/recovered-{txid}", directory.trim_end_matches('/'))
+                }
+                Destination::Inside(index) => {
                     let outer = &undone[count - 1 - index];
                     format!("{}{}", outer.restored_path, &path[outer.path.len()..])
                 }
             };
-            let is_renamed = fate == Fate::Renamed;
+            let is_renamed = destination == Destination::Renamed;
             undone.push(UndoneDeletion { txid, path, restored_path, is_renamed });
         }
         undone.reverse();
         Ok(undone)
     }
 
-    fn settle_within(&mut self, directory: &str, fate: Fate) {
+    fn settle_within(&mut self, directory: &str, destination: Destination) {
         // `0` is the character after `/`.
         let below = self.in_place.range(format!("{directory}/")..format!("{directory}0"));
         let below: Vec<_> = below.map(|(path, _)| path.clone()).collect();
@@ -111,12 +113,12 @@ impl<'a> UndoPlanner<'a> {
             .iter()
             .map(String::as_str)
             .chain([directory])
-            .for_each(|path| self.settle(path, fate));
+            .for_each(|path| self.settle(path, destination));
     }
 
-    fn settle(&mut self, path: &str, fate: Fate) {
+    fn settle(&mut self, path: &str, destination: Destination) {
         if let Some(index) = self.in_place.remove(path) {
-            self.deletions[index].2 = fate;
+            self.deletions[index].2 = destination;
         }
     }
 }

@@ -11,7 +11,7 @@ use object_store::path::Path;
 use object_store::{Certificate, ClientOptions, ObjectStore, ObjectStoreScheme, parse_url_opts};
 use url::Url;
 
-use super::explained;
+use super::located_error;
 use crate::archive::cloud;
 
 /// The client of an object store, and the root path of the archive in that store.
@@ -41,7 +41,7 @@ impl Backend {
         })?;
         ensure!(found.is_dir(), "{path} is not a directory");
         let client = LocalFileSystem::new_with_prefix(path);
-        let client = client.map_err(|error| explained(path, &error))?;
+        let client = client.map_err(|error| located_error(path, &error))?;
         // As in a bucket, a folder disappears when its last object is deleted.
         let client = Arc::new(client.with_fsync(true).with_automatic_cleanup(true));
         Ok(Self { client, root: Path::default(), directory: Some(path.into()), sends_checksums })
@@ -66,10 +66,11 @@ fn open_bucket(target: &str, sends_checksums: bool) -> Result<(Arc<dyn ObjectSto
     let _ = rustls::crypto::ring::default_provider().install_default();
     if scheme != ObjectStoreScheme::AmazonS3 {
         let (client, _) =
-            parse_url_opts(&url, options).map_err(|error| explained(&unusable, &error))?;
+            parse_url_opts(&url, options).map_err(|error| located_error(&unusable, &error))?;
         return Ok((client.into(), root));
     }
-    let mut builder = AmazonS3Builder::new().with_url(url).with_client_options(trusting(&options)?);
+    let mut builder =
+        AmazonS3Builder::new().with_url(url).with_client_options(with_ca_bundle(&options)?);
     if sends_checksums {
         builder = builder.with_checksum_algorithm(Checksum::SHA256);
     }
@@ -78,11 +79,11 @@ fn open_bucket(target: &str, sends_checksums: bool) -> Result<(Arc<dyn ObjectSto
             builder = builder.with_config(key, value);
         }
     }
-    Ok((Arc::new(builder.build().map_err(|error| explained(&unusable, &error))?), root))
+    Ok((Arc::new(builder.build().map_err(|error| located_error(&unusable, &error))?), root))
 }
 
 /// Returns options that also trust the CAs of `ca_bundle`.
-fn trusting(options: &[(String, String)]) -> Result<ClientOptions> {
+fn with_ca_bundle(options: &[(String, String)]) -> Result<ClientOptions> {
     let Some((_, path)) = options.iter().find(|(key, _)| key == "AWS_CA_BUNDLE") else {
         return Ok(ClientOptions::new());
     };

@@ -137,7 +137,7 @@ impl Signer {
     pub(super) fn new(file: Option<&Path>) -> Self {
         match file.map(|path| (path, fs::read(path))) {
             Some((_, Ok(secret))) if !secret.is_empty() => {
-                return Self(Key::new(HMAC_SHA256, &as_java_reads(&secret)));
+                return Self(Key::new(HMAC_SHA256, &decode_like_java(&secret)));
             }
             Some((path, Ok(_))) => {
                 warn!(
@@ -172,7 +172,7 @@ impl Signer {
 /// Decodes the secret as Hadoop does: as text, although many secrets are random bytes. Java and
 /// Rust replace invalid UTF-8 with the same character, but half of a surrogate pair counts as one
 /// error in Java and as three in Rust.
-fn as_java_reads(secret: &[u8]) -> Vec<u8> {
+fn decode_like_java(secret: &[u8]) -> Vec<u8> {
     let mut text = Vec::new();
     let mut rest = secret;
     while let Some(at) = rest.windows(2).position(|two| two[0] == 0xed && two[1] >= 0xa0) {
@@ -275,7 +275,7 @@ mod tests {
 
     #[test]
     fn binary_secret_is_decoded_as_in_java() {
-        let read = |bytes: &[u8]| String::from_utf8(as_java_reads(bytes)).unwrap();
+        let read = |bytes: &[u8]| String::from_utf8(decode_like_java(bytes)).unwrap();
         for (bytes, text) in [
             (&b"a\xed\xa0\x80b"[..], "a\u{fffd}b"),
             (b"\xed\xbf", "\u{fffd}"),

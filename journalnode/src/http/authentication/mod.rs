@@ -140,7 +140,7 @@ impl KnownCallers {
     async fn without_ticket(&self, address: IpAddr) -> Option<Caller> {
         let principal = self.principal_at(address)?;
         let user = self.names.short_name(&principal).ok()?;
-        if !self.is_kdc_away().await {
+        if !self.is_kdc_unreachable().await {
             return None;
         }
         warn!(
@@ -156,7 +156,7 @@ impl KnownCallers {
         (since.elapsed() < KNOWN_CALLER_TTL).then(|| principal.clone())
     }
 
-    async fn is_kdc_away(&self) -> bool {
+    async fn is_kdc_unreachable(&self) -> bool {
         // One request queries the KDC; the others wait for its result.
         let mut known = self.kdc_is_away.lock().await;
         if let Some((asked, is_away)) = *known

@@ -12,7 +12,7 @@ use tokio::task::spawn_blocking;
 use super::bean::{Bean, Value};
 use super::process_beans;
 use crate::http::Site;
-use crate::http::figures::{Figure, Reading, counters, gauges};
+use crate::http::figures::{JournalMetric, Reading, counters, gauges};
 use crate::http::site::Shared;
 use crate::journal::Journal;
 use crate::metrics::{MachineStatistics, ProcessStatistics};
@@ -62,7 +62,7 @@ fn journal_bean(journal: &Journal, host: &str) -> Bean {
             journal_bean = journal_bean.gauge(&name, micros);
         }
     }
-    for Figure { bean, value, .. } in counters(journal) {
+    for JournalMetric { bean, value, .. } in counters(journal) {
         if let Some(name) = bean {
             journal_bean = journal_bean.counter(name, value);
         }
@@ -70,7 +70,7 @@ fn journal_bean(journal: &Journal, host: &str) -> Bean {
     journal_bean = journal_bean
         .gauge("RpcRequestCacheMissAmountAvgTxns", metrics.cache_misses().average_txns())
         .gauge("LastJournalTimestamp", metrics.last_journal_timestamp_ms());
-    for Figure { bean, value, .. } in gauges(journal, &status) {
+    for JournalMetric { bean, value, .. } in gauges(journal, &status) {
         if let Some(name) = bean {
             journal_bean = journal_bean.gauge(name, attribute(value, status.is_formatted()));
         }
@@ -155,36 +155,36 @@ fn map_text(info: Option<&StorageInfo>) -> String {
 /// `HttpServer2-<port>`: Jetty's statistics. Here each request is dispatched once and never
 /// suspended.
 fn http_server_bean(shared: &Shared, host: &str) -> Bean {
-    let figures = shared.activity.figures();
-    let [informed, succeeded, redirected, refused, failed] = figures.responses;
+    let stats = shared.activity.stats();
+    let [informed, succeeded, redirected, refused, failed] = stats.responses;
     Bean::hadoop(&format!("HttpServer2-{}", shared.address.port()), Some("HttpServer2"))
         .tag("Context", "http")
         .tag("Hostname", host)
         .gauge("Expires", 0_u64)
-        .gauge("Requests", figures.requests)
-        .gauge("Dispatched", figures.requests)
+        .gauge("Requests", stats.requests)
+        .gauge("Dispatched", stats.requests)
         .gauge("AsyncDispatches", 0_u64)
         .gauge("AsyncRequests", 0_u64)
         .gauge("AsyncRequestsWaiting", 0_u64)
         .gauge("AsyncRequestsWaitingMax", 0_u64)
-        .gauge("DispatchedActive", figures.active)
-        .gauge("DispatchedActiveMax", figures.active_max)
-        .gauge("DispatchedTimeMax", figures.time_max)
-        .gauge("DispatchedTimeMean", figures.time_mean())
-        .gauge("DispatchedTimeStdDev", figures.time_deviation())
-        .gauge("DispatchedTimeTotal", figures.time_total)
-        .gauge("RequestsActive", figures.active)
-        .gauge("RequestsActiveMax", figures.active_max)
-        .gauge("RequestTimeMax", figures.time_max)
-        .gauge("RequestTimeMean", figures.time_mean())
-        .gauge("RequestTimeStdDev", figures.time_deviation())
-        .gauge("RequestTimeTotal", figures.time_total)
+        .gauge("DispatchedActive", stats.active)
+        .gauge("DispatchedActiveMax", stats.active_max)
+        .gauge("DispatchedTimeMax", stats.time_max)
+        .gauge("DispatchedTimeMean", stats.time_mean())
+        .gauge("DispatchedTimeStdDev", stats.time_deviation())
+        .gauge("DispatchedTimeTotal", stats.time_total)
+        .gauge("RequestsActive", stats.active)
+        .gauge("RequestsActiveMax", stats.active_max)
+        .gauge("RequestTimeMax", stats.time_max)
+        .gauge("RequestTimeMean", stats.time_mean())
+        .gauge("RequestTimeStdDev", stats.time_deviation())
+        .gauge("RequestTimeTotal", stats.time_total)
         .gauge("Responses1xx", informed)
         .gauge("Responses2xx", succeeded)
         .gauge("Responses3xx", redirected)
         .gauge("Responses4xx", refused)
         .gauge("Responses5xx", failed)
-        .gauge("ResponsesBytesTotal", figures.response_bytes)
+        .gauge("ResponsesBytesTotal", stats.response_bytes)
         .gauge("StatsOnMs", shared.activity.age().as_millis() as u64)
 }
 

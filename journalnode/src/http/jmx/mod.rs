@@ -297,7 +297,11 @@ mod tests {
         }
 
         #[test]
-        fn text_matches_itself_with_any_part_replaced_by_a_wildcard(a in "[a-z]{0,8}", b in "[a-z]{0,8}", c in "[a-z]{0,8}") {
+        fn text_matches_itself_with_any_part_replaced_by_a_wildcard(
+            a in "[a-z]{0,8}",
+            b in "[a-z]{0,8}",
+            c in "[a-z]{0,8}",
+        ) {
             let text = format!("{a}{b}{c}");
                         let pattern = format!("*:name={a}*{c},*");
             prop_assert!(fits(&pattern, &text));

@@ -4,7 +4,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use hadoop_common::prometheus::{Exposition, Labels};
 
 use crate::http::Site;
-use crate::http::figures::{Figure, counters, gauges};
+use crate::http::figures::{JournalMetric, counters, gauges};
 use crate::http::site::InspectState;
 use crate::index::IndexStatus;
 use crate::journal::{Journal, JournalStatus, WriterRelation};
@@ -14,7 +14,7 @@ use crate::metrics::{HistogramFigures, LatencyQuantiles, ProcessStatistics};
 /// and the journal as a label. The expiry times of the certificate and the ticket are Unix times,
 /// or 0.
 pub(super) fn render(site: &Site, certificate_end: f64, ticket_end: f64) -> String {
-    let mut own = Own(Exposition::default());
+    let mut own = NativeMetrics(Exposition::default());
     for journal in site.node.loaded() {
         own.journal(&journal);
     }
@@ -29,9 +29,9 @@ pub(super) fn render(site: &Site, certificate_end: f64, ticket_end: f64) -> Stri
     format!("{}# EOF\n", own.0.text())
 }
 
-struct Own(Exposition);
+struct NativeMetrics(Exposition);
 
-impl Own {
+impl NativeMetrics {
     fn counter(&mut self, name: &str, help: &str, labels: Labels<'_>, value: u64) {
         let name = format!("journalnode_{name}");
         self.0.add((&name, "_total"), ("counter", help), labels, value as f64);
@@ -131,14 +131,14 @@ fn bit(value: bool) -> f64 {
 }
 
 /// Metrics of one journal.
-impl Own {
+impl NativeMetrics {
     fn journal(&mut self, journal: &Arc<Journal>) {
         let labels: Labels<'_> = &[("journal", journal.id().as_str())];
         let status = journal.status();
-        for Figure { metric, help, value, .. } in counters(journal) {
+        for JournalMetric { metric, help, value, .. } in counters(journal) {
             self.counter(metric, help, labels, value);
         }
-        for Figure { metric, help, value, .. } in gauges(journal, &status) {
+        for JournalMetric { metric, help, value, .. } in gauges(journal, &status) {
             if let Some(value) = value.in_base_units() {
                 self.gauge(metric, help, labels, value);
             }

@@ -29,13 +29,13 @@ impl RocksStore {
     pub(super) fn open(directory: &Path) -> Result<Self, StoreError> {
         std::fs::create_dir_all(directory)
             .map_err(|error| StoreError::Failed(format!("{}: {error}", directory.display())))?;
-        DB::open(&options(), directory).map(Self).map_err(judge)
+        DB::open(&options(), directory).map(Self).map_err(classify)
     }
 }
 
 impl Store for RocksStore {
     fn value(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        self.0.get(key).map_err(judge)
+        self.0.get(key).map_err(classify)
     }
 
     fn range(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Pair>, StoreError> {
@@ -47,14 +47,14 @@ impl Store for RocksStore {
         let pairs = self.0.iterator_opt(IteratorMode::From(from, Direction::Forward), read);
         let owned = |pair: (Box<[u8]>, Box<[u8]>)| (pair.0.into_vec(), pair.1.into_vec());
         let pairs = pairs.take(limit).map(|pair| pair.map(owned));
-        pairs.collect::<Result<_, _>>().map_err(judge)
+        pairs.collect::<Result<_, _>>().map_err(classify)
     }
 
     fn last(&self, from: &[u8], through: &[u8]) -> Result<Option<Pair>, StoreError> {
         let mut read = ReadOptions::default();
         read.set_iterate_lower_bound(from);
         let mut pairs = self.0.iterator_opt(IteratorMode::From(through, Direction::Reverse), read);
-        let last = pairs.next().transpose().map_err(judge)?;
+        let last = pairs.next().transpose().map_err(classify)?;
         let last = last.map(|(key, value)| (key.into_vec(), value.into_vec()));
         Ok(last.filter(|(key, _)| from <= key.as_slice() && key.as_slice() <= through))
     }
@@ -69,7 +69,7 @@ impl Store for RocksStore {
                 Change::RemoveRange(from, to) => changes.delete_range(from, to),
             }
         }
-        self.0.write(changes).map_err(judge)
+        self.0.write(changes).map_err(classify)
     }
 
     fn size_bytes(&self) -> u64 {
@@ -118,15 +118,15 @@ fn options() -> Options {
     options
 }
 
-fn judge(error: Error) -> StoreError {
-    judge_text(error.kind(), error.to_string())
+fn classify(error: Error) -> StoreError {
+    classify_text(error.kind(), error.to_string())
 }
 
 /// Distinguishes transient errors from corruption. A full disk, a missing permission or another
 /// process causes a transient error; any other RocksDB error concerns the data that it has read.
 /// Only the end of an `IOError` is the operating system's message. The text before it contains file
 /// names and RocksDB's own terms, such as "block" and "quota".
-fn judge_text(kind: ErrorKind, text: String) -> StoreError {
+fn classify_text(kind: ErrorKind, text: String) -> StoreError {
     const PASSING: [&str; 9] = [
         "No space left on device",
         "Permission denied",
@@ -157,8 +157,9 @@ mod tests {
 
     #[test]
     fn only_operating_system_errors_can_be_transient() {
-        let is_broken =
-            |kind, text: &str| matches!(judge_text(kind, text.to_owned()), StoreError::Broken(_));
+        let is_broken = |kind, text: &str| {
+            matches!(classify_text(kind, text.to_owned()), StoreError::Broken(_))
+        };
         let mismatch = "Corruption: block checksum mismatch: stored = 1, computed = 2 in /i/9.sst";
         assert!(is_broken(ErrorKind::Corruption, mismatch));
         let missing = "IO error: No such file or directory: While open a file for random read: \

@@ -35,7 +35,10 @@ pub fn choose(
         return Err(RecoveryContradiction::OtherSegment { asked: first, told });
     }
     let segments = held.iter().map(|(_, _, segment)| segment);
-    one_end(first, segments.filter(|segment| !segment.in_progress).map(|segment| segment.end))?;
+    check_same_end(
+        first,
+        segments.filter(|segment| !segment.in_progress).map(|segment| segment.end),
+    )?;
     held.sort_by(|(a_node, a, a_segment), (b_node, b, b_segment)| {
         preference(b, b_segment).cmp(&preference(a, a_segment)).then(a_node.cmp(b_node))
     });
@@ -68,7 +71,7 @@ fn preference(answer: &PreparedRecovery, segment: &SegmentState) -> (bool, Epoch
     (false, accepted_in.max(answer.last_writer_epoch), segment.end)
 }
 
-fn one_end(
+fn check_same_end(
     first: TxId,
     ends: impl Iterator<Item = TxId> + Clone,
 ) -> Result<(), RecoveryContradiction> {

@@ -92,7 +92,7 @@ impl Writer {
                 if order == Order::Open {
                     self.phase = Phase::Negotiating;
                 }
-                self.ask(operation, &call, commands);
+                self.start_round(operation, &call, commands);
             }
         }
     }
@@ -152,7 +152,7 @@ impl Writer {
     }
 
     /// Starts a round that sends `call` to every node.
-    fn ask(&mut self, operation: Operation, call: &Call, commands: &mut Vec<Command>) {
+    fn start_round(&mut self, operation: Operation, call: &Call, commands: &mut Vec<Command>) {
         let round = RoundId(self.last_round.0 + 1);
         self.last_round = round;
         commands.push(Command::Await(round, operation));
@@ -213,7 +213,7 @@ impl Writer {
             _ => self.advance(operation, &tally),
         };
         match outcome {
-            Ok(Some((operation, call))) => self.ask(operation, &call, commands),
+            Ok(Some((operation, call))) => self.start_round(operation, &call, commands),
             Ok(None) => commands.push(Command::Finish(Ok(()))),
             Err(error) => {
                 let fenced = matches!(error, QuorumError::Fenced(_));

@@ -24,7 +24,7 @@ mod world;
 use stateright::{Checker, HasDiscoveries, Model, Property};
 use world::Broken;
 
-use self::seat::Wishes;
+use self::seat::Workload;
 use self::world::{Action, Bounds, World};
 
 struct Quorum(Bounds);
@@ -87,10 +87,10 @@ impl Model for Quorum {
     }
 }
 
-const TWO_TRANSACTIONS: Wishes = Wishes { segments: 1, transactions: 2, alike: true };
-const ONE_TRANSACTION: Wishes = Wishes { transactions: 1, ..TWO_TRANSACTIONS };
+const TWO_TRANSACTIONS: Workload = Workload { segments: 1, transactions: 2, alike: true };
+const ONE_TRANSACTION: Workload = Workload { transactions: 1, ..TWO_TRANSACTIONS };
 const BASE: Bounds =
-    Bounds { writers: 2, wishes: TWO_TRANSACTIONS, losses: 0, late: 0, crashes: 0, holds: 0 };
+    Bounds { writers: 2, workload: TWO_TRANSACTIONS, losses: 0, late: 0, crashes: 0, holds: 0 };
 
 fn threads() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
@@ -125,13 +125,13 @@ mod larger {
     #[test]
     #[ignore = "half a minute: `scripts/test all`"]
     fn invariants_hold_when_a_message_is_lost() {
-        check("one loss", Bounds { losses: 1, wishes: ONE_TRANSACTION, ..BASE });
+        check("one loss", Bounds { losses: 1, workload: ONE_TRANSACTION, ..BASE });
     }
 
     #[test]
     #[ignore = "half a minute: `scripts/test all`"]
     fn invariants_hold_when_a_node_crashes_after_any_effect() {
-        check("one crash", Bounds { crashes: 1, wishes: ONE_TRANSACTION, ..BASE });
+        check("one crash", Bounds { crashes: 1, workload: ONE_TRANSACTION, ..BASE });
     }
 }
 
@@ -142,12 +142,12 @@ mod largest {
     #[test]
     #[ignore = "minutes: `make model`"]
     fn invariants_hold_with_larger_bounds() {
-        let shorter = Bounds { wishes: ONE_TRANSACTION, ..BASE };
-        let two_segments = Wishes { segments: 2, ..TWO_TRANSACTIONS };
+        let shorter = Bounds { workload: ONE_TRANSACTION, ..BASE };
+        let two_segments = Workload { segments: 2, ..TWO_TRANSACTIONS };
         check("one loss", Bounds { losses: 1, ..BASE });
         check("one hold", Bounds { holds: 1, ..BASE });
         check("one late", Bounds { late: 1, ..shorter });
-        check("two segments", Bounds { wishes: two_segments, ..BASE });
+        check("two segments", Bounds { workload: two_segments, ..BASE });
         check("three writers", Bounds { writers: 3, ..shorter });
     }
 
@@ -157,7 +157,7 @@ mod largest {
     #[test]
     #[ignore = "minutes: `make model`"]
     fn invariants_hold_for_segments_whose_first_transactions_differ() {
-        let wishes = Wishes { alike: false, ..ONE_TRANSACTION };
-        check("begin unlike", Bounds { wishes, losses: 1, holds: 1, ..BASE });
+        let workload = Workload { alike: false, ..ONE_TRANSACTION };
+        check("begin unlike", Bounds { workload, losses: 1, holds: 1, ..BASE });
     }
 }

@@ -91,7 +91,7 @@ impl Node {
     }
 
     /// Returns the number of durable effects of a call, and whether it needs a peer.
-    pub(super) fn looks_at(&self, call: &Call, info: Option<RequestInfo>) -> (usize, bool) {
+    pub(super) fn preview(&self, call: &Call, info: Option<RequestInfo>) -> (usize, bool) {
         let asked = std::cell::Cell::new(false);
         let served = |fetch: &Fetch| {
             asked.set(true);

@@ -16,7 +16,7 @@ const QUEUE_LIMIT_BYTES: usize = 10_000;
 
 /// The work that an owner of a writer still wants done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Wishes {
+pub(super) struct Workload {
     /// Segments to be written.
     pub(super) segments: u8,
     /// The number of transactions in each segment.
@@ -28,20 +28,20 @@ pub(super) struct Wishes {
 
 /// A writer, its owner, and the messages on their way to the nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Seat {
+pub(super) struct ModelWriter {
     pub(super) writer: Writer,
     /// The unanswered request to each node.
     pub(super) flights: [Option<(Call, Option<RequestInfo>)>; 3],
     /// Whether each of these is overtaken by requests to other nodes.
     pub(super) held: [bool; 3],
     pub(super) mark: u8,
-    wishes: Wishes,
-    asked: Option<Asked>,
+    workload: Workload,
+    asked: Option<PendingOperation>,
 }
 
 /// The operation that a writer is working on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Asked {
+struct PendingOperation {
     /// Whether it opens the log.
     opens: bool,
     /// The batch that it writes.
@@ -52,7 +52,7 @@ struct Asked {
 
 /// The result of an event.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum News {
+pub(super) enum Observation {
     /// A majority served a fenced writer.
     FencedWriterServed,
     /// A majority has the transaction.
@@ -63,15 +63,15 @@ pub(super) enum News {
     Contradiction(QuorumError),
 }
 
-impl Seat {
-    pub(super) fn new(mark: u8, wishes: Wishes) -> Self {
+impl ModelWriter {
+    pub(super) fn new(mark: u8, workload: Workload) -> Self {
         let names = NAMES.map(str::to_owned).to_vec();
         Self {
             writer: Writer::new(names, QUEUE_LIMIT_BYTES),
             flights: [const { None }; 3],
             held: [false; 3],
             mark,
-            wishes,
+            workload,
             asked: None,
         }
     }
@@ -80,7 +80,7 @@ impl Seat {
         self.writer.status().phase == Phase::New
     }
 
-    pub(super) fn open(&mut self, is_fenced: &dyn Fn(Epoch) -> bool) -> Vec<News> {
+    pub(super) fn open(&mut self, is_fenced: &dyn Fn(Epoch) -> bool) -> Vec<Observation> {
         self.handle(Event::Order(Order::Open), is_fenced)
     }
 
@@ -89,19 +89,19 @@ impl Seat {
         node: usize,
         answer: Result<Answer, NodeFailure>,
         is_fenced: &dyn Fn(Epoch) -> bool,
-    ) -> Vec<News> {
+    ) -> Vec<Observation> {
         self.flights[node] = None;
         self.held[node] = false;
         self.handle(Event::Answered(NodeIndex(node), answer), is_fenced)
     }
 
-    fn handle(&mut self, event: Event, is_fenced: &dyn Fn(Epoch) -> bool) -> Vec<News> {
+    fn handle(&mut self, event: Event, is_fenced: &dyn Fn(Epoch) -> bool) -> Vec<Observation> {
         let mut news = Vec::new();
         let mut event = Some(event);
         while let Some(next) = event.take() {
             if let Event::Order(order) = &next {
                 let (opens, batch) = (*order == Order::Open, batch_of(order));
-                self.asked = Some(Asked { opens, batch, fenced: false });
+                self.asked = Some(PendingOperation { opens, batch, fenced: false });
             }
             for command in self.writer.handle(Duration::ZERO, next) {
                 match command {
@@ -124,30 +124,32 @@ impl Seat {
         &mut self,
         operation: Operation,
         is_fenced: &dyn Fn(Epoch) -> bool,
-        news: &mut Vec<News>,
+        news: &mut Vec<Observation>,
     ) {
         let Some(asked) = &mut self.asked else { return };
         if asked.fenced {
-            news.push(News::FencedWriterServed);
+            news.push(Observation::FencedWriterServed);
         }
         let negotiates = matches!(operation, Operation::JournalState | Operation::NewEpoch(_));
         let epoch = self.writer.status().epoch.filter(|_| !negotiates);
         asked.fenced = epoch.is_some_and(is_fenced);
     }
 
-    fn finished(&mut self, outcome: Result<(), QuorumError>, news: &mut Vec<News>) {
+    fn finished(&mut self, outcome: Result<(), QuorumError>, news: &mut Vec<Observation>) {
         let Some(asked) = self.asked.take() else { return };
         let epoch = self.writer.status().epoch.unwrap_or_default();
         match (outcome, asked) {
-            (Ok(()), Asked { fenced: true, .. }) => news.push(News::FencedWriterServed),
-            (Ok(()), Asked { batch: Some((txid, mark)), .. }) => {
-                news.push(News::Acknowledged(epoch, txid, mark));
+            (Ok(()), PendingOperation { fenced: true, .. }) => {
+                news.push(Observation::FencedWriterServed)
             }
-            (Ok(()), Asked { opens: true, .. }) => {
-                news.push(News::Opened(epoch, self.writer.status().next_txid));
+            (Ok(()), PendingOperation { batch: Some((txid, mark)), .. }) => {
+                news.push(Observation::Acknowledged(epoch, txid, mark));
+            }
+            (Ok(()), PendingOperation { opens: true, .. }) => {
+                news.push(Observation::Opened(epoch, self.writer.status().next_txid));
             }
             (Ok(()), _) => {}
-            (Err(error), _) if contradicts(&error) => news.push(News::Contradiction(error)),
+            (Err(error), _) if contradicts(&error) => news.push(Observation::Contradiction(error)),
             (Err(_), _) => {}
         }
     }
@@ -160,16 +162,16 @@ impl Seat {
         }
         let next = status.next_txid.unwrap_or(TxId(1));
         match status.segment {
-            None if self.wishes.segments == 0 => None,
+            None if self.workload.segments == 0 => None,
             None => {
-                self.wishes.segments -= 1;
+                self.workload.segments -= 1;
                 Some(Order::StartSegment(next))
             }
-            Some(first) if next.0 - first.0 >= self.wishes.transactions => {
+            Some(first) if next.0 - first.0 >= self.workload.transactions => {
                 Some(Order::Finalize { first, last: next.previous() })
             }
             Some(first) => {
-                let alike = self.wishes.alike && next == first;
+                let alike = self.workload.alike && next == first;
                 let mark = if alike { START } else { self.mark };
                 let records = encode_op(3, next, &[mark; 3]).into();
                 Some(Order::Write { first: next, count: 1, records })

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::node::{Crash, Node};
-use super::seat::{NAMES, News, Seat, Wishes};
+use super::seat::{ModelWriter, NAMES, Observation, Workload};
 use crate::engine::RequestInfo;
 use crate::engine::fixture::{Directory, Log};
 use crate::quorum::engine::{Answer, Call, NodeFailure, Phase};
@@ -12,7 +12,7 @@ use crate::types::{Epoch, TxId};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Bounds {
     pub(super) writers: u8,
-    pub(super) wishes: Wishes,
+    pub(super) workload: Workload,
     /// A request or its answer is lost, or a fetch from a peer fails.
     pub(super) losses: u8,
     /// A request is delivered again, or after its writer abandoned it, at any later time.
@@ -50,7 +50,7 @@ struct Stray {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct World {
     nodes: [Arc<Node>; 3],
-    seats: Vec<Arc<Seat>>,
+    seats: Vec<Arc<ModelWriter>>,
     strays: Vec<Stray>,
     bounds: Bounds,
     pub(super) oracle: Oracle,
@@ -59,7 +59,7 @@ pub(super) struct World {
 impl World {
     pub(super) fn new(bounds: Bounds) -> Self {
         let node = |name| Arc::new(Node::new(name, Directory::formatted()));
-        let seat = |n: u8| Arc::new(Seat::new(n + 1, bounds.wishes));
+        let seat = |n: u8| Arc::new(ModelWriter::new(n + 1, bounds.workload));
         Self {
             nodes: NAMES.map(node),
             seats: (0..bounds.writers).map(seat).collect(),
@@ -113,7 +113,7 @@ impl World {
     /// Returns the requests that may be served next: the first request of each writer, and the held
     /// requests.
     fn servable(&self) -> Vec<(usize, usize)> {
-        let of_seat = |(s, seat): (usize, &Arc<Seat>)| {
+        let of_seat = |(s, seat): (usize, &Arc<ModelWriter>)| {
             let waits = |n: &usize| seat.flights[*n].is_some();
             let first = (0..3).filter(waits).find(|n| !seat.held[*n]);
             let held = (0..3).filter(waits).filter(|n| seat.held[*n]);
@@ -142,7 +142,7 @@ impl World {
         if losses == 0 && crashes == 0 {
             return;
         }
-        let (durable, fetches) = self.nodes[n].looks_at(call, info);
+        let (durable, fetches) = self.nodes[n].preview(call, info);
         if fetches && losses > 0 {
             actions.push(Action::FailFetch(s, n));
         }
@@ -159,7 +159,7 @@ impl World {
         match action {
             Action::Open(s) => {
                 let news = self.seat(s, |seat, fenced| seat.open(fenced));
-                self.hear(&news);
+                self.observe(&news);
             }
             Action::Serve(s, n) => self.serve(s, n),
             Action::Hold(s, n) => {
@@ -168,14 +168,14 @@ impl World {
             }
             Action::LoseRequest(s, n) => {
                 self.bounds.losses -= 1;
-                self.give_up(s, n);
+                self.break_connection(s, n);
             }
             Action::LoseAnswer(s, n) => {
                 self.bounds.losses -= 1;
                 if let Some((call, info)) = self.request(s, n) {
                     self.change(n, |node, served| drop(node.serve(&call, info, served)));
                 }
-                self.give_up(s, n);
+                self.break_connection(s, n);
             }
             Action::FailFetch(s, n) => {
                 self.bounds.losses -= 1;
@@ -183,7 +183,7 @@ impl World {
             }
             Action::Delay(s, n) => {
                 self.stray(s, n);
-                self.give_up(s, n);
+                self.break_connection(s, n);
             }
             Action::Duplicate(s, n) => self.stray(s, n),
             Action::Stray(at) => {
@@ -201,14 +201,14 @@ impl World {
                         node.crash_behind(durable, crash, (&call, info), served);
                     });
                 }
-                self.give_up(s, n);
+                self.break_connection(s, n);
             }
         }
-        self.oracle.look_at(self.nodes.iter().map(AsRef::as_ref));
+        self.oracle.check_invariants(self.nodes.iter().map(AsRef::as_ref));
         let crashed = matches!(action, Action::Crash(..) | Action::CrashBehind(..));
         if crashed || self.is_quiet() {
             let broken = (0..=3).find_map(|down| self.broken_by_a_new_writer(down));
-            broken.into_iter().for_each(|broken| self.oracle.complain(broken));
+            broken.into_iter().for_each(|broken| self.oracle.record_violation(broken));
         }
     }
 
@@ -230,11 +230,11 @@ impl World {
 
     fn answer(&mut self, s: usize, n: usize, answer: Result<Answer, NodeFailure>) {
         let news = self.seat(s, |seat, fenced| seat.answer(n, answer, fenced));
-        self.hear(&news);
+        self.observe(&news);
     }
 
     /// Informs the writer that the connection broke.
-    fn give_up(&mut self, s: usize, n: usize) {
+    fn break_connection(&mut self, s: usize, n: usize) {
         let unanswered = NodeFailure::Unanswered { reason: String::new() };
         self.answer(s, n, Err(unanswered));
     }
@@ -263,18 +263,18 @@ impl World {
     fn seat(
         &mut self,
         s: usize,
-        change: impl FnOnce(&mut Seat, &dyn Fn(Epoch) -> bool) -> Vec<News>,
-    ) -> Vec<News> {
+        change: impl FnOnce(&mut ModelWriter, &dyn Fn(Epoch) -> bool) -> Vec<Observation>,
+    ) -> Vec<Observation> {
         let fenced = |epoch| is_fenced(self.nodes.iter().map(AsRef::as_ref), epoch);
         change(Arc::make_mut(&mut self.seats[s]), &fenced)
     }
 
-    fn hear(&mut self, news: &[News]) {
-        news.iter().for_each(|news| self.oracle.hear(news));
+    fn observe(&mut self, news: &[Observation]) {
+        news.iter().for_each(|news| self.oracle.observe(news));
     }
 
     pub(super) fn is_quiet(&self) -> bool {
-        let idle = |seat: &Arc<Seat>| seat.flights.iter().all(Option::is_none);
+        let idle = |seat: &Arc<ModelWriter>| seat.flights.iter().all(Option::is_none);
         self.strays.is_empty() && self.seats.iter().all(idle)
     }
 
@@ -283,15 +283,15 @@ impl World {
     /// acknowledged to earlier writers.
     fn broken_by_a_new_writer(&self, down: usize) -> Option<Broken> {
         let mut world = self.clone();
-        let wishes = Wishes { segments: 0, ..self.bounds.wishes };
-        world.seats = vec![Arc::new(Seat::new(u8::MAX, wishes))];
+        let workload = Workload { segments: 0, ..self.bounds.workload };
+        world.seats = vec![Arc::new(ModelWriter::new(u8::MAX, workload))];
         let news = world.seat(0, |seat, fenced| seat.open(fenced));
-        world.hear(&news);
+        world.observe(&news);
         let up = |n: &usize| *n != down;
         while let Some(n) = (0..3).filter(up).find(|n| world.request(0, *n).is_some()) {
             world.serve(0, n);
         }
-        world.oracle.look_at(world.nodes.iter().map(AsRef::as_ref));
+        world.oracle.check_invariants(world.nodes.iter().map(AsRef::as_ref));
         let recovered = world.seats[0].writer.status().phase == Phase::Streaming;
         world.oracle.broken.or((!recovered).then_some(Broken::NoRecovery))
     }
@@ -329,14 +329,14 @@ pub(super) struct Oracle {
 }
 
 impl Oracle {
-    pub(super) fn hear(&mut self, news: &News) {
+    pub(super) fn observe(&mut self, news: &Observation) {
         match news {
-            News::FencedWriterServed => self.complain(Broken::FencedWriterServed),
-            News::Contradiction(_) => self.complain(Broken::Contradiction),
-            News::Opened(epoch, next) => self.opened(*epoch, *next),
-            News::Acknowledged(epoch, txid, mark) => {
+            Observation::FencedWriterServed => self.record_violation(Broken::FencedWriterServed),
+            Observation::Contradiction(_) => self.record_violation(Broken::Contradiction),
+            Observation::Opened(epoch, next) => self.opened(*epoch, *next),
+            Observation::Acknowledged(epoch, txid, mark) => {
                 if self.acknowledged.insert(*txid, (*epoch, *mark)).is_some() {
-                    self.complain(Broken::WrittenOver);
+                    self.record_violation(Broken::WrittenOver);
                 }
             }
         }
@@ -349,7 +349,7 @@ impl Oracle {
         let earlier = self.acknowledged.iter().rfind(|(_, (writer, _))| *writer < epoch);
         let last = earlier.map(|(txid, _)| *txid);
         if next.is_some_and(|next| last >= Some(next)) {
-            self.complain(Broken::WrittenOver);
+            self.record_violation(Broken::WrittenOver);
         }
         self.reopened |= last.is_some();
     }
@@ -357,27 +357,27 @@ impl Oracle {
     pub(super) fn compare_epochs(&mut self, before: &Node, after: &Node) {
         let (before, after) = (&before.directory, &after.directory);
         if after.promised < before.promised || after.writer < before.writer {
-            self.complain(Broken::EpochWentDown);
+            self.record_violation(Broken::EpochWentDown);
         }
     }
 
     /// Checks the invariants that must hold at any time.
-    pub(super) fn look_at<'a>(&mut self, nodes: impl Iterator<Item = &'a Node> + Clone) {
+    pub(super) fn check_invariants<'a>(&mut self, nodes: impl Iterator<Item = &'a Node> + Clone) {
         for (txid, (_, mark)) in &self.acknowledged.clone() {
             if nodes.clone().filter(|node| is_durable(node, *txid, *mark)).count() < 2 {
-                self.complain(Broken::Lost);
+                self.record_violation(Broken::Lost);
             }
         }
         let acknowledged = self.acknowledged.iter().map(|(txid, (_, mark))| (*txid, *mark));
         let mut finished: BTreeMap<TxId, u8> = acknowledged.collect();
         for (txid, mark) in nodes.flat_map(finished_marks) {
             if *finished.entry(txid).or_insert(mark) != mark {
-                self.complain(Broken::Replaced);
+                self.record_violation(Broken::Replaced);
             }
         }
     }
 
-    pub(super) fn complain(&mut self, broken: Broken) {
+    pub(super) fn record_violation(&mut self, broken: Broken) {
         self.broken.get_or_insert(broken);
     }
 }

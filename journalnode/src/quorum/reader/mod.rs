@@ -19,7 +19,7 @@ use super::engine::{
     NodeFailure, NodeIndex, Op, OpDecoder, Operation, QuorumError, QuorumLost, Tally, Verdict,
     agreed_prefix,
 };
-use super::node_client::{NodeClient, NodeManifest, ask, names};
+use super::node_client::{NodeClient, NodeManifest, call_nodes, names};
 use super::{NamespaceInfo, QuorumOptions};
 use crate::engine::ManifestEntry;
 use crate::fetch::segment_url::segment_url;
@@ -77,7 +77,7 @@ impl QuorumReader {
         let call = async |node: Arc<NodeClient>| node.manifest(since, in_progress_ok).await;
         let tally = Tally::majority_of(self.nodes.len());
         let limit = self.options.timeouts.read;
-        let tally = ask(&self.nodes, Operation::Manifest(since), tally, limit, call).await?;
+        let tally = call_nodes(&self.nodes, Operation::Manifest(since), tally, limit, call).await?;
         Ok(tally.successes().map(|(_, manifest)| manifest.clone()).collect())
     }
 
@@ -134,12 +134,16 @@ impl QuorumReader {
         let manifests = self.manifest(since, true).await?;
         match plan(since, &manifests)? {
             Plan::Nothing => Ok(Vec::new()),
-            Plan::Finalized(sources) => self.first_good(since, &sources).await,
+            Plan::Finalized(sources) => self.read_first_valid(since, &sources).await,
             Plan::InProgress(sources) => self.agreed(since, &sources).await,
         }
     }
 
-    async fn first_good(&self, since: TxId, sources: &[Source]) -> Result<Vec<Op>, ReadError> {
+    async fn read_first_valid(
+        &self,
+        since: TxId,
+        sources: &[Source],
+    ) -> Result<Vec<Op>, ReadError> {
         let mut why = Vec::new();
         for source in sources {
             match self.read(since, source).await {

@@ -95,7 +95,7 @@ pub(super) async fn advise(
     for operation in found.accident.iter().rev() {
         let advised = match &mut hdfs {
             Ok(hdfs) => hdfs.advise(query, operation, found).await,
-            Err(_) => Ok(advise_blindly(query, operation)),
+            Err(_) => Ok(advise_without_hdfs(query, operation)),
         };
         match advised {
             Ok(true) => continue,
@@ -127,7 +127,7 @@ fn affected(query: &PathQuery, change: &Change) -> (String, Option<String>) {
 
 /// Advises on a move without checking HDFS. A move needs no restore, even if the new location
 /// cannot be confirmed.
-fn advise_blindly(query: &PathQuery, operation: &Disappearance) -> bool {
+fn advise_without_hdfs(query: &PathQuery, operation: &Disappearance) -> bool {
     let (path, Some(moved_to)) = affected(query, &operation.change) else { return false };
     say(format_args!("{} was only moved. If it is still there, move it back:", quote(&path)));
     say(format_args!("  hdfs dfs -mv {} {}", quote_hdfs_path(&moved_to), quote_hdfs_path(&path)));

@@ -95,10 +95,10 @@ pub(super) fn check(segments: &[SegmentFacts]) -> Vec<Finding> {
         let first = segment.file.first;
         match segment.file.last {
             None if newest != Some(first) => findings.push(at(segment, Problem::LeftInProgress)),
-            None => findings.extend(joint(end, segment)),
+            None => findings.extend(check_continuity(end, segment)),
             Some(last) if last < first => findings.push(at(segment, Problem::Backwards)),
             Some(last) => {
-                findings.extend(joint(end, segment));
+                findings.extend(check_continuity(end, segment));
                 end = end.filter(|(end, _)| *end >= last).or(Some((last, &segment.name)));
             }
         }
@@ -113,7 +113,7 @@ pub(super) fn newest_in_progress(segments: &[SegmentFacts]) -> Option<TxId> {
     (!segments.iter().any(|segment| is_finalized(&segment))).then_some(newest)
 }
 
-fn joint(end: Option<(TxId, &str)>, segment: &SegmentFacts) -> Option<Finding> {
+fn check_continuity(end: Option<(TxId, &str)>, segment: &SegmentFacts) -> Option<Finding> {
     let (last, other) = end?;
     let first = segment.file.first;
     if first <= last {

@@ -36,7 +36,7 @@ pub struct JournalReport {
 /// Reads the whole directory of a journal, which contains `current`.
 pub fn verify_journal(root: &Path, holder: Option<i32>, progress: &Progress) -> JournalReport {
     let mut reading = Reading::new(root, holder.is_some());
-    reading.surroundings();
+    reading.check_sibling_files();
     reading.version();
     reading.small_files();
     reading.current(progress);
@@ -94,7 +94,7 @@ impl<'a> Reading<'a> {
     }
 
     /// Checks the files next to `current`.
-    fn surroundings(&mut self) {
+    fn check_sibling_files(&mut self) {
         for entry in self.list(self.root, "") {
             if INTERRUPTED.contains(&entry.name.as_str()) {
                 self.add(entry.name, Problem::UpgradeInterrupted);

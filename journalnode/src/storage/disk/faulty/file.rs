@@ -3,7 +3,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::Lie;
-use super::state::{Fate, NodeId, State, failed, off};
+use super::state::{NodeId, PlannedResult, State, failed, off};
 use crate::storage::disk::{DiskError, DiskFile, HeldLock};
 
 /// An open file of a [`FaultyDisk`](super::FaultyDisk). A crash invalidates it.
@@ -35,9 +35,9 @@ impl FaultyFile {
     fn write(&self, state: &mut State, bytes: &[u8], offset: usize) -> io::Result<()> {
         let fate = state.plan.next();
         let len = match fate {
-            Fate::Works => bytes.len(),
-            Fate::Fails | Fate::LastOne => state.plan.random.up_to(bytes.len()),
-            Fate::Off => return Err(off()),
+            PlannedResult::Works => bytes.len(),
+            PlannedResult::Fails | PlannedResult::LastOne => state.plan.random.up_to(bytes.len()),
+            PlannedResult::Off => return Err(off()),
         };
         let grown = (offset + len).saturating_sub(state.file(self.node)?.seen.len()) as u64;
         let missing = grown.saturating_sub(state.free_bytes);
@@ -45,31 +45,31 @@ impl FaultyFile {
         state.free_bytes -= grown - missing;
         state.file_mut(self.node)?.write(offset, &bytes[..len]);
         match fate {
-            Fate::Works if missing == 0 => Ok(()),
-            Fate::Works | Fate::Fails => Err(io::ErrorKind::StorageFull.into()),
-            Fate::LastOne | Fate::Off => Err(off()),
+            PlannedResult::Works if missing == 0 => Ok(()),
+            PlannedResult::Works | PlannedResult::Fails => Err(io::ErrorKind::StorageFull.into()),
+            PlannedResult::LastOne | PlannedResult::Off => Err(off()),
         }
     }
 
     fn sync(&self) -> Result<(), DiskError> {
         self.with("sync", |state| match state.plan.next() {
-            Fate::Works if state.lie == Some(Lie::FilesAreSynced) => Ok(()),
-            Fate::Works => {
+            PlannedResult::Works if state.lie == Some(Lie::FilesAreSynced) => Ok(()),
+            PlannedResult::Works => {
                 state.file_mut(self.node)?.sync();
                 state.plan.file_syncs += 1;
                 Ok(())
             }
-            Fate::Fails => {
+            PlannedResult::Fails => {
                 let mut random = state.plan.random.clone();
                 state.file_mut(self.node)?.fail_sync(&mut random);
                 state.plan.random = random;
                 Err(failed())
             }
-            Fate::LastOne => {
+            PlannedResult::LastOne => {
                 state.file_mut(self.node)?.sync();
                 Err(off())
             }
-            Fate::Off => Err(off()),
+            PlannedResult::Off => Err(off()),
         })
     }
 }

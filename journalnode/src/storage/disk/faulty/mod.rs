@@ -19,7 +19,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use file::{FaultyFile, FaultyLock};
-use state::{DirNode, Fate, FileNode, Node, State, failed, off};
+use state::{DirNode, FileNode, Node, PlannedResult, State, failed, off};
 
 use super::{Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode};
 
@@ -269,20 +269,20 @@ impl Disk for FaultyDisk {
         let node = state.find(path);
         let dir = node.and_then(|node| state.dir_mut(node));
         let synced = dir.and_then(|dir| match fate {
-            Fate::Works if lie == Some(Lie::DirectoriesAreSynced) => Ok(()),
-            Fate::Works => {
+            PlannedResult::Works if lie == Some(Lie::DirectoriesAreSynced) => Ok(()),
+            PlannedResult::Works => {
                 dir.sync();
                 Ok(())
             }
-            Fate::Fails => {
+            PlannedResult::Fails => {
                 dir.fail_sync(&mut random);
                 Err(failed())
             }
-            Fate::LastOne => {
+            PlannedResult::LastOne => {
                 dir.sync();
                 Err(off())
             }
-            Fate::Off => Err(off()),
+            PlannedResult::Off => Err(off()),
         });
         state.plan.random = random;
         synced.map_err(|e| DiskError::new("sync", path, e))

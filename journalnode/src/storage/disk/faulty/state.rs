@@ -64,10 +64,10 @@ impl State {
         change: impl FnOnce(&mut Self) -> io::Result<T>,
     ) -> io::Result<T> {
         match self.plan.next() {
-            Fate::Works => change(self),
-            Fate::Fails => Err(failed()),
-            Fate::LastOne => change(self).and(Err(off())),
-            Fate::Off => Err(off()),
+            PlannedResult::Works => change(self),
+            PlannedResult::Fails => Err(failed()),
+            PlannedResult::LastOne => change(self).and(Err(off())),
+            PlannedResult::Off => Err(off()),
         }
     }
 
@@ -368,7 +368,7 @@ pub(super) struct Plan {
 
 /// The planned result of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
+pub(super) enum PlannedResult {
     /// The operation succeeds.
     Works,
     /// The operation fails, possibly with partial effects.
@@ -386,16 +386,20 @@ impl Plan {
     }
 
     /// Counts an operation and returns its planned result.
-    pub(super) fn next(&mut self) -> Fate {
+    pub(super) fn next(&mut self) -> PlannedResult {
         if self.is_off {
-            return Fate::Off;
+            return PlannedResult::Off;
         }
         self.operations += 1;
         if self.crash_at == Some(self.operations) {
             self.is_off = true;
-            return if self.random.coin() { Fate::LastOne } else { Fate::Off };
+            return if self.random.coin() { PlannedResult::LastOne } else { PlannedResult::Off };
         }
-        if self.fail_at == Some(self.operations) { Fate::Fails } else { Fate::Works }
+        if self.fail_at == Some(self.operations) {
+            PlannedResult::Fails
+        } else {
+            PlannedResult::Works
+        }
     }
 }
 
