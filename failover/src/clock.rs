@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_suspend_of_the_host_counts_for_earlier_instants_only() {
+    fn host_suspend_time_is_added_only_to_earlier_instants() {
         let (start, seconds) = (Instant::now(), Duration::from_secs);
         let at = |second| start + seconds(second);
         let mut suspends = Suspends { total: None, last: None };

@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_004_the_bytes_are_javas() {
+    fn fc_004_encoding_matches_hadoops_zkfc() {
         assert_eq!(hex::encode(nn1().encode()), JAVA);
         assert_eq!(ActiveNode::decode(&nn1().encode()), Ok(nn1()));
     }

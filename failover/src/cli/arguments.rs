@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_044_what_is_unknown_is_named_and_ends_with_1() {
+    fn fc_044_unknown_argument_is_named_and_exits_with_1() {
         for words in ["-format", "start", "-formatZK -f", "-formatZK -force now", "-h -formatZK"] {
             let failure = action(words).unwrap_err();
             assert_eq!(failure.exit_code(), 1, "{words}");
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_045_y_yes_n_and_no_in_any_case_and_nothing_else() {
+    fn fc_045_prompt_accepts_only_y_yes_n_and_no_in_any_case() {
         for (answers, expected) in [
             ("y\n", (true, 1)),
             ("YES\n", (true, 1)),

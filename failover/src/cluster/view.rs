@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ensembles_own_list_is_counted() {
+    fn voters_and_observers_are_counted_from_the_ensemble_config() {
         let config = "server.1=node1:2888:3888:participant\nserver.2=node2:2888:3888:participant\n\
                   server.3=nn01:2888:3888:observer\nversion=0\n";
         assert_eq!(count(config), Some((2, 1)));
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_and_missing_ports_are_taken() {
+    fn connect_string_may_have_a_chroot_and_omit_ports() {
         let servers = servers_of("node1,node2:2182 , [::1]:2183/kafka/x");
         let shown: Vec<_> = servers.iter().map(ToString::to_string).collect();
         assert_eq!(shown[..2], ["node1:2181", "node2:2182"]);

@@ -185,7 +185,7 @@ mod tests {
     use crate::types::NameNodeId;
 
     #[test]
-    fn fc_089_a_refusal_keeps_javas_class() {
+    fn fc_089_refusal_keeps_hadoops_exception_class() {
         let peer = NameNodeId::new("ns1", "nn2");
         let message = "no".to_owned();
         let refused = |class: &str| Refusal::NotCeded {

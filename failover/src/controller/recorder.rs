@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn the_phases_add_up_to_the_whole() {
+    fn phase_durations_add_up_to_the_total() {
         let by = "sshfence".to_owned();
         let took = Duration::ZERO;
         let timelines = timelines_of(&[
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn a_confirmation_that_came_before_names_the_old_active_too() {
+    fn earlier_confirmation_also_records_the_old_active() {
         let (node, caller) = (nn2().id, "ann".to_owned());
         let timelines = timelines_of(&[
             (0, Reason::LockTaken),
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_fencing_ends_it_in_that_phase() {
+    fn failed_fencing_ends_the_timeline_in_the_fencing_phase() {
         let why = "no route".to_owned();
         let timelines = timelines_of(&[
             (0, Reason::LockTaken),

@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_recorded_is_read_again_the_latest_first() {
+    fn history_is_read_back_newest_first() {
         let failed = FailoverRecord {
             outcome: Outcome::Failed("timed out".to_owned()),
             from: None,
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn long_texts_are_cut_and_the_whole_stays_within_its_bytes() {
+    fn long_texts_are_truncated_and_history_stays_within_its_size_limit() {
         let mut history = History::default();
         for at in 0..100 {
             let long = || "é\n\"".repeat(10_000);
@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_of_a_newer_program_are_kept_and_not_shown() {
+    fn records_from_a_newer_release_are_kept_but_not_shown() {
         let mut history = History::read(b"{\"at\":\"noon\"}\n\n\xff\n");
         history.add(record(3));
         assert_eq!(history.latest_first(), [record(3)]);

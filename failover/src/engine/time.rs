@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn waits_double_from_one_second_to_thirty() {
+    fn backoff_doubles_from_one_second_to_thirty() {
         let mut back_off = BackOff::new();
         let waits: Vec<u64> = (0..7).map(|_| back_off.next().as_secs()).collect();
         assert_eq!(waits, [1, 2, 4, 8, 16, 30, 30]);

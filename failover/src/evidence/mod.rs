@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_refused_port_and_an_open_one_show_that_the_host_lives() {
+    async fn refused_and_open_ports_show_that_the_host_is_up() {
         let (_kept, silent) = silent_port().await;
         let open = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let open = open.local_addr().unwrap().port();
@@ -356,7 +356,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_name_without_an_address_proves_nothing_and_hides_no_answer() {
+    async fn unresolvable_name_is_inconclusive_and_does_not_hide_a_response() {
         let (_kept, silent) = silent_port().await;
         let nowhere = endpoint("no-such-host.invalid", 1);
         let result = probe_all(&[endpoint("127.0.0.1", silent), nowhere.clone()], PATIENCE).await;

@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_093_lines_that_java_cannot_read_are_refused() {
+    fn fc_093_lines_that_hadoop_cannot_parse_are_refused() {
         for value in
             ["sshfence()", "shell()", "shell (x)", "shell(x", "shell(echo '#x')", "shell(a\nb)"]
         {
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_093_other_names_are_refused_with_a_way_out() {
+    fn fc_093_unknown_method_names_are_refused_with_a_remedy() {
         for value in ["Shell(x)", "powershell(x)", "org.example.Fencer", "SshFence"] {
             let error = refused(value);
             assert!(matches!(error, FenceConfigError::UnknownMethod { .. }), "{value}: {error}");
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_093_the_argument_reaches_to_the_last_bracket() {
+    fn fc_093_argument_extends_to_the_last_parenthesis() {
         assert_eq!(shown("shell(a) shell(b)"), ["shell(a) shell(b)"]);
         assert_eq!(shown("shell(a),shell(b)"), ["shell(a),shell(b)"]);
     }
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn no_method_at_all_can_never_fence() {
+    fn empty_method_list_can_never_fence() {
         for value in ["", " \n\t", "# sshfence"] {
             assert_eq!(refused(value), FenceConfigError::NoMethods);
         }

@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_asked_of_ssh_that_7_4_does_not_know() {
+    fn ssh_options_are_all_supported_by_openssh_7_4() {
         let modes = [KnownHosts::Accept, KnownHosts::AcceptNew(None), KnownHosts::Strict(None)];
         for mode in modes {
             for is_new in [false, true] {

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_last_line_that_says_something_is_kept() {
+    async fn last_non_blank_line_is_kept() {
         let log = OutputLog::new("x");
         log.pump(Some(&b"first\nsecond\n\n"[..]), LogLevel::Info).await;
         assert_eq!(log.last_line(), "; its last line: second");

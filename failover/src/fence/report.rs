@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_097_the_address_is_javas_text() {
+    fn fc_097_address_is_formatted_as_in_java() {
         assert_eq!(address_of("nn01", Some("10.0.0.1")), "nn01/10.0.0.1:8020");
         assert_eq!(address_of("10.0.0.1", Some("10.0.0.1")), "/10.0.0.1:8020");
         assert_eq!(address_of("nn01", Some("::1")), "nn01/[0:0:0:0:0:0:0:1]:8020");

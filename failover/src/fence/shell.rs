@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_098_whole_text_fails_only_for_two_real_alternatives() {
+    fn fc_098_whole_text_mode_refuses_only_two_real_alternatives() {
         assert!(WholeText.command("a,b").unwrap_err().contains("script"));
         for argument in ["a,b,c", "a, ", "echo a,b,c"] {
             assert_eq!(WholeText.command(argument), Ok(argument));
@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_098_whole_text_is_one_command_whatever_a_comma_may_part() {
+    fn fc_098_whole_text_mode_does_not_split_at_commas() {
         for argument in ["/fence a,b", "/fence a,/etc/b", "true x,true y"] {
             assert_eq!(WholeText.command(argument), Ok(argument));
         }
@@ -397,7 +397,7 @@ mod tests {
 
     /// Neither half is run alone, and the second half is not passed to the first as arguments.
     #[test]
-    fn fc_098_what_may_be_two_commands_is_not_run() {
+    fn fc_098_argument_that_may_be_two_commands_is_not_run() {
         for argument in [
             "/to-active,/to-standby y",
             "/to-active x,/to-standby y",
@@ -473,7 +473,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_environment_can_hold_is_left_out() {
+    fn properties_that_cannot_be_environment_variables_are_omitted() {
         let given = target(&[("a=b", "x"), ("nul", "a\0b"), ("", "x")]);
         assert_eq!(Environment::new(&given, true).variables.len(), 5);
     }

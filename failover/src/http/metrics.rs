@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn every_family_says_what_it_is() {
+    fn every_metric_family_is_described() {
         let text = render(Some(&standby()), None, 0.0);
         let starts = |with| text.lines().filter(|line| line.starts_with(with)).count();
         assert_eq!(starts("# HELP "), starts("# TYPE "));
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn the_verdict_and_what_it_stands_on_are_metrics() {
+    fn verdict_and_its_inputs_are_exported_as_metrics() {
         let text = render(Some(&standby()), Some(&Shown), 0.0);
         for line in [
             "zkfc_fencing_test_ok{namenode=\"nn1\"} 0",

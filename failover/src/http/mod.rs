@@ -315,7 +315,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn others_read_open_routes_and_learn_how_to_open_the_rest() {
+    async fn routes_that_are_not_open_are_forbidden_to_other_clients() {
         let pages = Router::new().route("/live", get(live)).route("/status", get(live));
         let open = Arc::new(vec!["/live".to_owned()]);
         let mut closed = pages.layer(from_fn_with_state(open, refuse_others));

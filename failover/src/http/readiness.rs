@@ -136,12 +136,12 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn one_in_the_election_with_a_live_session_is_ready() {
+    fn controller_in_the_election_with_a_live_session_is_ready() {
         assert!(reasons(&standby()).is_empty());
     }
 
     #[test]
-    fn one_without_a_session_is_not() {
+    fn controller_without_a_session_is_not_ready() {
         assert_eq!(
             reasons(&ControllerStatus { session: None, ..standby() }),
             ["no session with ZooKeeper"]
@@ -154,7 +154,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn one_that_is_out_because_of_its_namenode_is_not() {
+    fn controller_out_of_the_election_because_of_its_namenode_is_not_ready() {
         let unhealthy = ControllerStatus {
             in_election: false,
             health: Health::NotResponding,
@@ -170,7 +170,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn one_that_is_out_on_purpose_is_ready() {
+    fn controller_out_of_the_election_on_purpose_is_ready() {
         let out = ControllerStatus { in_election: false, ..standby() };
         let observer = ControllerStatus { service_state: ServiceState::Observer, ..out.clone() };
         assert!(reasons(&observer).is_empty());
@@ -194,7 +194,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn stuck_fencing_is_said_with_what_to_do() {
+    fn stuck_fencing_is_reported_with_a_remedy() {
         let stuck = StuckFencing {
             target: nn2(),
             since_seconds: 61.0,

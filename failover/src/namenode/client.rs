@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fc_086_limits_are_hadoops_unless_configured() {
+    fn fc_086_call_limits_default_to_hadoops_values() {
         let mut conf = Configuration::empty(Environment::empty());
         let user = Some("hdfs".to_owned());
         let defaults = CallOptions::from_conf(&conf, user.clone()).unwrap();

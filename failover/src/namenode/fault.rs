@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_083_javas_classes_are_distinguished() {
+    fn fc_083_java_exception_classes_are_distinguished() {
         let cases = [
             (class_name::HEALTH_CHECK_FAILED, FaultKind::HealthCheckFailed),
             (class_name::SERVICE_FAILED, FaultKind::ServiceFailed),
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_was_never_taken_up_is_known_not_to_have_happened() {
+    fn only_calls_that_never_started_are_known_to_have_had_no_effect() {
         let connect = |kind: ErrorKind| {
             let source = Arc::new(io::Error::from(kind));
             fault(ClientError::Connect { target: Target::new("nn1", 8020), source })

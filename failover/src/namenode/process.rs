@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_is_known_by_its_start_too() {
+    fn process_identity_includes_the_start_time() {
         let mut child = Command::new("sleep").arg("60").spawn().unwrap();
         let process = NameNodeProcess::with_pid(child.id().cast_signed()).unwrap();
         let other = NameNodeProcess { started: process.started + 1, ..process };
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_computes_is_seen_to_work() {
+    fn busy_process_accumulates_cpu_time() {
         let mut child = Command::new("sh").args(["-c", "while :; do :; done"]).spawn().unwrap();
         let process = NameNodeProcess::with_pid(child.id().cast_signed()).unwrap();
         let before = process.cpu_time().unwrap();
@@ -201,14 +201,14 @@ mod tests {
     }
 
     #[test]
-    fn a_name_with_brackets_hides_no_field() {
+    fn stat_is_parsed_despite_parentheses_in_the_process_name() {
         let stat = "7 (a) b (c) T 1 7 7 0 -1 4194304 5 0 0 0 1 2 0 0 20 0 1 0 9316 0 0";
         assert_eq!(Stat::read(stat), Some(Stat { state: 'T', used: 3, started: 9316 }));
         assert_eq!(Stat::read("7 (a"), None);
     }
 
     #[test]
-    fn only_a_namenode_is_guarded() {
+    fn only_a_namenode_process_is_accepted() {
         let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address =
             HostPort { host: "127.0.0.1".to_owned(), port: server.local_addr().unwrap().port() };

@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fc_064_transitions_carry_the_controllers_mark() {
+    fn fc_064_transitions_are_marked_as_requested_by_zkfc() {
         let bytes = TransitionToActiveRequestProto { req_info: by_zkfc() }.encode_to_vec();
         assert_eq!(bytes, [0x0a, 0x02, 0x08, 0x02]);
         let standby = TransitionToStandbyRequestProto { req_info: by_zkfc() };

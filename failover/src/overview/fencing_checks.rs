@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "current_thread")]
-    async fn who_asks_gets_a_new_test_after_the_first() {
+    async fn request_triggers_a_new_fencing_test_after_the_first() {
         let tests = FencingTests::default();
         tests.renew().await;
         tests.0.ended.send_replace(Some(Instant::now() - MIN_TEST_INTERVAL));

@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failover_lasts_from_the_last_sight_of_one_active_to_the_first_of_the_next() {
+    fn failover_lasts_from_the_last_poll_of_the_old_active_to_the_first_of_the_new() {
         let mut seen = Observations::default();
         let looks: [(u64, &[&str]); 6] = [
             (1_000, &["nn1"]),

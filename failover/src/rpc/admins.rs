@@ -96,14 +96,14 @@ mod tests {
     }
 
     #[test]
-    fn fc_068_by_default_only_the_controllers_own_user_may() {
+    fn fc_068_only_the_controllers_own_user_is_admitted_by_default() {
         assert_eq!(check(None, Some("hdfs")), Ok(()));
         assert!(check(None, Some("eve")).is_err());
         assert!(check(None, None).is_err());
     }
 
     #[test]
-    fn fc_068_listed_users_and_groups_may() {
+    fn fc_068_listed_users_and_groups_are_admitted() {
         assert_eq!(check(Some("bob ops"), Some("bob")), Ok(()));
         assert_eq!(check(Some("bob ops"), Some("ann")), Ok(()));
         assert!(check(Some("bob ops"), Some("eve")).is_err());

@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fc_089_failures_have_javas_classes() {
+    fn fc_089_failures_use_hadoops_exception_classes() {
         let fault = |kind| Fault { target: "nn2:8019".to_owned(), kind, message: "why".to_owned() };
         let cases = [
             (FaultKind::Refused, "java.net.ConnectException"),

@@ -203,7 +203,7 @@ mod tests {
     use hadoop_common::conf::Environment;
 
     #[test]
-    fn a_limit_of_connections_is_only_lowered() {
+    fn configuration_can_only_lower_the_connection_limit() {
         let mut conf = Configuration::empty(Environment::empty());
         let limit = |conf: &Configuration| server_options(conf, None).unwrap().max_connections;
         assert_eq!(limit(&conf), MAX_CONNECTIONS);

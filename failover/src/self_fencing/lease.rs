@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_majority_proves_anything() {
+    fn epoch_verdict_needs_a_majority() {
         let lease = Lease::new(at(0), vec![Some(4), Some(4), None]);
         for (epochs, verdict) in [
             ([Some(4), Some(4), None], EpochVerdict::Unchanged),

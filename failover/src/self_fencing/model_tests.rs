@@ -252,7 +252,7 @@ fn check(model: PowerCut) {
 }
 
 #[test]
-fn nobody_relies_on_a_namenode_that_still_serves() {
+fn no_takeover_while_the_old_namenode_still_serves() {
     check(PowerCut { may_give_up: false });
 }
 

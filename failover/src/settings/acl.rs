@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_012_an_empty_list_leaves_all_to_the_creator() {
+    fn fc_012_empty_acl_grants_all_permissions_to_the_creator() {
         for empty in ["", " ", ",", " , ,"] {
             assert_eq!(AclEntry::parse_list(empty).unwrap(), [AclEntry::creator_all()]);
         }

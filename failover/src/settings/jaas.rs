@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_with_its_line() {
+    fn syntax_errors_are_reported_with_their_line() {
         let failure = |text: &str| find(text, "Client").unwrap_err();
         assert!(failure("Server { a.B required; };").contains("no section Client; it has Server"));
         assert!(failure("").contains("it has none"));
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_is_text_whatever_is_in_it() {
+    fn quoted_password_may_contain_special_characters() {
         let module = find(r#"Client { m required password="a;b{c}=//\"\\" ; };"#, "Client");
         assert_eq!(module.unwrap().option("password"), Some(r#"a;b{c}=//"\"#));
     }
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn missing_settings_are_named_in_the_error() {
         let failure = |module: &str| read(module).err().unwrap();
         assert!(failure("x.Krb5LoginModule required useTicketCache=true").contains("useKeyTab"));
         let no_keytab = failure("x.Krb5LoginModule required useKeyTab=true principal=\"a@R\"");

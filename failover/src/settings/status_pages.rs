@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_that_closes_its_pages_closes_the_controllers() {
+    fn restricted_hadoop_web_pages_also_restrict_the_controllers_pages() {
         let pages = |settings: &[(&str, &str)]| {
             let mut conf = Configuration::empty(Environment::empty());
             settings.iter().for_each(|(key, value)| conf.set(key, value, "test"));
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_address_that_is_not_set_leaves_the_pages_to_this_host() {
+    fn pages_are_local_only_if_no_address_is_set() {
         let is_local = |address: Option<&str>| {
             let mut conf = Configuration::empty(Environment::empty());
             let key = keys::STATUS_HTTP_ADDRESS;

@@ -134,7 +134,7 @@ mod tests {
     use crate::types::NameNodeId;
 
     #[test]
-    fn what_to_do_stands_below_the_table() {
+    fn remedies_are_printed_below_the_table() {
         let row = CheckResult {
             method: "sshfence".to_owned(),
             subject: "login".to_owned(),

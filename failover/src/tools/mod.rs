@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tool_is_known_behind_hadoops_options() {
+    fn tool_name_is_recognized_after_generic_options() {
         let words = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
         for tool in ["--config d status", "-D a=b -conf f doctor --json", "-Da=b history"] {
             assert!(Tools::is_tool_command(&words(tool)), "{tool}");
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn hadoops_options_may_stand_anywhere() {
+    fn generic_options_are_accepted_in_any_position() {
         let words = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
         let (generic, own) =
             GenericOptions::split(words("status --config d --json -D a=b --watch 3 -Dc=d"));
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn tools_and_questions_are_answered_and_all_else_is_the_controllers() {
+    fn tools_help_and_version_are_handled_and_the_rest_goes_to_the_controller() {
         let words = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
         for line in [
             "status",

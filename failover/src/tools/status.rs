@@ -387,7 +387,7 @@ nsd1907: nn1 is active; all is well
     }
 
     #[test]
-    fn what_servers_say_for_themselves_stands_below_the_table() {
+    fn server_errors_are_printed_below_the_table() {
         let expected = "\
 nsd1907: No NameNode is active; see below
   NAMENODE  ADDRESS    STATE    HEALTH     READY      BEHIND  CONTROLLER   LOCK

@@ -10,7 +10,7 @@ use crate::namenode::Mood;
 use crate::{LONG, Node, World, until};
 
 #[tokio::test]
-async fn fc_023_a_healthy_namenode_becomes_active_behind_lock_and_breadcrumb() {
+async fn fc_023_healthy_namenode_becomes_active_after_lock_and_breadcrumb() {
     let world = World::new(LONG).await;
     let node = world.run_until("nn1", "ACTIVE").await;
     assert!(world.nn1.is_active());
@@ -23,7 +23,7 @@ async fn fc_023_a_healthy_namenode_becomes_active_behind_lock_and_breadcrumb() {
 }
 
 #[tokio::test]
-async fn fc_024_the_second_stands_by_and_takes_over_when_the_lock_is_free() {
+async fn fc_024_second_node_becomes_standby_and_takes_over_when_the_lock_is_free() {
     let world = World::new(LONG).await;
     let first = world.run_until("nn1", "ACTIVE").await;
     let second = world.run_until("nn2", "STANDBY").await;
@@ -100,7 +100,7 @@ fn runs(pid: u32) -> bool {
 }
 
 #[tokio::test]
-async fn a_lost_session_ends_fencing_with_its_processes() {
+async fn lost_session_aborts_fencing_and_kills_its_processes() {
     let dir = tempfile::tempdir().unwrap();
     let pid_file = dir.path().join("pid");
     let world = World::new(LONG).await.set("dfs.ha.fencing.methods", endless(&pid_file));
@@ -114,7 +114,7 @@ async fn a_lost_session_ends_fencing_with_its_processes() {
 }
 
 #[tokio::test]
-async fn a_stop_ends_fencing_with_its_processes_at_once() {
+async fn shutdown_aborts_fencing_and_kills_its_processes_immediately() {
     let dir = tempfile::tempdir().unwrap();
     let pid_file = dir.path().join("pid");
     let world = World::new(LONG).await.set("dfs.ha.fencing.methods", endless(&pid_file));
@@ -126,7 +126,7 @@ async fn a_stop_ends_fencing_with_its_processes_at_once() {
 }
 
 #[tokio::test]
-async fn fc_111_a_lease_that_runs_out_while_fencing_stops_the_failover() {
+async fn fc_111_lease_expiry_during_fencing_aborts_the_failover() {
     let dir = tempfile::tempdir().unwrap();
     let gate = dir.path().join("gate");
     let wait = format!("shell(until test -e {}; do sleep 0.01; done)", gate.display());

@@ -23,7 +23,7 @@ async fn fc_028_without_contact_the_namenode_is_left_as_it_is() {
 }
 
 #[tokio::test]
-async fn fc_030_after_an_expiry_it_races_again_in_a_new_session() {
+async fn fc_030_controller_rejoins_with_a_new_session_after_expiry() {
     let world = World::new(LONG).await;
     let node = world.run_until("nn1", "ACTIVE").await;
     let (session, _) = world.ensemble.lock().unwrap();
@@ -38,7 +38,7 @@ async fn fc_030_after_an_expiry_it_races_again_in_a_new_session() {
 }
 
 #[tokio::test]
-async fn an_ensemble_that_is_out_of_reach_is_waited_for() {
+async fn controller_waits_for_an_unreachable_ensemble() {
     let world = World::new(LONG).await;
     let node = world.run_until("nn1", "ACTIVE").await;
     (0..2).for_each(|_| world.ensemble.fail_next(Request::Open, LockError::ConnectionLoss));
@@ -50,7 +50,7 @@ async fn an_ensemble_that_is_out_of_reach_is_waited_for() {
 }
 
 #[tokio::test]
-async fn fc_019_it_ends_without_an_ensemble_if_that_is_wanted() {
+async fn fc_019_controller_exits_without_zookeeper_if_configured_to() {
     let world = World::new(LONG).await;
     let mut node = world.run_with("nn1", |parts| parts.session_tries = Some(2)).await;
     node.is("ACTIVE").await;
@@ -63,7 +63,7 @@ async fn fc_019_it_ends_without_an_ensemble_if_that_is_wanted() {
 }
 
 #[tokio::test]
-async fn fc_017_credentials_that_are_refused_end_it() {
+async fn fc_017_controller_exits_if_its_credentials_are_rejected() {
     let world = World::new(LONG).await;
     let mut node = world.run_until("nn1", "ACTIVE").await;
     world.ensemble.refuse_credentials(world.ensemble.lock().unwrap().0);
@@ -73,7 +73,7 @@ async fn fc_017_credentials_that_are_refused_end_it() {
 
 /// The test blocks the only thread of its runtime, so the whole process stalls.
 #[tokio::test(flavor = "current_thread")]
-async fn after_a_stall_it_looks_before_it_believes() {
+async fn controller_rechecks_the_lock_after_a_stall() {
     let timeout = Duration::from_millis(900);
     let world = World::new(timeout).await;
     let node = world.run_until("nn1", "ACTIVE").await;

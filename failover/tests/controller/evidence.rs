@@ -86,7 +86,7 @@ impl Lost {
 }
 
 #[tokio::test]
-async fn fc_042_a_silent_host_counts_as_fenced_once_its_epoch_is_over() {
+async fn fc_042_silent_host_counts_as_fenced_once_its_epoch_is_superseded() {
     let lost = Lost::silent().await.with_policy();
     lost.journal[0].kill();
     let node = lost.world.run_until("nn1", "ACTIVE").await;
@@ -100,7 +100,7 @@ async fn fc_042_a_silent_host_counts_as_fenced_once_its_epoch_is_over() {
 }
 
 #[tokio::test]
-async fn a_host_that_refuses_is_not_silent_and_is_not_cut_off() {
+async fn host_that_refuses_connections_is_not_silent_and_keeps_its_epoch() {
     let lost = Lost::on_a_living_host().await.with_policy();
     let node = lost.world.run("nn1").await;
     let reason = lost.stays_stuck(&node, "no evidence yet that the NameNode is down").await;
@@ -146,7 +146,7 @@ async fn a_method_that_works_comes_before_evidence() {
 }
 
 #[tokio::test]
-async fn a_controller_that_may_have_lost_the_lock_cuts_no_host_off() {
+async fn controller_that_may_have_lost_the_lock_does_not_raise_the_epoch() {
     let mut world = World::new(Duration::from_secs(1)).await;
     world.nn2.address = NOWHERE.parse().unwrap();
     let world = world.set("dfs.ha.fencing.methods", "shell(sleep 1; false)");

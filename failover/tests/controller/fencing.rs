@@ -32,7 +32,7 @@ async fn a_node_that_reports_standby_is_left_alone() {
 }
 
 #[tokio::test]
-async fn fc_094_force_is_the_targets_own() {
+async fn fc_094_forced_fencing_uses_the_methods_configured_for_the_target() {
     let dir = tempfile::tempdir().unwrap();
     let (ours, its) = (dir.path().join("ours"), dir.path().join("its"));
     let world = World::with_active_nn2()
@@ -51,7 +51,7 @@ async fn fc_094_force_is_the_targets_own() {
 }
 
 #[tokio::test]
-async fn a_hung_namenode_is_forced_after_the_graceful_limit() {
+async fn hung_namenode_is_fenced_by_force_after_the_graceful_timeout() {
     let world = World::with_active_nn2().await.set("dfs.ha.fencing.methods.ns1.nn2", "shell(true)");
     world.leave_breadcrumb_of_nn2();
     world.nn2.set_mood(Mood::Hung);
@@ -87,7 +87,7 @@ async fn a_silent_namenode_on_a_running_host_gets_the_whole_graceful_step() {
 }
 
 #[tokio::test]
-async fn fc_042_what_cannot_be_fenced_keeps_its_breadcrumb() {
+async fn fc_042_breadcrumb_is_kept_if_fencing_fails() {
     let world = World::with_active_nn2().await;
     let nn2 = world.leave_breadcrumb_of_nn2();
     world.nn2.kill();
@@ -102,7 +102,7 @@ async fn fc_042_what_cannot_be_fenced_keeps_its_breadcrumb() {
 }
 
 #[tokio::test]
-async fn a_person_can_vouch_for_a_fencing_that_fails() {
+async fn operator_can_confirm_fencing_that_fails() {
     let world = World::with_active_nn2().await;
     let nn2 = world.leave_breadcrumb_of_nn2();
     world.nn2.kill();
@@ -166,7 +166,7 @@ async fn fc_008_a_namenode_that_is_not_as_configured_is_fenced_as_the_breadcrumb
 
 /// A method that is set for the local NameNode is not one for all others.
 #[tokio::test]
-async fn fc_094_a_namenode_that_is_not_configured_has_no_method_of_another() {
+async fn fc_094_unconfigured_namenode_does_not_inherit_another_nodes_fencing_methods() {
     let key = "dfs.ha.fencing.methods.ns1.nn1";
     let world = World::new(LONG).await.set(key, "shell(true)");
     let mut gone = world.leave_breadcrumb_of_nn2();
@@ -191,7 +191,7 @@ async fn fc_008_a_name_that_does_not_resolve_proves_nothing() {
 
 /// Every client of ZooKeeper may be able to write it.
 #[tokio::test]
-async fn what_is_no_name_reaches_no_script() {
+async fn invalid_name_in_the_breadcrumb_never_reaches_a_script() {
     let world = World::new(LONG).await.set("dfs.ha.fencing.methods", "shell(true)");
     let mut strange = world.leave_breadcrumb_of_nn2();
     strange.hostname = "-oProxyCommand=x".to_owned();

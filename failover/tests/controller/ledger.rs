@@ -53,7 +53,7 @@ async fn vouch(world: &World, namenode: NameNodeId) -> Arc<dyn LockSession> {
 }
 
 #[tokio::test]
-async fn a_persons_word_in_the_ledger_is_taken_by_the_node_that_needs_it() {
+async fn operator_confirmation_in_the_ledger_is_consumed_by_the_node_that_needs_it() {
     let world = World::with_active_nn2().await;
     let nn2 = world.leave_breadcrumb_of_nn2();
     world.nn2.kill();
@@ -66,7 +66,7 @@ async fn a_persons_word_in_the_ledger_is_taken_by_the_node_that_needs_it() {
 
 /// As when something else has written the breadcrumb: each attempt fails without a delay.
 #[tokio::test]
-async fn a_word_is_heard_where_each_attempt_fails_at_once() {
+async fn confirmation_is_used_even_if_each_attempt_fails_immediately() {
     let world = World::new(LONG).await;
     let strange = ActiveNode { hostname: "no name".to_owned(), ..world.leave_breadcrumb_of_nn2() };
     world.ensemble.set_breadcrumb(strange.encode());

@@ -40,7 +40,7 @@ async fn a_stop_of_a_standby_touches_nothing() {
 }
 
 #[tokio::test]
-async fn a_namenode_that_hangs_holds_up_a_stop_for_its_time_only() {
+async fn hung_namenode_delays_shutdown_only_until_the_stop_timeout() {
     let world = World::new(LONG).await;
     let stop_timeout = Duration::from_millis(300);
     let mut node = world.run_with("nn1", |parts| parts.settings.stop_timeout = stop_timeout).await;
@@ -94,7 +94,7 @@ async fn a_new_session_takes_over_the_lock_of_a_session_that_was_reported_as_exp
 }
 
 #[tokio::test]
-async fn what_another_port_left_behind_is_not_taken_over() {
+async fn session_left_by_a_controller_on_another_port_is_not_taken_over() {
     let world = World::new(LONG).await;
     let (_, second) = left_behind(&world).await;
     let next = world.run_until("nn1", "STANDBY").await;
@@ -173,7 +173,7 @@ async fn fc_076_a_graceful_failover_moves_the_active_without_fencing() {
 }
 
 #[tokio::test]
-async fn fc_075_without_an_active_the_caller_reads_why() {
+async fn fc_075_graceful_failover_without_an_active_returns_the_reason() {
     let world = World::new(LONG).await;
     let node = world.run_until("nn1", "ACTIVE").await;
     caller(&node).cede_active(60_000, LIMIT).await.unwrap();

@@ -153,7 +153,7 @@ fn the_first_line_names_the_key_the_file_and_the_remedy() {
 }
 
 #[test]
-fn the_doctor_says_it_before_anything_is_started() {
+fn doctor_reports_configuration_errors_before_anything_is_started() {
     let config =
         site(&[], &[("dfs.ha.zkfc.prot", "8020"), ("ha.health-monitor.rpc-timeout.ms", "x")]);
     let Output { status, stdout, .. } = run(config.path(), &["doctor", "--json"]);

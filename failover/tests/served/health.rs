@@ -56,7 +56,7 @@ fn sleepy() -> HealthSettings {
 }
 
 #[tokio::test]
-async fn fc_081_state_and_health_are_asked_in_turn_on_one_connection() {
+async fn fc_081_state_and_health_are_polled_alternately_on_one_connection() {
     let server = Scripted::start(Answer::Well).await;
     let mut watched = Watched::start(server.address, lively());
     for _ in 0..3 {
@@ -74,7 +74,7 @@ async fn fc_081_state_and_health_are_asked_in_turn_on_one_connection() {
 }
 
 #[tokio::test]
-async fn fc_082_one_that_is_not_well_still_says_its_state() {
+async fn fc_082_unhealthy_namenode_still_reports_its_state() {
     let server = Scripted::start(Answer::Well).await;
     let mut watched = Watched::start(server.address, lively());
     watched.next().await;
@@ -87,7 +87,7 @@ async fn fc_082_one_that_is_not_well_still_says_its_state() {
 }
 
 #[tokio::test]
-async fn fc_083_and_084_other_answers_are_no_answer_until_it_is_well() {
+async fn fc_083_and_084_other_exceptions_count_as_not_responding_until_recovery() {
     let server = Scripted::start(Answer::Throw(class_name::RETRIABLE, "starting")).await;
     let mut watched = Watched::start(server.address, lively());
     for class in [class_name::RETRIABLE, class_name::ACCESS_CONTROL, class_name::IO] {
@@ -103,7 +103,7 @@ async fn fc_083_and_084_other_answers_are_no_answer_until_it_is_well() {
 }
 
 #[tokio::test]
-async fn a_killed_one_is_noticed_without_looking_again() {
+async fn killed_namenode_is_detected_before_the_next_check() {
     let server = Scripted::start(Answer::Well).await;
     let mut watched = Watched::start(server.address, sleepy());
     watched.next().await;
@@ -117,7 +117,7 @@ async fn a_killed_one_is_noticed_without_looking_again() {
 }
 
 #[tokio::test]
-async fn one_killed_under_a_call_is_noticed_at_once() {
+async fn namenode_killed_during_a_call_is_detected_immediately() {
     let server = Scripted::start(Answer::Well).await;
     let mut watched = Watched::start(server.address, lively());
     watched.next().await;
@@ -137,7 +137,7 @@ async fn one_killed_under_a_call_is_noticed_at_once() {
 }
 
 #[tokio::test]
-async fn fc_085_a_silent_one_has_the_whole_time_of_a_call_and_no_more() {
+async fn fc_085_hung_namenode_gets_exactly_the_rpc_timeout() {
     let server = Scripted::start(Answer::Well).await;
     let limit = Duration::from_millis(400);
     let mut watched =
@@ -152,7 +152,7 @@ async fn fc_085_a_silent_one_has_the_whole_time_of_a_call_and_no_more() {
 }
 
 #[tokio::test]
-async fn one_that_hangs_between_two_looks_is_noticed_before_the_next() {
+async fn hang_between_two_checks_is_detected_before_the_next_check() {
     let server = Scripted::start(Answer::Well).await;
     let (check_interval, rpc_timeout) = (Duration::from_secs(5), Duration::from_millis(100));
     let settings = HealthSettings { check_interval, rpc_timeout, ..lively() };
@@ -165,7 +165,7 @@ async fn one_that_hangs_between_two_looks_is_noticed_before_the_next() {
 }
 
 #[tokio::test]
-async fn one_that_hangs_up_and_lives_on_stays_healthy() {
+async fn namenode_that_closes_the_connection_but_keeps_running_stays_healthy() {
     let server = Scripted::start(Answer::Well).await;
     let proxy = Proxy::to(server.address).await;
     let mut watched = Watched::start(proxy.address, sleepy());
@@ -181,7 +181,7 @@ async fn one_that_hangs_up_and_lives_on_stays_healthy() {
 }
 
 #[tokio::test]
-async fn a_reset_and_two_refusals_are_proof_too() {
+async fn reset_and_two_refused_connections_prove_that_the_process_is_gone() {
     let server = Scripted::start(Answer::Well).await;
     let mut proxy = Proxy::to(server.address).await;
     let mut watched = Watched::start(proxy.address, sleepy());
@@ -196,7 +196,7 @@ async fn a_reset_and_two_refusals_are_proof_too() {
 }
 
 #[tokio::test]
-async fn fc_086_one_that_was_never_there_is_asked_for_twice_and_found_when_it_comes() {
+async fn fc_086_absent_namenode_is_tried_twice_and_detected_when_it_starts() {
     let gone = Scripted::start(Answer::Well).await.kill().await;
     let pause = Duration::from_millis(300);
     let settings = HealthSettings { connect_retry_interval: pause, ..lively() };
@@ -210,7 +210,7 @@ async fn fc_086_one_that_was_never_there_is_asked_for_twice_and_found_when_it_co
 }
 
 #[tokio::test]
-async fn the_monitor_ends_with_its_reader() {
+async fn monitor_stops_when_its_receiver_is_dropped() {
     let server = Scripted::start(Answer::Well).await;
     let mut watched = Watched::start(server.address, sleepy());
     watched.next().await;

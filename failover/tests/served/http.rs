@@ -103,7 +103,7 @@ async fn the_first_probe_and_the_first_scrape_show_an_outage_during_a_pause() {
 }
 
 #[tokio::test]
-async fn a_silent_cluster_holds_up_no_scrape() {
+async fn unresponsive_cluster_does_not_block_a_scrape() {
     let (_, metrics) = ask_first(Outage { is_silent: true, ..Outage::default() }, "/metrics").await;
     assert!(
         metrics.contains("zkfc_elector_state") && !metrics.contains("zkfc_verdict"),
@@ -112,7 +112,7 @@ async fn a_silent_cluster_holds_up_no_scrape() {
 }
 
 #[tokio::test]
-async fn idle_connections_keep_no_health_check_waiting() {
+async fn idle_connections_do_not_delay_health_checks() {
     let server = StatusServer::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let address = server.local_addr();
     tokio::spawn(server.serve(Arc::new(Alone), std::future::pending()));
@@ -178,7 +178,7 @@ fn dump(address: SocketAddr, timeout: Duration) -> ThreadDump {
 }
 
 #[tokio::test]
-async fn fc_059_the_dump_is_what_the_namenode_says() {
+async fn fc_059_thread_dump_is_the_namenodes_response_body() {
     let answer = b"HTTP/1.1 200 OK\r\nContent-Length: 8\r\n\r\nThread 1".to_vec();
     let address = web_server(answer).await;
     let output = soon(dump(address, Duration::from_secs(5)).fetch()).await.unwrap();
@@ -186,7 +186,7 @@ async fn fc_059_the_dump_is_what_the_namenode_says() {
 }
 
 #[tokio::test]
-async fn fc_059_a_hung_web_server_is_given_up_in_time() {
+async fn fc_059_thread_dump_from_a_hung_web_server_times_out() {
     let address = web_server(Vec::new()).await;
     let limit = Duration::from_millis(200);
     let begun = Instant::now();
@@ -196,7 +196,7 @@ async fn fc_059_a_hung_web_server_is_given_up_in_time() {
 }
 
 #[tokio::test]
-async fn a_dump_without_end_is_cut_off() {
+async fn endless_thread_dump_is_truncated() {
     let head = b"HTTP/1.1 200 OK\r\n\r\n".to_vec();
     let address = web_server([head, vec![b'x'; 5 << 20]].concat()).await;
     let output = soon(dump(address, Duration::from_secs(5)).fetch()).await.unwrap();
@@ -205,7 +205,7 @@ async fn a_dump_without_end_is_cut_off() {
 }
 
 #[tokio::test]
-async fn other_answers_are_no_dump() {
+async fn http_error_is_not_a_thread_dump() {
     let address = web_server(b"HTTP/1.1 403 Forbidden\r\n\r\n".to_vec()).await;
     let error = soon(dump(address, Duration::from_secs(5)).fetch()).await.unwrap_err();
     assert_eq!(error.to_string(), "the server responded with 403 Forbidden");

@@ -15,7 +15,7 @@ use crate::{Answer, Scripted, name_node, soon, target};
 const LIMIT: Duration = Duration::from_secs(10);
 
 #[tokio::test]
-async fn fc_064_transitions_are_javas_bytes() {
+async fn fc_064_transition_requests_match_hadoops_encoding() {
     let server = Scripted::start(Answer::Well).await;
     let namenode = name_node(server.address);
     namenode.transition_to_active(LIMIT).await.unwrap();
@@ -48,7 +48,7 @@ async fn a_namenodes_exceptions_are_distinguished() {
 }
 
 #[tokio::test]
-async fn fc_087_a_refused_connect_is_tried_as_often_as_said() {
+async fn fc_087_refused_connection_is_retried_as_configured() {
     let gone = Scripted::start(Answer::Well).await.kill().await;
     let pause = Duration::from_millis(150);
     let options = CallOptions { connect_retry_interval: pause, ..CallOptions::new(None) };
@@ -69,7 +69,7 @@ async fn fc_087_a_refused_connect_is_tried_as_often_as_said() {
 }
 
 #[tokio::test]
-async fn a_full_listen_queue_is_bounded_by_the_call() {
+async fn connect_to_a_full_listen_queue_ends_at_the_call_timeout() {
     let full = listen(SocketAddr::from(([127, 0, 0, 1], 0)), 1, true).unwrap();
     let address = full.local_addr().unwrap();
     let mut waiting = Vec::new();
@@ -84,7 +84,7 @@ async fn a_full_listen_queue_is_bounded_by_the_call() {
 }
 
 #[tokio::test]
-async fn a_name_without_an_address_is_said_so() {
+async fn unresolvable_host_name_is_reported() {
     let options = CallOptions::new(None);
     let nowhere = Target::new("no-such-host.invalid", 8020);
     let namenode = NameNode::new(NameNodeId::new("ns1", "nn1"), nowhere, &options);

@@ -106,7 +106,7 @@ fn peer(served: &Served, user: &str) -> PeerController {
 
 /// Pages and scrapers read reports all the time, and each test logs in on other hosts.
 #[tokio::test]
-async fn fencing_is_tested_only_for_a_reader_who_wants_that() {
+async fn fencing_is_tested_only_if_the_report_request_asks_for_it() {
     let served = serve().await;
     let name = "org.apache.hadoop.ha.ZKFCProtocol";
     let options = ClientOptions::new(name, 1, Some("ann".to_owned()));
@@ -131,7 +131,7 @@ async fn fc_071_minus_one_arrives_as_minus_one() {
 }
 
 #[tokio::test]
-async fn fc_068_others_are_refused_before_the_controller_hears_of_it() {
+async fn fc_068_non_admins_are_refused_before_the_call_reaches_the_controller() {
     let served = serve().await;
     let eve = peer(&served, "eve");
     for refused in [eve.cede_active(1, LIMIT).await, eve.graceful_failover(LIMIT).await] {

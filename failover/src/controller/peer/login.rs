@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_login_that_failed_counts_only_while_the_namenode_is_silent() {
+    async fn failed_login_counts_only_while_the_namenode_is_unresponsive() {
         let (target, login) = failed_login().await;
         assert!(login.take_begun(&target, || true).await.is_some());
         let (target, login) = failed_login().await;

@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_session_out_of_contact_keeps_its_lock_until_it_expires() {
+    async fn disconnected_session_keeps_its_lock_until_it_expires() {
         let ensemble = ensemble();
         let one = open(&ensemble).await;
         one.create_lock(DATA).await.unwrap();
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_lost_answer_leaves_the_lock_taken() {
+    async fn lock_is_created_even_if_the_response_is_lost() {
         let ensemble = ensemble();
         let one = open(&ensemble).await;
         ensemble.lose_next_answer(Request::CreateLock);
@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_session_out_of_contact_fails() {
+    async fn calls_fail_on_a_disconnected_session() {
         let (ensemble, session) = with_session().await;
         ensemble.disconnect(session.id());
         assert!(session.ledger().pause(pause("")).await.is_err());

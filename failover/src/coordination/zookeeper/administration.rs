@@ -184,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fc_010_order_says_nothing() {
+    fn fc_010_acl_comparison_ignores_order() {
         let list = |text| AclEntry::parse_list(text).unwrap();
         let (one, other) = ("world:anyone:r,digest:a:b:rwcda", "digest:a:b:adcwr,world:anyone:r");
         assert!(are_equal(&list(one), &list(other)));

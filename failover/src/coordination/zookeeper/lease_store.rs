@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_counts_for_two_renewals_and_the_expiry_of_a_session() {
+    fn lease_record_is_valid_for_two_renewals_plus_session_expiry() {
         let mut record: LeaseRecord = serde_json::from_str(RELEASED_RECORD).unwrap();
         record.terms = Some(LeaseTerms {
             renewal_interval_ms: 2000,

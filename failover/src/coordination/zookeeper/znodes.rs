@@ -179,14 +179,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fc_001_lock_and_breadcrumb_have_javas_names() {
+    fn fc_001_lock_and_breadcrumb_use_hadoops_znode_names() {
         let paths = ElectionPaths::below("/hadoop-ha/ns1");
         assert_eq!(paths.lock, "/hadoop-ha/ns1/ActiveStandbyElectorLock");
         assert_eq!(paths.breadcrumb, "/hadoop-ha/ns1/ActiveBreadCrumb");
     }
 
     #[test]
-    fn components_come_from_the_top() {
+    fn path_components_are_listed_from_the_root_down() {
         let components = |parent: &str| ElectionPaths::below(parent).components().join(" ");
         assert_eq!(components("/hadoop-ha/ns1"), "/hadoop-ha /hadoop-ha/ns1");
         assert_eq!(components("/ns1"), "/ns1");

@@ -97,13 +97,13 @@ const NONE: Faults = Faults {
 };
 
 #[test]
-fn fc_111_invariants_hold_when_a_node_stalls_or_is_cut_off_and_fencing_fails() {
+fn fc_111_invariants_hold_when_a_node_stalls_or_is_partitioned_and_fencing_fails() {
     check("stall", Faults { stalls: 1, unfenced: 1, ..NONE });
     check("cut off", Faults { late: 1, ..NONE });
 }
 
 #[test]
-fn fc_111_invariants_hold_when_answers_are_lost() {
+fn fc_111_invariants_hold_when_responses_are_lost() {
     check("loss and cede", Faults { losses: 1, cedes: 1, ..NONE });
 }
 
@@ -148,27 +148,27 @@ mod larger {
 
     #[test]
     #[ignore = "half a minute: `scripts/test all`"]
-    fn invariants_hold_when_a_node_stalls_and_is_cut_off_or_killed() {
+    fn invariants_hold_when_a_node_stalls_and_is_partitioned_or_killed() {
         check("stall and cut off", Faults { stalls: 1, late: 1, ..NONE });
         check("cut off and killed", Faults { late: 1, kills: 1, ..NONE });
     }
 
     #[test]
     #[ignore = "half a minute: `scripts/test all`"]
-    fn invariants_hold_when_answers_are_lost_and_a_node_is_cut_off() {
+    fn invariants_hold_when_responses_are_lost_and_a_node_is_partitioned() {
         check("loss and cut off", Faults { losses: 1, late: 1, ..NONE });
     }
 
     #[test]
     #[ignore = "half a minute: `scripts/test all`"]
-    fn invariants_hold_when_a_node_cedes_and_is_cut_off_or_not_fenced() {
+    fn invariants_hold_when_a_node_cedes_and_is_partitioned_or_not_fenced() {
         check("cede and cut off", Faults { cedes: 1, late: 1, ..NONE });
         check("cede, not fenced", Faults { cedes: 1, unfenced: 1, ..NONE });
     }
 
     #[test]
     #[ignore = "half a minute: `scripts/test all`"]
-    fn invariants_hold_when_an_operator_formats_zookeeper_and_a_node_is_cut_off() {
+    fn invariants_hold_when_an_operator_formats_zookeeper_and_a_node_is_partitioned() {
         check("format and cut off", Faults { formats: 1, late: 1, ..NONE });
     }
 }
@@ -179,7 +179,7 @@ mod largest {
 
     #[test]
     #[ignore = "a minute: `make model`"]
-    fn invariants_hold_when_zookeeper_loses_its_data_and_a_node_stands_still_or_is_cut_off() {
+    fn invariants_hold_when_zookeeper_loses_its_data_and_a_node_stalls_or_is_partitioned() {
         check("wipe and cut off", Faults { wipes: 1, late: 1, ..NONE });
         check("wipe and stall", Faults { wipes: 1, stalls: 1, ..NONE });
     }

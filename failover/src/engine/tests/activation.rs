@@ -148,7 +148,7 @@ fn breadcrumb_calls_are_repeated_after_lost_connections_only() {
 }
 
 #[test]
-fn fc_021_an_outage_during_an_activation_costs_no_session() {
+fn fc_021_zookeeper_outage_during_activation_keeps_the_session() {
     let mut sim = Sim::joining();
     sim.created(Ok(()));
     sim.session(SessionEvent::Disconnected);

@@ -13,14 +13,14 @@ fn loses<T>() -> Result<T, LockError> {
 }
 
 #[test]
-fn fc_056_healthy_joins() {
+fn fc_056_healthy_node_joins_the_election() {
     Sim::init().on(Event::Reported(ServiceState::Standby)).does([]);
     let mut sim = Sim::joining();
     sim.does(["create"]).logs("joining the election").is(ElectorState::Init);
 }
 
 #[test]
-fn fc_034_a_second_join_is_nothing() {
+fn fc_034_second_join_is_a_no_op() {
     for given in [Sim::standby, Sim::active] {
         let mut sim = given();
         let before = sim.state();
@@ -34,7 +34,7 @@ fn fc_034_a_second_join_is_nothing() {
 }
 
 #[test]
-fn fc_023_the_chain_of_an_activation() {
+fn fc_023_activation_steps_run_in_order() {
     let mut sim = Sim::joining();
     sim.created(Ok(())).does(["read crumb"]).logs("took the lock");
     sim.crumb(Ok(None)).does(["write crumb"]).logs("no previous active to fence");
@@ -53,7 +53,7 @@ fn fc_024_an_existing_lock_makes_standby() {
 }
 
 #[test]
-fn fc_020_create_is_repeated_and_then_looked_at_later() {
+fn fc_020_lock_creation_is_retried_and_then_the_owner_is_checked_with_backoff() {
     let mut sim = Sim::joining();
     for _ in 0..3 {
         sim.created(loses()).does(["create"]);
@@ -69,7 +69,7 @@ fn fc_020_create_is_repeated_and_then_looked_at_later() {
 }
 
 #[test]
-fn fc_025_the_lock_of_a_lost_answer_is_ours() {
+fn fc_025_own_lock_is_recognized_after_a_lost_response() {
     let mut sim = Sim::joining();
     sim.created(loses());
     sim.created(Err(LockError::NodeExists)).does(["stat"]).is(ElectorState::Init);
@@ -77,7 +77,7 @@ fn fc_025_the_lock_of_a_lost_answer_is_ours() {
 }
 
 #[test]
-fn fc_026_after_a_lost_answer_another_may_have_it() {
+fn fc_026_node_becomes_standby_if_another_holds_the_lock_after_a_lost_response() {
     let mut sim = Sim::joining();
     sim.created(loses());
     sim.created(Err(LockError::NodeExists));
@@ -85,7 +85,7 @@ fn fc_026_after_a_lost_answer_another_may_have_it() {
 }
 
 #[test]
-fn fc_054_other_answers_end_the_process() {
+fn fc_054_unexpected_zookeeper_errors_exit_the_process() {
     for fault in [LockError::NoAuth, LockError::Other("x".to_owned())] {
         let mut sim = Sim::joining();
         sim.created(Err(fault.clone())).does(["close 0", "exit 1"]).logs("cannot continue");
@@ -97,7 +97,7 @@ fn fc_054_other_answers_end_the_process() {
 }
 
 #[test]
-fn the_owner_decides_in_every_state() {
+fn lock_owner_determines_the_role_in_every_state() {
     let mut sim = Sim::active();
     sim.session(SessionEvent::LockChanged).does(["stat"]);
     sim.owner(Ok(Some(US))).does([]).is(ElectorState::Active);
@@ -165,7 +165,7 @@ fn fc_031_expired_before_the_first_join_stays_out() {
 }
 
 #[test]
-fn fc_019_an_outage_is_waited_for_with_a_back_off() {
+fn fc_019_zookeeper_outage_is_retried_with_backoff() {
     let mut sim = Sim::standby();
     sim.session(SessionEvent::Expired);
     for (seconds, session) in [(1, 2), (2, 3), (4, 4), (8, 5), (16, 6), (30, 7), (30, 8)] {
@@ -177,14 +177,14 @@ fn fc_019_an_outage_is_waited_for_with_a_back_off() {
 }
 
 #[test]
-fn fc_017_bad_credentials_end_the_process() {
+fn fc_017_bad_credentials_exit_the_process() {
     for given in STATES {
         given().session(SessionEvent::AuthFailed).does(["close 0", "exit 1"]);
     }
 }
 
 #[test]
-fn fc_032_a_deleted_lock_is_raced_for_and_a_loser_gets_no_second_order() {
+fn fc_032_deleted_lock_starts_a_race_and_a_standby_is_not_demoted_again() {
     let mut sim = Sim::standby();
     sim.session(SessionEvent::LockDeleted).does(["create"]).is(ElectorState::Standby);
     sim.created(Err(LockError::NodeExists)).does(["stat"]).is(ElectorState::Standby);
@@ -193,14 +193,14 @@ fn fc_032_a_deleted_lock_is_raced_for_and_a_loser_gets_no_second_order() {
 }
 
 #[test]
-fn fc_033_changed_data_is_looked_at() {
+fn fc_033_changed_lock_data_triggers_an_owner_check() {
     for given in [Sim::standby, Sim::neutral, Sim::active] {
         given().session(SessionEvent::LockChanged).does(["stat"]);
     }
 }
 
 #[test]
-fn fc_022_what_belongs_to_an_old_session_is_dropped() {
+fn fc_022_events_of_an_old_session_are_dropped() {
     let mut sim = Sim::joining();
     sim.session(SessionEvent::Expired);
     sim.created(Ok(())).does([]).logs("ignored a late response");
@@ -283,7 +283,7 @@ fn fc_032_the_loser_of_the_race_becomes_standby_once() {
 }
 
 #[test]
-fn fc_025_a_second_try_that_finds_a_lock_asks_whose_it_is() {
+fn fc_025_retry_that_finds_a_lock_checks_its_owner() {
     for (mut sim, state) in racing() {
         sim.created(Err(LockError::ConnectionLoss)).does(["create"]).is(state);
         sim.created(Err(LockError::NodeExists)).does(["stat"]).is(state);
@@ -292,7 +292,7 @@ fn fc_025_a_second_try_that_finds_a_lock_asks_whose_it_is() {
 }
 
 #[test]
-fn fc_054_a_race_that_cannot_be_run_ends_the_process_in_every_state() {
+fn fc_054_fatal_error_in_the_lock_race_exits_the_process_in_every_state() {
     for fault in [LockError::NoNode, LockError::NoAuth, LockError::Other("x".to_owned())] {
         // A missing parent znode is handled separately: the node waits for it.
         for (mut sim, _) in racing().into_iter().filter(|_| fault != LockError::NoNode) {
@@ -317,7 +317,7 @@ fn a_session_expired_error_waits_for_the_session_event_in_every_state() {
 }
 
 #[test]
-fn fc_020_a_look_without_an_answer_is_repeated_in_every_state() {
+fn fc_020_unanswered_lock_check_is_retried_in_every_state() {
     for mut sim in looking() {
         let state = sim.state();
         sim.owner(Err(LockError::ConnectionLoss)).does(["stat"]).is(state);
@@ -340,7 +340,7 @@ fn a_pending_lock_check_is_not_sent_twice() {
 }
 
 #[test]
-fn fc_034_a_healthy_word_after_the_join_is_nothing() {
+fn fc_034_healthy_report_after_joining_is_a_no_op() {
     for given in [Sim::joining, Sim::standby, Sim::neutral, Sim::active] {
         let mut sim = given();
         let state = sim.state();
@@ -349,7 +349,7 @@ fn fc_034_a_healthy_word_after_the_join_is_nothing() {
 }
 
 #[test]
-fn a_monitor_that_starts_over_leaves_the_election() {
+fn node_leaves_the_election_when_health_returns_to_initializing() {
     for given in [Sim::joining, Sim::standby, Sim::neutral, Sim::active] {
         let mut sim = given();
         sim.on(Event::Health(Health::Initializing)).is(ElectorState::Init);
@@ -359,7 +359,7 @@ fn a_monitor_that_starts_over_leaves_the_election() {
 }
 
 #[test]
-fn without_a_health_monitor_the_process_ends_in_every_state() {
+fn health_monitor_failure_exits_the_process_in_every_state() {
     for given in [Sim::init, Sim::joining, Sim::standby, Sim::neutral, Sim::active] {
         let mut sim = given();
         sim.on(Event::HealthMonitorFailed("x".to_owned())).does(["close 0", "exit 1"]);

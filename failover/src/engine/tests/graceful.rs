@@ -42,7 +42,7 @@ fn waiting() -> Sim {
 }
 
 #[test]
-fn fc_076_fc_077_fc_080_others_cede_first_the_active_last_and_all_come_back() {
+fn fc_076_fc_077_fc_080_standbys_cede_first_the_active_last_and_all_rejoin() {
     let mut sim = waiting();
     sim.transitioned(Ok(())).logs("graceful failover done").is(ElectorState::Active);
     sim.does(["cede ns1/nn3 -1", "cede ns1/nn2 -1", "reply", "stat"]);
@@ -105,7 +105,7 @@ fn a_paused_node_that_has_ceded_still_learns_of_the_end_of_the_pause() {
 }
 
 #[test]
-fn a_paused_holder_of_the_lock_does_not_pass_a_standby_off_as_active() {
+fn paused_lock_holder_does_not_report_a_standby_as_active() {
     let mut sim = paused(Sim::active());
     sim.on(Event::Reported(ServiceState::Standby)).on(ask(1)).lock_data(Ok(Some(data("nn1"))));
     refused(&sim, "ServiceFailedException: the controller of ns1/nn1 is paused");
@@ -197,7 +197,7 @@ fn a_node_without_a_session_opens_one_and_its_own_ban_is_lifted() {
 }
 
 #[test]
-fn a_lost_session_is_not_waited_for_with_the_lock_unread() {
+fn graceful_failover_fails_if_no_session_can_read_the_lock() {
     let mut sim = Sim::standby();
     sim.on(ask(1));
     sim.session(SessionEvent::Expired).does(["close 0", "open 1"]);

@@ -38,7 +38,7 @@ fn long_fencing_keeps_the_lease_while_the_ensemble_answers() {
 }
 
 #[test]
-fn a_lease_that_ends_while_promoting_is_undone_at_once() {
+fn lease_expiry_during_promotion_undoes_the_promotion() {
     let mut sim = Sim::promoting();
     sim.is_cut_off(seconds(9));
     sim.transitioned(Ok(())).does(["to standby", "stat"]).logs("the lock was lost while");
@@ -46,7 +46,7 @@ fn a_lease_that_ends_while_promoting_is_undone_at_once() {
 }
 
 #[test]
-fn a_session_that_ends_while_promoting_is_undone_at_once() {
+fn session_loss_during_promotion_undoes_the_promotion() {
     let mut sim = Sim::promoting();
     sim.session(SessionEvent::Expired).does(["close 0", "open 1"]);
     sim.opened(false).does(["create"]);
@@ -57,7 +57,7 @@ fn a_session_that_ends_while_promoting_is_undone_at_once() {
 }
 
 #[test]
-fn a_session_that_ends_while_fencing_ends_the_fencing() {
+fn session_loss_during_fencing_aborts_the_fencing() {
     let mut sim = Sim::fencing();
     sim.session(SessionEvent::Expired).does(["close 0", "abort fence", "open 1"]);
     sim.logs("gave up fencing ns1/nn2");
@@ -281,7 +281,7 @@ fn the_lock_is_not_left_for_longer_than_a_session_lives() {
 }
 
 #[test]
-fn the_controller_of_an_active_namenode_comes_back_within_a_second() {
+fn controller_of_an_active_namenode_reconnects_within_a_second() {
     let mut sim = Sim::active();
     sim.session(SessionEvent::Expired).does(["close 0", "open 1"]);
     for session in 2..9 {

@@ -107,7 +107,7 @@ fn fc_063_one_mismatch_is_tolerated() {
 }
 
 #[test]
-fn fc_065_a_refused_standby_is_only_said() {
+fn fc_065_refused_transition_to_standby_is_only_logged() {
     let mut sim = Sim::joining();
     sim.created(Err(LockError::NodeExists));
     sim.transitioned(Err("not now")).does([]).logs("did not confirm that it is standby: not now");

@@ -27,7 +27,7 @@ fn fc_035_fc_069_a_cede_deletes_the_breadcrumb_and_frees_the_lock() {
 }
 
 #[test]
-fn fc_036_bytes_of_others_are_never_deleted() {
+fn fc_036_breadcrumb_of_another_node_is_never_deleted() {
     let renamed = ActiveNode { hostname: "else".to_owned(), ..node("nn1") };
     for other in [node("nn2"), renamed] {
         let mut sim = ceding();
@@ -38,7 +38,7 @@ fn fc_036_bytes_of_others_are_never_deleted() {
 }
 
 #[test]
-fn failures_with_this_nodes_breadcrumb_only_keep_it() {
+fn cede_succeeds_and_keeps_the_breadcrumb_if_it_cannot_be_deleted() {
     for result in [Ok(None), Err(LockError::ConnectionLoss)] {
         let mut sim = ceding();
         sim.transitioned(Ok(()));
@@ -55,7 +55,7 @@ fn failures_with_this_nodes_breadcrumb_only_keep_it() {
 }
 
 #[test]
-fn fc_070_a_refused_standby_keeps_the_breadcrumb_and_cedes_all_the_same() {
+fn fc_070_refused_transition_to_standby_keeps_the_breadcrumb_but_still_cedes() {
     let mut sim = ceding();
     sim.transitioned(Err("no")).does(["close 0", "Recheck in 10000 ms", "reply"]);
     sim.logs("the next active fences this node");

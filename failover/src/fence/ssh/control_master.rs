@@ -311,7 +311,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_forced_command_is_read_from_what_old_and_new_servers_say() {
+    fn forced_command_is_detected_for_old_and_new_servers() {
         let new = "debug1: Remote protocol version 2.0\ndebug1: Remote: /root/.ssh/authorized_keys:1: \
                    key options: agent-forwarding command port-forwarding pty user-rc\n";
         assert_eq!(forced_command_in(new), Some(true));

@@ -237,7 +237,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_and_addresses_pass_and_nothing_else() {
+    fn only_host_names_and_ip_addresses_are_accepted() {
         for host in ["nn01.example.com", "10.0.0.1", "fe80::1%eth0", "my_host"] {
             assert!(is_plain_host(host), "{host}");
         }

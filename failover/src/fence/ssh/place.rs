@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_key_stays_that_of_the_name() {
+    fn host_key_is_looked_up_by_name_when_connecting_by_address() {
         let place = |host, port| SshTarget {
             host,
             port,

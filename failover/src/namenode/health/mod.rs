@@ -357,7 +357,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fc_085_the_pace_is_hadoops_unless_configured() {
+    fn fc_085_check_intervals_default_to_hadoops_values() {
         let mut conf = Configuration::empty(Environment::empty());
         assert_eq!(HealthSettings::from_conf(&conf).unwrap(), HealthSettings::default());
         conf.set("ha.health-monitor.rpc-timeout.ms", "5000", "test");

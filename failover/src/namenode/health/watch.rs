@@ -221,7 +221,7 @@ mod tests {
     const GONE: Option<(Health, bool)> = Some((Health::NotResponding, true));
 
     #[test]
-    fn fc_081_an_answer_is_followed_by_a_pause() {
+    fn fc_081_response_is_followed_by_the_check_interval() {
         let mut watch = watch();
         let first = watch.step(Observation::Passed);
         assert_eq!(health(&first), Some((Health::Healthy, true)));
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_082_not_well_is_an_answer() {
+    fn fc_082_failed_health_check_counts_as_a_response() {
         let mut watch = healthy();
         let next = watch.step(Observation::Unhealthy("disk".to_owned()));
         assert_eq!(health(&next), Some((Health::Unhealthy, true)));
@@ -239,20 +239,20 @@ mod tests {
     }
 
     #[test]
-    fn fc_083_no_answer_is_not_responding_at_once() {
+    fn fc_083_missing_response_means_not_responding_immediately() {
         assert_eq!(health(&healthy().step(failed(Failure::Other))), GONE);
         assert_eq!(health(&watch().step(failed(Failure::Other))), GONE);
     }
 
     #[test]
-    fn fc_084_it_recovers_with_the_next_answer() {
+    fn fc_084_health_recovers_with_the_next_response() {
         let mut watch = healthy();
         watch.step(failed(Failure::Other));
         assert_eq!(health(&watch.step(Observation::Passed)), Some((Health::Healthy, true)));
     }
 
     #[test]
-    fn fc_086_a_refusal_that_nothing_explains_is_asked_for_twice() {
+    fn fc_086_unexplained_refused_connection_is_retried_once() {
         for mut watch in [watch(), healthy()] {
             let first = watch.step(failed(Failure::Refused));
             assert_eq!((first.settled, first.then), (None, NextCheck::After(SECOND)));
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_of_stream_and_a_refusal_are_proof() {
+    fn eof_and_a_refused_connection_prove_that_the_process_is_gone() {
         for broken in [disconnected(HowClosed::HungUp), failed(Failure::Broken(HowClosed::HungUp))]
         {
             let mut watch = healthy();
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn a_firewall_that_lets_through_again_changes_nothing() {
+    fn briefly_rejecting_firewall_does_not_change_health() {
         let mut watch = healthy();
         watch.step(disconnected(HowClosed::Reset));
         watch.step(Observation::Probed(Probe::Refused));
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_that_hangs_up_and_lives_on_stays_healthy() {
+    fn server_that_closes_the_connection_but_keeps_running_stays_healthy() {
         let mut watch = healthy();
         watch.step(disconnected(HowClosed::HungUp));
         let next = watch.step(Observation::Probed(Probe::Accepted));
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_never_answered_gets_no_second_chance() {
+    fn namenode_that_never_responded_gets_no_retry() {
         let next = watch().step(failed(Failure::Broken(HowClosed::HungUp)));
         assert_eq!(health(&next), GONE);
         assert_eq!(next.then, NextCheck::After(SECOND));

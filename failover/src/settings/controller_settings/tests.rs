@@ -54,7 +54,7 @@ fn fc_048_each_host_finds_its_namenode_by_address() {
 }
 
 #[test]
-fn the_files_of_a_real_cluster_give_javas_defaults() {
+fn site_files_of_a_real_cluster_give_hadoops_defaults() {
     let settings = settings(&[]);
     let local = &settings.local;
     assert_eq!(local.service_address, address("nn01:8020"));
@@ -115,7 +115,7 @@ fn fc_049_one_namenode_is_not_ha() {
 }
 
 #[test]
-fn fc_050_automatic_failover_off_is_5_and_per_nameservice() {
+fn fc_050_disabled_automatic_failover_exits_with_5_and_is_set_per_nameservice() {
     let enabled = "dfs.ha.automatic-failover.enabled";
     assert_eq!(failure(NN1, &[(enabled, "false")]).exit_code(), 5);
     assert_eq!(
@@ -166,7 +166,7 @@ fn fc_066_the_service_address_comes_first_and_a_lifeline_is_for_health() {
 }
 
 #[test]
-fn fc_067_bind_hosts_come_in_javas_order() {
+fn fc_067_bind_hosts_have_hadoops_precedence() {
     let rpc = ("dfs.namenode.rpc-bind-host.nsd1907.nn1", "0.0.0.0");
     let service = ("dfs.namenode.servicerpc-bind-host", "10.9.9.9");
     let port = ("dfs.ha.zkfc.port.nsd1907.nn1", "0");
@@ -175,7 +175,7 @@ fn fc_067_bind_hosts_come_in_javas_order() {
 }
 
 #[test]
-fn fc_094_what_is_set_for_one_namenode_says_nothing_of_another() {
+fn fc_094_setting_for_one_namenode_does_not_apply_to_another() {
     let settings = settings(&[
         ("dfs.ha.fencing.methods.nsd1907.nn1", "shell(/bin/mine)"),
         ("dfs.ha.zkfc.port.nsd1907.nn1", "9999"),
@@ -192,7 +192,7 @@ fn fc_094_what_is_set_for_one_namenode_says_nothing_of_another() {
 }
 
 #[test]
-fn fc_052_methods_that_are_blank_are_none() {
+fn fc_052_blank_fencing_methods_count_as_unset() {
     for blank in ["", "  \n "] {
         let settings = settings(&[("dfs.ha.fencing.methods", blank)]);
         assert_eq!(settings.local.fencing_methods, None);
@@ -200,7 +200,7 @@ fn fc_052_methods_that_are_blank_are_none() {
 }
 
 #[test]
-fn fc_006_an_address_becomes_a_name_where_it_has_one() {
+fn fc_006_ip_address_is_replaced_by_its_reverse_dns_name_if_any() {
     let settings = settings(&[
         ("dfs.namenode.rpc-address.nsd1907.nn1", "10.0.0.1:8020"),
         ("dfs.namenode.rpc-address.nsd1907.nn2", "10.0.0.9:8020"),
@@ -288,7 +288,7 @@ fn fc_016_tls_needs_four_keys_and_its_own_switch_wins() {
 }
 
 #[test]
-fn numbers_are_javas_ints() {
+fn numbers_are_parsed_as_java_ints() {
     let timeout = |value| settings(&[("ha.zookeeper.session-timeout.ms", value)]).zookeeper;
     assert_eq!(timeout("0x10").session_timeout, Duration::from_millis(16));
     for bad in ["10s", "0", "-1", "4294967296"] {
@@ -301,7 +301,7 @@ fn numbers_are_javas_ints() {
 }
 
 #[test]
-fn a_wrong_server_of_zookeeper_is_named_at_the_start() {
+fn invalid_zookeeper_server_is_reported_at_startup() {
     const KEY: &str = "ha.zookeeper.quorum";
     for bad in ["node2:218l", "node2:99999", "node2:0", "node2：2181", "node 2:2181", "'node2'"] {
         let reported = value_failure(&[(KEY, &format!("node1:2181,{bad},node3:2181/path"))]);
@@ -322,7 +322,7 @@ fn fc_012_an_acl_with_a_password_is_refused_and_not_shown() {
 }
 
 #[test]
-fn fc_109_status_is_served_only_where_asked_for() {
+fn fc_109_status_is_served_only_at_the_configured_address() {
     let at = |value| settings(&[(keys::STATUS_HTTP_ADDRESS, value)]).http_address;
     assert_eq!(at("127.0.0.1:8029"), Some(address("127.0.0.1:8029")));
     assert_eq!(at("OFF"), None);
@@ -397,7 +397,7 @@ fn every_address_of_a_namenode_is_known() {
 
 /// Hadoop 2 had other defaults.
 #[test]
-fn what_site_files_of_hadoop_2_omit_is_found_in_both_places_or_reported() {
+fn hadoop_2_defaults_are_tried_too_or_the_missing_setting_is_reported() {
     let mut conf = Configuration::empty(Environment::empty());
     for (key, value) in [
         ("dfs.federation.nameservices", "ns"),

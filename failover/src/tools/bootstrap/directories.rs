@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_known_to_be_no_data_may_be_replaced() {
+    fn only_directories_known_to_hold_no_data_may_be_replaced() {
         for (files, expected) in [
             ("../lost+found ../in_use.lock", "Nothing"),
             ("VERSION seen_txid fsimage.ckpt_0 fsimage_0.md5.tmp", "Beginning"),
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_image_that_is_not_whole_is_fetched_again() {
+    fn incomplete_new_fsimage_is_fetched_again() {
         let (root, directories) = with("VERSION fsimage_7");
         fs::write(root.path().join("current/fsimage_7.md5"), hex::encode(Md5::digest(b"")))
             .unwrap();

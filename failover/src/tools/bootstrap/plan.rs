@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_holder_formats_and_only_what_is_known_to_be_empty() {
+    fn only_the_lock_holder_formats_and_only_journals_known_to_be_empty() {
         use FormatLock::{Free, Held, Ours, Spent};
         use Journals::{Unformatted, Unknown, Unused, Used};
         let mut changes = Vec::new();

@@ -98,7 +98,7 @@ mod tests {
     use crate::tools::doctor::Verdict;
 
     #[test]
-    fn only_differences_visible_in_a_date_are_reported() {
+    fn only_clock_offsets_visible_in_a_date_header_are_reported() {
         let verdict = |ahead| check(&[("nn1".to_owned(), ahead)])[0].verdict;
         assert_eq!([Ok(0), Ok(-2), Ok(2)].map(verdict), [Verdict::Good; 3]);
         assert_eq!([Ok(-3), Ok(400)].map(verdict), [Verdict::Doubtful; 2]);
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn the_date_of_an_answer_is_read() {
+    fn date_header_of_a_response_is_parsed() {
         assert_eq!(seconds("Sun, 06 Nov 1994 08:49:37 GMT"), Some(784_111_777));
         assert_eq!(seconds(" Thu, 29 Feb 2024 00:00:00 GMT"), Some(1_709_164_800));
         assert_eq!(seconds("Thu, 01 Jan 1970 00:00:00 GMT"), Some(0));

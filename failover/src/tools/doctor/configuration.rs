@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_good_configuration_is_good() {
+    fn valid_configuration_passes() {
         let found = findings(&[("ha.zookeeper.quorum.ns.nn2", "node2:2181,node1:2181")]);
         assert!(found.iter().all(|finding| finding.verdict == Verdict::Good), "{found:?}");
     }

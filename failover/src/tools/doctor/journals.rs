@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_is_needed_and_one_that_lags_is_shown() {
+    fn majority_is_required_and_a_lagging_journalnode_is_reported() {
         use Verdict::*;
         assert_eq!(verdicts(&[Some(3), Some(3), Some(3)]), [Good; 4]);
         assert_eq!(verdicts(&[Some(3), None, Some(2)]), [Good, Doubtful, Doubtful, Good]);
@@ -134,7 +134,7 @@ mod tests {
 
     /// This happens, for example, if the user may not read the keytab.
     #[test]
-    fn nodes_that_were_not_asked_are_not_to_be_started() {
+    fn remedy_does_not_suggest_starting_journalnodes_that_were_not_queried() {
         let findings = check_nodes("j", Err(&"no ticket".to_owned()), &nodes(&[None; 3]));
         assert_eq!(findings[3].verdict, Verdict::Unknown);
         let remedies: Vec<_> = findings.iter().filter_map(|found| found.remedy.as_ref()).collect();

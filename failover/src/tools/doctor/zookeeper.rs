@@ -331,7 +331,7 @@ mod tests {
 
     /// This happens, for example, if the user may not read the keytab.
     #[test]
-    fn servers_that_were_not_asked_are_not_to_be_started() {
+    fn remedy_does_not_suggest_starting_servers_that_were_not_queried() {
         let fault = MemberFault::NotAsked("cannot read the keytab /k".to_owned());
         let mut view = nn1_down();
         view.members.seen.iter_mut().for_each(|seen| seen.role = Err(fault.clone()));
@@ -421,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_008_a_renamed_namenode_is_named_with_the_way_out() {
+    fn fc_008_renamed_namenode_is_reported_with_a_remedy() {
         let good = check_breadcrumb(&settings("nn1", "nn01:8020"), &healthy());
         assert!(good.iter().all(|finding| finding.verdict == Verdict::Good), "{good:?}");
         let renamed = check_breadcrumb(&settings("nn3", "nn01:8020"), &healthy()).remove(1);

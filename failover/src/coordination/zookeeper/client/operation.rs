@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_failure_of_a_transaction_is_the_reason() {
+    fn transaction_reports_its_first_failed_operation() {
         let result = |record: Record, code: i32| record.int(code).flag(false).int(0);
         let done = result(result(Record::default(), code::DELETE), code::CREATE).text("/a");
         assert_eq!(answer(done).unwrap(), Ok(()));
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_has_one_header_an_operation_and_one_for_its_end() {
+    fn transaction_has_a_header_per_operation_and_an_end_marker() {
         let check = Operation::Check { path: "/a", version: 3 };
         let written = transaction(&[check], "/root").finish();
         let mut read = Fields(written);

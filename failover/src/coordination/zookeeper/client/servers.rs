@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn fc_003_a_path_behind_the_servers_is_the_root() {
+    fn fc_003_path_after_the_servers_is_the_chroot() {
         let servers = ["a:2181", "b:2182"].map(str::to_owned).to_vec();
         assert_eq!(parsed("a,b:2182"), (servers.clone(), String::new()));
         assert_eq!(parsed("a,b:2182/"), (servers.clone(), String::new()));
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn pauses_grow_with_the_rounds() {
+    fn backoff_grows_with_each_round() {
         let mut servers = Servers::parse("a,b,c").unwrap().0;
         let pauses = (0..3).map(|rounds| {
             servers.rounds = rounds;
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn each_address_of_a_name_is_a_server_and_the_last_one_comes_last() {
+    fn each_resolved_address_is_a_server_and_the_last_used_is_tried_last() {
         let (mut servers, _) = Servers::parse("zk:2181").unwrap();
         let name = servers.configured[0].clone();
         let address = |last| SocketAddr::from(([10, 0, 0, last], 2181));
@@ -229,7 +229,7 @@ mod tests {
 
     /// The name resolves to two addresses, and 127.0.0.2 refuses the connection.
     #[tokio::test]
-    async fn a_dead_server_behind_a_name_does_not_hide_the_others() {
+    async fn dead_address_of_a_dns_name_does_not_hide_the_others() {
         let live = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let live = live.local_addr().unwrap();
         let dead = SocketAddr::from(([127, 0, 0, 2], live.port()));

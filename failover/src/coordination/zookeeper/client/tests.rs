@@ -202,7 +202,7 @@ async fn a_session_continues_over_another_connection() {
 }
 
 #[tokio::test]
-async fn a_session_is_over_where_the_ensemble_has_lost_its_data() {
+async fn session_ends_if_the_ensemble_has_lost_its_data() {
     let (listener, settings) = listen().await;
     let serve = async {
         let (mut peer, _) = Peer::accept(&listener).await;

@@ -82,7 +82,7 @@ async fn echo(stream: &mut TlsStream<TcpStream>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_server_may_be_named_as_java_takes_it() {
+async fn server_names_are_verified_as_in_the_java_client() {
     for (script, name, extension, host) in [
         (SIGNED, "localhost", "", "localhost"),
         (SIGNED, "zk1", "subjectAltName=IP:127.0.0.1", "localhost"),
@@ -103,7 +103,7 @@ async fn a_server_may_be_named_as_java_takes_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_renewed_authority_is_used_without_a_restart_and_ends_no_session() {
+async fn renewed_ca_is_used_without_a_restart_and_keeps_sessions() {
     let directory = TempDir::new().unwrap();
     make(directory.path(), SIGNED, "localhost", "");
     let tls = Tls::read(&files(directory.path())).unwrap();
