@@ -78,7 +78,7 @@ async fn fc_060_a_node_made_an_observer_since_its_last_check_fences_no_namenode(
     assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
 }
 
-/// Returns a controller whose fencing process never ends, with the id of that process.
+/// Returns a controller whose fencing process never exits, and the PID of that process.
 async fn fencing(world: &World, pid: &Path) -> (Node, u32) {
     world.leave_breadcrumb_of_nn2();
     world.nn2.kill();
@@ -93,7 +93,7 @@ fn endless(pid: &Path) -> String {
 }
 
 fn runs(pid: u32) -> bool {
-    // A zombie that is not reaped yet counts as ended.
+    // A zombie that has not been reaped yet counts as exited.
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit(')').next().is_some_and(|rest| !rest.trim_start().starts_with('Z'))
         && !stat.is_empty()
@@ -136,7 +136,8 @@ async fn fc_111_lease_expiry_during_fencing_aborts_the_failover() {
     world.nn2.kill();
     let node = world.run("nn1").await;
     until("the lock is taken", || world.ensemble.lock().is_some()).await;
-    // With contact the controller would find that it still has the lock, and start again.
+    // If the controller stayed connected, it would find that it still holds the lock, and start
+    // another failover.
     let (session, _) = world.ensemble.lock().unwrap();
     world.ensemble.disconnect(session);
     until("the lease is out", || {

@@ -113,7 +113,7 @@ async fn the_active_survives_the_loss_of_the_data_and_can_be_replaced_again() {
     two.is("ACTIVE").await;
 }
 
-/// As by `-formatZK -force -force`.
+/// Simulates `-formatZK -force -force`.
 #[tokio::test]
 async fn clearing_zookeeper_under_running_controllers_makes_no_second_active() {
     let world = World::new(LONG).await;
@@ -128,7 +128,8 @@ async fn clearing_zookeeper_under_running_controllers_makes_no_second_active() {
     .await;
 }
 
-/// As when its controller is Java's, which ends with the data, and ZooKeeper was formatted.
+/// This happens if the active NameNode's controller is Hadoop's ZKFC, which exits when its znodes
+/// are lost, and ZooKeeper was then formatted.
 #[tokio::test]
 async fn an_active_that_no_breadcrumb_names_is_left_alone() {
     let world = World::with_active_nn2().await;

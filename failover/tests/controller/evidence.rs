@@ -21,17 +21,18 @@ use crate::{LONG, Node, World, until};
 
 /// The epoch that every JournalNode has promised to the old active.
 const ITS_EPOCH: u64 = 7;
-/// An address that never answers: connects to a multicast address do not leave this host.
+/// An address that never responds: a TCP connection attempt to a multicast address does not leave
+/// this host.
 const NOWHERE: &str = "224.0.0.1:8020";
 
-/// An old active that cannot be fenced, with the JournalNodes that keep its edits.
+/// An old active NameNode that cannot be fenced, and the JournalNodes that store its edits.
 struct Lost {
     world: World,
     journal: Vec<FakeJournalNode>,
 }
 
 impl Lost {
-    /// Returns a world in which nn2 has an address that never answers.
+    /// Returns a world in which nn2 has an address that never responds.
     async fn silent() -> Self {
         let mut world = World::new(LONG).await;
         world.nn2.address = NOWHERE.parse().unwrap();
@@ -69,7 +70,7 @@ impl Lost {
         self.journal.iter().map(FakeJournalNode::epoch).collect()
     }
 
-    /// Waits until the reason for the stuck fencing contains `word`. nn1 must not be active.
+    /// Waits until the reason for the stuck fencing contains `expected`. nn1 must not be active.
     async fn stays_stuck(&self, node: &Node, word: &str) -> String {
         let reason = || node.status().stuck_fencing.map(|stuck| stuck.reason).unwrap_or_default();
         until(word, || reason().contains(word)).await;
@@ -166,10 +167,11 @@ static DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
     method_hashes: &[],
 };
 
-/// The last promised epoch, and one that another writer gets before the next `newEpoch`.
+/// The last promised epoch, and an epoch that a competing writer obtains before the next
+/// `newEpoch`.
 struct Journal(Mutex<(u64, Option<u64>)>);
 
-/// A JournalNode that promises epochs and has no other function, with its process.
+/// A fake JournalNode that only promises epochs, and the server that runs it.
 pub struct FakeJournalNode {
     pub address: SocketAddr,
     journal: Arc<Journal>,
@@ -191,7 +193,7 @@ impl FakeJournalNode {
         self.journal.0.lock().unwrap().0
     }
 
-    /// Lets another writer be faster once.
+    /// Makes a competing writer obtain `epoch` just before the next `newEpoch` call.
     pub fn expect_rival(&self, epoch: u64) {
         self.journal.0.lock().unwrap().1 = Some(epoch);
     }

@@ -44,7 +44,7 @@ async fn fc_094_forced_fencing_uses_the_methods_configured_for_the_target() {
     let node = world.run_until("nn1", "ACTIVE").await;
     assert!(its.exists() && !ours.exists());
     let timeline = node.failover().await;
-    // A refused connect is an answer: nothing waits for the limit.
+    // A refused connection fails immediately, so fencing does not wait for the graceful timeout.
     let fence_ms = u128::from(timeline.phases.fence_ms.unwrap());
     assert!(fence_ms < GRACEFUL_LIMIT.as_millis(), "{timeline:?}");
     assert!(timeline.fencing.unwrap().contains("shell(touch"));
@@ -75,7 +75,8 @@ async fn a_slow_namenode_is_asked_to_stand_by_and_not_forced() {
     assert!(!mark.exists());
 }
 
-/// Its GC pause may end during the graceful step, and Hadoop's ZKFC would then not kill it.
+/// The NameNode may be in a GC pause that ends during the graceful step. Hadoop's ZKFC would not
+/// kill the NameNode in that case.
 #[tokio::test]
 async fn a_silent_namenode_on_a_running_host_gets_the_whole_graceful_step() {
     let world = World::with_active_nn2().await.set("dfs.ha.fencing.methods.ns1.nn2", "shell(true)");
@@ -133,7 +134,7 @@ async fn a_starting_node_is_not_killed() {
     assert!(done.why.contains("failed attempt") && done.why.contains("begun earlier"), "{done:?}");
 }
 
-/// As after `dfs.namenode.servicerpc-address` was added while nn2 was active.
+/// This happens if `dfs.namenode.servicerpc-address` is added while nn2 is active.
 #[tokio::test]
 async fn a_node_that_became_active_at_an_older_port_is_fenced_there() {
     let key = "dfs.namenode.servicerpc-address.ns1.nn2";
@@ -143,7 +144,8 @@ async fn a_node_that_became_active_at_an_older_port_is_fenced_there() {
     assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
 }
 
-/// As after all hosts were renamed: no name in the breadcrumb is known any more.
+/// This happens after all hosts are renamed: the configuration contains none of the names in the
+/// breadcrumb.
 #[tokio::test]
 async fn fc_008_a_namenode_that_is_not_as_configured_is_fenced_as_the_breadcrumb_names_it() {
     let dir = tempfile::tempdir().unwrap();
@@ -164,7 +166,7 @@ async fn fc_008_a_namenode_that_is_not_as_configured_is_fenced_as_the_breadcrumb
     }
 }
 
-/// A method that is set for the local NameNode is not one for all others.
+/// A fencing method that is configured for the local NameNode does not apply to other NameNodes.
 #[tokio::test]
 async fn fc_094_unconfigured_namenode_does_not_inherit_another_nodes_fencing_methods() {
     let key = "dfs.ha.fencing.methods.ns1.nn1";
@@ -189,7 +191,7 @@ async fn fc_008_a_name_that_does_not_resolve_proves_nothing() {
     assert!(!world.nn1.is_active());
 }
 
-/// Every client of ZooKeeper may be able to write it.
+/// The breadcrumb is untrusted input, because any ZooKeeper client may be able to write it.
 #[tokio::test]
 async fn invalid_name_in_the_breadcrumb_never_reaches_a_script() {
     let world = World::new(LONG).await.set("dfs.ha.fencing.methods", "shell(true)");

@@ -64,7 +64,7 @@ async fn operator_confirmation_in_the_ledger_is_consumed_by_the_node_that_needs_
     assert_eq!(session.ledger().confirmation().await, Ok(None));
 }
 
-/// As when something else has written the breadcrumb: each attempt fails without a delay.
+/// If another program has written an invalid breadcrumb, each attempt fails without a delay.
 #[tokio::test]
 async fn confirmation_is_used_even_if_each_attempt_fails_immediately() {
     let world = World::new(LONG).await;

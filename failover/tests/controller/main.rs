@@ -1,7 +1,7 @@
-//! Tests of the controller's shell with an in-memory ensemble and fake NameNodes, over real sockets
-//! and processes.
+//! Tests of the controller's I/O layer with an in-memory ensemble and fake NameNodes, using real
+//! sockets and processes.
 
-// A failing helper makes its test fail.
+// A panic in a helper function fails the test that called it.
 #![allow(unreachable_pub, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod activation;
@@ -37,10 +37,10 @@ use namenode::FakeNameNode;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-/// A session timeout with which no lease expires during a test.
+/// A session timeout that is long enough that no lease expires during a test.
 const LONG: Duration = Duration::from_secs(30);
 
-/// The time in which a NameNode must answer when it is asked to stand by.
+/// The timeout of `transitionToStandby` during graceful fencing.
 const GRACEFUL_LIMIT: Duration = Duration::from_secs(1);
 
 /// Two NameNodes and the shared services of their controllers.
@@ -91,7 +91,7 @@ impl World {
         self.run_with(namenode, |_| {}).await
     }
 
-    /// Starts a controller and waits for this state in the election.
+    /// Starts a controller and waits until its elector is in the given state.
     async fn run_until(&self, namenode: &str, elector: &str) -> Node {
         let node = self.run(namenode).await;
         node.is(elector).await;
@@ -178,12 +178,12 @@ impl Node {
         until(&format!("{} is {elector}", self.own), || self.status().elector == elector).await;
     }
 
-    /// Returns its first recorded failover.
+    /// Waits for this controller's first recorded failover.
     async fn failover(&self) -> FailoverRecord {
         self.failover_that(|_| true).await
     }
 
-    /// Returns its first recorded failover that meets the condition.
+    /// Waits for this controller's first recorded failover that meets the condition.
     async fn failover_that(&self, is: impl Fn(&FailoverRecord) -> bool) -> FailoverRecord {
         let session = self.ensemble.open().await.unwrap();
         soon(async {
@@ -199,12 +199,12 @@ impl Node {
         .await
     }
 
-    /// Returns the method that fenced the old active in its last failover.
+    /// Returns the method that fenced the old active NameNode in this controller's last failover.
     fn fenced_by(&self) -> Option<String> {
         self.status().failovers.first()?.fenced_by.clone()
     }
 
-    /// Closes its RPC port.
+    /// Closes the controller's RPC port.
     async fn hang_up(&self) {
         self.rpc.abort();
         until("its port is closed", || self.rpc.is_finished()).await;
@@ -265,10 +265,10 @@ fn engine_settings(settings: &ControllerSettings, own: ActiveNode) -> engine::Se
     engine
 }
 
-/// The time limit of each wait. Nothing takes this long unless it is broken.
+/// The timeout of each wait. Only a failing test reaches it.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// The pause between two checks.
+/// The interval between two checks of a condition.
 const PAUSE: Duration = Duration::from_millis(5);
 
 /// Returns the output of the future. Panics if it takes too long.

@@ -1,4 +1,5 @@
-//! A NameNode that makes every requested transition, unless the test sets another mood.
+//! A fake NameNode that makes every requested transition, unless the test sets another
+//! [`Behaviour`].
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -31,23 +32,23 @@ static NAMESPACE_DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
     method_hashes: &[],
 };
 
-/// The cluster of every NameNode here, unless a test names another one.
+/// The cluster ID of every fake NameNode, unless a test sets a different ID.
 pub const CLUSTER_ID: &str = "CID-1";
 
-/// The condition of a NameNode.
+/// How the fake NameNode responds to calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mood {
     /// Healthy; every transition succeeds.
     Well,
-    /// `monitorHealth` reports it as unhealthy.
+    /// `monitorHealth` reports the NameNode as unhealthy.
     Ill,
-    /// It is still starting.
+    /// The NameNode is still starting.
     Starting,
     /// Transitions to active fail.
     Stubborn,
-    /// Each answer takes more than half of the time that it may take.
+    /// Each response takes more than half of the graceful fencing timeout.
     Slow,
-    /// It never answers.
+    /// The NameNode never responds.
     Hung,
 }
 
@@ -60,7 +61,7 @@ struct Inner {
 /// The state of a NameNode and the transitions requested so far.
 struct Shared(Mutex<Inner>);
 
-/// A NameNode and its process.
+/// A fake NameNode and the server that runs it.
 pub struct FakeNameNode {
     pub address: SocketAddr,
     shared: Arc<Shared>,
@@ -96,12 +97,12 @@ impl FakeNameNode {
         self.shared.0.lock().unwrap().mood = mood;
     }
 
-    /// Makes it standby, as another controller would.
+    /// Makes the NameNode standby, as another controller would.
     pub fn fence(&self) {
         self.shared.0.lock().unwrap().state = HaServiceStateProto::Standby;
     }
 
-    /// Makes it an observer, as an operator would.
+    /// Makes the NameNode an observer, as an operator would.
     pub fn observe(&self) {
         self.shared.0.lock().unwrap().state = HaServiceStateProto::Observer;
     }
@@ -115,7 +116,7 @@ impl FakeNameNode {
         self.shared.0.lock().unwrap().transitions.clone()
     }
 
-    /// Ends its process, which closes its sockets.
+    /// Simulates a crash of the NameNode, which closes its sockets.
     pub fn kill(&self) {
         self.task.abort();
     }
@@ -179,7 +180,7 @@ impl Protocol for Shared {
     }
 }
 
-/// The protocol that reports the namespace, in any mood.
+/// The protocol that reports the namespace, regardless of the [`Behaviour`].
 struct Namespace(&'static str);
 
 impl Protocol for Namespace {

@@ -54,7 +54,8 @@ async fn hung_namenode_delays_shutdown_only_until_the_stop_timeout() {
     assert!(world.ensemble.breadcrumb().is_some(), "standby was never confirmed");
 }
 
-/// Runs a controller of nn1, which leaves its session behind, and one of a standby.
+/// Starts both controllers, then stops the controller of nn1 without closing its session. Returns
+/// the RPC port of the stopped controller, and the standby's controller.
 async fn left_behind(world: &World) -> (u16, crate::Node) {
     let mut first = world.run_until("nn1", "ACTIVE").await;
     until("the lock is marked", || world.ensemble.is_marked()).await;

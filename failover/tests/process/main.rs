@@ -1,7 +1,7 @@
-//! Tests of the binary when it does not start: the first line of the log names the key, the file
-//! and the remedy, and the exit status is Java's.
+//! Tests of startup failures of the binary: the first line of the log names the key, the file and
+//! the remedy, and the exit status is the same as that of Hadoop's ZKFC.
 
-// A failing helper makes its test fail.
+// A panic in a helper function fails the test that called it.
 #![allow(unreachable_pub, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 use std::fmt::Write as _;
@@ -11,7 +11,8 @@ use std::process::{Command, Output};
 
 use tempfile::TempDir;
 
-/// Two NameNodes, of which this host runs the first, and a ZooKeeper that does not run.
+/// A valid configuration with two NameNodes, of which this host runs the first. The configured
+/// ZooKeeper is not running.
 const GOOD: [(&str, &str); 9] = [
     ("dfs.nameservices", "ns1"),
     ("dfs.ha.namenodes.ns1", "nn1,nn2"),
@@ -24,7 +25,7 @@ const GOOD: [(&str, &str); 9] = [
     ("ha.zookeeper.session-timeout.ms", "100"),
 ];
 
-/// Creates site files without the first keys and with the second.
+/// Creates site files from [`GOOD`], omitting the keys in `without` and adding those in `with`.
 fn site(without: &[&str], with: &[(&str, &str)]) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     let kept = GOOD.iter().filter(|(key, _)| !without.contains(key));
@@ -34,7 +35,7 @@ fn site(without: &[&str], with: &[(&str, &str)]) -> TempDir {
         let _ = writeln!(file, "<property><name>{key}</name><value>{value}</value></property>");
     }
     for (name, body) in [("core-site.xml", core), ("hdfs-site.xml", hdfs)] {
-        // With a byte order mark, as saved on Windows.
+        // The files start with a byte order mark, like files saved on Windows.
         let text = format!("\u{feff}<configuration>\n{body}</configuration>\n");
         fs::write(folder.path().join(name), text.replace('\n', "\r\n")).unwrap();
     }

@@ -13,7 +13,7 @@ use crate::{Answer, Scripted, name_node, soon};
 /// An interval far longer than these tests, so that no result comes from a repeated check.
 const NEVER: Duration = Duration::from_secs(3600);
 const SHORT: Duration = Duration::from_millis(20);
-/// The limit for "at once" on a busy machine.
+/// The longest delay that still counts as immediate on a busy machine.
 const AT_ONCE: Duration = Duration::from_secs(2);
 
 struct Watched {
@@ -50,7 +50,7 @@ fn lively() -> HealthSettings {
     }
 }
 
-/// Returns settings for one check, and further ones only after an event.
+/// Returns settings with which the monitor checks once, and checks again only after an event.
 fn sleepy() -> HealthSettings {
     HealthSettings { check_interval: NEVER, ..lively() }
 }
@@ -65,7 +65,7 @@ async fn fc_081_state_and_health_are_polled_alternately_on_one_connection() {
         assert_eq!(report.not_ready_reason.as_deref(), Some("in safemode"));
     }
     let mut methods: Vec<String> = server.calls().into_iter().map(|(method, _)| method).collect();
-    // The state is asked for between two looks, too.
+    // The monitor also polls the state between two health checks.
     methods.dedup();
     for pair in methods.chunks_exact(2) {
         assert_eq!(pair, ["getServiceStatus", "monitorHealth"]);
@@ -82,7 +82,7 @@ async fn fc_082_unhealthy_namenode_still_reports_its_state() {
     let report = watched.next_change().await;
     assert_eq!((report.health, report.state), (Health::Unhealthy, Some(ServiceState::Standby)));
     assert_eq!(report.why, "HealthCheckFailedException: no space");
-    // The connection is kept, as in Java.
+    // The connection stays open, as with Hadoop's ZKFC.
     assert!(!watched.next().await.changed);
 }
 
@@ -175,7 +175,7 @@ async fn namenode_that_closes_the_connection_but_keeps_running_stays_healthy() {
         proxy.cut(cut);
         let report = watched.next().await;
         assert_eq!((report.health, report.changed), (Health::Healthy, false), "{cut:?}");
-        // A bare connect, and the new connection.
+        // The proxy has accepted a probe that only connects, and the new RPC connection.
         assert_eq!(proxy.accepted(), before + 2);
     }
 }

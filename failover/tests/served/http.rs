@@ -60,7 +60,7 @@ impl StatusSource for Paused {
     }
 }
 
-/// A cluster without an active NameNode, of which nothing is known until it is asked.
+/// A cluster without an active NameNode. Its state is unknown until it is polled.
 #[derive(Default)]
 struct Outage {
     shared: SharedOverview,
@@ -154,8 +154,8 @@ async fn every_page_answers() {
     soon(task).await.unwrap();
 }
 
-/// Starts a web server that reads one request, sends `answer` and closes. An empty answer hangs
-/// indefinitely.
+/// Starts a web server that reads one request, sends `answer` and closes the connection. If
+/// `answer` is empty, the server hangs indefinitely.
 async fn web_server(answer: Vec<u8>) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
@@ -167,7 +167,7 @@ async fn web_server(answer: Vec<u8>) -> SocketAddr {
         if answer.is_empty() {
             return std::future::pending().await;
         }
-        // The reader may have closed the connection.
+        // The client may have closed the connection.
         let _ = stream.write_all(&answer).await;
     });
     address
@@ -211,7 +211,7 @@ async fn http_error_is_not_a_thread_dump() {
     assert_eq!(error.to_string(), "the server responded with 403 Forbidden");
 }
 
-/// Hadoop 2 has its web server at another port.
+/// Hadoop 2 uses a different default HTTP port.
 #[tokio::test]
 async fn fc_059_the_dump_comes_from_the_address_where_something_listens() {
     let closed = "127.0.0.1:1".parse().unwrap();

@@ -1,7 +1,7 @@
-//! Tests of the controller's network parts with servers whose behaviour a real NameNode cannot show
-//! on request.
+//! Tests of the controller's network code against scripted servers, for behaviour that a real
+//! NameNode cannot be made to show on demand.
 
-// A failing helper makes its test fail.
+// A panic in a helper function fails the test that called it.
 #![allow(unreachable_pub, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod health;
@@ -35,16 +35,16 @@ static DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
     method_hashes: &[],
 };
 
-/// A scripted answer.
+/// How a scripted NameNode responds to calls.
 #[derive(Clone)]
 enum Answer {
-    /// It is standby and healthy.
+    /// The NameNode is standby and healthy.
     Well,
     /// Every method but `getServiceStatus` throws.
     Ill(&'static str, &'static str),
     /// Every method throws.
     Throw(&'static str, &'static str),
-    /// It never answers.
+    /// The NameNode never responds.
     Hang,
 }
 
@@ -54,7 +54,7 @@ struct Script {
     calls: Mutex<Vec<(String, Bytes)>>,
 }
 
-/// A NameNode with scripted answers, and its process.
+/// A NameNode with scripted responses, and the server that runs it.
 struct Scripted {
     address: SocketAddr,
     metrics: Arc<RpcMetrics>,
@@ -86,7 +86,7 @@ impl Scripted {
         self.script.calls.lock().unwrap().clone()
     }
 
-    /// Ends its process, which closes its sockets.
+    /// Simulates a crash of the NameNode, which closes its sockets.
     async fn kill(self) -> SocketAddr {
         self.task.abort();
         let _ = self.task.await;
@@ -137,7 +137,7 @@ fn standby() -> Bytes {
     status.encode_to_vec().into()
 }
 
-/// The time limit of each wait. Nothing takes this long unless it is broken.
+/// The timeout of each wait. Only a failing test reaches it.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Returns the output of the future. Panics if it takes too long.

@@ -9,7 +9,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-/// The way in which connections through the proxy end.
+/// How the proxy closes its connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cut {
     EndOfStream,
@@ -40,7 +40,7 @@ impl Proxy {
         Self { address, cuts, accepted, listening }
     }
 
-    /// Ends every connection. New ones are accepted.
+    /// Closes every open connection. The proxy still accepts new connections.
     pub fn cut(&self, how: Cut) {
         self.cuts.send_modify(|(last, count)| (*last, *count) = (how, *count + 1));
     }

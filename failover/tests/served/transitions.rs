@@ -61,7 +61,7 @@ async fn fc_087_refused_connection_is_retried_as_configured() {
     let twice = NameNode::new(id.clone(), target(gone), &options);
     assert_eq!(twice.transition_to_standby(LIMIT).await.unwrap_err().kind, FaultKind::Refused);
     assert!(begun.elapsed() >= pause);
-    // The second attempt would start after the limit.
+    // The second attempt would start after the timeout.
     let begun = Instant::now();
     let late = twice.transition_to_standby(pause / 2).await.unwrap_err();
     assert_eq!(late.kind, FaultKind::Refused);

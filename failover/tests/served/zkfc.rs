@@ -31,9 +31,9 @@ const LIMIT: Duration = Duration::from_secs(10);
 struct Controller {
     asked: Mutex<Vec<(Option<i32>, Requester)>>,
     outcome: Mutex<Result<(), CallFailure>>,
-    /// The permits for graceful failovers to end, one for each.
+    /// Each graceful failover needs one of these permits before it can finish.
     may_end: Semaphore,
-    /// The number of fencing tests that readers asked for.
+    /// The number of fencing tests that clients have requested.
     tests: AtomicUsize,
 }
 
@@ -104,7 +104,8 @@ fn peer(served: &Served, user: &str) -> PeerController {
     PeerController::new(target(served.address), &CallOptions::new(Some(user.to_owned())))
 }
 
-/// Pages and scrapers read reports all the time, and each test logs in on other hosts.
+/// The overview page and metrics scrapers read reports constantly, and each fencing test logs in to
+/// other hosts.
 #[tokio::test]
 async fn fencing_is_tested_only_if_the_report_request_asks_for_it() {
     let served = serve().await;
