@@ -153,7 +153,7 @@ mod tests {
         assert!(!asks(&["-h", "-formatZK"]) && !asks(&[]) && !asks(&["-help"]));
     }
 
-    fn asked(answers: &str) -> (bool, usize) {
+    fn run_prompt(answers: &str) -> (bool, usize) {
         let mut output = Vec::new();
         let yes = confirm("Proceed?", answers.as_bytes(), &mut output).unwrap();
         (yes, String::from_utf8(output).unwrap().matches("Proceed?").count())
@@ -168,13 +168,13 @@ mod tests {
             ("No", (false, 1)),
             ("maybe\n\nyep\nY\n", (true, 4)),
         ] {
-            assert_eq!(asked(answers), expected, "{answers:?}");
+            assert_eq!(run_prompt(answers), expected, "{answers:?}");
         }
     }
 
     #[test]
     fn fc_045_the_end_of_the_input_is_a_no() {
-        assert_eq!(asked(""), (false, 1));
-        assert_eq!(asked("perhaps\n"), (false, 2));
+        assert_eq!(run_prompt(""), (false, 1));
+        assert_eq!(run_prompt("perhaps\n"), (false, 2));
     }
 }

@@ -126,7 +126,7 @@ async fn format_now(
 ) -> Result<u8, StartFailure> {
     let parent = &settings.zookeeper.parent;
     let ancestors = AncestorAcls::configured(settings);
-    let outcome = format(administration, request, ancestors, || proceed(parent)).await;
+    let outcome = format(administration, request, ancestors, || confirm_format(parent)).await;
     let outcome = outcome.map_err(|error| failed_at(settings, error))?;
     match outcome {
         FormatOutcome::Formatted => info!("{parent} is prepared in ZooKeeper"),
@@ -145,7 +145,7 @@ async fn format_now(
 }
 
 /// Prompts on the terminal. Nothing else runs meanwhile, and the ZooKeeper session stays alive.
-fn proceed(parent: &str) -> bool {
+fn confirm_format(parent: &str) -> bool {
     eprintln!(
         "{parent} already exists in ZooKeeper. Formatting deletes the record of which NameNode \
          was active\nlast, so that NameNode will not be fenced. Stop all NameNodes and failover \
@@ -205,12 +205,12 @@ impl FormatOutcome {
 /// Prepares ZooKeeper for the nameservice (`ZKFailoverController.formatZK`).
 ///
 /// Formatting makes the controller that holds the lock exit, so it requires `-force` twice while
-/// the lock is held. `proceed` decides whether existing data may be deleted.
+/// the lock is held. `confirm_format` decides whether existing data may be deleted.
 pub async fn format(
     administration: &Administration,
     request: FormatRequest,
     ancestors: AncestorAcls,
-    proceed: impl FnOnce() -> bool,
+    confirm_format: impl FnOnce() -> bool,
 ) -> Result<FormatOutcome, LockError> {
     if administration.session().parent_exists().await? {
         let owner = administration.lock_owner().await?;
@@ -218,7 +218,7 @@ pub async fn format(
             Some(owner) if request.force < 2 => return Ok(FormatOutcome::Locked(owner)),
             _ => {}
         }
-        if request.force == 0 && (request.non_interactive || !proceed()) {
+        if request.force == 0 && (request.non_interactive || !confirm_format()) {
             return Ok(FormatOutcome::Denied);
         }
         administration.clear().await?;

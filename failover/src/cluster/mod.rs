@@ -91,15 +91,17 @@ async fn named(znodes: &Znodes, path: &str) -> Result<Option<NodeRecord>, Ledger
 
 /// Queries a server's role with `srvr`, or with `stat` if `srvr` is disabled. Also returns the text
 /// of the response.
-pub(crate) async fn ask_member(
+pub(crate) async fn query_member(
     ensemble: &Ensemble,
     address: &HostPort,
     request_timeout: Duration,
 ) -> (Member, String) {
-    let asked = ask_by(ensemble, address, "srvr", request_timeout).await;
-    match asked.0.role {
-        Err(MemberFault::Disabled) => ask_by(ensemble, address, "stat", request_timeout).await,
-        _ => asked,
+    let response = query_with_command(ensemble, address, "srvr", request_timeout).await;
+    match response.0.role {
+        Err(MemberFault::Disabled) => {
+            query_with_command(ensemble, address, "stat", request_timeout).await
+        }
+        _ => response,
     }
 }
 
@@ -112,17 +114,18 @@ pub(crate) async fn data_dir(ensemble: &Ensemble, address: &HostPort) -> Option<
     answer.lines().find_map(|line| line.strip_prefix("dataDir=")).map(|dir| dir.trim().to_owned())
 }
 
-async fn ask_by(
+async fn query_with_command(
     ensemble: &Ensemble,
     address: &HostPort,
-    word: &'static str,
+    command: &'static str,
     request_timeout: Duration,
 ) -> (Member, String) {
     let answer = match resolve(&address.host, address.port).await {
         Err(error) => Err(error.to_string()),
         // The timeout starts after the DNS lookup.
         Ok(_) => {
-            match timeout(request_timeout, ensemble.ask(&address.host, address.port, word)).await {
+            match timeout(request_timeout, ensemble.ask(&address.host, address.port, command)).await
+            {
                 Err(_) => Err(format!("no answer within {request_timeout:?}")),
                 Ok(answer) => answer.map_err(|error| error.to_string()),
             }

@@ -68,20 +68,20 @@ impl Executor {
         let namenodes = Arc::clone(&self.namenodes);
         match call {
             Call::CreateLock(session, data) => self.create_lock(no, session, data),
-            Call::StatLock(seq) => self.ask(no, seq, Answer::LockOwner, async |session| {
+            Call::StatLock(seq) => self.request(no, seq, Answer::LockOwner, async |session| {
                 Ok(session.stat_lock().await?.map(|owner| owner.session))
             }),
             Call::ReadLock(seq) => {
-                self.ask(no, seq, Answer::LockData, async |session| session.read_lock().await);
+                self.request(no, seq, Answer::LockData, async |session| session.read_lock().await);
             }
             Call::ReadBreadcrumb(session) => self.read_breadcrumb(no, session, is_stuck),
             Call::WriteBreadcrumb { session, data, expected } => {
-                self.ask(no, session, Answer::BreadcrumbWritten, async move |session| {
+                self.request(no, session, Answer::BreadcrumbWritten, async move |session| {
                     session.write_breadcrumb(data, expected).await
                 });
             }
             Call::DeleteBreadcrumb { session, version } => {
-                self.ask(no, session, Answer::BreadcrumbDeleted, async move |session| {
+                self.request(no, session, Answer::BreadcrumbDeleted, async move |session| {
                     session.delete_breadcrumb(version).await
                 });
             }
@@ -133,7 +133,7 @@ impl Executor {
     /// Requests the lock, which an earlier session of this controller may still hold.
     fn create_lock(&mut self, no: CallId, seq: SessionSeq, data: Bytes) {
         let namenodes = Arc::clone(&self.namenodes);
-        self.ask(no, seq, Answer::LockCreated, async move |session| {
+        self.request(no, seq, Answer::LockCreated, async move |session| {
             if seq != SessionSeq::FIRST && mutant::is("step-down-for-the-own-old-session") {
                 return session.create_lock(data).await;
             }
@@ -144,7 +144,7 @@ impl Executor {
     /// Restores the lock only if the local NameNode reports that it is active and no other does.
     fn restore_lock(&mut self, no: CallId, session: SessionSeq, data: Bytes) {
         let namenodes = Arc::clone(&self.namenodes);
-        self.ask(no, session, Answer::LockCreated, async move |session| {
+        self.request(no, session, Answer::LockCreated, async move |session| {
             match tokio::join!(namenodes.own_state(), namenodes.other_active()) {
                 (Some(ServiceState::Active), None) => session.restore_lock(data).await,
                 _ => Err(LockError::NoNode),
@@ -161,7 +161,7 @@ impl Executor {
     /// the ledger can report such a confirmation.
     fn read_breadcrumb(&mut self, no: CallId, session: SessionSeq, is_stuck: bool) {
         let (namenodes, inputs) = (Arc::clone(&self.namenodes), self.inputs.clone());
-        self.ask(no, session, Answer::Breadcrumb, async move |session| {
+        self.request(no, session, Answer::Breadcrumb, async move |session| {
             let own = timeout(OWN_STATE_TIMEOUT, namenodes.own_state());
             let (read, own) = tokio::join!(session.read_breadcrumb(), own);
             if let Ok(Some(breadcrumb)) = &read
@@ -179,7 +179,7 @@ impl Executor {
 
     /// Sends a request in a session. A session that has been closed in the meantime counts as
     /// expired.
-    fn ask<T: 'static, R>(
+    fn request<T: 'static, R>(
         &mut self,
         no: CallId,
         session: SessionSeq,

@@ -101,7 +101,7 @@ impl EventLoop {
         }
         loop {
             if let Some(ended) = self.ended.take() {
-                return self.wind_down(ended).await;
+                return self.shut_down(ended).await;
             }
             let input = self.next_input().await;
             turned();
@@ -317,7 +317,7 @@ impl EventLoop {
         }
     }
 
-    async fn wind_down(mut self, ended: ControllerExit) -> ControllerExit {
+    async fn shut_down(mut self, ended: ControllerExit) -> ControllerExit {
         debug!("exiting: {}", ended.text);
         // Dropping the calls cancels fencing and transitions, and terminates their child processes.
         self.executor.calls.clear();

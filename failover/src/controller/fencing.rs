@@ -25,7 +25,7 @@ use crate::settings::NameNodeSettings;
 use crate::types::{ActiveNode, ServiceState};
 
 /// The name of the graceful step in the history.
-const GRACEFUL: &str = "transitionToStandby";
+const GRACEFUL_STEP_NAME: &str = "transitionToStandby";
 
 /// The interval between two connection attempts to an old active NameNode whose host does not
 /// respond.
@@ -84,7 +84,7 @@ impl Fencing {
             Arc::clone(&peer),
         );
         let begun = Instant::now();
-        let graceful = self.ask(old, &peer).await;
+        let graceful = self.run_graceful_step(old, &peer).await;
         let took = begun.elapsed().as_millis();
         match graceful {
             Ok(outcome) => {
@@ -104,13 +104,13 @@ impl Fencing {
     }
 
     /// Runs the graceful step. The error is the reason why the fencing methods are needed.
-    async fn ask(&self, old: &OldActive, peer: &Peer) -> Result<FenceOutcome, Fault> {
+    async fn run_graceful_step(&self, old: &OldActive, peer: &Peer) -> Result<FenceOutcome, Fault> {
         let limit = self.namenodes.settings.transitions.graceful_fence_timeout;
         let namenode = peer.client_at(&old.namenode.service_address);
         let status = match old.difference {
             None => peer.state(&namenode, limit).await,
             // Only configured addresses are watched.
-            Some(_) => peer.ask_for_state(&namenode, limit).await,
+            Some(_) => peer.request_state(&namenode, limit).await,
         };
         let status = match status {
             Ok(status) => status,
@@ -125,7 +125,7 @@ impl Fencing {
             }
             ServiceState::Active | ServiceState::Initializing => {
                 match namenode.transition_to_standby(limit).await {
-                    Ok(()) => Ok(FenceOutcome::Fenced { by: GRACEFUL.to_owned() }),
+                    Ok(()) => Ok(FenceOutcome::Fenced { by: GRACEFUL_STEP_NAME.to_owned() }),
                     Err(fault) => self.failed(fault),
                 }
             }
@@ -134,17 +134,18 @@ impl Fencing {
 
     /// Repeats the graceful step when a partition heals. Otherwise the login that was waiting for the
     /// host would kill a NameNode that is willing to step down.
-    async fn ask_when_reachable(&self, old: &OldActive, peer: &Peer) -> FenceReport {
+    async fn retry_when_reachable(&self, old: &OldActive, peer: &Peer) -> FenceReport {
         let begun = Instant::now();
         loop {
             if PortState::of(&old.namenode.service_address, RECONNECT_INTERVAL).await
                 == PortState::Open
                 && let Ok(outcome @ (FenceOutcome::Fenced { .. } | FenceOutcome::Harmless(_))) =
-                    self.ask(old, peer).await
+                    self.run_graceful_step(old, peer).await
             {
-                let (method, outcome) = (GRACEFUL.to_owned(), Outcome::Fenced(describe(&outcome)));
+                let (method, outcome) =
+                    (GRACEFUL_STEP_NAME.to_owned(), Outcome::Fenced(describe(&outcome)));
                 let attempts = vec![MethodAttempt { method, outcome, took: begun.elapsed() }];
-                return FenceReport { fenced_by: Some(GRACEFUL.to_owned()), attempts };
+                return FenceReport { fenced_by: Some(GRACEFUL_STEP_NAME.to_owned()), attempts };
             }
             sleep(RECONNECT_INTERVAL).await;
         }
@@ -236,7 +237,7 @@ impl ForcedFencing {
         let methods = async {
             tokio::select! {
                 report = fencer.fence_with(open_login, fresh_login, &target) => report,
-                report = fencing.ask_when_reachable(old, peer), if is_host_silent => report,
+                report = fencing.retry_when_reachable(old, peer), if is_host_silent => report,
             }
         };
         let Some(report) = expiry.fence_or_await_lease(methods).await else {

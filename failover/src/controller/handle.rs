@@ -79,7 +79,7 @@ impl ControllerHandle {
 
     /// Records an operator's confirmation that the old active is gone.
     pub async fn confirm_fenced(&self, node: NameNodeId, caller: String) -> Result<(), Refusal> {
-        self.ask(|request| Event::ConfirmFenced { request, node, caller }).await
+        self.send_request(|request| Event::ConfirmFenced { request, node, caller }).await
     }
 
     /// Returns the failover to the local NameNode that is under way.
@@ -92,7 +92,7 @@ impl ControllerHandle {
         let _ = self.inputs.send(Input::Event(event));
     }
 
-    async fn ask(
+    async fn send_request(
         &self,
         event: impl FnOnce(RequestId) -> Event + Send + 'static,
     ) -> Result<(), Refusal> {
@@ -110,14 +110,17 @@ impl ControllerCalls for ControllerHandle {
         requester: Requester,
     ) -> BoxFuture<'_, Result<(), CallFailure>> {
         let caller = requester.to_string();
-        let answer =
-            self.ask(move |request| Event::CedeActive { request, period_ms: millis, caller });
+        let answer = self.send_request(move |request| Event::CedeActive {
+            request,
+            period_ms: millis,
+            caller,
+        });
         answer.map_err(|refusal| failure(&refusal)).boxed()
     }
 
     fn graceful_failover(&self, requester: Requester) -> BoxFuture<'_, Result<(), CallFailure>> {
         let caller = requester.to_string();
-        let answer = self.ask(|request| Event::GracefulFailover { request, caller });
+        let answer = self.send_request(|request| Event::GracefulFailover { request, caller });
         answer.map_err(|refusal| failure(&refusal)).boxed()
     }
 }

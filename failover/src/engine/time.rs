@@ -62,12 +62,12 @@ impl BackOff {
 /// between requests is a sixth of the timeout.
 ///
 /// The rest of the margin covers clock drift and the delivery of a call to the local NameNode.
-const MARGIN_PARTS: u32 = 3;
+const MARGIN_DIVISOR: u32 = 3;
 
 /// Returns the time for which a session is guaranteed to stay valid after this long without
 /// contact. Until then, no other session can take its lock.
 pub(crate) fn lease_left(timeout: Duration, silence: Duration) -> Duration {
-    timeout.saturating_sub(timeout / MARGIN_PARTS).saturating_sub(silence)
+    timeout.saturating_sub(timeout / MARGIN_DIVISOR).saturating_sub(silence)
 }
 
 #[cfg(test)]

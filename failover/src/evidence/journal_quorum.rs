@@ -24,7 +24,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 const STALE_EPOCH_ERROR: &str = "<= last promise";
 
 /// The number of attempts to get a higher epoch when another writer was faster.
-const ROUNDS: usize = 3;
+const MAX_EPOCH_ATTEMPTS: usize = 3;
 
 /// The JournalNodes of a shared journal. They are used to fence its writer.
 pub(crate) struct JournalQuorum {
@@ -132,7 +132,7 @@ impl JournalQuorum {
     ) -> Result<EpochPromise, String> {
         let this = self.moved().await?.unwrap_or(self);
         let mut failure = String::new();
-        for _ in 0..ROUNDS {
+        for _ in 0..MAX_EPOCH_ATTEMPTS {
             let before = this.highest_promise().await?;
             let epoch = before.checked_add(1).ok_or("the epoch has reached its maximum value")?;
             check_lease()?;

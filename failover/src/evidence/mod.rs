@@ -44,7 +44,7 @@ const MAX_SILENCE_WAIT: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(crate) struct HostWatch {
     endpoints: Vec<HostPort>,
-    asked: Arc<Mutex<Instant>>,
+    renewed_at: Arc<Mutex<Instant>>,
     silence: watch::Receiver<Silence>,
     _probing: AbortOnDropHandle<()>,
 }
@@ -53,9 +53,10 @@ impl HostWatch {
     /// Starts probing.
     pub(crate) fn start(endpoints: Vec<HostPort>) -> Self {
         let (reports, silence) = watch::channel(Silence::default());
-        let asked = Arc::new(Mutex::new(Instant::now()));
-        let probing = tokio::spawn(keep_probing(endpoints.clone(), Arc::clone(&asked), reports));
-        Self { endpoints, asked, silence, _probing: AbortOnDropHandle::new(probing) }
+        let renewed_at = Arc::new(Mutex::new(Instant::now()));
+        let probing =
+            tokio::spawn(keep_probing(endpoints.clone(), Arc::clone(&renewed_at), reports));
+        Self { endpoints, renewed_at, silence, _probing: AbortOnDropHandle::new(probing) }
     }
 
     /// Whether the watch is still running.
@@ -70,7 +71,7 @@ impl HostWatch {
 
     /// Extends the watch.
     pub(crate) fn renew(&self) {
-        *locked(&self.asked) = Instant::now();
+        *locked(&self.renewed_at) = Instant::now();
     }
 
     /// Waits until the host has been silent for `needed` or is found not to be silent, but for at
@@ -91,11 +92,11 @@ impl HostWatch {
 
 async fn keep_probing(
     endpoints: Vec<HostPort>,
-    asked: Arc<Mutex<Instant>>,
+    renewed_at: Arc<Mutex<Instant>>,
     reports: watch::Sender<Silence>,
 ) {
     let mut is_silent = false;
-    while locked(&asked).elapsed() < WATCH_TTL {
+    while locked(&renewed_at).elapsed() < WATCH_TTL {
         let begun = Instant::now();
         let probe = probe_all(&endpoints, CONNECT_TIMEOUT).await;
         if is_silent != (probe == ProbeResult::Silent) {
@@ -137,14 +138,14 @@ impl Silence {
     fn note(&mut self, begun: Instant, probe: ProbeResult) {
         let gap = self.last_probe.map(|last_probe| begun.saturating_duration_since(last_probe));
         if let Some(gap) = gap.filter(|gap| *gap > Self::MAX_GAP) {
-            self.break_off(format!("no probe ran for {} s", gap.as_secs()));
+            self.interrupt(format!("no probe ran for {} s", gap.as_secs()));
         }
         self.last_probe = Some(begun);
         match probe {
             ProbeResult::Silent => {
                 self.since.get_or_insert(begun);
             }
-            ProbeResult::Answered(why) | ProbeResult::Unclear(why) => self.break_off(why),
+            ProbeResult::Answered(why) | ProbeResult::Unclear(why) => self.interrupt(why),
         }
     }
 
@@ -161,7 +162,7 @@ impl Silence {
         self.broken.as_deref()
     }
 
-    fn break_off(&mut self, why: String) {
+    fn interrupt(&mut self, why: String) {
         self.since = None;
         self.broken = Some(why);
     }
@@ -310,7 +311,7 @@ mod tests {
         assert!(after(&probes).broken().unwrap().contains("60 s"));
     }
 
-    const PATIENCE: Duration = Duration::from_millis(300);
+    const PROBE_TIMEOUT: Duration = Duration::from_millis(300);
 
     fn endpoint(host: &str, port: u16) -> HostPort {
         HostPort { host: host.to_owned(), port }
@@ -325,7 +326,7 @@ mod tests {
         let listener = std::net::TcpListener::from(listener);
         let address = listener.local_addr().unwrap();
         let mut queued = Vec::new();
-        while let Ok(Ok(stream)) = timeout(PATIENCE, TcpStream::connect(address)).await {
+        while let Ok(Ok(stream)) = timeout(PROBE_TIMEOUT, TcpStream::connect(address)).await {
             queued.push(stream);
         }
         ((listener, queued), address.port())
@@ -338,7 +339,10 @@ mod tests {
     #[tokio::test]
     async fn a_connect_that_hangs_is_silence() {
         let (_kept, port) = silent_port().await;
-        assert_eq!(probe_all(&[endpoint("127.0.0.1", port)], PATIENCE).await, ProbeResult::Silent);
+        assert_eq!(
+            probe_all(&[endpoint("127.0.0.1", port)], PROBE_TIMEOUT).await,
+            ProbeResult::Silent
+        );
     }
 
     #[tokio::test]
@@ -348,7 +352,7 @@ mod tests {
         let open = open.local_addr().unwrap().port();
         for (port, expected) in [(REFUSING_PORT, "refused"), (open, "accepts connections")] {
             let endpoints = [endpoint("127.0.0.1", silent), endpoint("127.0.0.1", port)];
-            let ProbeResult::Answered(text) = probe_all(&endpoints, PATIENCE).await else {
+            let ProbeResult::Answered(text) = probe_all(&endpoints, PROBE_TIMEOUT).await else {
                 panic!("{port} did not answer")
             };
             assert!(text.contains(expected), "{text}");
@@ -359,10 +363,11 @@ mod tests {
     async fn unresolvable_name_is_inconclusive_and_does_not_hide_a_response() {
         let (_kept, silent) = silent_port().await;
         let nowhere = endpoint("no-such-host.invalid", 1);
-        let result = probe_all(&[endpoint("127.0.0.1", silent), nowhere.clone()], PATIENCE).await;
+        let result =
+            probe_all(&[endpoint("127.0.0.1", silent), nowhere.clone()], PROBE_TIMEOUT).await;
         assert!(matches!(result, ProbeResult::Unclear(_)), "{result:?}");
         let refusing = endpoint("127.0.0.1", REFUSING_PORT);
-        let result = probe_all(&[nowhere, refusing], PATIENCE).await;
+        let result = probe_all(&[nowhere, refusing], PROBE_TIMEOUT).await;
         assert!(matches!(result, ProbeResult::Answered(_)), "{result:?}");
     }
 

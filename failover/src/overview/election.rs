@@ -11,7 +11,7 @@ use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::{
-    ElectionView, Member, MemberFault, Members, NodeRecord, ask_member, count, error_kind, open,
+    ElectionView, Member, MemberFault, Members, NodeRecord, count, error_kind, open, query_member,
     read, servers_of,
 };
 use crate::coordination::ledger::{self, FailoverRecord, LedgerError};
@@ -121,7 +121,7 @@ pub(super) async fn servers(
     let answers = match Ensemble::new(zookeeper) {
         Ok(ensemble) => {
             let asked =
-                addresses.iter().map(|address| ask_member(&ensemble, address, request_timeout));
+                addresses.iter().map(|address| query_member(&ensemble, address, request_timeout));
             join_all(asked).await
         }
         Err(why) => {

@@ -28,7 +28,7 @@ struct World {
     /// The epochs that the keeper has read while it held the lock, or believed that it did.
     read: Option<Answers>,
     /// The time of the pending request, and its responses once they have been sent.
-    question: Option<(u64, Option<Answers>)>,
+    pending_poll: Option<(u64, Option<Answers>)>,
     other: Other,
     /// Whether the keeper has read the epochs again, and whether a controller has given up. Each
     /// happens at most once.
@@ -93,7 +93,7 @@ impl Model for PowerCut {
             has_lock: true,
             epochs: [1; 3],
             read: None,
-            question: None,
+            pending_poll: None,
             other: Other::Without,
             has_read: false,
             has_given_up: !self.may_give_up,
@@ -144,7 +144,7 @@ impl Model for PowerCut {
             None => {}
             Some(_) => actions.push(Action::Learn),
         }
-        match world.question {
+        match world.pending_poll {
             None if !world.has_lock => actions.push(Action::Ask),
             None => {}
             Some((_, None)) => actions.extend((0..3).map(Action::Answer)),
@@ -209,7 +209,7 @@ impl World {
             }
             Action::Restart => {
                 self.lease = Lease::of_suspended(vec![Some(1), Some(1), None]);
-                self.question = None;
+                self.pending_poll = None;
             }
             Action::LoseLock => self.has_lock = false,
             Action::TakeLockBack => {
@@ -224,15 +224,15 @@ impl World {
                 let read = self.read.take().unwrap();
                 self.lease.learn_epochs(read.to_vec(), self.has_lock);
             }
-            Action::Ask => self.question = Some((self.now, None)),
+            Action::Ask => self.pending_poll = Some((self.now, None)),
             Action::Answer(without) => {
                 let answers = self.epochs_without(without);
-                self.question.as_mut().unwrap().1 = Some(answers);
+                self.pending_poll.as_mut().unwrap().1 = Some(answers);
             }
             Action::Hear => {
-                let (asked, answers) = self.question.take().unwrap();
+                let (sent_at, answers) = self.pending_poll.take().unwrap();
                 let answers = answers.unwrap().to_vec();
-                self.lease.record_epochs(at(asked), at(self.now), &answers);
+                self.lease.record_epochs(at(sent_at), at(self.now), &answers);
             }
             Action::OtherTakesLock => self.other = Other::Promised([false; 3]),
             Action::OtherAsks(node) => self.promise_to_other(node),

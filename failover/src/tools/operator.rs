@@ -140,7 +140,7 @@ pub(super) async fn confirm_fenced(
             return Ok(ToolExit::Found);
         }
     };
-    let answer = ask(context, breadcrumb).await;
+    let answer = query_status(context, breadcrumb).await;
     if matches!(&answer, Ok(status) if status.state == ServiceState::Active) {
         report("zkfc-rs", Refusal::Active(namenode));
         return Ok(ToolExit::Found);
@@ -171,7 +171,7 @@ pub(super) async fn confirm_fenced(
 }
 
 /// Queries the NameNode at the address in the breadcrumb, which may differ from the configured one.
-async fn ask(context: &Context, breadcrumb: &NodeRecord) -> Result<ServiceStatus, String> {
+async fn query_status(context: &Context, breadcrumb: &NodeRecord) -> Result<ServiceStatus, String> {
     let node = breadcrumb.node.as_ref().map_err(Clone::clone)?;
     let port = u16::try_from(node.port).map_err(|_| format!("{} is not a port", node.port))?;
     let target = Target::new(&node.hostname, port);

@@ -6,12 +6,12 @@ use failover::engine::Stop;
 use failover::ledger::{FailoverRecord, Outcome};
 use failover::types::ActiveNode;
 
-use crate::namenode::Mood;
-use crate::{LONG, Node, World, until};
+use crate::namenode::Behaviour;
+use crate::{LONG_SESSION_TIMEOUT, Node, World, until};
 
 #[tokio::test]
 async fn fc_023_healthy_namenode_becomes_active_after_lock_and_breadcrumb() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let node = world.run_until("nn1", "ACTIVE").await;
     assert!(world.nn1.is_active());
     let (_, data) = world.ensemble.lock().unwrap();
@@ -24,11 +24,11 @@ async fn fc_023_healthy_namenode_becomes_active_after_lock_and_breadcrumb() {
 
 #[tokio::test]
 async fn fc_024_second_node_becomes_standby_and_takes_over_when_the_lock_is_free() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let first = world.run_until("nn1", "ACTIVE").await;
     let second = world.run_until("nn2", "STANDBY").await;
     let written = |node: &Node| node.status().breadcrumb_age_seconds;
-    assert!(written(&first).is_some_and(|age| age < LONG.as_secs_f64()));
+    assert!(written(&first).is_some_and(|age| age < LONG_SESSION_TIMEOUT.as_secs_f64()));
     assert_eq!(written(&second), None, "another wrote it");
     until("it is standby", || world.nn2.transitions() == ["transitionToStandby"]).await;
     until("the holder is known", || {
@@ -36,7 +36,7 @@ async fn fc_024_second_node_becomes_standby_and_takes_over_when_the_lock_is_free
     })
     .await;
 
-    world.nn1.set_mood(Mood::Ill);
+    world.nn1.set_behaviour(Behaviour::Unhealthy);
     second.is("ACTIVE").await;
     assert!(world.nn2.is_active() && !world.nn1.is_active());
     let timeline = second.failover().await;
@@ -49,8 +49,8 @@ async fn fc_024_second_node_becomes_standby_and_takes_over_when_the_lock_is_free
 
 #[tokio::test]
 async fn fc_040_a_failed_activation_gives_the_lock_to_another() {
-    let world = World::new(LONG).await;
-    world.nn1.set_mood(Mood::Stubborn);
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
+    world.nn1.set_behaviour(Behaviour::FailsPromotion);
     let stubborn = world.run("nn1").await;
     let timeline = stubborn.failover().await;
     assert!(matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("no quorum")));
@@ -62,7 +62,7 @@ async fn fc_040_a_failed_activation_gives_the_lock_to_another() {
 
 #[tokio::test]
 async fn fc_060_a_node_made_an_observer_since_its_last_check_fences_no_namenode() {
-    let world = World::new(LONG).await.set("dfs.ha.fencing.methods", "shell(true)");
+    let world = World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", "shell(true)");
     let first = world.run_until("nn1", "ACTIVE").await;
     let breadcrumb = world.ensemble.breadcrumb().unwrap();
     let world = world.set("ha.health-monitor.check-interval.ms", 600_000);
@@ -103,7 +103,8 @@ fn runs(pid: u32) -> bool {
 async fn lost_session_aborts_fencing_and_kills_its_processes() {
     let dir = tempfile::tempdir().unwrap();
     let pid_file = dir.path().join("pid");
-    let world = World::new(LONG).await.set("dfs.ha.fencing.methods", endless(&pid_file));
+    let world =
+        World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", endless(&pid_file));
     let (node, pid) = fencing(&world, &pid_file).await;
     let (session, _) = world.ensemble.lock().unwrap();
     world.ensemble.expire(session);
@@ -117,7 +118,8 @@ async fn lost_session_aborts_fencing_and_kills_its_processes() {
 async fn shutdown_aborts_fencing_and_kills_its_processes_immediately() {
     let dir = tempfile::tempdir().unwrap();
     let pid_file = dir.path().join("pid");
-    let world = World::new(LONG).await.set("dfs.ha.fencing.methods", endless(&pid_file));
+    let world =
+        World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", endless(&pid_file));
     let (mut node, pid) = fencing(&world, &pid_file).await;
     node.handle.stop(Stop::HandOver);
     assert_eq!(node.ended().await.code, 0);

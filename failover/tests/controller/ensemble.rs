@@ -5,12 +5,12 @@ use failover::coordination::LockError;
 use failover::coordination::memory::Request;
 use failover::ledger::Outcome;
 
-use crate::namenode::Mood;
-use crate::{LONG, World, until};
+use crate::namenode::Behaviour;
+use crate::{LONG_SESSION_TIMEOUT, World, until};
 
 #[tokio::test]
 async fn fc_028_without_contact_the_namenode_is_left_as_it_is() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let node = world.run_until("nn1", "ACTIVE").await;
     let (session, _) = world.ensemble.lock().unwrap();
     let transitions = world.nn1.transitions();
@@ -24,7 +24,7 @@ async fn fc_028_without_contact_the_namenode_is_left_as_it_is() {
 
 #[tokio::test]
 async fn fc_030_controller_rejoins_with_a_new_session_after_expiry() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let node = world.run_until("nn1", "ACTIVE").await;
     let (session, _) = world.ensemble.lock().unwrap();
     world.ensemble.expire(session);
@@ -39,7 +39,7 @@ async fn fc_030_controller_rejoins_with_a_new_session_after_expiry() {
 
 #[tokio::test]
 async fn controller_waits_for_an_unreachable_ensemble() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let node = world.run_until("nn1", "ACTIVE").await;
     (0..2).for_each(|_| world.ensemble.fail_next(Request::Open, LockError::ConnectionLoss));
     let (session, _) = world.ensemble.lock().unwrap();
@@ -51,7 +51,7 @@ async fn controller_waits_for_an_unreachable_ensemble() {
 
 #[tokio::test]
 async fn fc_019_controller_exits_without_zookeeper_if_configured_to() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let mut node = world.run_with("nn1", |parts| parts.session_tries = Some(2)).await;
     node.is("ACTIVE").await;
     (0..9).for_each(|_| world.ensemble.fail_next(Request::Open, LockError::ConnectionLoss));
@@ -64,7 +64,7 @@ async fn fc_019_controller_exits_without_zookeeper_if_configured_to() {
 
 #[tokio::test]
 async fn fc_017_controller_exits_if_its_credentials_are_rejected() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let mut node = world.run_until("nn1", "ACTIVE").await;
     world.ensemble.refuse_credentials(world.ensemble.lock().unwrap().0);
     assert_eq!(node.ended().await.code, 1);
@@ -86,20 +86,20 @@ async fn controller_rechecks_the_lock_after_a_stall() {
 
 #[tokio::test]
 async fn fc_057_an_unhealthy_namenode_leaves_the_election_and_comes_back() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let node = world.run_until("nn1", "ACTIVE").await;
-    world.nn1.set_mood(Mood::Ill);
+    world.nn1.set_behaviour(Behaviour::Unhealthy);
     node.is("INIT").await;
     assert_eq!(world.ensemble.lock(), None);
     assert!(world.ensemble.breadcrumb().is_some());
     assert!(node.status().health_reason.contains("no disk"));
-    world.nn1.set_mood(Mood::Well);
+    world.nn1.set_behaviour(Behaviour::Normal);
     node.is("ACTIVE").await;
 }
 
 #[tokio::test]
 async fn the_active_survives_the_loss_of_the_data_and_can_be_replaced_again() {
-    let world = World::new(LONG).await.set("dfs.ha.fencing.methods", "shell(true)");
+    let world = World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", "shell(true)");
     let one = world.run_until("nn1", "ACTIVE").await;
     let two = world.run_until("nn2", "STANDBY").await;
     world.ensemble.lose_data();
@@ -116,7 +116,7 @@ async fn the_active_survives_the_loss_of_the_data_and_can_be_replaced_again() {
 /// Simulates `-formatZK -force -force`.
 #[tokio::test]
 async fn clearing_zookeeper_under_running_controllers_makes_no_second_active() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let one = world.run_until("nn1", "ACTIVE").await;
     let two = world.run_until("nn2", "STANDBY").await;
     world.ensemble.format();

@@ -17,25 +17,25 @@ use hadoop_proto::{Message, decode};
 use tokio::task::JoinHandle;
 
 use crate::namenode::CLUSTER_ID;
-use crate::{LONG, Node, World, until};
+use crate::{LONG_SESSION_TIMEOUT, Node, World, until};
 
 /// The epoch that every JournalNode has promised to the old active.
-const ITS_EPOCH: u64 = 7;
+const OLD_EPOCH: u64 = 7;
 /// An address that never responds: a TCP connection attempt to a multicast address does not leave
 /// this host.
-const NOWHERE: &str = "224.0.0.1:8020";
+const UNREACHABLE_ADDRESS: &str = "224.0.0.1:8020";
 
 /// An old active NameNode that cannot be fenced, and the JournalNodes that store its edits.
-struct Lost {
+struct LostActive {
     world: World,
     journal: Vec<FakeJournalNode>,
 }
 
-impl Lost {
+impl LostActive {
     /// Returns a world in which nn2 has an address that never responds.
     async fn silent() -> Self {
-        let mut world = World::new(LONG).await;
-        world.nn2.address = NOWHERE.parse().unwrap();
+        let mut world = World::new(LONG_SESSION_TIMEOUT).await;
+        world.nn2.address = UNREACHABLE_ADDRESS.parse().unwrap();
         Self::of(world).await
     }
 
@@ -49,7 +49,7 @@ impl Lost {
     async fn of(world: World) -> Self {
         let mut journal = Vec::new();
         for _ in 0..3 {
-            journal.push(FakeJournalNode::promised(ITS_EPOCH).await);
+            journal.push(FakeJournalNode::promised(OLD_EPOCH).await);
         }
         let nodes: Vec<_> = journal.iter().map(|node| node.address.to_string()).collect();
         let uri = format!("qjournal://{}/journal1", nodes.join(";"));
@@ -71,9 +71,9 @@ impl Lost {
     }
 
     /// Waits until the reason for the stuck fencing contains `expected`. nn1 must not be active.
-    async fn stays_stuck(&self, node: &Node, word: &str) -> String {
+    async fn stays_stuck(&self, node: &Node, expected: &str) -> String {
         let reason = || node.status().stuck_fencing.map(|stuck| stuck.reason).unwrap_or_default();
-        until(word, || reason().contains(word)).await;
+        until(expected, || reason().contains(expected)).await;
         assert!(!self.world.nn1.is_active());
         assert!(
             self.world
@@ -88,10 +88,10 @@ impl Lost {
 
 #[tokio::test]
 async fn fc_042_silent_host_counts_as_fenced_once_its_epoch_is_superseded() {
-    let lost = Lost::silent().await.with_policy();
+    let lost = LostActive::silent().await.with_policy();
     lost.journal[0].kill();
     let node = lost.world.run_until("nn1", "ACTIVE").await;
-    assert_eq!(lost.epochs()[1..], [ITS_EPOCH + 1; 2]);
+    assert_eq!(lost.epochs()[1..], [OLD_EPOCH + 1; 2]);
     let by = node.fenced_by().unwrap();
     assert!(by.starts_with("evidence: its host has been silent for"), "{by}");
     assert!(by.ends_with("promised epoch 8, after 7"), "{by}");
@@ -102,35 +102,35 @@ async fn fc_042_silent_host_counts_as_fenced_once_its_epoch_is_superseded() {
 
 #[tokio::test]
 async fn host_that_refuses_connections_is_not_silent_and_keeps_its_epoch() {
-    let lost = Lost::on_a_living_host().await.with_policy();
+    let lost = LostActive::on_a_living_host().await.with_policy();
     let node = lost.world.run("nn1").await;
     let reason = lost.stays_stuck(&node, "no evidence yet that the NameNode is down").await;
     assert!(reason.contains("answers: Connection refused"), "{reason}");
-    assert_eq!(lost.epochs(), [ITS_EPOCH; 3]);
+    assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
 }
 
 #[tokio::test]
 async fn without_the_policy_silence_counts_for_nothing() {
-    let lost = Lost::silent().await;
+    let lost = LostActive::silent().await;
     let node = lost.world.run("nn1").await;
     let reason = lost.stays_stuck(&node, "shell(false)").await;
     assert!(!reason.contains("evidence"), "{reason}");
-    assert_eq!(lost.epochs(), [ITS_EPOCH; 3]);
+    assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
 }
 
 #[tokio::test]
 async fn silence_without_a_majority_of_journalnodes_is_not_enough() {
-    let lost = Lost::silent().await.with_policy();
+    let lost = LostActive::silent().await.with_policy();
     lost.journal[0].kill();
     lost.journal[1].kill();
     let node = lost.world.run("nn1").await;
     lost.stays_stuck(&node, "getJournalState succeeded on 1 of 3 JournalNodes, 2 needed").await;
-    assert_eq!(lost.epochs()[2], ITS_EPOCH);
+    assert_eq!(lost.epochs()[2], OLD_EPOCH);
 }
 
 #[tokio::test]
 async fn a_lost_race_for_the_epoch_is_run_again() {
-    let lost = Lost::silent().await.with_policy();
+    let lost = LostActive::silent().await.with_policy();
     lost.journal.iter().for_each(|node| node.expect_rival(20));
     let node = lost.world.run_until("nn1", "ACTIVE").await;
     let by = node.fenced_by().unwrap();
@@ -139,25 +139,25 @@ async fn a_lost_race_for_the_epoch_is_run_again() {
 
 #[tokio::test]
 async fn a_method_that_works_comes_before_evidence() {
-    let mut lost = Lost::silent().await.with_policy();
+    let mut lost = LostActive::silent().await.with_policy();
     lost.world = lost.world.set("dfs.ha.fencing.methods", "shell(true)");
     let node = lost.world.run_until("nn1", "ACTIVE").await;
     assert_eq!(node.fenced_by().as_deref(), Some("shell(true)"));
-    assert_eq!(lost.epochs(), [ITS_EPOCH; 3]);
+    assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
 }
 
 #[tokio::test]
 async fn controller_that_may_have_lost_the_lock_does_not_raise_the_epoch() {
     let mut world = World::new(Duration::from_secs(1)).await;
-    world.nn2.address = NOWHERE.parse().unwrap();
+    world.nn2.address = UNREACHABLE_ADDRESS.parse().unwrap();
     let world = world.set("dfs.ha.fencing.methods", "shell(sleep 1; false)");
-    let lost = Lost::of(world).await.with_policy();
+    let lost = LostActive::of(world).await.with_policy();
     let node = lost.world.run("nn1").await;
     until("it holds the lock", || lost.world.ensemble.lock().is_some()).await;
     let (session, _) = lost.world.ensemble.lock().unwrap();
     lost.world.ensemble.disconnect(session);
     lost.stays_stuck(&node, "ZooKeeper has not confirmed the session for too long").await;
-    assert_eq!(lost.epochs(), [ITS_EPOCH; 3]);
+    assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
 }
 
 static DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {

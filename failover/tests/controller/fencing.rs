@@ -3,8 +3,8 @@ use std::path::Path;
 use failover::ledger::Outcome;
 use failover::types::{ActiveNode, NameNodeId};
 
-use crate::namenode::{FakeNameNode, Mood};
-use crate::{GRACEFUL_LIMIT, LONG, World, node, until};
+use crate::namenode::{Behaviour, FakeNameNode};
+use crate::{GRACEFUL_TIMEOUT, LONG_SESSION_TIMEOUT, World, node, until};
 
 fn touch(path: &Path) -> String {
     format!("shell(touch {})", path.display())
@@ -24,7 +24,7 @@ async fn fc_091_a_node_that_steps_down_is_not_fenced_by_force() {
 
 #[tokio::test]
 async fn a_node_that_reports_standby_is_left_alone() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     world.leave_breadcrumb_of_nn2();
     let node = world.run_until("nn1", "ACTIVE").await;
     assert!(world.nn2.transitions().is_empty());
@@ -46,7 +46,7 @@ async fn fc_094_forced_fencing_uses_the_methods_configured_for_the_target() {
     let timeline = node.failover().await;
     // A refused connection fails immediately, so fencing does not wait for the graceful timeout.
     let fence_ms = u128::from(timeline.phases.fence_ms.unwrap());
-    assert!(fence_ms < GRACEFUL_LIMIT.as_millis(), "{timeline:?}");
+    assert!(fence_ms < GRACEFUL_TIMEOUT.as_millis(), "{timeline:?}");
     assert!(timeline.fencing.unwrap().contains("shell(touch"));
 }
 
@@ -54,12 +54,12 @@ async fn fc_094_forced_fencing_uses_the_methods_configured_for_the_target() {
 async fn hung_namenode_is_fenced_by_force_after_the_graceful_timeout() {
     let world = World::with_active_nn2().await.set("dfs.ha.fencing.methods.ns1.nn2", "shell(true)");
     world.leave_breadcrumb_of_nn2();
-    world.nn2.set_mood(Mood::Hung);
+    world.nn2.set_behaviour(Behaviour::Hung);
     let node = world.run("nn1").await;
     let timeline = node.failover().await;
     assert_eq!(timeline.outcome, Outcome::Activated);
     let fence_ms = u128::from(timeline.phases.fence_ms.unwrap());
-    let limit_ms = GRACEFUL_LIMIT.as_millis();
+    let limit_ms = GRACEFUL_TIMEOUT.as_millis();
     assert!((limit_ms..limit_ms * 2).contains(&fence_ms), "{timeline:?}");
 }
 
@@ -69,7 +69,7 @@ async fn a_slow_namenode_is_asked_to_stand_by_and_not_forced() {
     let mark = dir.path().join("forced");
     let world = World::with_active_nn2().await.set("dfs.ha.fencing.methods", touch(&mark));
     world.leave_breadcrumb_of_nn2();
-    world.nn2.set_mood(Mood::Slow);
+    world.nn2.set_behaviour(Behaviour::Slow);
     let _node = world.run_until("nn1", "ACTIVE").await;
     assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
     assert!(!mark.exists());
@@ -82,7 +82,7 @@ async fn a_silent_namenode_on_a_running_host_gets_the_whole_graceful_step() {
     let world = World::with_active_nn2().await.set("dfs.ha.fencing.methods.ns1.nn2", "shell(true)");
     let _old = world.run_until("nn2", "ACTIVE").await;
     let node = world.run("nn1").await;
-    world.nn2.set_mood(Mood::Hung);
+    world.nn2.set_behaviour(Behaviour::Hung);
     let fencing = node.failover().await.fencing.unwrap();
     assert!(fencing.contains("no answer within 1s"), "{fencing}");
 }
@@ -119,13 +119,13 @@ async fn operator_can_confirm_fencing_that_fails() {
 async fn a_starting_node_is_not_killed() {
     let dir = tempfile::tempdir().unwrap();
     let mark = dir.path().join("killed");
-    let world = World::new(LONG).await.set("dfs.ha.fencing.methods", touch(&mark));
+    let world = World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", touch(&mark));
     world.leave_breadcrumb_of_nn2();
-    world.nn2.set_mood(Mood::Starting);
+    world.nn2.set_behaviour(Behaviour::Starting);
     let node = world.run("nn1").await;
     let timeline = node.failover().await;
     assert!(matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("starting")));
-    world.nn2.set_mood(Mood::Well);
+    world.nn2.set_behaviour(Behaviour::Normal);
     node.is("ACTIVE").await;
     assert!(!mark.exists());
     // The outage includes the failed attempt, and it began before the controller started.
@@ -155,7 +155,7 @@ async fn fc_008_a_namenode_that_is_not_as_configured_is_fenced_as_the_breadcrumb
         mark.display()
     );
     for (namenode, hostname) in [("nn2", "old2.invalid"), ("nn9", "old9.invalid")] {
-        let world = World::new(LONG).await.set("dfs.ha.fencing.methods", &script);
+        let world = World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", &script);
         let id = NameNodeId::new("ns1", namenode);
         let old = ActiveNode { id, hostname: hostname.to_owned(), port: 8020, zkfc_port: 8019 };
         world.ensemble.set_breadcrumb(old.encode());
@@ -170,7 +170,7 @@ async fn fc_008_a_namenode_that_is_not_as_configured_is_fenced_as_the_breadcrumb
 #[tokio::test]
 async fn fc_094_unconfigured_namenode_does_not_inherit_another_nodes_fencing_methods() {
     let key = "dfs.ha.fencing.methods.ns1.nn1";
-    let world = World::new(LONG).await.set(key, "shell(true)");
+    let world = World::new(LONG_SESSION_TIMEOUT).await.set(key, "shell(true)");
     let mut gone = world.leave_breadcrumb_of_nn2();
     (gone.id.namenode, gone.hostname) = ("nn9".to_owned(), "gone.invalid".to_owned());
     world.ensemble.set_breadcrumb(gone.encode());
@@ -180,7 +180,7 @@ async fn fc_094_unconfigured_namenode_does_not_inherit_another_nodes_fencing_met
 
 #[tokio::test]
 async fn fc_008_a_name_that_does_not_resolve_proves_nothing() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let mut strange = world.leave_breadcrumb_of_nn2();
     strange.hostname = "moved.invalid".to_owned();
     world.ensemble.set_breadcrumb(strange.encode());
@@ -194,7 +194,7 @@ async fn fc_008_a_name_that_does_not_resolve_proves_nothing() {
 /// The breadcrumb is untrusted input, because any ZooKeeper client may be able to write it.
 #[tokio::test]
 async fn invalid_name_in_the_breadcrumb_never_reaches_a_script() {
-    let world = World::new(LONG).await.set("dfs.ha.fencing.methods", "shell(true)");
+    let world = World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", "shell(true)");
     let mut strange = world.leave_breadcrumb_of_nn2();
     strange.hostname = "-oProxyCommand=x".to_owned();
     world.ensemble.set_breadcrumb(strange.encode());
@@ -216,7 +216,7 @@ fn nn1_at(hostname: &str, world: &World) -> ActiveNode {
 
 #[tokio::test]
 async fn a_namenode_that_was_moved_may_still_run_where_it_was() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     world.ensemble.set_breadcrumb(nn1_at("moved.invalid", &world).encode());
     let node = world.run("nn1").await;
     let timeline = node.failover().await;
@@ -230,7 +230,7 @@ async fn a_namenode_that_was_moved_may_still_run_where_it_was() {
 #[tokio::test]
 async fn a_namenode_that_is_not_configured_steps_down_unless_it_is_of_another_cluster() {
     let (ours, other) = (FakeNameNode::active().await, FakeNameNode::active_in("CID-2").await);
-    let world = World::new(LONG).await.set("dfs.ha.fencing.methods", "shell(true)");
+    let world = World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", "shell(true)");
     world.ensemble.set_breadcrumb(node("nn9", other.address, 1).encode());
     let running = world.run("nn1").await;
     let timeline = running.failover().await;
@@ -238,7 +238,7 @@ async fn a_namenode_that_is_not_configured_steps_down_unless_it_is_of_another_cl
     assert!(other.transitions().is_empty() && !world.nn1.is_active());
     drop(running);
 
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     world.ensemble.set_breadcrumb(node("nn9", ours.address, 1).encode());
     let _running = world.run_until("nn1", "ACTIVE").await;
     assert_eq!(ours.transitions(), ["transitionToStandby"]);
@@ -246,7 +246,7 @@ async fn a_namenode_that_is_not_configured_steps_down_unless_it_is_of_another_cl
 
 #[tokio::test]
 async fn a_host_may_be_spelled_in_another_way() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     world.ensemble.set_breadcrumb(nn1_at("127.0.0.9", &world).encode());
     let _node = world.run_until("nn1", "ACTIVE").await;
 }

@@ -38,10 +38,10 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 /// A session timeout that is long enough that no lease expires during a test.
-const LONG: Duration = Duration::from_secs(30);
+const LONG_SESSION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The timeout of `transitionToStandby` during graceful fencing.
-const GRACEFUL_LIMIT: Duration = Duration::from_secs(1);
+const GRACEFUL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Two NameNodes and the shared services of their controllers.
 struct World {
@@ -68,10 +68,10 @@ impl World {
         Self { ensemble: MemoryEnsemble::new(timeout), nn1, nn2, extra: Vec::new() }
     }
 
-    /// Creates a world in which nn2 is active, with a session timeout of [`LONG`].
+    /// Creates a world in which nn2 is active, with a session timeout of [`LONG_SESSION_TIMEOUT`].
     async fn with_active_nn2() -> Self {
         let nn2 = FakeNameNode::active().await;
-        Self { nn2, ..Self::new(LONG).await }
+        Self { nn2, ..Self::new(LONG_SESSION_TIMEOUT).await }
     }
 
     fn set(mut self, key: &str, value: impl ToString) -> Self {
@@ -145,7 +145,7 @@ impl World {
         let (nn1, nn2) = (self.nn1.address.to_string(), self.nn2.address.to_string());
         let port_key = format!("dfs.ha.zkfc.port.ns1.{namenode}");
         let zkfc_port = zkfc_port.to_string();
-        let graceful_limit = GRACEFUL_LIMIT.as_millis().to_string();
+        let graceful_timeout = GRACEFUL_TIMEOUT.as_millis().to_string();
         let pairs = [
             ("dfs.nameservices", "ns1"),
             ("dfs.ha.namenodes.ns1", "nn1,nn2"),
@@ -159,7 +159,7 @@ impl World {
             ("ha.health-monitor.check-interval.ms", "20"),
             ("ha.health-monitor.sleep-after-disconnect.ms", "20"),
             ("ha.health-monitor.rpc-timeout.ms", "1000"),
-            ("ha.failover-controller.graceful-fence.rpc-timeout.ms", &graceful_limit),
+            ("ha.failover-controller.graceful-fence.rpc-timeout.ms", &graceful_timeout),
             ("dfs.ha.zkfc.nn.http.timeout.ms", "0"),
             (port_key.as_str(), zkfc_port.as_str()),
         ];
@@ -205,7 +205,7 @@ impl Node {
     }
 
     /// Closes the controller's RPC port.
-    async fn hang_up(&self) {
+    async fn close_rpc_port(&self) {
         self.rpc.abort();
         until("its port is closed", || self.rpc.is_finished()).await;
     }
@@ -266,21 +266,21 @@ fn engine_settings(settings: &ControllerSettings, own: ActiveNode) -> engine::Se
 }
 
 /// The timeout of each wait. Only a failing test reaches it.
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The interval between two checks of a condition.
-const PAUSE: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Returns the output of the future. Panics if it takes too long.
 async fn soon<T>(future: impl Future<Output = T>) -> T {
-    timeout(PATIENCE, future).await.expect("it hangs")
+    timeout(WAIT_TIMEOUT, future).await.expect("it hangs")
 }
 
 /// Waits until the condition holds.
 async fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let begun = Instant::now();
     while !holds() {
-        assert!(begun.elapsed() < PATIENCE, "never: {what}");
-        sleep(PAUSE).await;
+        assert!(begun.elapsed() < WAIT_TIMEOUT, "never: {what}");
+        sleep(POLL_INTERVAL).await;
     }
 }

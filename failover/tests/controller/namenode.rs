@@ -16,7 +16,7 @@ use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::hdfs::{NamespaceInfoProto, StorageInfoProto, VersionResponseProto};
 use tokio::task::JoinHandle;
 
-use crate::GRACEFUL_LIMIT;
+use crate::GRACEFUL_TIMEOUT;
 
 static DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
     name: "org.apache.hadoop.ha.HAServiceProtocol",
@@ -37,15 +37,15 @@ pub const CLUSTER_ID: &str = "CID-1";
 
 /// How the fake NameNode responds to calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mood {
+pub enum Behaviour {
     /// Healthy; every transition succeeds.
-    Well,
+    Normal,
     /// `monitorHealth` reports the NameNode as unhealthy.
-    Ill,
+    Unhealthy,
     /// The NameNode is still starting.
     Starting,
     /// Transitions to active fail.
-    Stubborn,
+    FailsPromotion,
     /// Each response takes more than half of the graceful fencing timeout.
     Slow,
     /// The NameNode never responds.
@@ -54,7 +54,7 @@ pub enum Mood {
 
 struct Inner {
     state: HaServiceStateProto,
-    mood: Mood,
+    behaviour: Behaviour,
     transitions: Vec<String>,
 }
 
@@ -82,7 +82,7 @@ impl FakeNameNode {
     }
 
     async fn start(state: HaServiceStateProto, cluster_id: &'static str) -> Self {
-        let inner = Inner { state, mood: Mood::Well, transitions: Vec::new() };
+        let inner = Inner { state, behaviour: Behaviour::Normal, transitions: Vec::new() };
         let shared = Arc::new(Shared(Mutex::new(inner)));
         let protocols: Vec<Arc<dyn Protocol>> =
             vec![shared.clone(), Arc::new(Namespace(cluster_id))];
@@ -93,8 +93,8 @@ impl FakeNameNode {
         Self { address, shared, task }
     }
 
-    pub fn set_mood(&self, mood: Mood) {
-        self.shared.0.lock().unwrap().mood = mood;
+    pub fn set_behaviour(&self, behaviour: Behaviour) {
+        self.shared.0.lock().unwrap().behaviour = behaviour;
     }
 
     /// Makes the NameNode standby, as another controller would.
@@ -135,10 +135,12 @@ impl Shared {
         if method.starts_with("transition") {
             inner.transitions.push(method.to_owned());
         }
-        match (inner.mood, method) {
-            (Mood::Starting, _) => thrown(class_name::RETRIABLE, "still not started"),
-            (Mood::Ill, "monitorHealth") => thrown(class_name::HEALTH_CHECK_FAILED, "no disk"),
-            (Mood::Stubborn, "transitionToActive") => {
+        match (inner.behaviour, method) {
+            (Behaviour::Starting, _) => thrown(class_name::RETRIABLE, "still not started"),
+            (Behaviour::Unhealthy, "monitorHealth") => {
+                thrown(class_name::HEALTH_CHECK_FAILED, "no disk")
+            }
+            (Behaviour::FailsPromotion, "transitionToActive") => {
                 thrown(class_name::SERVICE_FAILED, "no quorum")
             }
             (_, "transitionToActive") => {
@@ -168,10 +170,10 @@ impl Protocol for Shared {
 
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
         async move {
-            let mood = self.0.lock().unwrap().mood;
-            match mood {
-                Mood::Hung => std::future::pending().await,
-                Mood::Slow => tokio::time::sleep(GRACEFUL_LIMIT * 3 / 5).await,
+            let behaviour = self.0.lock().unwrap().behaviour;
+            match behaviour {
+                Behaviour::Hung => std::future::pending().await,
+                Behaviour::Slow => tokio::time::sleep(GRACEFUL_TIMEOUT * 3 / 5).await,
                 _ => {}
             }
             self.answer(&call.method)

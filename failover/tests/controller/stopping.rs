@@ -12,12 +12,12 @@ use failover::rpc::PeerController;
 use failover::types::ActiveNode;
 use hadoop_ipc::client::Target;
 
-use crate::namenode::Mood;
-use crate::{LONG, Node, World, soon, until};
+use crate::namenode::Behaviour;
+use crate::{LONG_SESSION_TIMEOUT, Node, World, soon, until};
 
 #[tokio::test]
 async fn a_stop_hands_over_without_fencing() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let first = world.run_until("nn1", "ACTIVE").await;
     let second = world.run_until("nn2", "STANDBY").await;
     assert_eq!(first.stop().await.code, 0);
@@ -28,7 +28,7 @@ async fn a_stop_hands_over_without_fencing() {
 
 #[tokio::test]
 async fn a_stop_of_a_standby_touches_nothing() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let _first = world.run_until("nn1", "ACTIVE").await;
     let second = world.run("nn2").await;
     until("nn2 is standby", || world.nn2.transitions() == ["transitionToStandby"]).await;
@@ -41,11 +41,11 @@ async fn a_stop_of_a_standby_touches_nothing() {
 
 #[tokio::test]
 async fn hung_namenode_delays_shutdown_only_until_the_stop_timeout() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let stop_timeout = Duration::from_millis(300);
     let mut node = world.run_with("nn1", |parts| parts.settings.stop_timeout = stop_timeout).await;
     node.is("ACTIVE").await;
-    world.nn1.set_mood(Mood::Hung);
+    world.nn1.set_behaviour(Behaviour::Hung);
     let begun = Instant::now();
     node.handle.stop(Stop::HandOver);
     assert_eq!(node.ended().await.code, 0);
@@ -63,13 +63,13 @@ async fn left_behind(world: &World) -> (u16, crate::Node) {
     until("nn2 is standby", || world.nn2.transitions() == ["transitionToStandby"]).await;
     first.handle.stop(Stop::Detach);
     assert_eq!(first.ended().await.code, 0);
-    first.hang_up().await;
+    first.close_rpc_port().await;
     (u16::try_from(first.own.zkfc_port).unwrap(), second)
 }
 
 #[tokio::test]
 async fn the_next_process_takes_the_lock_over_and_the_namenode_stays_active() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let (port, second) = left_behind(&world).await;
     let (before, data) = world.ensemble.lock().unwrap();
     let next = world.run_at("nn1", port).await;
@@ -83,7 +83,7 @@ async fn the_next_process_takes_the_lock_over_and_the_namenode_stays_active() {
 
 #[tokio::test]
 async fn a_new_session_takes_over_the_lock_of_a_session_that_was_reported_as_expired() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let first = world.run_until("nn1", "ACTIVE").await;
     until("the lock is marked", || world.ensemble.is_marked()).await;
     let (old, _) = world.ensemble.lock().unwrap();
@@ -96,7 +96,7 @@ async fn a_new_session_takes_over_the_lock_of_a_session_that_was_reported_as_exp
 
 #[tokio::test]
 async fn session_left_by_a_controller_on_another_port_is_not_taken_over() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let (_, second) = left_behind(&world).await;
     let next = world.run_until("nn1", "STANDBY").await;
     let (ghost, _) = world.ensemble.lock().unwrap();
@@ -109,7 +109,7 @@ async fn session_left_by_a_controller_on_another_port_is_not_taken_over() {
 
 #[tokio::test]
 async fn a_namenode_that_was_fenced_meanwhile_is_not_taken_for_active() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let (port, _second) = left_behind(&world).await;
     world.nn1.fence();
     let (ghost, _) = world.ensemble.lock().unwrap();
@@ -121,7 +121,7 @@ async fn a_namenode_that_was_fenced_meanwhile_is_not_taken_for_active() {
 #[tokio::test]
 async fn fc_005_lock_and_breadcrumb_name_the_port_that_is_really_bound() {
     const ANY: u16 = 0;
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let settings = Arc::new(world.settings("nn1", ANY));
     let session = world.ensemble.open().await.unwrap();
     let lock = Arc::new(world.ensemble.clone());
@@ -138,7 +138,7 @@ async fn fc_005_lock_and_breadcrumb_name_the_port_that_is_really_bound() {
     serving.abort();
 }
 
-const LIMIT: Duration = Duration::from_secs(20);
+const CALL_TIMEOUT: Duration = Duration::from_secs(20);
 
 fn caller(node: &Node) -> PeerController {
     let address = Target::new("127.0.0.1", u16::try_from(node.own.zkfc_port).unwrap());
@@ -147,9 +147,9 @@ fn caller(node: &Node) -> PeerController {
 
 #[tokio::test]
 async fn fc_069_after_ceding_there_is_no_lock_and_no_breadcrumb() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let node = world.run_until("nn1", "ACTIVE").await;
-    caller(&node).cede_active(60_000, LIMIT).await.unwrap();
+    caller(&node).cede_active(60_000, CALL_TIMEOUT).await.unwrap();
     assert_eq!(world.ensemble.lock(), None);
     assert_eq!(world.ensemble.breadcrumb(), None);
     assert!(!world.nn1.is_active());
@@ -157,16 +157,16 @@ async fn fc_069_after_ceding_there_is_no_lock_and_no_breadcrumb() {
     assert!((50.0..=60.0).contains(&left), "{left}");
     assert_eq!(node.status().counters.cedes, 1);
 
-    caller(&node).cede_active(-1, LIMIT).await.unwrap();
+    caller(&node).cede_active(-1, CALL_TIMEOUT).await.unwrap();
     node.is("ACTIVE").await;
 }
 
 #[tokio::test]
 async fn fc_076_a_graceful_failover_moves_the_active_without_fencing() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let first = world.run_until("nn1", "ACTIVE").await;
     let second = world.run_until("nn2", "STANDBY").await;
-    soon(caller(&second).graceful_failover(LIMIT)).await.unwrap();
+    soon(caller(&second).graceful_failover(CALL_TIMEOUT)).await.unwrap();
     assert!(world.nn2.is_active() && !world.nn1.is_active());
     second.is("ACTIVE").await;
     first.is("STANDBY").await;
@@ -175,20 +175,20 @@ async fn fc_076_a_graceful_failover_moves_the_active_without_fencing() {
 
 #[tokio::test]
 async fn fc_075_graceful_failover_without_an_active_returns_the_reason() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let node = world.run_until("nn1", "ACTIVE").await;
-    caller(&node).cede_active(60_000, LIMIT).await.unwrap();
-    let fault = caller(&node).graceful_failover(LIMIT).await.unwrap_err();
+    caller(&node).cede_active(60_000, CALL_TIMEOUT).await.unwrap();
+    let fault = caller(&node).graceful_failover(CALL_TIMEOUT).await.unwrap_err();
     assert!(fault.message.contains("ServiceFailedException: no other node is active"), "{fault}");
 }
 
 #[tokio::test]
 async fn fc_078_when_the_actives_controller_is_down_the_active_stays() {
-    let world = World::new(LONG).await;
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
     let first = world.run_until("nn1", "ACTIVE").await;
     let second = world.run_until("nn2", "STANDBY").await;
-    first.hang_up().await;
-    let fault = caller(&second).graceful_failover(LIMIT).await.unwrap_err();
+    first.close_rpc_port().await;
+    let fault = caller(&second).graceful_failover(CALL_TIMEOUT).await.unwrap_err();
     assert!(fault.message.contains("ConnectException"), "{fault}");
     assert!(world.nn1.is_active() && !world.nn2.is_active());
 }

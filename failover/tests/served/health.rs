@@ -8,13 +8,13 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::proxy::{Cut, Proxy};
-use crate::{Answer, Scripted, name_node, soon};
+use crate::{Answer, ScriptedNameNode, name_node, soon};
 
 /// An interval far longer than these tests, so that no result comes from a repeated check.
-const NEVER: Duration = Duration::from_secs(3600);
-const SHORT: Duration = Duration::from_millis(20);
+const LONG_INTERVAL: Duration = Duration::from_secs(3600);
+const SHORT_INTERVAL: Duration = Duration::from_millis(20);
 /// The longest delay that still counts as immediate on a busy machine.
-const AT_ONCE: Duration = Duration::from_secs(2);
+const MAX_DETECTION_DELAY: Duration = Duration::from_secs(2);
 
 struct Watched {
     reports: Receiver<HealthReport>,
@@ -41,24 +41,24 @@ impl Watched {
     }
 }
 
-fn lively() -> HealthSettings {
+fn frequent_checks() -> HealthSettings {
     HealthSettings {
-        check_interval: SHORT,
-        sleep_after_disconnect: SHORT,
-        connect_retry_interval: SHORT,
+        check_interval: SHORT_INTERVAL,
+        sleep_after_disconnect: SHORT_INTERVAL,
+        connect_retry_interval: SHORT_INTERVAL,
         ..HealthSettings::default()
     }
 }
 
 /// Returns settings with which the monitor checks once, and checks again only after an event.
-fn sleepy() -> HealthSettings {
-    HealthSettings { check_interval: NEVER, ..lively() }
+fn rare_checks() -> HealthSettings {
+    HealthSettings { check_interval: LONG_INTERVAL, ..frequent_checks() }
 }
 
 #[tokio::test]
 async fn fc_081_state_and_health_are_polled_alternately_on_one_connection() {
-    let server = Scripted::start(Answer::Well).await;
-    let mut watched = Watched::start(server.address, lively());
+    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let mut watched = Watched::start(server.address, frequent_checks());
     for _ in 0..3 {
         let report = watched.next().await;
         assert_eq!((report.health, report.state), (Health::Healthy, Some(ServiceState::Standby)));
@@ -75,10 +75,10 @@ async fn fc_081_state_and_health_are_polled_alternately_on_one_connection() {
 
 #[tokio::test]
 async fn fc_082_unhealthy_namenode_still_reports_its_state() {
-    let server = Scripted::start(Answer::Well).await;
-    let mut watched = Watched::start(server.address, lively());
+    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let mut watched = Watched::start(server.address, frequent_checks());
     watched.next().await;
-    server.answer(Answer::Ill(class_name::HEALTH_CHECK_FAILED, "no space\n\tat Java"));
+    server.answer(Answer::FailExceptStatus(class_name::HEALTH_CHECK_FAILED, "no space\n\tat Java"));
     let report = watched.next_change().await;
     assert_eq!((report.health, report.state), (Health::Unhealthy, Some(ServiceState::Standby)));
     assert_eq!(report.why, "HealthCheckFailedException: no space");
@@ -88,38 +88,38 @@ async fn fc_082_unhealthy_namenode_still_reports_its_state() {
 
 #[tokio::test]
 async fn fc_083_and_084_other_exceptions_count_as_not_responding_until_recovery() {
-    let server = Scripted::start(Answer::Throw(class_name::RETRIABLE, "starting")).await;
-    let mut watched = Watched::start(server.address, lively());
+    let server = ScriptedNameNode::start(Answer::Throw(class_name::RETRIABLE, "starting")).await;
+    let mut watched = Watched::start(server.address, frequent_checks());
     for class in [class_name::RETRIABLE, class_name::ACCESS_CONTROL, class_name::IO] {
         server.answer(Answer::Throw(class, "text"));
         let report = watched.next_change().await;
         assert_eq!((report.health, report.state), (Health::NotResponding, None), "{class}");
-        server.answer(Answer::Well);
+        server.answer(Answer::Normal);
         assert_eq!(watched.next_change().await.health, Health::Healthy);
     }
-    server.answer(Answer::Ill(class_name::SERVICE_FAILED, "not the one for health"));
+    server.answer(Answer::FailExceptStatus(class_name::SERVICE_FAILED, "not the one for health"));
     let report = watched.next_change().await;
     assert_eq!((report.health, report.state), (Health::NotResponding, None));
 }
 
 #[tokio::test]
 async fn killed_namenode_is_detected_before_the_next_check() {
-    let server = Scripted::start(Answer::Well).await;
-    let mut watched = Watched::start(server.address, sleepy());
+    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let mut watched = Watched::start(server.address, rare_checks());
     watched.next().await;
     let killed = Instant::now();
     server.kill().await;
     let report = watched.next().await;
-    assert!(killed.elapsed() < AT_ONCE, "{:?}", killed.elapsed());
+    assert!(killed.elapsed() < MAX_DETECTION_DELAY, "{:?}", killed.elapsed());
     assert_eq!(report.health, Health::NotResponding);
     assert!(report.why.contains("the process is gone"), "{}", report.why);
-    assert!(report.detected_after < AT_ONCE);
+    assert!(report.detected_after < MAX_DETECTION_DELAY);
 }
 
 #[tokio::test]
 async fn namenode_killed_during_a_call_is_detected_immediately() {
-    let server = Scripted::start(Answer::Well).await;
-    let mut watched = Watched::start(server.address, lively());
+    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let mut watched = Watched::start(server.address, frequent_checks());
     watched.next().await;
     server.answer(Answer::Hang);
     let seen = server.calls().len();
@@ -132,30 +132,30 @@ async fn namenode_killed_during_a_call_is_detected_immediately() {
     let killed = Instant::now();
     server.kill().await;
     let report = watched.next_change().await;
-    assert!(killed.elapsed() < AT_ONCE, "{:?}", killed.elapsed());
+    assert!(killed.elapsed() < MAX_DETECTION_DELAY, "{:?}", killed.elapsed());
     assert!(report.why.contains("the process is gone"), "{}", report.why);
 }
 
 #[tokio::test]
 async fn fc_085_hung_namenode_gets_exactly_the_rpc_timeout() {
-    let server = Scripted::start(Answer::Well).await;
+    let server = ScriptedNameNode::start(Answer::Normal).await;
     let limit = Duration::from_millis(400);
     let mut watched =
-        Watched::start(server.address, HealthSettings { rpc_timeout: limit, ..lively() });
+        Watched::start(server.address, HealthSettings { rpc_timeout: limit, ..frequent_checks() });
     watched.next().await;
     server.answer(Answer::Hang);
     let report = watched.next_change().await;
     assert_eq!(report.health, Health::NotResponding);
     assert!(report.detected_after >= limit, "{report:?}");
-    assert!(report.detected_after < limit + AT_ONCE, "{report:?}");
+    assert!(report.detected_after < limit + MAX_DETECTION_DELAY, "{report:?}");
     assert!(report.why.contains("no answer within 400ms"), "{}", report.why);
 }
 
 #[tokio::test]
 async fn hang_between_two_checks_is_detected_before_the_next_check() {
-    let server = Scripted::start(Answer::Well).await;
+    let server = ScriptedNameNode::start(Answer::Normal).await;
     let (check_interval, rpc_timeout) = (Duration::from_secs(5), Duration::from_millis(100));
-    let settings = HealthSettings { check_interval, rpc_timeout, ..lively() };
+    let settings = HealthSettings { check_interval, rpc_timeout, ..frequent_checks() };
     let mut watched = Watched::start(server.address, settings);
     watched.next().await;
     let hung = Instant::now();
@@ -166,9 +166,9 @@ async fn hang_between_two_checks_is_detected_before_the_next_check() {
 
 #[tokio::test]
 async fn namenode_that_closes_the_connection_but_keeps_running_stays_healthy() {
-    let server = Scripted::start(Answer::Well).await;
+    let server = ScriptedNameNode::start(Answer::Normal).await;
     let proxy = Proxy::to(server.address).await;
-    let mut watched = Watched::start(proxy.address, sleepy());
+    let mut watched = Watched::start(proxy.address, rare_checks());
     watched.next().await;
     for cut in [Cut::EndOfStream, Cut::Reset] {
         let before = proxy.accepted();
@@ -182,9 +182,9 @@ async fn namenode_that_closes_the_connection_but_keeps_running_stays_healthy() {
 
 #[tokio::test]
 async fn reset_and_two_refused_connections_prove_that_the_process_is_gone() {
-    let server = Scripted::start(Answer::Well).await;
+    let server = ScriptedNameNode::start(Answer::Normal).await;
     let mut proxy = Proxy::to(server.address).await;
-    let mut watched = Watched::start(proxy.address, sleepy());
+    let mut watched = Watched::start(proxy.address, rare_checks());
     watched.next().await;
     proxy.refuse().await;
     proxy.cut(Cut::Reset);
@@ -192,27 +192,27 @@ async fn reset_and_two_refused_connections_prove_that_the_process_is_gone() {
     assert_eq!(report.health, Health::NotResponding);
     let confirmed = Duration::from_millis(200);
     assert!(report.detected_after >= confirmed, "{report:?}");
-    assert!(report.detected_after < confirmed + AT_ONCE, "{report:?}");
+    assert!(report.detected_after < confirmed + MAX_DETECTION_DELAY, "{report:?}");
 }
 
 #[tokio::test]
 async fn fc_086_absent_namenode_is_tried_twice_and_detected_when_it_starts() {
-    let gone = Scripted::start(Answer::Well).await.kill().await;
+    let gone = ScriptedNameNode::start(Answer::Normal).await.kill().await;
     let pause = Duration::from_millis(300);
-    let settings = HealthSettings { connect_retry_interval: pause, ..lively() };
+    let settings = HealthSettings { connect_retry_interval: pause, ..frequent_checks() };
     let begun = Instant::now();
     let mut watched = Watched::start(gone, settings);
     let report = watched.next().await;
     assert_eq!((report.health, report.changed), (Health::NotResponding, true));
     assert!(begun.elapsed() >= pause);
-    let _server = Scripted::start_at(gone, Answer::Well).await;
+    let _server = ScriptedNameNode::start_at(gone, Answer::Normal).await;
     assert_eq!(watched.next().await.health, Health::Healthy);
 }
 
 #[tokio::test]
 async fn monitor_stops_when_its_receiver_is_dropped() {
-    let server = Scripted::start(Answer::Well).await;
-    let mut watched = Watched::start(server.address, sleepy());
+    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let mut watched = Watched::start(server.address, rare_checks());
     watched.next().await;
     drop(watched.reports);
     soon(watched.task).await.unwrap();

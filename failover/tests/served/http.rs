@@ -14,9 +14,9 @@ use tokio::time::Instant;
 
 use crate::{soon, target};
 
-struct Alone;
+struct DisconnectedController;
 
-impl StatusSource for Alone {
+impl StatusSource for DisconnectedController {
     fn status(&self) -> ControllerStatus {
         ControllerStatus {
             namenode: NameNodeId::new("ns1", "nn1"),
@@ -38,7 +38,7 @@ impl StatusSource for Alone {
     }
 }
 
-async fn ask(address: SocketAddr, path: &str) -> (String, String) {
+async fn http_get(address: SocketAddr, path: &str) -> (String, String) {
     let mut stream = TcpStream::connect(address).await.unwrap();
     let request = format!("GET {path} HTTP/1.0\r\n\r\n");
     stream.write_all(request.as_bytes()).await.unwrap();
@@ -55,7 +55,7 @@ impl StatusSource for Paused {
         ControllerStatus {
             namenode: NameNodeId::new("nsd1907", "nn1"),
             paused: true,
-            ..Alone.status()
+            ..DisconnectedController.status()
         }
     }
 }
@@ -91,7 +91,7 @@ async fn ask_first(outage: Outage, path: &str) -> (String, String) {
     let server = StatusServer::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let address = server.local_addr();
     tokio::spawn(server.showing(Arc::new(outage)).serve(Arc::new(Paused), std::future::pending()));
-    soon(ask(address, path)).await
+    soon(http_get(address, path)).await
 }
 
 #[tokio::test]
@@ -115,12 +115,12 @@ async fn unresponsive_cluster_does_not_block_a_scrape() {
 async fn idle_connections_do_not_delay_health_checks() {
     let server = StatusServer::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let address = server.local_addr();
-    tokio::spawn(server.serve(Arc::new(Alone), std::future::pending()));
+    tokio::spawn(server.serve(Arc::new(DisconnectedController), std::future::pending()));
     let mut idle = Vec::new();
     for _ in 0..64 {
         idle.push(TcpStream::connect(address).await.unwrap());
     }
-    assert_eq!(soon(ask(address, "/live")).await.1, "ok");
+    assert_eq!(soon(http_get(address, "/live")).await.1, "ok");
 }
 
 #[tokio::test]
@@ -128,27 +128,27 @@ async fn every_page_answers() {
     let server = StatusServer::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let address = server.local_addr();
     let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
-    let task = tokio::spawn(server.serve(Arc::new(Alone), async {
+    let task = tokio::spawn(server.serve(Arc::new(DisconnectedController), async {
         let _ = stopped.await;
     }));
-    let (line, body) = soon(ask(address, "/live")).await;
+    let (line, body) = soon(http_get(address, "/live")).await;
     assert_eq!((line.as_str(), body.as_str()), ("HTTP/1.0 200 OK", "ok"));
     for path in ["/primary", "/replica", "/health"] {
-        let (line, body) = soon(ask(address, path)).await;
+        let (line, body) = soon(http_get(address, path)).await;
         assert!(line.contains("503") && body.contains(r#""role": "unavailable""#), "{line} {body}");
     }
-    let (line, body) = soon(ask(address, "/ready")).await;
+    let (line, body) = soon(http_get(address, "/ready")).await;
     assert_eq!(line, "HTTP/1.0 503 Service Unavailable");
     assert!(body.contains("no session with ZooKeeper"), "{body}");
-    let (line, body) = soon(ask(address, "/status")).await;
+    let (line, body) = soon(http_get(address, "/status")).await;
     assert_eq!(line, "HTTP/1.0 200 OK");
     let status: serde_json::Value = serde_json::from_str(&body).unwrap();
     assert_eq!(status["namenode"], "ns1/nn1");
     assert_eq!(status["health"], "SERVICE_NOT_RESPONDING");
-    let (line, body) = soon(ask(address, "/metrics")).await;
+    let (line, body) = soon(http_get(address, "/metrics")).await;
     assert_eq!(line, "HTTP/1.0 200 OK");
     assert!(body.contains("zkfc_session_connected 0\n"), "{body}");
-    let (line, _) = soon(ask(address, "/other")).await;
+    let (line, _) = soon(http_get(address, "/other")).await;
     assert_eq!(line, "HTTP/1.0 404 Not Found");
     stop.send(()).unwrap();
     soon(task).await.unwrap();

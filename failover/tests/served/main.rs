@@ -39,9 +39,9 @@ static DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
 #[derive(Clone)]
 enum Answer {
     /// The NameNode is standby and healthy.
-    Well,
+    Normal,
     /// Every method but `getServiceStatus` throws.
-    Ill(&'static str, &'static str),
+    FailExceptStatus(&'static str, &'static str),
     /// Every method throws.
     Throw(&'static str, &'static str),
     /// The NameNode never responds.
@@ -55,14 +55,14 @@ struct Script {
 }
 
 /// A NameNode with scripted responses, and the server that runs it.
-struct Scripted {
+struct ScriptedNameNode {
     address: SocketAddr,
     metrics: Arc<RpcMetrics>,
     script: Arc<Script>,
     task: JoinHandle<()>,
 }
 
-impl Scripted {
+impl ScriptedNameNode {
     async fn start(answer: Answer) -> Self {
         Self::start_at(SocketAddr::from(([127, 0, 0, 1], 0)), answer).await
     }
@@ -117,10 +117,10 @@ impl Protocol for Script {
             match answer {
                 Answer::Hang => std::future::pending().await,
                 Answer::Throw(class, text) => Err(RpcException::new(class, text).into()),
-                Answer::Ill(class, text) if !asks_status => {
+                Answer::FailExceptStatus(class, text) if !asks_status => {
                     Err(RpcException::new(class, text).into())
                 }
-                Answer::Ill(..) | Answer::Well if asks_status => Ok(standby()),
+                Answer::FailExceptStatus(..) | Answer::Normal if asks_status => Ok(standby()),
                 _ => Ok(Bytes::new()),
             }
         }
@@ -138,9 +138,9 @@ fn standby() -> Bytes {
 }
 
 /// The timeout of each wait. Only a failing test reaches it.
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Returns the output of the future. Panics if it takes too long.
 async fn soon<T>(future: impl Future<Output = T>) -> T {
-    timeout(PATIENCE, future).await.expect("it hangs")
+    timeout(WAIT_TIMEOUT, future).await.expect("it hangs")
 }

@@ -10,17 +10,17 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
 use crate::proxy::{Cut, Proxy};
-use crate::{Answer, Scripted, name_node, soon, target};
+use crate::{Answer, ScriptedNameNode, name_node, soon, target};
 
-const LIMIT: Duration = Duration::from_secs(10);
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[tokio::test]
 async fn fc_064_transition_requests_match_hadoops_encoding() {
-    let server = Scripted::start(Answer::Well).await;
+    let server = ScriptedNameNode::start(Answer::Normal).await;
     let namenode = name_node(server.address);
-    namenode.transition_to_active(LIMIT).await.unwrap();
-    namenode.transition_to_standby(LIMIT).await.unwrap();
-    namenode.transition_to_observer(LIMIT).await.unwrap();
+    namenode.transition_to_active(CALL_TIMEOUT).await.unwrap();
+    namenode.transition_to_standby(CALL_TIMEOUT).await.unwrap();
+    namenode.transition_to_observer(CALL_TIMEOUT).await.unwrap();
     let calls = server.calls();
     let methods = calls.iter().map(|(method, _)| method.as_str());
     assert_eq!(
@@ -32,7 +32,7 @@ async fn fc_064_transition_requests_match_hadoops_encoding() {
 
 #[tokio::test]
 async fn a_namenodes_exceptions_are_distinguished() {
-    let server = Scripted::start(Answer::Well).await;
+    let server = ScriptedNameNode::start(Answer::Normal).await;
     let namenode = name_node(server.address);
     let cases = [
         (class_name::SERVICE_FAILED, FaultKind::ServiceFailed),
@@ -41,7 +41,7 @@ async fn a_namenodes_exceptions_are_distinguished() {
     ];
     for (class, kind) in cases {
         server.answer(Answer::Throw(class, "first\nsecond"));
-        let fault = namenode.transition_to_standby(LIMIT).await.unwrap_err();
+        let fault = namenode.transition_to_standby(CALL_TIMEOUT).await.unwrap_err();
         assert_eq!(fault.kind, kind);
         assert!(fault.message.ends_with(": first"), "{}", fault.message);
     }
@@ -49,17 +49,23 @@ async fn a_namenodes_exceptions_are_distinguished() {
 
 #[tokio::test]
 async fn fc_087_refused_connection_is_retried_as_configured() {
-    let gone = Scripted::start(Answer::Well).await.kill().await;
+    let gone = ScriptedNameNode::start(Answer::Normal).await.kill().await;
     let pause = Duration::from_millis(150);
     let options = CallOptions { connect_retry_interval: pause, ..CallOptions::new(None) };
     let id = NameNodeId::new("ns1", "nn1");
     let begun = Instant::now();
     let once = NameNode::new(id.clone(), target(gone), &options.clone().without_retries());
-    assert_eq!(once.transition_to_standby(LIMIT).await.unwrap_err().kind, FaultKind::Refused);
+    assert_eq!(
+        once.transition_to_standby(CALL_TIMEOUT).await.unwrap_err().kind,
+        FaultKind::Refused
+    );
     assert!(begun.elapsed() < pause);
     let begun = Instant::now();
     let twice = NameNode::new(id.clone(), target(gone), &options);
-    assert_eq!(twice.transition_to_standby(LIMIT).await.unwrap_err().kind, FaultKind::Refused);
+    assert_eq!(
+        twice.transition_to_standby(CALL_TIMEOUT).await.unwrap_err().kind,
+        FaultKind::Refused
+    );
     assert!(begun.elapsed() >= pause);
     // The second attempt would start after the timeout.
     let begun = Instant::now();
@@ -88,14 +94,14 @@ async fn unresolvable_host_name_is_reported() {
     let options = CallOptions::new(None);
     let nowhere = Target::new("no-such-host.invalid", 8020);
     let namenode = NameNode::new(NameNodeId::new("ns1", "nn1"), nowhere, &options);
-    let fault = soon(namenode.get_service_status(LIMIT)).await.unwrap_err();
+    let fault = soon(namenode.get_service_status(CALL_TIMEOUT)).await.unwrap_err();
     assert_eq!(fault.kind, FaultKind::Unresolved);
     assert!(fault.message.contains("no-such-host.invalid has no address"), "{fault}");
 }
 
 #[tokio::test]
 async fn a_call_that_was_sent_is_never_sent_again() {
-    let server = Scripted::start(Answer::Hang).await;
+    let server = ScriptedNameNode::start(Answer::Hang).await;
     let proxy = Proxy::to(server.address).await;
     let options = CallOptions { connect_retries: 5, ..CallOptions::new(None) };
     let id = NameNodeId::new("ns1", "nn1");
@@ -106,7 +112,8 @@ async fn a_call_that_was_sent_is_never_sent_again() {
         }
         proxy.cut(Cut::Reset);
     };
-    let (fault, ()) = soon(async { tokio::join!(namenode.transition_to_active(LIMIT), cut) }).await;
+    let (fault, ()) =
+        soon(async { tokio::join!(namenode.transition_to_active(CALL_TIMEOUT), cut) }).await;
     let fault = fault.unwrap_err();
     assert_eq!(fault.kind, FaultKind::Broken(HowClosed::Reset));
     assert!(fault.may_have_happened());

@@ -25,11 +25,11 @@ use tokio::sync::Semaphore;
 
 use crate::{soon, target};
 
-const LIMIT: Duration = Duration::from_secs(10);
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A controller with a scripted outcome.
 struct Controller {
-    asked: Mutex<Vec<(Option<i32>, Requester)>>,
+    received: Mutex<Vec<(Option<i32>, Requester)>>,
     outcome: Mutex<Result<(), CallFailure>>,
     /// Each graceful failover needs one of these permits before it can finish.
     may_end: Semaphore,
@@ -62,12 +62,12 @@ impl ControllerCalls for Controller {
         millis: i32,
         requester: Requester,
     ) -> BoxFuture<'_, Result<(), CallFailure>> {
-        self.asked.lock().unwrap().push((Some(millis), requester));
+        self.received.lock().unwrap().push((Some(millis), requester));
         async { self.outcome.lock().unwrap().clone() }.boxed()
     }
 
     fn graceful_failover(&self, requester: Requester) -> BoxFuture<'_, Result<(), CallFailure>> {
-        self.asked.lock().unwrap().push((None, requester));
+        self.received.lock().unwrap().push((None, requester));
         async {
             self.may_end.acquire().await.unwrap().forget();
             self.outcome.lock().unwrap().clone()
@@ -85,7 +85,7 @@ async fn serve() -> Served {
     let conf = Configuration::empty(Environment::empty());
     let admins = Admins::from_conf(&conf, "hdfs", Arc::new(NoGroups)).unwrap();
     let controller = Arc::new(Controller {
-        asked: Mutex::default(),
+        received: Mutex::default(),
         outcome: Mutex::new(Ok(())),
         may_end: Semaphore::new(0),
         tests: AtomicUsize::new(0),
@@ -123,26 +123,28 @@ async fn fencing_is_tested_only_if_the_report_request_asks_for_it() {
 async fn fc_071_minus_one_arrives_as_minus_one() {
     let served = serve().await;
     for millis in [10_000, 0, -1, i32::MIN] {
-        soon(peer(&served, "hdfs").cede_active(millis, LIMIT)).await.unwrap();
+        soon(peer(&served, "hdfs").cede_active(millis, CALL_TIMEOUT)).await.unwrap();
     }
-    let asked = served.controller.asked.lock().unwrap();
-    let millis: Vec<_> = asked.iter().map(|(millis, _)| millis.unwrap()).collect();
+    let received = served.controller.received.lock().unwrap();
+    let millis: Vec<_> = received.iter().map(|(millis, _)| millis.unwrap()).collect();
     assert_eq!(millis, [10_000, 0, -1, i32::MIN]);
-    assert_eq!(asked[0].1.to_string(), "hdfs (auth:SIMPLE) at 127.0.0.1");
+    assert_eq!(received[0].1.to_string(), "hdfs (auth:SIMPLE) at 127.0.0.1");
 }
 
 #[tokio::test]
 async fn fc_068_non_admins_are_refused_before_the_call_reaches_the_controller() {
     let served = serve().await;
     let eve = peer(&served, "eve");
-    for refused in [eve.cede_active(1, LIMIT).await, eve.graceful_failover(LIMIT).await] {
+    for refused in
+        [eve.cede_active(1, CALL_TIMEOUT).await, eve.graceful_failover(CALL_TIMEOUT).await]
+    {
         let fault = refused.unwrap_err();
         assert_eq!(fault.kind, FaultKind::AccessDenied);
         let text = "AccessControlException: Disallowed RPC access from eve (auth:SIMPLE) at \
                     127.0.0.1. Not listed in dfs.cluster.administrators";
         assert_eq!(fault.message, text);
     }
-    assert!(served.controller.asked.lock().unwrap().is_empty());
+    assert!(served.controller.received.lock().unwrap().is_empty());
 }
 
 #[tokio::test]
@@ -151,12 +153,12 @@ async fn fc_089_failures_arrive_with_class_and_text() {
     served.controller.may_end.add_permits(1);
     let failure = CallFailure::ServiceFailed("nn1 is not healthy".to_owned());
     *served.controller.outcome.lock().unwrap() = Err(failure);
-    let fault = soon(peer(&served, "hdfs").graceful_failover(LIMIT)).await.unwrap_err();
+    let fault = soon(peer(&served, "hdfs").graceful_failover(CALL_TIMEOUT)).await.unwrap_err();
     assert_eq!(fault.kind, FaultKind::ServiceFailed);
     assert_eq!(fault.message, "ServiceFailedException: nn1 is not healthy");
     let failure = CallFailure::PeerRefused("nn2:8019: refused".to_owned());
     *served.controller.outcome.lock().unwrap() = Err(failure);
-    let fault = soon(peer(&served, "hdfs").cede_active(1, LIMIT)).await.unwrap_err();
+    let fault = soon(peer(&served, "hdfs").cede_active(1, CALL_TIMEOUT)).await.unwrap_err();
     assert_eq!(fault.message, "ConnectException: nn2:8019: refused");
 }
 
@@ -197,19 +199,20 @@ async fn fc_089_the_protocol_is_listed() {
 async fn graceful_failovers_never_keep_a_controller_from_ceding() {
     let served = serve().await;
     let peers: Vec<_> = (0..5).map(|_| peer(&served, "hdfs")).collect();
-    let waiting =
-        futures_util::future::join_all(peers.iter().map(|peer| peer.graceful_failover(LIMIT)));
+    let waiting = futures_util::future::join_all(
+        peers.iter().map(|peer| peer.graceful_failover(CALL_TIMEOUT)),
+    );
     let ceding = async {
-        while served.controller.asked.lock().unwrap().len() < 3 {
+        while served.controller.received.lock().unwrap().len() < 3 {
             tokio::task::yield_now().await;
         }
-        peer(&served, "hdfs").cede_active(1, LIMIT).await.unwrap();
+        peer(&served, "hdfs").cede_active(1, CALL_TIMEOUT).await.unwrap();
         // The other requests are waiting.
-        let asked = served.controller.asked.lock().unwrap().len();
+        let received = served.controller.received.lock().unwrap().len();
         served.controller.may_end.add_permits(5);
-        asked
+        received
     };
-    let (ended, asked) = soon(async { tokio::join!(waiting, ceding) }).await;
-    assert_eq!(asked, 4);
+    let (ended, received) = soon(async { tokio::join!(waiting, ceding) }).await;
+    assert_eq!(received, 4);
     assert!(ended.iter().all(Result::is_ok));
 }

@@ -104,7 +104,7 @@ impl Peer {
     ) -> Result<ServiceStatus, namenode::Fault> {
         tokio::select! {
             biased;
-            answer = self.ask_for_state(client, limit) => answer,
+            answer = self.request_state(client, limit) => answer,
             silence = self.host_silent_for(limit) => Err(namenode::Fault {
                 target: client.address().to_string(),
                 kind: FaultKind::ConnectTimedOut,
@@ -148,7 +148,7 @@ impl Peer {
 
     /// Requests the NameNode's state with the retries and timeouts that Hadoop's ZKFC uses for
     /// graceful fencing. Connection attempts are repeated, and the response has a separate timeout.
-    pub(super) async fn ask_for_state(
+    pub(super) async fn request_state(
         &self,
         client: &NameNode,
         limit: Duration,
@@ -190,7 +190,7 @@ impl Peer {
                 let _ = net::resolve(&address.host, address.port).await;
                 looked_up = Some(Instant::now());
             }
-            let asked = Instant::now();
+            let poll_start = Instant::now();
             let answer = if answers {
                 // A failure here may be caused by a stall of this process or by a stale connection.
                 // The next poll uses a new connection.
@@ -200,33 +200,34 @@ impl Peer {
                 match timeout(period, answer.as_mut()).await {
                     Ok(answer) => answer,
                     Err(_) => {
-                        self.note_silence(suspected.unwrap_or(asked));
+                        self.note_silence(suspected.unwrap_or(poll_start));
                         answer.await
                     }
                 }
             };
-            self.note_poll(&answer, asked, period, &mut last_poll);
+            self.note_poll(&answer, poll_start, period, &mut last_poll);
             let was_silent = !answers;
             answers = !answer.is_err_and(|fault| fault.is_silence());
             if answers {
                 *locked(&self.silent_since) = None;
                 self.login.cancel();
             } else if was_silent {
-                self.note_silence(suspected.unwrap_or(asked));
+                self.note_silence(suspected.unwrap_or(poll_start));
             } else {
                 // This timeout counts only if the next poll confirms it and this process was not
                 // stalled.
-                suspected = (asked.elapsed() < period * 2).then_some(asked);
+                suspected = (poll_start.elapsed() < period * 2).then_some(poll_start);
             }
-            sleep_until((asked + period).into()).await;
+            sleep_until((poll_start + period).into()).await;
         }
     }
 
-    /// Records the result of a poll that began at `asked`, and sets `last_poll` to the current time.
+    /// Records the result of a poll that began at `poll_start`, and sets `last_poll` to the current
+    /// time.
     fn note_poll(
         &self,
         answer: &Result<ServiceStatus, namenode::Fault>,
-        asked: Instant,
+        poll_start: Instant,
         period: Duration,
         last_poll: &mut Instant,
     ) {
@@ -240,8 +241,8 @@ impl Peer {
             activity.note_gap();
         }
         // A timeout dates from the start of its call, unless this process was stalled meanwhile.
-        let is_timeout = observation == Observation::Silent && asked.elapsed() < period * 2;
-        let at = if is_timeout || observation == Observation::Active { asked } else { now };
+        let is_timeout = observation == Observation::Silent && poll_start.elapsed() < period * 2;
+        let at = if is_timeout || observation == Observation::Active { poll_start } else { now };
         activity.observe(at, observation);
     }
 

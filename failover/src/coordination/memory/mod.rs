@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, ready};
-use session::Kept;
+use session::LedgerData;
 use tokio::sync::mpsc;
 
 use super::{Breadcrumb, LockError, LockOwner, LockService, LockSession, SessionEvent, SessionId};
@@ -72,7 +72,7 @@ impl MemoryEnsemble {
         let sessions = self.sessions();
         let mut state = self.state();
         state.parent_missing = true;
-        (state.breadcrumb, state.kept) = (None, Kept::default());
+        (state.breadcrumb, state.kept) = (None, LedgerData::default());
         drop(state);
         sessions.into_iter().for_each(|session| self.expire(session));
     }
@@ -205,7 +205,7 @@ struct State {
     breadcrumb: Option<Breadcrumb>,
     parent_missing: bool,
     breadcrumb_zxid: i64,
-    kept: Kept,
+    kept: LedgerData,
     faults: BTreeMap<Request, VecDeque<Fault>>,
 }
 

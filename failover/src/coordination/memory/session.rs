@@ -34,7 +34,7 @@ impl MemorySession {
         Self { ensemble, id, timeout, opened: Instant::now(), events }
     }
 
-    fn ask<T: Send + 'static>(
+    fn run_request<T: Send + 'static>(
         &self,
         request: Request,
         change: impl FnOnce(&mut State) -> Result<T, LockError>,
@@ -57,31 +57,31 @@ impl LockSession for MemorySession {
     }
 
     fn parent_exists(&self) -> Answer<'_, bool> {
-        self.ask(Request::ParentExists, |state| Ok(!state.parent_missing))
+        self.run_request(Request::ParentExists, |state| Ok(!state.parent_missing))
     }
 
     fn create_lock(&self, data: Bytes) -> Answer<'_, ()> {
-        self.ask(Request::CreateLock, |state| state.create_lock(self.id, data))
+        self.run_request(Request::CreateLock, |state| state.create_lock(self.id, data))
     }
 
     fn restore_lock(&self, data: Bytes) -> Answer<'_, ()> {
-        self.ask(Request::CreateLock, |state| state.restore_lock(self.id, data))
+        self.run_request(Request::CreateLock, |state| state.restore_lock(self.id, data))
     }
 
     fn stat_lock(&self) -> Answer<'_, Option<LockOwner>> {
-        self.ask(Request::StatLock, |state| Ok(state.stat_lock(self.id)))
+        self.run_request(Request::StatLock, |state| Ok(state.stat_lock(self.id)))
     }
 
     fn read_lock(&self) -> Answer<'_, Option<Bytes>> {
-        self.ask(Request::ReadLock, |state| Ok(state.read_lock()))
+        self.run_request(Request::ReadLock, |state| Ok(state.read_lock()))
     }
 
     fn read_breadcrumb(&self) -> Answer<'_, Option<Breadcrumb>> {
-        self.ask(Request::ReadBreadcrumb, |state| Ok(state.breadcrumb.clone()))
+        self.run_request(Request::ReadBreadcrumb, |state| Ok(state.breadcrumb.clone()))
     }
 
     fn write_breadcrumb(&self, data: Bytes, expected: Option<i32>) -> Answer<'_, ()> {
-        self.ask(Request::WriteBreadcrumb, |state| {
+        self.run_request(Request::WriteBreadcrumb, |state| {
             let version = match (&state.breadcrumb, expected) {
                 (Some(_), None) => return Err(LockError::NodeExists),
                 (None, Some(_)) => return Err(LockError::NoNode),
@@ -95,7 +95,7 @@ impl LockSession for MemorySession {
     }
 
     fn delete_breadcrumb(&self, version: i32) -> Answer<'_, ()> {
-        self.ask(Request::DeleteBreadcrumb, |state| match &state.breadcrumb {
+        self.run_request(Request::DeleteBreadcrumb, |state| match &state.breadcrumb {
             None => Err(LockError::NoNode),
             Some(found) if found.version != version => Err(LockError::BadVersion),
             Some(_) => {
@@ -106,11 +106,13 @@ impl LockSession for MemorySession {
     }
 
     fn mark_lock(&self, data: Bytes) -> Answer<'_, ()> {
-        self.ask(Request::MarkLock, |state| state.mark_lock(data))
+        self.run_request(Request::MarkLock, |state| state.mark_lock(data))
     }
 
     fn take_over(&self, data: Bytes, breadcrumb_version: i32) -> Answer<'_, ()> {
-        self.ask(Request::TakeOver, |state| state.take_over(self.id, data, breadcrumb_version))
+        self.run_request(Request::TakeOver, |state| {
+            state.take_over(self.id, data, breadcrumb_version)
+        })
     }
 
     fn events(&self) -> mpsc::UnboundedReceiver<SessionEvent> {
@@ -144,7 +146,7 @@ pub struct MemoryLedger {
 
 /// The stored data.
 #[derive(Debug, Default)]
-pub(super) struct Kept {
+pub(super) struct LedgerData {
     history: History,
     operator_requests: OperatorRequests,
     changed: Arc<tokio::sync::Notify>,
@@ -169,32 +171,35 @@ impl MemoryLedger {
         })
     }
 
-    fn ask<T: Send + 'static>(&self, change: impl FnOnce(&mut State) -> T) -> LedgerAnswer<'_, T> {
+    fn run_request<T: Send + 'static>(
+        &self,
+        change: impl FnOnce(&mut State) -> T,
+    ) -> LedgerAnswer<'_, T> {
         Box::pin(ready(self.now(change)))
     }
 }
 
 impl Ledger for MemoryLedger {
     fn record(&self, failover: FailoverRecord) -> LedgerAnswer<'_, ()> {
-        self.ask(|state| {
+        self.run_request(|state| {
             state.kept.history.add(failover);
         })
     }
 
     fn history(&self) -> LedgerAnswer<'_, Vec<FailoverRecord>> {
-        self.ask(|state| state.kept.history.latest_first())
+        self.run_request(|state| state.kept.history.latest_first())
     }
 
     fn pause(&self, paused: Pause) -> LedgerAnswer<'_, ()> {
-        self.ask(|state| state.kept.operator_requests.paused = Some(paused))
+        self.run_request(|state| state.kept.operator_requests.paused = Some(paused))
     }
 
     fn resume(&self) -> LedgerAnswer<'_, bool> {
-        self.ask(|state| state.kept.operator_requests.paused.take().is_some())
+        self.run_request(|state| state.kept.operator_requests.paused.take().is_some())
     }
 
     fn paused(&self) -> LedgerAnswer<'_, Option<Pause>> {
-        self.ask(|state| state.kept.operator_requests.paused.clone())
+        self.run_request(|state| state.kept.operator_requests.paused.clone())
     }
 
     fn confirm_fenced(&self, confirmation: Confirmation) -> LedgerAnswer<'_, ()> {
@@ -210,11 +215,11 @@ impl Ledger for MemoryLedger {
     }
 
     fn confirmation(&self) -> LedgerAnswer<'_, Option<Confirmation>> {
-        self.ask(|state| state.kept.operator_requests.confirmation.clone())
+        self.run_request(|state| state.kept.operator_requests.confirmation.clone())
     }
 
     fn take_confirmation(&self, version: i32) -> LedgerAnswer<'_, Option<Confirmation>> {
-        self.ask(move |state| {
+        self.run_request(move |state| {
             let mzxid = state.breadcrumb_mzxid();
             let is_asked = state.breadcrumb.as_ref().is_some_and(|found| found.version == version);
             let left = &mut state.kept.operator_requests.confirmation;
@@ -323,7 +328,7 @@ mod tests {
         Pause { by: "ann@nn01".to_owned(), at_ms: 1, why: why.to_owned() }
     }
 
-    fn vouch(ensemble: &MemoryEnsemble) -> Confirmation {
+    fn sample_confirmation(ensemble: &MemoryEnsemble) -> Confirmation {
         Confirmation {
             by: "ann@nn01".to_owned(),
             at_ms: 1,
@@ -350,12 +355,12 @@ mod tests {
         let (ensemble, session) = with_session().await;
         let ledger = session.ledger();
         ensemble.set_breadcrumb("nn1");
-        ledger.confirm_fenced(vouch(&ensemble)).await.unwrap();
+        ledger.confirm_fenced(sample_confirmation(&ensemble)).await.unwrap();
         assert_eq!(ledger.take_confirmation(1).await, Ok(None), "another version");
         assert!(ledger.take_confirmation(0).await.unwrap().is_some());
         assert_eq!(ledger.take_confirmation(0).await, Ok(None), "it was used");
 
-        let old = vouch(&ensemble);
+        let old = sample_confirmation(&ensemble);
         ledger.confirm_fenced(old.clone()).await.unwrap();
         session.delete_breadcrumb(0).await.unwrap();
         session.write_breadcrumb("nn1".into(), None).await.unwrap();

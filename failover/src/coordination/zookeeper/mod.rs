@@ -91,7 +91,7 @@ impl Ensemble {
     pub async fn ask(&self, host: &str, port: u16, word: &'static str) -> io::Result<String> {
         let asked = async {
             let stream = net::connect(host, port).await?;
-            ask(self.talk(host, stream).await?, word).await
+            ask(self.open_transport(host, stream).await?, word).await
         };
         asked.await.map_err(Self::explain)
     }
@@ -121,7 +121,11 @@ impl Ensemble {
         not(feature = "tls"),
         expect(unused_variables, reason = "only TLS knows servers by their names")
     )]
-    async fn talk(&self, host: &str, stream: TcpStream) -> io::Result<Box<dyn Transport>> {
+    async fn open_transport(
+        &self,
+        host: &str,
+        stream: TcpStream,
+    ) -> io::Result<Box<dyn Transport>> {
         #[cfg(feature = "tls")]
         if let Some(tls) = &self.tls {
             return Ok(Box::new(tls.connect(host, stream).await?));

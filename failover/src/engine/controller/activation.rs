@@ -147,7 +147,7 @@ impl Controller {
         }
         activation.cleared = true;
         if !self.holds_lease(&activation) {
-            return self.lease_out();
+            return self.abort_for_expired_lease();
         }
         self.out.explain(Reason::WritingBreadcrumb);
         let (session, data) = (activation.session, self.data.clone());
@@ -177,7 +177,7 @@ impl Controller {
 
     fn promote(&mut self, mut activation: Activation) {
         if !self.holds_lease(&activation) {
-            return self.lease_out();
+            return self.abort_for_expired_lease();
         }
         if let Some(broken) = self.broken_invariant(&activation) {
             return self.fail(format!(
@@ -295,7 +295,7 @@ impl Controller {
             && self.elector.open().is_some_and(|open| open.holds_lease(self.out.now))
     }
 
-    fn lease_out(&mut self) {
+    fn abort_for_expired_lease(&mut self) {
         self.out.explain(Reason::LeaseOut);
         self.elector.state = ElectorState::Neutral;
         self.monitor();

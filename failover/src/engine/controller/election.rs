@@ -111,7 +111,7 @@ impl Elector {
 impl OpenSession {
     /// A gap between events of more than the session timeout divided by this number counts as a
     /// stall of the process.
-    const STALL_PARTS: u32 = 3;
+    const STALL_DIVISOR: u32 = 3;
 
     /// Whether the lease is valid, so that the ensemble cannot have given the lock to another node
     /// yet.
@@ -120,7 +120,7 @@ impl OpenSession {
     }
 
     pub(super) fn longest_gap(&self) -> Duration {
-        self.timeout / Self::STALL_PARTS
+        self.timeout / Self::STALL_DIVISOR
     }
 }
 

@@ -47,7 +47,7 @@ impl Controller {
         }
         let (phase, asked) = (Phase::OpeningSession, Vec::new());
         self.graceful = Some(Graceful { requests: vec![request], phase, asked, attempt: None });
-        self.out.set_timer(Timer::Graceful, self.out.now.after(self.failover_limit()));
+        self.out.set_timer(Timer::Graceful, self.out.now.after(self.failover_phase_timeout()));
         if self.elector.session.is_none() {
             self.out.cancel_timer(Timer::Reopen);
             self.open_session();
@@ -106,7 +106,7 @@ impl Controller {
         }
     }
 
-    fn failover_limit(&self) -> Duration {
+    fn failover_phase_timeout(&self) -> Duration {
         self.settings.cede_period() + self.settings.new_active_timeout
     }
 
@@ -134,7 +134,7 @@ impl Controller {
                     self.out.explain(Reason::PeerNotCeded { peer, why: fault.to_string() });
                 }
                 if all {
-                    self.ask_active();
+                    self.ask_active_to_cede();
                 }
             }
             (Phase::CedingActive { active, call: waited }, Answer::Ceded(result))
@@ -170,7 +170,7 @@ impl Controller {
                 let text = format!("{node} is not configured");
                 self.end_failover(Err(Refusal::BadLock(text)));
             }
-            Ok(active) => self.ask_peers(active),
+            Ok(active) => self.ask_peers_to_cede(active),
         }
     }
 
@@ -178,12 +178,12 @@ impl Controller {
     /// at the first controller that is down, even if it belongs to an observer. Here only the
     /// controller of the active NameNode must respond. The others are asked concurrently, with a
     /// timeout.
-    fn ask_peers(&mut self, active: ActiveNode) {
+    fn ask_peers_to_cede(&mut self, active: ActiveNode) {
         let others: Vec<NameNodeId> =
             self.settings.peers.iter().filter(|peer| **peer != active.id).cloned().collect();
         let (active_id, count) = (active.id.clone(), others.len());
         self.out.explain(Reason::AskingToCede { active: active_id, others: count });
-        self.out.set_timer(Timer::Graceful, self.out.now.after(self.failover_limit()));
+        self.out.set_timer(Timer::Graceful, self.out.now.after(self.failover_phase_timeout()));
         let mut waiting = BTreeMap::new();
         for peer in others {
             let call = self.ask_to_cede(CedeRequest { peer: peer.clone(), zkfc_port: None });
@@ -191,7 +191,7 @@ impl Controller {
         }
         self.set_phase(Phase::CedingPeers { active, waiting });
         if count == 0 {
-            return self.ask_active();
+            return self.ask_active_to_cede();
         }
         let bound = self.settings.cede_period() / 2;
         self.out.set_timer(Timer::CedePeers, self.out.now.after(bound));
@@ -215,10 +215,10 @@ impl Controller {
             let why = "the request timed out".to_owned();
             self.out.explain(Reason::PeerNotCeded { peer, why });
         }
-        self.ask_active();
+        self.ask_active_to_cede();
     }
 
-    fn ask_active(&mut self) {
+    fn ask_active_to_cede(&mut self) {
         self.out.cancel_timer(Timer::CedePeers);
         let Some(Graceful { phase: Phase::CedingPeers { active, .. }, .. }) = &self.graceful else {
             return;
@@ -269,7 +269,7 @@ impl Controller {
     }
 
     pub(super) fn failover_timed_out(&mut self) {
-        let after = self.failover_limit();
+        let after = self.failover_phase_timeout();
         // The promotion has a timeout of its own, and its result ends the failover.
         if self.has_surveys && self.is_promoting() {
             return self.out.set_timer(Timer::Graceful, self.out.now.after(after));

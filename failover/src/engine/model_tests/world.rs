@@ -192,7 +192,7 @@ impl World {
             may(self.orphan.is_none() && self.faults.crashes > 0, Action::Crash(n));
             may(self.faults.cedes > 0, Action::Cede(n));
             for timer in node.timers.keys() {
-                may(self.may_ring(*timer), Action::Ring(n, *timer));
+                may(self.may_fire(*timer), Action::Ring(n, *timer));
             }
         }
     }
@@ -200,7 +200,7 @@ impl World {
     /// Whether a timer may fire. Some timers would fire indefinitely: those of a node that waits
     /// for the parent znode, and those of a node that leaves the lock to an active node that never
     /// learns that the lock is free.
-    fn may_ring(&self, timer: Timer) -> bool {
+    fn may_fire(&self, timer: Timer) -> bool {
         let has_heard = |node: &Node| node.from_lock.is_empty() && node.from_namenode.is_empty();
         if !self.has_journal_quorum && timer == Timer::RetryLock {
             return false;
@@ -241,7 +241,7 @@ impl World {
                 self.faults.unfenced -= 1;
                 self.end_fencing(n, FenceOutcome::Failed("model".to_owned()));
             }
-            Action::Ring(n, timer) => self.ring(n, timer),
+            Action::Ring(n, timer) => self.fire_timer(n, timer),
             Action::CutOff(n) => {
                 self.faults.late -= 1;
                 self.cut_off(n);
@@ -275,7 +275,7 @@ impl World {
                 self.faults.formats -= 1;
                 (self.lock, self.breadcrumb) = (None, None);
                 (self.parent_missing, self.cleared) = (false, true);
-                self.tell_watchers(None);
+                self.notify_watchers(None);
             }
         }
     }
@@ -312,7 +312,7 @@ impl World {
                 self.nodes[n].watches = false;
                 self.nodes[n].from_lock.clear();
             }
-            Command::Call(call, asked) => self.ask(n, call, asked),
+            Command::Call(call, asked) => self.execute_call(n, call, asked),
             Command::AbortFence(_) => self.nodes[n].fencing = None,
             Command::SetTimer(timer, at) => {
                 self.nodes[n].timers.insert(timer, at);
@@ -338,13 +338,13 @@ impl World {
     }
 
     #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
-    fn ask(&mut self, n: usize, call: CallId, asked: Call) {
+    fn execute_call(&mut self, n: usize, call: CallId, asked: Call) {
         let alive = self.nodes[n].session.map(|(_, id)| id);
         let expired = LockError::SessionExpired;
         self.check_harm(n, &asked);
         let answer = match asked {
-            Call::TransitionToActive => return self.tell(n, call, NameNode::Active),
-            Call::TransitionToStandby => return self.tell(n, call, NameNode::Standby),
+            Call::TransitionToActive => return self.send_transition(n, call, NameNode::Active),
+            Call::TransitionToStandby => return self.send_transition(n, call, NameNode::Standby),
             Call::Fence { .. } => {
                 self.nodes[n].fencing = Some(Fencing { call, hit: false });
                 return;
@@ -415,7 +415,7 @@ impl World {
         self.nodes[n].from_lock.push_back((clock, Event::Answered(call, answer)));
     }
 
-    fn tell(&mut self, n: usize, call: CallId, to: NameNode) {
+    fn send_transition(&mut self, n: usize, call: CallId, to: NameNode) {
         let result = if self.nodes[n].namenode == NameNode::Dead {
             Err("dead".to_owned())
         } else {
@@ -437,12 +437,12 @@ impl World {
 
     fn end_session(&mut self, id: i64) {
         if self.lock.take_if(|(owner, _)| *owner == id).is_some() {
-            self.tell_watchers(Some(id));
+            self.notify_watchers(Some(id));
         }
     }
 
     /// Notifies the watchers that the lock is gone, except in the session that `ended` with it.
-    fn tell_watchers(&mut self, ended: Option<i64>) {
+    fn notify_watchers(&mut self, ended: Option<i64>) {
         for node in &mut self.nodes {
             if let Some((no, _)) = node.session.filter(|(_, own)| Some(*own) != ended)
                 && std::mem::take(&mut node.watches)
@@ -488,7 +488,7 @@ impl World {
     }
 
     /// Advances a node's clock to a timer and fires it. A connected session stays in contact.
-    fn ring(&mut self, n: usize, timer: Timer) {
+    fn fire_timer(&mut self, n: usize, timer: Timer) {
         let node = &mut self.nodes[n];
         let Some(due) = node.timers.remove(&timer) else { return };
         while node.clock < due {

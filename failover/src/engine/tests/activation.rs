@@ -16,7 +16,7 @@ fn fails(why: &str) -> FenceOutcome {
 
 /// Checks that fencing is attempted once more.
 fn fences_again(sim: &mut Sim, wait: Duration) {
-    sim.rings(Timer::Rejoin, wait);
+    sim.fires(Timer::Rejoin, wait);
     sim.opened(false).does(["create"]);
     sim.created(Ok(()));
     sim.crumb(Ok(Some(crumb(&node("nn2"), 4))));
@@ -122,7 +122,7 @@ fn an_unusable_breadcrumb_is_reported_and_retried_with_backoff() {
         sim.created(Ok(()));
         sim.crumb(Ok(Some(junk.clone()))).logs("cannot decode the znode data as a NameNode");
         assert_eq!(sim.did[1], format!("Rejoin in {seconds}000 ms"));
-        sim.rings(Timer::Rejoin, Duration::from_secs(seconds));
+        sim.fires(Timer::Rejoin, Duration::from_secs(seconds));
         sim.opened(false);
     }
     let mut sim = Sim::fencing();
@@ -166,7 +166,7 @@ fn fc_040_fc_041_a_failed_activation_frees_the_lock_and_makes_the_node_standby()
     sim.transitioned(Err("safe mode")).does(["close 0", "Rejoin in 1000 ms", "to standby"]);
     sim.logs("did not become active: safe mode").is(ElectorState::Init);
     sim.transitioned(Ok(())).does([]);
-    sim.rings(Timer::Rejoin, SECOND).does(["open 1"]);
+    sim.fires(Timer::Rejoin, SECOND).does(["open 1"]);
 }
 
 #[test]

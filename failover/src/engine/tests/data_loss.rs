@@ -40,7 +40,7 @@ fn a_standby_waits_for_a_holder_or_an_operator() {
     let mut sim = after_loss(Sim::standby());
     for (seconds, next) in [(1, 2), (2, 4), (4, 8)] {
         sim.logs("waiting for the controller of the active NameNode");
-        sim.rings(Timer::RetryLock, SECOND * seconds).does(["stat"]);
+        sim.fires(Timer::RetryLock, SECOND * seconds).does(["stat"]);
         sim.owner(Ok(None)).does(["create"]);
         sim.created(Err(LockError::NoNode)).does([&format!("RetryLock in {next}000 ms")]);
     }
@@ -55,7 +55,7 @@ fn without_a_breadcrumb_the_lock_is_left_to_an_active_namenode() {
     sim.created(Ok(()));
     sim.answer("read crumb", Answer::Breadcrumb(Ok(None))).does(["find active"]);
     sim.found(Some("nn2")).does(["close 0", "Rejoin in 1000 ms"]).logs("Start that");
-    sim.rings(Timer::Rejoin, SECOND);
+    sim.fires(Timer::Rejoin, SECOND);
     sim.opened(false);
     sim.created(Ok(()));
     sim.crumb(Ok(None)).does(["write crumb"]).logs("no previous active to fence");

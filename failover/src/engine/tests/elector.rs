@@ -61,7 +61,7 @@ fn fc_020_lock_creation_is_retried_and_then_the_owner_is_checked_with_backoff() 
     sim.created(loses())
         .does(["RetryLock in 1000 ms"])
         .logs("cannot determine which node holds the lock");
-    sim.rings(Timer::RetryLock, Duration::from_secs(1)).does(["stat"]);
+    sim.fires(Timer::RetryLock, Duration::from_secs(1)).does(["stat"]);
     for _ in 0..3 {
         sim.owner(loses()).does(["stat"]);
     }
@@ -171,7 +171,7 @@ fn fc_019_zookeeper_outage_is_retried_with_backoff() {
     for (seconds, session) in [(1, 2), (2, 3), (4, 4), (8, 5), (16, 6), (30, 7), (30, 8)] {
         sim.not_opened().does([&format!("Reopen in {seconds}000 ms")]);
         sim.logs("not in the election, retrying");
-        sim.rings(Timer::Reopen, Duration::from_secs(seconds)).does([&format!("open {session}")]);
+        sim.fires(Timer::Reopen, Duration::from_secs(seconds)).does([&format!("open {session}")]);
     }
     sim.opened(false).does(["create"]);
 }

@@ -8,7 +8,7 @@ use crate::engine::{
 };
 use crate::types::{Health, ServiceState};
 
-fn ask(request: u64) -> Event {
+fn failover_request(request: u64) -> Event {
     Event::GracefulFailover { request: RequestId(request), caller: "haadmin".to_owned() }
 }
 
@@ -29,7 +29,7 @@ fn refused(sim: &Sim, text: &str) {
 /// Returns nn1 after it has asked all others to cede, with nn2 active.
 fn waiting() -> Sim {
     let mut sim = Sim::standby();
-    sim.on(ask(1)).does(["Graceful in 70000 ms", "read lock"]);
+    sim.on(failover_request(1)).does(["Graceful in 70000 ms", "read lock"]);
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.does(["Graceful in 70000 ms", "cede ns1/nn3 10000", "CedePeers in 5000 ms"]);
     sim.ceded("nn3", Ok(())).does(["cede ns1/nn2 10000"]);
@@ -54,7 +54,7 @@ fn fc_076_fc_077_fc_080_standbys_cede_first_the_active_last_and_all_rejoin() {
 #[test]
 fn fc_073_an_active_node_answers_at_once() {
     let mut sim = Sim::active();
-    sim.on(ask(1));
+    sim.on(failover_request(1));
     sim.lock_data(Ok(Some(data("nn1")))).does(["reply"]).logs("already active");
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
 }
@@ -62,14 +62,14 @@ fn fc_073_an_active_node_answers_at_once() {
 #[test]
 fn fc_074_an_unhealthy_node_or_an_observer_is_refused() {
     let mut sim = Sim::init();
-    sim.on(ask(1));
+    sim.on(failover_request(1));
     refused(&sim, "ServiceFailedException: ns1/nn1 is not healthy: it is INITIALIZING");
     let mut sim = Sim::standby();
     sim.on(Event::Reported(ServiceState::Observer));
-    sim.on(ask(1));
+    sim.on(failover_request(1));
     refused(&sim, "ServiceFailedException: ns1/nn1 is an observer");
     let mut sim = paused(Sim::standby());
-    sim.on(Event::Reported(ServiceState::Observer)).on(ask(1));
+    sim.on(Event::Reported(ServiceState::Observer)).on(failover_request(1));
     refused(&sim, "ServiceFailedException: ns1/nn1 is an observer");
 }
 
@@ -82,7 +82,7 @@ fn paused(mut sim: Sim) -> Sim {
 fn a_pause_allows_a_planned_failover_and_nothing_after_it() {
     for has_ceded in [true, false] {
         let mut sim = paused(Sim::standby());
-        sim.on(ask(1)).lock_data(Ok(Some(data("nn2"))));
+        sim.on(failover_request(1)).lock_data(Ok(Some(data("nn2"))));
         sim.ceded("nn3", Ok(())).owner(Ok(Some(super::OTHER)));
         sim.ceded("nn2", if has_ceded { Ok(()) } else { Err(down()) });
         sim.session(SessionEvent::LockDeleted);
@@ -107,7 +107,9 @@ fn a_paused_node_that_has_ceded_still_learns_of_the_end_of_the_pause() {
 #[test]
 fn paused_lock_holder_does_not_report_a_standby_as_active() {
     let mut sim = paused(Sim::active());
-    sim.on(Event::Reported(ServiceState::Standby)).on(ask(1)).lock_data(Ok(Some(data("nn1"))));
+    sim.on(Event::Reported(ServiceState::Standby))
+        .on(failover_request(1))
+        .lock_data(Ok(Some(data("nn1"))));
     refused(&sim, "ServiceFailedException: the controller of ns1/nn1 is paused");
 }
 
@@ -121,7 +123,7 @@ fn fc_075_without_an_active_there_is_nothing_to_fail_over_from() {
     ];
     for (lock, text) in cases {
         let mut sim = Sim::standby();
-        sim.on(ask(1));
+        sim.on(failover_request(1));
         sim.lock_data(lock).does(["reply"]);
         refused(&sim, text);
     }
@@ -130,7 +132,7 @@ fn fc_075_without_an_active_there_is_nothing_to_fail_over_from() {
 #[test]
 fn fc_078_the_actives_controller_must_cede() {
     let mut sim = Sim::standby();
-    sim.on(ask(1));
+    sim.on(failover_request(1));
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.ceded("nn3", Ok(()));
     sim.ceded("nn2", Err(down())).does(["cede ns1/nn3 -1", "cede ns1/nn2 -1", "reply"]);
@@ -144,13 +146,13 @@ fn fc_078_the_actives_controller_must_cede() {
 #[test]
 fn other_controllers_may_be_down_or_silent() {
     let mut sim = Sim::standby();
-    sim.on(ask(1));
+    sim.on(failover_request(1));
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.ceded("nn3", Err(down())).does(["cede ns1/nn2 10000"]).logs("continuing without ns1/nn3");
     let mut sim = Sim::standby();
-    sim.on(ask(1));
+    sim.on(failover_request(1));
     sim.lock_data(Ok(Some(data("nn2"))));
-    sim.rings(Timer::CedePeers, Duration::from_secs(5)).does(["cede ns1/nn2 10000"]);
+    sim.fires(Timer::CedePeers, Duration::from_secs(5)).does(["cede ns1/nn2 10000"]);
     sim.logs("the request timed out");
 }
 
@@ -164,23 +166,23 @@ fn fc_079_a_failed_activation_is_answered_with_its_cause() {
 #[test]
 fn bad_health_or_a_timeout_ends_a_graceful_failover() {
     let mut sim = Sim::standby();
-    sim.on(ask(1));
+    sim.on(failover_request(1));
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.on(Event::Health(Health::Unhealthy));
     refused(&sim, "ServiceFailedException: ns1/nn1 is not healthy: it is SERVICE_UNHEALTHY");
     let mut sim = Sim::standby();
-    sim.on(ask(1));
+    sim.on(failover_request(1));
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.ceded("nn3", Ok(()));
     sim.ceded("nn2", Ok(()));
-    sim.rings(Timer::Graceful, Duration::from_secs(70));
+    sim.fires(Timer::Graceful, Duration::from_secs(70));
     refused(&sim, "ServiceFailedException: ns1/nn1 did not become active within 70 s");
 }
 
 #[test]
 fn concurrent_callers_get_the_same_result() {
     let mut sim = waiting();
-    sim.on(ask(2)).does([]);
+    sim.on(failover_request(2)).does([]);
     sim.transitioned(Ok(()));
     assert_eq!(sim.replies, [(RequestId(1), Ok(())), (RequestId(2), Ok(()))]);
 }
@@ -190,7 +192,7 @@ fn a_node_without_a_session_opens_one_and_its_own_ban_is_lifted() {
     let mut sim = Sim::standby();
     sim.on(Event::CedeActive { request: RequestId(9), period_ms: 60_000, caller: "x".to_owned() });
     sim.transitioned(Ok(()));
-    sim.on(ask(1)).does(["Graceful in 70000 ms", "open 1"]);
+    sim.on(failover_request(1)).does(["Graceful in 70000 ms", "open 1"]);
     sim.opened(false).does(["read lock"]);
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.ceded("nn3", Ok(())).does(["cede ns1/nn2 10000", "create"]);
@@ -199,7 +201,7 @@ fn a_node_without_a_session_opens_one_and_its_own_ban_is_lifted() {
 #[test]
 fn graceful_failover_fails_if_no_session_can_read_the_lock() {
     let mut sim = Sim::standby();
-    sim.on(ask(1));
+    sim.on(failover_request(1));
     sim.session(SessionEvent::Expired).does(["close 0", "open 1"]);
     sim.opened(false).does(["read lock", "create"]);
     sim.session(SessionEvent::Expired);

@@ -181,7 +181,7 @@ fn a_flapping_node_lets_others_go_first_for_a_limited_time() {
         sim.opened(false);
     }
     sim.does(["FlapGuard in 5000 ms"]).logs("flapping (recent activations: 4)");
-    sim.rings(Timer::FlapGuard, seconds(5)).does(["create"]);
+    sim.fires(Timer::FlapGuard, seconds(5)).does(["create"]);
     sim.activates();
     sim.session(SessionEvent::LockDeleted).does(["FlapGuard in 10000 ms"]);
     sim.passes(seconds(600)).session(SessionEvent::LockDeleted);
@@ -256,13 +256,13 @@ fn after_an_outage_the_lock_is_left_to_the_controller_of_an_active_namenode() {
     sim.session(SessionEvent::Connected).does(["stat"]);
     sim.owner(Ok(None)).does(["find active"]);
     sim.found(Some("nn2")).does(["FlapGuard in 1000 ms"]).logs("for another 10000 ms");
-    sim.rings(Timer::FlapGuard, seconds(1)).does(["stat"]);
+    sim.fires(Timer::FlapGuard, seconds(1)).does(["stat"]);
     sim.owner(Ok(Some(OTHER))).does(["to standby"]).is(ElectorState::Standby);
 
     let mut sim = Sim::standby();
     sim.knows_active = true;
     sim.session(SessionEvent::Expired).does(["close 0", "open 1"]);
-    sim.not_opened().rings(Timer::Reopen, seconds(1)).does(["open 2"]);
+    sim.not_opened().fires(Timer::Reopen, seconds(1)).does(["open 2"]);
     sim.opened(false).does(["find active"]);
     sim.found(None).does(["create"]);
 }
@@ -274,7 +274,7 @@ fn the_lock_is_not_left_for_longer_than_a_session_lives() {
     sim.session(SessionEvent::Connected);
     sim.owner(Ok(None));
     for _ in 0..10 {
-        sim.found(Some("nn2")).rings(Timer::FlapGuard, seconds(1)).does(["stat"]);
+        sim.found(Some("nn2")).fires(Timer::FlapGuard, seconds(1)).does(["stat"]);
         sim.owner(Ok(None));
     }
     sim.does(["create"]);
@@ -286,7 +286,7 @@ fn controller_of_an_active_namenode_reconnects_within_a_second() {
     sim.session(SessionEvent::Expired).does(["close 0", "open 1"]);
     for session in 2..9 {
         sim.not_opened().does(["Reopen in 1000 ms"]);
-        sim.rings(Timer::Reopen, seconds(1)).does([&*format!("open {session}")]);
+        sim.fires(Timer::Reopen, seconds(1)).does([&*format!("open {session}")]);
     }
     sim.opened(false).does(["create"]);
 }
@@ -306,7 +306,7 @@ fn a_paused_node_that_loses_its_session_reads_when_the_pause_ends() {
     let pause = || Event::Pause { caller: "root".to_owned() };
     let mut sim = Sim::standby();
     sim.on(pause()).session(SessionEvent::Expired).does(["close 0", "open 1"]);
-    sim.not_opened().rings(Timer::Reopen, seconds(1)).does(["open 2"]);
+    sim.not_opened().fires(Timer::Reopen, seconds(1)).does(["open 2"]);
     sim.opened(false).does([]);
     sim.on(Event::Resume { caller: "root".to_owned() }).does(["find active", "stat"]);
 }

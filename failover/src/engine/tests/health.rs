@@ -35,7 +35,7 @@ fn bad_health_ends_the_wait_for_the_next_attempt() {
     sim.transitioned(Err("x"));
     sim.transitioned(Ok(()));
     sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks"]);
-    sim.rings(Timer::Rejoin, Duration::from_secs(1)).does([]);
+    sim.fires(Timer::Rejoin, Duration::from_secs(1)).does([]);
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn fc_061_an_observer_that_becomes_standby_joins_again() {
     sim.on(report(ServiceState::Standby)).does([]).logs("checking again");
     sim.on(report(ServiceState::Standby)).does([]);
     sim.on(report(ServiceState::Standby)).does(["Recheck in 1000 ms"]);
-    sim.rings(Timer::Recheck, Duration::from_secs(1)).does(["open 1"]);
+    sim.fires(Timer::Recheck, Duration::from_secs(1)).does(["open 1"]);
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn fc_062_two_mismatches_quit_and_join_again() {
         .logs("another program has changed its state");
     sim.on(report(ServiceState::Standby)).does(["Recheck in 1000 ms"]);
     sim.logs("not joining the election for another 1000 ms");
-    sim.rings(Timer::Recheck, Duration::from_secs(1)).does(["open 1"]);
+    sim.fires(Timer::Recheck, Duration::from_secs(1)).does(["open 1"]);
 }
 
 #[test]

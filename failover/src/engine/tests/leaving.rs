@@ -23,7 +23,7 @@ fn fc_035_fc_069_a_cede_deletes_the_breadcrumb_and_frees_the_lock() {
     sim.crumb(Ok(Some(crumb(&node("nn1"), 3)))).does(["delete crumb 3"]);
     sim.deleted(Ok(())).does(["close 0", "Recheck in 10000 ms", "reply"]).is(ElectorState::Init);
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
-    sim.rings(Timer::Recheck, Duration::from_secs(10)).does(["open 1"]);
+    sim.fires(Timer::Recheck, Duration::from_secs(10)).does(["open 1"]);
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn fc_055_a_stop_without_confirmation_keeps_the_breadcrumb() {
     sim.transitioned(Err("hangs")).does(["close 0", "exit 0"]);
     let mut sim = Sim::active();
     sim.on(Event::Stop(Stop::HandOver));
-    sim.rings(Timer::Stop, Duration::from_secs(4)).does(["close 0", "exit 0"]);
+    sim.fires(Timer::Stop, Duration::from_secs(4)).does(["close 0", "exit 0"]);
     sim.logs("without having handed over");
 }
 

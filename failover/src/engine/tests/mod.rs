@@ -294,7 +294,7 @@ impl Sim {
     }
 
     /// Advances the time with regular contact to the ensemble, then fires this timer.
-    fn rings(&mut self, timer: Timer, after: Duration) -> &mut Self {
+    fn fires(&mut self, timer: Timer, after: Duration) -> &mut Self {
         self.passes(after);
         self.on(Event::Timer(timer))
     }

@@ -34,7 +34,7 @@ impl Sim {
     }
 
     fn retries_lock_after(&mut self, wait: Duration) -> &mut Self {
-        self.rings(Timer::RetryLock, wait).owner(Ok(None)).does(["survey Takeover"])
+        self.fires(Timer::RetryLock, wait).owner(Ok(None)).does(["survey Takeover"])
     }
 }
 
@@ -59,7 +59,7 @@ fn a_ready_standby_goes_before_a_namenode_in_safe_mode() {
     let mut sim = Sim::sees_free_lock();
     sim.surveyed(survey(true, false, Some(true))).does(["RetryLock in 3000 ms"]).logs("ns1/nn2");
     // The ready standby has taken the lock and lost it again, so it gets a new head start.
-    sim.rings(Timer::RetryLock, SECOND * 3).owner(Ok(Some(OTHER)));
+    sim.fires(Timer::RetryLock, SECOND * 3).owner(Ok(Some(OTHER)));
     sim.session(SessionEvent::LockDeleted);
     sim.surveyed(survey(true, false, Some(true))).does(["RetryLock in 3000 ms"]);
     sim.retries_lock_after(SECOND * 3).surveyed(survey(true, false, Some(true))).does(["create"]);
@@ -89,7 +89,7 @@ fn a_stopping_controller_hands_over_only_if_another_namenode_can_take_over() {
     }
     let mut sim = Sim::active().with_surveys();
     sim.on(Event::Stop(Stop::HandOver));
-    sim.rings(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
+    sim.fires(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
 }
 
 #[test]
@@ -106,5 +106,5 @@ fn the_active_namenode_does_not_cede_without_a_journal_quorum() {
 fn a_controller_that_stops_during_a_promotion_leaves_its_lock() {
     let mut sim = Sim::promoting().with_surveys();
     sim.on(Event::Stop(Stop::HandOver));
-    sim.rings(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
+    sim.fires(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
 }

@@ -97,6 +97,6 @@ fn a_promotion_that_times_out_is_undone_only_if_another_node_takes_the_lock() {
     let mut sim = Sim::promoting();
     let (call, _) = sim.calls.pop().unwrap();
     sim.handle(EngineInput::PromotionTimedOut(call, "no response".to_owned()));
-    sim.does(["close 0", "Rejoin in 1000 ms"]).rings(Timer::Rejoin, Duration::from_secs(1));
+    sim.does(["close 0", "Rejoin in 1000 ms"]).fires(Timer::Rejoin, Duration::from_secs(1));
     sim.opened(false).created(Err(LockError::NodeExists)).does(["to standby", "stat"]);
 }

@@ -151,18 +151,18 @@ impl HealthMonitor {
             }
             // Without a connection the last check has failed, so do not poll before the next check.
             if self.namenode.peer().await.is_some()
-                && let Err(fault) = self.sign_of_life().await
+                && let Err(fault) = self.check_liveness().await
             {
                 return Some(self.failed(fault).await);
             }
         }
     }
 
-    async fn sign_of_life(&mut self) -> Result<(), Fault> {
-        let asked = Instant::now();
+    async fn check_liveness(&mut self) -> Result<(), Fault> {
+        let sent_at = Instant::now();
         let answer = self.call(self.namenode.get_service_status(self.settings.rpc_timeout)).await;
         if answer.is_err() {
-            self.first_sign.get_or_insert(asked);
+            self.first_sign.get_or_insert(sent_at);
         }
         answer.map(drop)
     }
@@ -185,7 +185,7 @@ impl HealthMonitor {
 
     async fn observe(&mut self) -> Observation {
         self.begin();
-        match self.ask().await {
+        match self.query_state_and_health().await {
             Ok(()) => Observation::Passed,
             Err(fault) => self.failed(fault).await,
         }
@@ -215,7 +215,7 @@ impl HealthMonitor {
         self.namenode.disconnect().await;
     }
 
-    async fn ask(&mut self) -> Result<(), Fault> {
+    async fn query_state_and_health(&mut self) -> Result<(), Fault> {
         let limit = self.settings.rpc_timeout;
         self.status = None;
         let status = self.call(self.namenode.get_service_status(limit)).await?;

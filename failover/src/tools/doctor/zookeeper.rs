@@ -30,8 +30,8 @@ pub(super) fn check_ensemble(
     });
     match (&view.election, settings.first_zookeeper()) {
         (Ok(election), Ok(zookeeper)) => {
-            let (asked, given) = (zookeeper.session_timeout, election.negotiated_timeout);
-            findings.push(timeout(asked, given));
+            let (requested, negotiated) = (zookeeper.session_timeout, election.negotiated_timeout);
+            findings.push(timeout(requested, negotiated));
         }
         (Err(why), _)
             if view
@@ -153,16 +153,16 @@ fn majority(members: &Members, has_session: bool) -> Finding {
     }
 }
 
-fn timeout(asked: std::time::Duration, given: std::time::Duration) -> Finding {
-    if asked == given {
-        return Finding::good(ENSEMBLE, SESSION_TIMEOUT, format!("{given:?}, as configured"));
+fn timeout(requested: std::time::Duration, negotiated: std::time::Duration) -> Finding {
+    if requested == negotiated {
+        return Finding::good(ENSEMBLE, SESSION_TIMEOUT, format!("{negotiated:?}, as configured"));
     }
     Finding::doubtful(
         ENSEMBLE,
         SESSION_TIMEOUT,
-        format!("{asked:?} is configured, but the servers negotiated {given:?}"),
+        format!("{requested:?} is configured, but the servers negotiated {negotiated:?}"),
         format!(
-            "a lost host is detected after {given:?}; change this key, or tickTime, \
+            "a lost host is detected after {negotiated:?}; change this key, or tickTime, \
              minSessionTimeout or maxSessionTimeout in the servers' zoo.cfg"
         ),
     )

@@ -114,7 +114,7 @@ impl Connection {
     }
 
     /// Sends a request and waits for its response. No other request may be pending.
-    pub(super) async fn ask(
+    pub(super) async fn round_trip(
         &mut self,
         xid: i32,
         operation: i32,
@@ -138,7 +138,7 @@ impl Connection {
         &mut self,
         token: &[u8],
     ) -> Result<Option<bytes::Bytes>, ServerRefusal> {
-        match self.ask(xid::FIRST, code::SASL, &Record::default().bytes(token)).await {
+        match self.round_trip(xid::FIRST, code::SASL, &Record::default().bytes(token)).await {
             Ok(mut answer) => Ok(answer.bytes()?),
             // ZooKeeper 3.4 refuses a login in this way; a server that is shutting down may do the
             // same.

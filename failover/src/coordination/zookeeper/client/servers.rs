@@ -15,11 +15,11 @@ use crate::settings::ZOOKEEPER_PORT;
 
 /// The delay after the first round in which no server accepted the session. The delay grows by this
 /// much with each round.
-const PAUSE: Duration = Duration::from_millis(100);
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+const BACKOFF_STEP: Duration = Duration::from_millis(100);
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 /// The delay is at most the session timeout divided by this number, because a restarted server soon
 /// expires the session.
-const PAUSES_PER_TIMEOUT: u32 = 10;
+const BACKOFFS_PER_TIMEOUT: u32 = 10;
 /// The time to wait for further DNS lookups once one name has resolved. Slower names are used in
 /// the next round.
 const OTHER_LOOKUPS_TIMEOUT: Duration = Duration::from_millis(250);
@@ -150,8 +150,8 @@ impl Servers {
 
     /// Returns the pause before the next round; zero before the first.
     fn pause(&self, session_timeout: Duration) -> Duration {
-        let longest = LONGEST_PAUSE.min(session_timeout / PAUSES_PER_TIMEOUT);
-        PAUSE.saturating_mul(self.rounds).min(longest)
+        let longest = MAX_BACKOFF.min(session_timeout / BACKOFFS_PER_TIMEOUT);
+        BACKOFF_STEP.saturating_mul(self.rounds).min(longest)
     }
 
     /// Records that this server accepted the session. If the server fails later, the names are
@@ -206,7 +206,7 @@ mod tests {
         });
         assert_eq!(pauses.collect::<Vec<_>>(), [0, 100, 200]);
         servers.rounds = 3000;
-        assert_eq!(servers.pause(SESSION), LONGEST_PAUSE);
+        assert_eq!(servers.pause(SESSION), MAX_BACKOFF);
         assert_eq!(servers.pause(Duration::from_secs(2)), Duration::from_millis(200));
         servers.found(([10, 0, 0, 1], 1).into());
         assert_eq!(servers.pause(SESSION), Duration::ZERO);

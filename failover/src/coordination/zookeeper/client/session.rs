@@ -124,7 +124,8 @@ impl Session {
         server: &Server,
     ) -> Result<Connection, ServerRefusal> {
         let (read_timeout, name) = (read_timeout(self.timeout), &server.name);
-        let transport = timeout(read_timeout, self.ensemble.talk(&name.host, stream)).await;
+        let transport =
+            timeout(read_timeout, self.ensemble.open_transport(&name.host, stream)).await;
         let transport = transport.map_err(|_| {
             io::Error::new(
                 io::ErrorKind::TimedOut,
@@ -143,10 +144,10 @@ impl Session {
         }
         for auth in &self.ensemble.auth {
             let record = Record::default().int(0).text(&auth.scheme).text(&auth.credentials);
-            connection.ask(xid::AUTH, code::AUTH, &record).await?;
+            connection.round_trip(xid::AUTH, code::AUTH, &record).await?;
         }
         // A server that requires a login reports this in the response to the next request.
-        connection.ask(xid::PING, code::PING, &Record::default()).await?;
+        connection.round_trip(xid::PING, code::PING, &Record::default()).await?;
         (self.id, self.password, self.timeout) = granted;
         Ok(connection)
     }

@@ -81,7 +81,7 @@ impl Worker {
         let over = tokio::select! {
             biased;
             () = stop.cancelled() => None,
-            over = self.live(&mut connection) => Some(over),
+            over = self.run_session(&mut connection) => Some(over),
         };
         let answer = over.clone().unwrap_or(LockError::SessionExpired);
         self.shared.link.send_replace(Link::Over(answer));
@@ -99,7 +99,7 @@ impl Worker {
     }
 
     /// Runs until the session is over, and returns the reason.
-    async fn live(&mut self, connection: &mut Option<Connection>) -> LockError {
+    async fn run_session(&mut self, connection: &mut Option<Connection>) -> LockError {
         let id = self.session.id;
         loop {
             if let Some(connected) = connection {
