@@ -55,7 +55,7 @@ impl ClusterBuilder {
         self
     }
 
-    /// Sets properties that give way to those that were set before.
+    /// Sets default properties. Properties that were set earlier take precedence.
     pub(crate) fn defaults(mut self, mut site: Site) -> Self {
         site.extend(&self.extra);
         self.extra = site;
@@ -116,7 +116,7 @@ fn shared_edits(journalnodes: &[JournalNode]) -> String {
     format!("qjournal://{}/{NAMESERVICE}", hosts.join(";"))
 }
 
-/// Returns Hadoop's waits, cut to what a test on one machine needs.
+/// Returns Hadoop's timeouts and intervals, shortened for a test on one machine.
 fn test_pace() -> Site {
     let mut site = Site::new();
     site.set("dfs.namenode.safemode.extension", 0)
@@ -132,7 +132,7 @@ fn test_pace() -> Site {
     site
 }
 
-/// Time limit for a load to get more operations acknowledged, failovers included.
+/// Timeout for a load to get more operations acknowledged, failovers included.
 const PROGRESS_LIMIT: Duration = Duration::from_secs(120);
 
 /// A client writing in the background, with the list of what was acknowledged.
@@ -152,7 +152,8 @@ impl Load {
         Ok(Self { client, name: name.to_owned(), acked_file: acked_file.to_owned() })
     }
 
-    /// Keeps its full pace. Else it slows down a second after its operations were last counted.
+    /// Keeps the load at full speed. By default, it slows down a second after its operations were
+    /// last counted.
     pub fn at_full_pace(self) -> Result<Self> {
         self.client.call(&["load-keep-pace", &self.name])?;
         Ok(self)
@@ -207,7 +208,7 @@ impl Load {
 /// The nameservice, and the journal's id.
 pub const NAMESERVICE: &str = "ns1";
 
-/// Time limit for a standby to apply what is durable, and for a JournalNode to store it.
+/// Timeout for a standby to apply what is durable, and for a JournalNode to store it.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(60);
 
 /// NameNodes, their JournalNodes and a client. Everything dies when it is dropped.
@@ -234,7 +235,7 @@ impl Cluster {
         self.activate(0)
     }
 
-    /// Does the same and leaves all NameNodes standby.
+    /// Like [`Self::bring_up`], but leaves all NameNodes standby.
     pub fn start_namenodes(&mut self) -> Result<()> {
         formatted::lay_out(self.site.release()?, &self.namenodes, &self.journalnodes)?;
         self.start_journalnodes()?;
@@ -243,7 +244,7 @@ impl Cluster {
         self.namenodes.iter_mut().try_for_each(NameNode::await_serving)
     }
 
-    /// Does the same as an operator would: format, start, bootstrap.
+    /// Brings the cluster up as an operator would: format, start, bootstrap.
     pub fn format_and_bring_up(&mut self) -> Result<()> {
         self.start_journalnodes()?;
         self.namenodes[0].run(&["-format", "-nonInteractive"])?;
@@ -325,7 +326,7 @@ impl Cluster {
         Load::start(client, name, &self.uri(), &self.root.join(format!("{name}.acked")))
     }
 
-    /// Ends the open segment and starts the next.
+    /// Finalizes the in-progress segment and starts the next.
     pub fn roll(&self) -> Result<()> {
         self.client()?.dfsadmin(&["-rollEdits"])?;
         Ok(())
@@ -371,7 +372,7 @@ impl Cluster {
         Ok(command)
     }
 
-    /// Returns that directory.
+    /// Returns the directory that the archiver writes to.
     pub fn archive_dir(&self) -> PathBuf {
         self.root.join("archive")
     }

@@ -12,7 +12,7 @@ use anyhow::{Context, Result};
 use crate::cluster::{NAMESERVICE, base_site};
 use crate::hadoop::{JournalNode, JournalNodeKind, NameNode, Release, Version};
 
-/// Written by a daemon that runs, and gone with it.
+/// The lock file, which exists only while a daemon runs.
 const LOCK: &str = "in_use.lock";
 
 /// The folders of one cluster that was formatted and never started.
@@ -51,7 +51,7 @@ impl Formatted {
     /// Formats a NameNode with a JournalNode of each kind.
     fn make(release: Release) -> Result<Self> {
         let root = tempfile::tempdir()?;
-        // Without a second one it would not use the JournalNodes.
+        // Without a second NameNode, Hadoop would not use the JournalNodes.
         let namenodes = [NameNode::new("nn1", root.path())?, NameNode::new("nn2", root.path())?];
         let mut journalnodes = Vec::new();
         for kind in [JournalNodeKind::Java, JournalNodeKind::Rust] {

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 
 use crate::process::wait_until;
 
-/// Time limit for a JournalNode to join a segment.
+/// Timeout for a JournalNode to join a segment.
 const JOIN_LIMIT: Duration = Duration::from_secs(60);
 
 /// The directory of one journal on one JournalNode.

@@ -72,8 +72,8 @@ impl Kdc {
         self.dir.join("krb5.conf")
     }
 
-    /// Makes principals (`jn/localhost`; the realm goes without saying) and puts their keys into a
-    /// new keytab of this name.
+    /// Creates principals (such as `jn/localhost`, without the realm) and writes their keys to a
+    /// new keytab with this name.
     pub fn keytab(&self, name: &str, principals: &[&str]) -> Result<PathBuf> {
         self.keytab_for(name, principals, Duration::from_hours(24))
     }
@@ -107,7 +107,7 @@ impl Kdc {
         Ok(cache)
     }
 
-    /// Ends the KDC; its realm stays.
+    /// Stops the KDC and keeps its database.
     pub fn stop(&mut self) -> Result<()> {
         self.daemon.take().context("the KDC runs")?.kill()
     }

@@ -1,4 +1,4 @@
-//! The harness of everything that tests more than one crate, or tests ours beside real Hadoop.
+//! The harness for tests that span several crates or run against real Hadoop.
 //!
 //! Processes are real: Hadoop's daemons run from the jars Maven fetched, ours from the binary Cargo
 //! built. A test owns what it starts: dropping a handle kills the process group behind it.

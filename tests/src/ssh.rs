@@ -65,12 +65,12 @@ impl KeyPair {
         Ok(Self { private })
     }
 
-    /// Returns the private half.
+    /// Returns the private key file.
     pub fn private(&self) -> &Path {
         &self.private
     }
 
-    /// Returns the public half as a line of `authorized_keys`.
+    /// Returns the public key as a line of `authorized_keys`.
     pub fn public(&self) -> Result<String> {
         Ok(fs::read_to_string(self.private.with_extension("pub"))?)
     }
@@ -268,7 +268,7 @@ impl Victim {
         self.port
     }
 
-    /// Returns its process id.
+    /// Returns its PID.
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
@@ -278,7 +278,7 @@ impl Victim {
         Ok(self.child.try_wait()?.is_none())
     }
 
-    /// Waits for its end; the signal that brought it.
+    /// Waits for the process to exit, and returns the signal that killed it.
     pub fn killed_by(&mut self) -> Result<Option<i32>> {
         let ended = || Ok(self.child.try_wait()?);
         Ok(wait_until("end of the victim", END_LIMIT, ended)?.signal())

@@ -35,7 +35,7 @@ impl History {
         self.0.borrow_mut().now = now;
     }
 
-    /// A line of the trace.
+    /// Adds a line to the trace.
     pub(crate) fn note(&self, what: &str) {
         self.0.borrow_mut().note(what);
     }
@@ -56,12 +56,12 @@ impl History {
         recorded.ledger.opened.insert(epoch, Opened { at, next });
     }
 
-    /// A writer asks for something; gives the number of the event.
+    /// Records that a writer sends a request, and returns the event number.
     pub(crate) fn asks(&self) -> u64 {
         self.0.borrow_mut().ledger.tick()
     }
 
-    /// A writer is about to write these.
+    /// Records that a writer is about to write these transactions.
     pub(crate) fn attempts(&self, epoch: Epoch, transactions: &[(TxId, Bytes)]) {
         let mut recorded = self.0.borrow_mut();
         for (txid, bytes) in transactions {
@@ -78,7 +78,7 @@ impl History {
         recorded.report(fenced);
     }
 
-    /// These were acknowledged.
+    /// Records that these transactions were acknowledged.
     pub(crate) fn acknowledged(&self, epoch: Epoch, transactions: &[(TxId, Bytes)]) {
         let mut recorded = self.0.borrow_mut();
         for (txid, bytes) in transactions {
@@ -90,7 +90,7 @@ impl History {
         }
     }
 
-    /// A reader received this as committed.
+    /// Records that a reader received this transaction as committed.
     pub(crate) fn read(&self, txid: TxId, bytes: &Bytes) {
         let mut recorded = self.0.borrow_mut();
         let one = checks::one_content(&recorded.ledger, txid, bytes);
@@ -163,10 +163,10 @@ impl Ledger {
 /// `OP_MKDIR`; no code here interprets it.
 const OP_CODE: u8 = 3;
 
-/// Longest filling of a usual transaction, in bytes: over a few sectors.
+/// Maximum payload of a normal transaction, in bytes. It spans a few sectors.
 const FILLING_BYTES: u64 = 1500;
 
-/// Longest filling of an unusual one, in bytes.
+/// Maximum payload of an occasional large transaction, in bytes.
 const LONG_FILLING_BYTES: u64 = 40_000;
 
 /// Builds a transaction whose bytes identify its writer and are unique to this attempt.

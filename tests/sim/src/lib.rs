@@ -1,10 +1,10 @@
 //! JournalNodes and their clients in one thread, under a simulated network, disk and clock.
 //!
 //! The real servers, journals, syncers and quorum clients run; only sockets, disks and time are
-//! simulated. Every choice follows from one seed: the same seed is the same run. A run has a
-//! phase with faults, in which nothing acknowledged may be lost; then everything is healed, and
-//! a fresh writer must get on and all replicas must become the same. What must hold is in
-//! [`checks`], one property per file, apart from the code that is tested.
+//! simulated. A seed determines every random choice, so the same seed reproduces the same run. A
+//! run starts with a fault phase, in which no acknowledged transaction may be lost. Then all faults
+//! are healed, a new writer must make progress, and all replicas must converge. The invariants are
+//! in [`checks`], independent of the code under test.
 
 pub mod checks;
 mod history;

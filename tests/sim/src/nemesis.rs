@@ -10,9 +10,9 @@ use crate::seed::Seed;
 /// The data that a node loses when it goes down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Loss {
-    /// The process: what it wrote stays in the page cache.
+    /// A process crash: written data stays in the page cache.
     Process,
-    /// The power: what was not synced may be lost.
+    /// A power loss: unsynced data may be lost.
     Power,
 }
 
@@ -43,7 +43,7 @@ pub(crate) enum Event {
     Hold(Host, Host),
     /// Two hosts reach each other again, and what waited arrives.
     Release(Host, Host),
-    /// The monotonic clock of a host jumps, as after a stop.
+    /// The monotonic clock of a host jumps, as after a suspension.
     JumpClock(Host, Duration),
     /// The wall clocks jump.
     JumpWallClock(Duration),
@@ -96,7 +96,7 @@ pub(crate) struct Schedule {
 }
 
 impl Schedule {
-    /// Faults until `end`, as a seed chooses them: of many kinds or of few, often or rarely.
+    /// Schedules faults until `end`. The seed chooses their variety and frequency.
     pub(crate) fn new(seed: &mut Seed, writers: usize, end: Duration) -> Self {
         let mut schedule = Self { events: BTreeMap::new(), added: 0 };
         let pause_ms = [150, 400, 1000, 2500][seed.index(4)];
@@ -183,7 +183,7 @@ impl Schedule {
         self.at(until, Event::Release(from, to));
     }
 
-    /// One host is cut off from all others.
+    /// Partitions one host from all others.
     fn isolate(&mut self, seed: &mut Seed, writers: usize, at: Duration, until: Duration) {
         let one = any_host(seed, writers);
         for node in (0..NODES).map(Host::Node).filter(|node| *node != one) {

@@ -59,8 +59,8 @@ thread_local! {
     static LAST: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// From now on panics are remembered: one inside of a task ends that task only, and no test
-/// would see it.
+/// Starts recording panics. A panic inside a task only aborts that task, so no test would notice it
+/// otherwise.
 pub(crate) fn watch() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
@@ -73,7 +73,7 @@ pub(crate) fn watch() {
     take();
 }
 
-/// The first panic of this thread since the last time.
+/// Returns the first panic on this thread since the last call.
 pub(crate) fn take() -> Option<String> {
     LAST.take()
 }

@@ -17,7 +17,7 @@ pub(crate) fn is_formatted(disk: &FaultyDisk) -> bool {
     matches!(disk.kind(&version), Ok(Some(EntryKind::File)))
 }
 
-/// The names of the finished segments on a disk, in order.
+/// The names of the finalized segments on a disk, in order.
 pub(crate) fn names(disk: &FaultyDisk) -> Vec<String> {
     let entries = disk.read_dir(&Path::new(ROOT).join("current")).unwrap_or_default();
     let names = entries.into_iter().map(|entry| entry.name);
@@ -26,7 +26,7 @@ pub(crate) fn names(disk: &FaultyDisk) -> Vec<String> {
     names
 }
 
-/// The finished segments on a disk, each split into its transactions. A damaged one is returned up
+/// The finalized segments on a disk, each split into its transactions. A damaged one is returned up
 /// to the damage; the comparison finds the difference.
 pub(crate) fn finished(disk: &FaultyDisk) -> BTreeMap<TxId, Vec<(TxId, Bytes)>> {
     let segment = |name: String| {
@@ -61,7 +61,7 @@ fn read(disk: &FaultyDisk, path: &Path) -> Vec<u8> {
     opened.and_then(|file| file.read_to_limit(LIMIT_BYTES)).unwrap_or_default()
 }
 
-/// Of `edits_<first>-<last>`.
+/// Parses the transaction range from a file name `edits_<first>-<last>`.
 fn range_of(name: &str) -> Option<(TxId, TxId)> {
     let (first, last) = name.strip_prefix("edits_")?.split_once('-')?;
     Some((TxId(first.parse().ok()?), TxId(last.parse().ok()?)))

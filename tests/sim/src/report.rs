@@ -11,8 +11,8 @@ use tracing_subscriber::fmt::time::FormatTime;
 
 use crate::{Outcome, replica};
 
-/// Keeps what a failed run left, under `failures/<seed>/` of `target`: its trace, the disks of
-/// its nodes, and how to run it again. Gives the directory.
+/// Saves a failed run under `failures/<seed>/` in `target`: the trace, the nodes' disks, and how to
+/// reproduce the run. Returns that directory.
 pub fn keep_failure(target: &Path, outcome: &Outcome) -> io::Result<PathBuf> {
     let directory = target.join("failures").join(outcome.seed.to_string());
     fs::create_dir_all(&directory)?;
@@ -39,7 +39,7 @@ pub fn keep_failure(target: &Path, outcome: &Outcome) -> io::Result<PathBuf> {
 pub struct Summary {
     /// The seed.
     pub seed: u64,
-    /// Stands for all that happened and for all bytes on the disks.
+    /// A hash of all events and of all bytes on the disks.
     pub digest: u64,
     /// Simulated time.
     pub simulated: Duration,
@@ -47,9 +47,9 @@ pub struct Summary {
     pub acknowledged: u64,
     /// Writers that won an epoch.
     pub epochs: u64,
-    /// Faults that were made.
+    /// Number of injected faults.
     pub faults: u64,
-    /// The first thing that does not hold; `None` for a good run.
+    /// The first violated invariant; `None` if the run passed.
     pub violation: Option<String>,
 }
 
@@ -59,7 +59,7 @@ pub struct Summary {
 pub struct NoSummary(String);
 
 impl Summary {
-    /// Of this run.
+    /// Summarizes a run.
     pub fn of(outcome: &Outcome) -> Self {
         let violation = outcome.violations.first();
         Self {
@@ -119,7 +119,7 @@ impl Trace {
         self.lines.push(line);
     }
 
-    /// Lets the digest depend on these bytes too.
+    /// Adds these bytes to the digest.
     pub(crate) fn take_in(&mut self, bytes: &[u8]) {
         self.digest.update(bytes);
     }
@@ -155,7 +155,7 @@ impl fmt::Display for Violation {
     }
 }
 
-/// Simulated time, where there is one.
+/// Formats the simulated time, if available, for log lines.
 struct SimulatedTime;
 
 impl FormatTime for SimulatedTime {

@@ -5,7 +5,7 @@ use journalnode::storage::disk::faulty::Lie;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-/// Choices that follow from a seed.
+/// A deterministic source of random choices.
 #[derive(Clone, Debug)]
 pub(crate) struct Seed(ChaCha8Rng);
 
@@ -17,7 +17,7 @@ impl Seed {
         Self(rng)
     }
 
-    /// One of `low..high`.
+    /// Returns a random number in `low..high`.
     pub(crate) fn within(&mut self, low: u64, high: u64) -> u64 {
         self.0.random_range(low..high)
     }
@@ -27,7 +27,7 @@ impl Seed {
         Duration::from_millis(self.within(low, high))
     }
 
-    /// An index of something that has `len`.
+    /// Returns a random index below `len`.
     pub(crate) fn index(&mut self, len: usize) -> usize {
         self.0.random_range(0..len)
     }
@@ -38,17 +38,17 @@ impl Seed {
     }
 }
 
-/// A known bug, put in to see that the checks find it.
+/// A known bug, injected to prove that the checks find it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Flaw {
     /// Replies are sent before their data is on disk: no file is ever synced.
     ReplyBeforeSync,
-    /// Names are not synced, so that a crash takes a rename back.
+    /// Directories are not synced, so a crash can undo a rename.
     SkipDirectorySync,
 }
 
 impl Flaw {
-    /// The disk that makes a correct program behave so.
+    /// Returns the disk misbehaviour that gives a correct program this bug.
     pub(crate) fn lie(self) -> Lie {
         match self {
             Self::ReplyBeforeSync => Lie::FilesAreSynced,

@@ -12,7 +12,7 @@ use simulation::{Summary, run_apart};
 const SEEDS: u64 = 200;
 /// A known bug is found within this many seeds.
 const FLAW_SEEDS: u64 = 60;
-/// Seeds to run before each look at what they found.
+/// Number of seeds to run between checks for a violation.
 const FLAW_STEP: usize = 4;
 const SIM: &str = env!("CARGO_BIN_EXE_sim");
 const KEPT: &str = env!("CARGO_TARGET_TMPDIR");

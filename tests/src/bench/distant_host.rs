@@ -8,8 +8,8 @@ use anyhow::Result;
 
 const CHUNK_BYTES: usize = 64 << 10;
 
-/// An address of this machine behind which a server seems to be far away: every byte arrives later
-/// by `delay`, in both directions. Lives as long as this process.
+/// A local proxy that simulates a distant server by adding `delay` in both directions. It runs
+/// until this process exits.
 pub(super) struct DistantHost {
     listener: TcpListener,
     delay: Duration,

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{Fault, Fencing};
 
-/// When the steps of one failover were seen, from the fault on.
+/// The times at which the steps of one failover were observed, measured from the fault.
 #[derive(Debug, Clone, Copy)]
 pub struct Marks {
     /// Another session holds the lock.
@@ -21,9 +21,9 @@ pub struct Marks {
 pub struct Cost {
     /// From exec until its port is open.
     pub exec_to_port: Duration,
-    /// After the failovers of this run.
+    /// Resident memory after the failovers of this run.
     pub resident_kib: u64,
-    /// After the failovers of this run.
+    /// Number of threads after the failovers of this run.
     pub threads: u64,
 }
 
@@ -36,7 +36,7 @@ pub struct Figures {
     pub costs: Vec<Cost>,
 }
 
-/// A line of the table: its name, and the values with Java's controller and with ours.
+/// A row of the table: its name, and the values for Hadoop's ZKFC and for `zkfc-rs`.
 struct Row {
     name: String,
     java: Vec<f64>,

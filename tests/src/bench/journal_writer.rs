@@ -12,10 +12,10 @@ use crate::hadoop::JournalNode;
 
 const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 const USER: &str = "bench";
-/// Between two tries to get an answer from a process that is starting.
+/// The interval between attempts to reach a process that is starting.
 const RETRY_INTERVAL: Duration = Duration::from_millis(1);
 
-/// One JournalNode's client: asks what a NameNode asks, one call at a time over one connection.
+/// A client of one JournalNode. It makes a NameNode's calls, one at a time over one connection.
 pub struct JournalWriter {
     client: Client,
     journal: String,
@@ -24,7 +24,7 @@ pub struct JournalWriter {
 }
 
 impl JournalWriter {
-    /// Creates a writer of this journal that is not promised anything yet.
+    /// Creates a writer for this journal that has no epoch yet.
     pub fn new(node: &JournalNode, journal: &str) -> Self {
         let address = node.rpc_address();
         let target = Target::new(address.ip().to_string(), address.port());
@@ -32,7 +32,7 @@ impl JournalWriter {
         Self { client, journal: journal.to_owned(), epoch: 0, serial: 0 }
     }
 
-    /// Asks whether the journal is formatted until it is answered, for which a server reads the
+    /// Retries `isFormatted` until the server responds. That call makes the server read the
     /// journal's directory.
     pub async fn await_first_answer(node: &JournalNode, journal: &str) -> Result<()> {
         let deadline = Instant::now() + START_LIMIT;
@@ -121,7 +121,7 @@ impl JournalWriter {
         Ok(())
     }
 
-    /// Ends a segment.
+    /// Finalizes a segment.
     pub async fn finalize(&mut self, first: u64, last: u64) -> Result<(), ClientError> {
         let req_info = self.info();
         let request =

@@ -12,7 +12,7 @@ use crate::hadoop::{JournalNode, http_body};
 pub struct IndexStatus {
     /// Whether it is complete.
     pub is_ready: bool,
-    /// Finished segments that it knows.
+    /// Finalized segments that it knows.
     pub segments: u64,
 }
 
@@ -37,9 +37,9 @@ const OP_CODE: u8 = 24;
 /// A log whose operations all look alike.
 #[derive(Debug, Clone, Copy)]
 pub struct LongLog {
-    /// Of each segment.
+    /// Number of transactions in each segment.
     pub txns_per_segment: u64,
-    /// Of each operation, without what frames it.
+    /// The size of each operation without its framing.
     pub body_bytes: usize,
 }
 
@@ -51,7 +51,7 @@ impl LongLog {
         (first..first + count).flat_map(op).collect()
     }
 
-    /// Writes finished segments as a JournalNode leaves them.
+    /// Writes finalized segments as a JournalNode leaves them.
     pub fn fill(self, current: &Path, segments: u64) -> Result<()> {
         for index in 0..segments {
             let first = index * self.txns_per_segment + 1;

@@ -18,13 +18,14 @@ use crate::ssh::KeyKind;
 
 const NAMESERVICE: &str = "nsd1907";
 
-/// The last method stands for one that cuts the power.
+/// The last fencing method simulates one that powers the host off.
 const METHODS: &str = "sshfence\nshell(/bin/true)";
 
 /// A client without an RPC timeout waits until TCP gives up, which takes 15 to 17 minutes.
 const NEXT_WRITE_TIMEOUT: Duration = Duration::from_secs(20 * 60);
 
-/// Takes the power from the active NameNode's host in each round, with controllers of one kind.
+/// Simulates a power loss of the active NameNode's host in each round, with controllers of one
+/// kind.
 pub(super) fn measure(
     root: &Path,
     kind: FailoverControllerKind,
@@ -91,8 +92,8 @@ fn client_site(client: ClientSettings, cluster: &Site) -> Result<Site> {
     Ok(site)
 }
 
-/// Cuts a host off. The others do not notice by themselves, as if a router were in between: a host
-/// on their own network would be unreachable after some seconds.
+/// Partitions a host silently, as if it were behind a router. On a shared network, the other hosts
+/// would see it as unreachable after a few seconds.
 fn lose(lab: &Lab, lost: &str) -> Result<()> {
     for host in lab.hosts().iter().filter(|host| host.name() != lost) {
         lab.lose(host.name(), lost)?;

@@ -1,9 +1,10 @@
-//! `scripts/bench`: ours and Java's in the same run, with the same settings.
+//! `scripts/bench`: benchmarks of this project's daemons and Hadoop's, in the same run and with the
+//! same settings.
 //!
-//! [`Samples`] is what measurements have in common. [`JournalWriter`] and [`LongLog`] are for those
-//! of one JournalNode, and [`journal`] is everything that is promised of its speed; all else is
-//! `scripts/bench failover`, which runs both failover controllers on
-//! the same cluster under the same load.
+//! All benchmarks use [`Samples`]. [`JournalWriter`] and [`LongLog`] serve the benchmarks of a
+//! single JournalNode, and [`journal`] checks its performance goals. The rest belongs to
+//! `scripts/bench failover`, which runs both failover controllers on the same cluster under the
+//! same load.
 
 mod distant_host;
 mod figures;
@@ -23,5 +24,5 @@ pub use long_log::{IndexStatus, LongLog};
 pub use rounds::{ClientSettings, Fault, Fencing, Selection, measure};
 pub use samples::{Samples, Verdict};
 
-/// Time limit for a JournalNode with many segments to answer.
+/// Timeout for a JournalNode with many segments to answer.
 const START_LIMIT: Duration = Duration::from_secs(120);

@@ -36,7 +36,7 @@ const THREAD_DUMP_TIMEOUT_MS: u32 = 20_000;
 /// Java's default for the pause after a refused connect.
 const CONNECT_RETRY_MS: u32 = 1_000;
 
-/// Until both controllers have seen that both NameNodes are well, and joined.
+/// The time for both controllers to find their NameNodes healthy and join the election.
 pub(super) const SETTLE: Duration = Duration::from_secs(3);
 
 const START_LIMIT: Duration = Duration::from_secs(60);
@@ -50,9 +50,9 @@ const LOAD: &str = "bench";
 pub struct Selection {
     /// Number of runs of each case.
     pub rounds: usize,
-    /// This fault alone.
+    /// If set, only this fault is measured.
     pub fault: Option<Fault>,
-    /// With this method alone.
+    /// If set, only this fencing method is measured.
     pub fencing: Option<Fencing>,
     /// The link to the host to fence delays everything by this, in each direction.
     pub link_delay: Option<Duration>,
@@ -129,7 +129,8 @@ pub fn measure(
     Ok(figures)
 }
 
-/// Gives both controllers this method. The active's starts first, so that nothing changes.
+/// Configures this fencing method on both controllers. The active NameNode's controller starts
+/// first, so that no failover happens.
 fn use_fencing(cluster: &mut HaCluster, fencing: Fencing, active: usize) -> Result<()> {
     let Fencing::Shell = fencing else { return Ok(()) };
     let mut site = cluster.site().clone();
@@ -178,7 +179,7 @@ fn switch_to(controller: SocketAddrV4) {
     });
 }
 
-/// Looks at a controller that has run for a while, and starts the standby's again.
+/// Measures a controller that has run for a while, and restarts the standby's controller.
 fn cost(cluster: &mut HaCluster, active: usize, standby: usize) -> Result<Cost> {
     let pid = cluster.controllers[active].daemon()?.pid();
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
@@ -240,7 +241,7 @@ impl fmt::Display for Fault {
 pub enum Fencing {
     /// `sshfence`, with a real sshd.
     Ssh,
-    /// A shell method that says yes at once.
+    /// A shell method that succeeds immediately.
     Shell,
 }
 

@@ -10,10 +10,10 @@ use anyhow::{Context, Result, anyhow, bail};
 use super::Marks;
 use crate::ha::ElectorZnodes;
 
-/// Time between two looks.
+/// The polling interval.
 const LOOK_INTERVAL: Duration = Duration::from_millis(1);
 
-/// Longer than Java's slowest failover, the one from a frozen NameNode.
+/// Longer than the slowest failover of Hadoop's ZKFC, which is from a suspended NameNode.
 const LIMIT: Duration = Duration::from_secs(180);
 
 /// The line that a NameNode logs when it becomes active.
@@ -28,7 +28,7 @@ pub struct Stopwatch {
 }
 
 impl Stopwatch {
-    /// Looks at everything as it is before the fault.
+    /// Records the state before the fault.
     pub fn arm(znodes: ElectorZnodes, namenode_log: &Path, acked: &Path) -> Result<Self> {
         let mut log =
             File::open(namenode_log).with_context(|| format!("open {}", namenode_log.display()))?;
@@ -91,8 +91,8 @@ fn until<T>(
 /// Differences up to this factor always count as noise, however calm the machine.
 const LEAST_NOISE: f64 = 1.1;
 
-/// Times of one thing, taken in two series of the same server that alternate: what the medians
-/// of these two differ by is noise.
+/// Timings of one operation, taken in two alternating series on the same server. The difference
+/// between the two medians is the noise.
 #[derive(Debug, Clone, Default)]
 pub struct Samples([Vec<f64>; 2]);
 
@@ -113,7 +113,7 @@ impl Samples {
         self.0[run % 2].push(time.as_secs_f64());
     }
 
-    /// Returns the median of all, in seconds; not a number without any.
+    /// Returns the median of both series in seconds, or NaN without values.
     pub fn median(&self) -> f64 {
         median(self.0.concat())
     }
@@ -124,11 +124,11 @@ impl Samples {
         (one / other).max(other / one)
     }
 
-    /// Holds `other` against this.
+    /// Compares `other` with these samples.
     pub fn compare(&self, other: &Self) -> Verdict {
         let ratio = other.median() / self.median();
         let known = [self.noise(), other.noise(), ratio];
-        // Without a number there is nothing to say either; `max` would pass over it.
+        // NaN allows no verdict, and `max` would ignore it.
         if !known.iter().all(|number| number.is_finite()) {
             return Verdict::WithinNoise;
         }

@@ -24,9 +24,9 @@ use tokio::runtime::Runtime;
 const FILES: [u64; 2] = [100_000, 1_000_000];
 const FILES_PER_DIRECTORY: u64 = 1000;
 const TURN: Duration = Duration::from_secs(6);
-/// The time after which a standby has the edits rolled, by default.
+/// The default interval at which a standby triggers a log roll.
 const SEGMENT: Duration = Duration::from_secs(120);
-/// The time on each side of a pass that gives the pace without it.
+/// The time before and after an archiver pass in which the baseline write rate is measured.
 const AROUND: Duration = Duration::from_millis(400);
 
 fn main() -> Result<()> {
@@ -99,7 +99,7 @@ fn copy_time(directory: &Path) -> Result<Duration> {
 fn measure_cost(root: &Path, kind: JournalNodeKind, rounds: usize) -> Result<()> {
     let (cluster, mut writer) = start(root, kind)?;
     let (log, metrics) = (root.join("archiver.log"), root.join("archiver.prom"));
-    // Java compiles its code meanwhile.
+    // Warm up the JIT compiler.
     writer.write_for(2 * TURN, &mut Vec::new())?;
     writer.roll()?;
     archive_once(&cluster, root)?;
@@ -129,17 +129,19 @@ fn measure_cost(root: &Path, kind: JournalNodeKind, rounds: usize) -> Result<()>
     Ok(())
 }
 
-/// Returns the time of the archiver's last pass: its file has the beginning, and is written at the end.
+/// Returns the time range of the archiver's last pass. The metrics file contains the start time,
+/// and is written at the end.
 fn last_pass(metrics: &Path) -> Option<Range<SystemTime>> {
     let file = fs::File::open(metrics).ok()?;
     let begun = std::io::read_to_string(&file).ok()?.split_whitespace().last()?.parse().ok()?;
-    // The clock of files is coarse.
+    // File timestamps are coarse.
     let ended = file.metadata().ok()?.modified().ok()? + Duration::from_millis(10);
     Some(UNIX_EPOCH + Duration::from_secs_f64(begun)..ended)
 }
 
-/// Returns the batches that are missing in these times, at the pace just before and after each. Whole
-/// turns with and without an archiver differ by more than it costs: the pace of a disk drifts.
+/// Returns the percentage of batches lost during the passes, relative to the rate just before and
+/// after each pass. Comparing whole turns would not work, because the disk's speed drifts by more
+/// than the archiver costs.
 fn percent_lost(
     acknowledged: &[SystemTime],
     times: impl Iterator<Item = Range<SystemTime>>,
@@ -153,7 +155,7 @@ fn percent_lost(
     100.0 * lost.sum::<f64>() / acknowledged.len() as f64
 }
 
-/// Returns the most memory that it took, in MiB.
+/// Runs the archiver once, and returns its peak memory in MiB.
 fn archive_once(cluster: &Cluster, root: &Path) -> Result<u64> {
     let mut command = cluster.archiver()?;
     command.arg("--once");
@@ -189,7 +191,7 @@ struct Writer {
     segment: TxId,
     next: TxId,
     files: u64,
-    /// Of the open segment.
+    /// The size of the in-progress segment.
     bytes: usize,
 }
 
@@ -237,7 +239,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Returns the last transaction of the finished segment.
+    /// Returns the last transaction of the finalized segment.
     fn roll(&mut self) -> Result<TxId> {
         let last = self.next.previous();
         self.runtime.block_on(self.quorum.finalize(self.segment, last))?;
@@ -247,7 +249,8 @@ impl Writer {
     }
 }
 
-/// Returns `OP_ADD` and `OP_CLOSE` of a file, behind `OP_MKDIR` for the first one of a directory.
+/// Returns `OP_ADD` and `OP_CLOSE` for a file, preceded by `OP_MKDIR` for the first file of a
+/// directory.
 fn operations(file: u64) -> impl Iterator<Item = (u8, Vec<u8>)> {
     const OWNER: &[u8] = b"\x04hdfs\x0asupergroup\x01\xed";
     const NO_ACL_NOR_ATTRIBUTES: &[u8] = &[0; 5];

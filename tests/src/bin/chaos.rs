@@ -1,4 +1,4 @@
-//! `scripts/chaos`: rounds of faults that follow a seed against a whole cluster under load.
+//! `scripts/chaos`: injects rounds of seeded random faults into a whole cluster under load.
 
 use std::fs;
 use std::num::NonZeroUsize;
@@ -19,7 +19,7 @@ struct Options {
     rounds: usize,
     seed: u64,
     report: Option<PathBuf>,
-    /// No new run, but what a failed one has kept.
+    /// The folder of a failed run to check again, instead of starting a new run.
     judge: Option<PathBuf>,
     /// The number of schedules to compare with Hadoop's daemons, instead of running rounds.
     schedules: Option<u64>,

@@ -1,5 +1,5 @@
-//! `scripts/bench edits`: how fast a standby gets edits by RPC, ours beside Java's, from the cache
-//! and of what left it.
+//! `scripts/bench edits`: how fast a standby gets cached and evicted edits by RPC, from
+//! `journalnode` and from Hadoop's JournalNode.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -12,12 +12,12 @@ use system_tests::hadoop::{JournalNode, JournalNodeKind, Site};
 use system_tests::process::WorkDir;
 use tokio::runtime::Runtime;
 
-/// Two series of five, for a control.
+/// Two series of five runs; their difference shows the noise.
 const DEFAULT_RUNS: usize = 10;
-/// Java's compiler works on a new process for seconds. Its calls are steady once two windows of
-/// them took the same time but for this share.
+/// The JIT compiler works on a new JVM for seconds. A server is steady once two windows differ by
+/// at most this fraction.
 const STEADY_WITHIN: f64 = 0.1;
-/// Long enough that a pause of the collector or of the machine is a small part.
+/// Long enough that a GC pause or a stall of the machine has little effect.
 const WARM_WINDOW: Duration = Duration::from_secs(3);
 /// A server that is not steady by then is measured all the same; the noise shows it.
 const WARM_LIMIT: Duration = Duration::from_secs(60);
@@ -31,9 +31,9 @@ const MAX_TXNS: u32 = 1000;
 /// About what a mkdir takes.
 const LOG: LongLog = LongLog { txns_per_segment: 10_000, body_bytes: 100 };
 const TXNS: u64 = SEGMENTS * LOG.txns_per_segment;
-/// Room for a tenth of what is written.
+/// The cache holds a tenth of the written edits.
 const CACHE_BYTES: u64 = 1 << 20;
-/// Far from each other, and each in another place of its segment.
+/// The distance between calls, chosen so that each reads a different part of its segment.
 const STRIDE: u64 = 37_123;
 
 /// The position where the calls of a row begin.
@@ -82,7 +82,7 @@ impl Subject {
         let mut node = JournalNode::new(&kind.to_string(), kind, root)?;
         let mut site = Site::new();
         site.set("dfs.ha.tail-edits.in-progress", true)
-            // As observers have it: they may be behind by anything and still get their edits.
+            // The setting for observers, which get their edits however far they lag.
             .set("dfs.ha.tail-edits.period", "0ms")
             .set("dfs.journalnode.edit-cache-size.bytes", CACHE_BYTES);
         node.configure(&site)?;
@@ -132,7 +132,7 @@ async fn write(writer: &mut JournalWriter) -> Result<(), ClientError> {
 }
 
 enum ReadError {
-    /// Java's class.
+    /// The server refused with this Java exception class.
     Refused(String),
     Other(anyhow::Error),
 }

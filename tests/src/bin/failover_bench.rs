@@ -1,4 +1,4 @@
-//! `scripts/bench failover`: how long a failover takes, with Java's controller and with ours.
+//! `scripts/bench failover`: how long a failover takes with Hadoop's ZKFC and with `zkfc-rs`.
 
 use std::path::PathBuf;
 use std::time::Duration;

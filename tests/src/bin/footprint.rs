@@ -1,5 +1,5 @@
-//! `scripts/footprint`: what a JournalNode costs before it does anything and after it was written
-//! to, ours beside Java's.
+//! `scripts/footprint`: the resource usage of `journalnode` and Hadoop's JournalNode, when idle and
+//! after writes.
 
 use std::fs;
 use std::path::Path;
@@ -13,11 +13,12 @@ use system_tests::process::WorkDir;
 
 const DEFAULT_RUNS: usize = 5;
 const JOURNAL: &str = "footprint";
-/// About what mkdirs take; ten segments of it are the load.
+/// Operations of about the size of a mkdir. The load is ten such segments.
 const LOG: LongLog = LongLog { txns_per_segment: 10_000, body_bytes: 100 };
 const SEGMENTS: u64 = 10;
 const BATCH_TXNS: u64 = 100;
-/// Java continues to compile and collect for some seconds after its first answer.
+/// The JVM continues JIT compilation and garbage collection for a few seconds after its first
+/// response.
 const SETTLE: Duration = Duration::from_secs(5);
 
 struct Figures {
@@ -49,8 +50,8 @@ fn main() -> Result<()> {
     Ok(())
 }
 
-/// Starts one JournalNode, asks it until it answers, lets it settle, looks at it; the same after it
-/// was written to; ends it.
+/// Starts a JournalNode, waits until it responds and settles, and measures it. Then writes to it,
+/// measures again, and stops it.
 fn measure(
     runtime: &tokio::runtime::Runtime,
     kind: JournalNodeKind,

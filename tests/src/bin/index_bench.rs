@@ -1,5 +1,5 @@
-//! `scripts/bench index`: how long the index takes to read 100,000 finished segments that it does
-//! not know, while the journal is served, and how much it takes then.
+//! `scripts/bench index`: how long it takes to index 100,000 new finalized segments while the
+//! journal is served, and how large the index is then.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -55,7 +55,7 @@ struct Start {
     complete: Duration,
 }
 
-/// A node with finished segments, and no index of them.
+/// A node with finalized segments, and no index of them.
 fn prepare(runtime: &Runtime, root: &Path, index: &Path) -> Result<JournalNode> {
     let mut node = JournalNode::new("rust", JournalNodeKind::Rust, root)?;
     let mut site = Site::new();
@@ -69,7 +69,7 @@ fn prepare(runtime: &Runtime, root: &Path, index: &Path) -> Result<JournalNode> 
     Ok(node)
 }
 
-/// Starts it, waits for its index, ends it.
+/// Starts the node, waits for its index, and stops the node.
 fn start(runtime: &Runtime, node: &mut JournalNode) -> Result<Start> {
     let started = Instant::now();
     node.spawn()?;

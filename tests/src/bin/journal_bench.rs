@@ -1,5 +1,5 @@
-//! `scripts/bench journal`: how fast a JournalNode is, ours beside Java's and beside what the disk
-//! alone takes, held against the goals.
+//! `scripts/bench journal`: compares the performance of `journalnode` with Hadoop's JournalNode,
+//! with the raw disk, and with the goals.
 
 use std::path::PathBuf;
 

@@ -53,7 +53,7 @@ fn measure(root: &Path, length: Duration) -> Result<()> {
     Ok(())
 }
 
-/// Has ten pages open for this long; none without an address.
+/// Simulates ten open pages for `length`. Without an address, it only waits.
 fn watch(address: Option<SocketAddrV4>, length: Duration) -> Result<()> {
     let Some(address) = address else {
         sleep(length);
@@ -76,7 +76,7 @@ fn watch(address: Option<SocketAddrV4>, length: Duration) -> Result<()> {
     Ok(())
 }
 
-/// Returns the processor time of the first JournalNode and of the second controller so far.
+/// Returns the CPU time of the first JournalNode and of the second controller so far.
 fn cpu(cluster: &mut HaCluster) -> Result<[Duration; 2]> {
     Ok([cpu_of(cluster.journalnodes[0].daemon()?)?, cpu_of(cluster.controllers[1].daemon()?)?])
 }

@@ -1,5 +1,5 @@
-//! `scripts/bench segments`: what 100,000 finished segments in a journal's directory cost, ours
-//! beside Java's.
+//! `scripts/bench segments`: the cost of 100,000 finalized segments in a journal's directory, for
+//! `journalnode` and Hadoop's JournalNode.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use system_tests::process::WorkDir;
 use tokio::runtime::Runtime;
 
 const SEGMENTS: u64 = 100_000;
-/// Two series of five, for a control.
+/// Two series of five runs; their difference shows the noise.
 const DEFAULT_RUNS: usize = 10;
 /// Number of times that each request is timed in a run.
 const REPETITIONS: usize = 20;
@@ -62,7 +62,7 @@ fn main() -> Result<()> {
 }
 
 impl Subject {
-    /// Formats a journal with this many finished segments.
+    /// Formats a journal with this many finalized segments.
     fn prepare(
         runtime: &Runtime,
         kind: JournalNodeKind,
@@ -79,7 +79,7 @@ impl Subject {
         Ok(Self { node, next, epoch: 0, figures: Figures::default() })
     }
 
-    /// Starts it, asks what a NameNode asks, ends it.
+    /// Starts the server, times a NameNode's calls, and stops the server.
     fn measure(&mut self, runtime: &Runtime, run: usize) -> Result<()> {
         let started = Instant::now();
         self.node.spawn()?;

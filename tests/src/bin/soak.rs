@@ -1,4 +1,5 @@
-//! `scripts/soak`: a whole cluster under load for minutes or hours, and what our daemons take.
+//! `scripts/soak`: runs a whole cluster under load for minutes or hours, and measures the daemons'
+//! resource usage.
 
 use std::fs;
 use std::path::PathBuf;

@@ -16,9 +16,9 @@ const RELEASES: [Release; 5] = [
     Release::UNDER_TEST,
     Release { hadoop: Version(3, 5, 0), zookeeper: Version(3, 9, 7) },
 ];
-/// From which NameNodes are upgraded.
+/// The release from which NameNodes are upgraded.
 const OLD: Release = Release { hadoop: Version(2, 10, 2), zookeeper: Version(3, 4, 14) };
-/// To which.
+/// The release to which NameNodes are upgraded.
 const NEW: Release = Release { hadoop: Version(3, 3, 6), zookeeper: Version(3, 6, 4) };
 
 /// The options of the command line.
@@ -84,8 +84,8 @@ fn row(name: &str, take: impl FnOnce(&Path) -> Result<Row>) -> Result<Row> {
     }
 }
 
-/// Returns all of them, or the one that was named, with the ZooKeeper of its time unless that was
-/// named too.
+/// Returns all releases, or only the named one. Each has a contemporary ZooKeeper, unless a
+/// ZooKeeper version was named too.
 fn releases(options: &Options) -> Result<Vec<Release>> {
     let Some(hadoop) = options.hadoop else { return Ok(RELEASES.to_vec()) };
     let known = RELEASES.into_iter().find(|release| release.hadoop == hadoop);

@@ -71,8 +71,8 @@ impl Checker {
         found
     }
 
-    /// Checks that no epoch has two writers, no JournalNode lets an older one write after a newer
-    /// one, and no older one is ahead of a newer one anywhere.
+    /// Checks that no epoch has two writers, that no JournalNode accepts an older writer after a
+    /// newer one, and that no older writer is ahead of a newer one on any node.
     pub fn writers(nodes: &[(String, Vec<Writing>)]) -> Vec<Violation> {
         let mut found = Vec::new();
         let mut owners: BTreeMap<u64, (&str, &str)> = BTreeMap::new();
@@ -175,7 +175,7 @@ pub enum Violation {
     LoggedTwice {
         /// Its name.
         name: String,
-        /// Where.
+        /// The transactions that contain the operation.
         txids: Vec<u64>,
     },
     /// A client was refused since its own operation had been done already.
@@ -197,11 +197,11 @@ pub enum Violation {
         epoch: u64,
         /// A writer.
         one: String,
-        /// The place where it wrote.
+        /// The JournalNode to which the first writer wrote.
         one_node: String,
         /// Another one.
         other: String,
-        /// The place where that wrote.
+        /// The JournalNode to which the second writer wrote.
         other_node: String,
     },
     /// A JournalNode let an older writer write after a newer one.
@@ -214,7 +214,7 @@ pub enum Violation {
         /// The newer one.
         newer: u64,
     },
-    /// An older writer began a segment behind one of a newer writer.
+    /// An older writer began a segment after a segment of a newer writer.
     #[error("an old writer: epoch {epoch} began segment {first}, behind {newer_first} of {newer}")]
     OldWriterAhead {
         /// The older epoch.
@@ -223,7 +223,7 @@ pub enum Violation {
         first: u64,
         /// The newer epoch.
         newer: u64,
-        /// That one's segment.
+        /// The first transaction of the newer writer's segment.
         newer_first: u64,
     },
     /// No JournalNode logged the writer of a segment, so the checks of the writers did not cover

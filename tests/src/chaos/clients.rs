@@ -15,11 +15,11 @@ const ID: &str = "chaos";
 
 const CLIENTS: &str = "3";
 
-/// A client gives up on an operation, and tries the next, well before.
+/// Much longer than a client takes to give up on an operation and try the next.
 const PROGRESS_LIMIT: Duration = Duration::from_secs(180);
 
-/// Clients that write all the time through the nameservice, and the history of what they did. They
-/// work in shifts, each in a folder of its own, so that one can be looked at or removed alone.
+/// Clients that write continuously through the nameservice, and their history. They work in shifts.
+/// Each shift has its own folder, so that it can be checked or removed separately.
 #[derive(Debug)]
 pub struct Clients {
     client: Rc<HdfsClient>,
@@ -64,14 +64,14 @@ impl Clients {
         self.shift
     }
 
-    /// Begins the next shift. What is on its way still counts for the last one.
+    /// Begins the next shift. Operations in flight still count for the previous shift.
     pub fn next_shift(&mut self) -> Result<()> {
         self.client.call(&["history-shift", ID])?;
         self.shift += 1;
         Ok(())
     }
 
-    /// Lets each finish its operation.
+    /// Stops the clients after their current operations.
     pub fn stop(&self) -> Result<()> {
         self.client.call(&["history-stop", ID]).map(drop)
     }
@@ -136,7 +136,7 @@ pub enum OperationKind {
 pub enum Answer {
     /// It was done.
     Acknowledged,
-    /// It failed, or nothing came: it may have been done.
+    /// The operation failed or got no response, so it may or may not have been applied.
     Unknown,
     /// It was refused because its effect already exists: an earlier attempt succeeded.
     DoneBefore,
@@ -151,7 +151,7 @@ pub struct Operation {
     pub name: String,
     /// When it was asked for, in milliseconds since 1970.
     pub from_ms: u64,
-    /// When the client knew.
+    /// When the client learned the outcome.
     pub to_ms: u64,
     /// The answer that the client got.
     pub answer: Answer,

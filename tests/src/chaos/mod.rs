@@ -1,5 +1,5 @@
-//! `scripts/chaos`: a user's cluster of real NameNodes, ZooKeeper and our daemons under load, a
-//! nemesis that follows a seed, and a checker that looks for what must never be seen.
+//! `scripts/chaos`: a user's cluster of real NameNodes, ZooKeeper and this project's daemons under
+//! load, a nemesis that injects seeded faults, and a checker for the safety invariants.
 
 mod checker;
 mod clients;

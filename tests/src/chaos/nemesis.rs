@@ -11,14 +11,14 @@ use super::{Network, Step};
 use crate::ha::{HostClock, JournalDisk, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
 use crate::process::wait_until;
 
-/// A burst, or a pause between two.
+/// The duration of a burst, or of the pause between two bursts.
 const MOMENT_MS: std::ops::Range<u64> = 40..400;
 
 const JUMP_SECONDS: i64 = 3600;
 
-/// Time limit for a restarted JournalNode to be in step again before the next one is restarted;
-/// longer than the NameNodes take to roll the log. It never is while an earlier fault keeps the
-/// writer away.
+/// Timeout for a restarted JournalNode to be in sync before the next one is restarted. It is longer
+/// than the log roll interval. The node never gets in sync while an earlier fault blocks the
+/// writer.
 const IN_STEP_LIMIT: Duration = Duration::from_secs(25);
 
 const NAMENODE: UserProcess = UserProcess::NameNode;
@@ -27,7 +27,7 @@ const CONTROLLER: UserProcess = UserProcess::Controller;
 
 const JOURNALNODE: UserProcess = UserProcess::JournalNode;
 
-/// Does to the hosts what the plan says, and undoes all of it.
+/// Injects the planned faults into the hosts, and heals them.
 #[derive(Debug, Default)]
 pub struct Nemesis {
     /// Nodes whose journal's file system is full or broken.
@@ -38,7 +38,8 @@ pub struct Nemesis {
 }
 
 impl Nemesis {
-    /// Does it, and returns once it was held for as long as it should. `active` is on which host.
+    /// Injects a step's fault, and returns after its hold time. `active` is the active NameNode's
+    /// host.
     pub fn inflict(&mut self, hosts: &mut UserHosts, active: &str, step: Step) -> Result<()> {
         let begun = Instant::now();
         let hold = Duration::from_millis(step.hold_ms);
@@ -110,7 +111,7 @@ impl Nemesis {
             hosts.signal(name, process, Signal::CONT)?;
         }
         for node in std::mem::take(&mut self.unhealthy) {
-            // As an operator does with a failed disk, once it is sound again.
+            // Restart the node, as an operator does after repairing a disk.
             hosts.kill(node, JOURNALNODE)?;
         }
         let mut started = Vec::new();
@@ -129,7 +130,7 @@ pub(super) fn name(node: Node) -> &'static str {
     QUORUM[usize::from(node.0 - 1)]
 }
 
-/// Journals first: a NameNode that finds no majority of them ends.
+/// Returns all processes, JournalNodes first, because a NameNode exits if it finds no quorum.
 fn everything() -> impl Iterator<Item = (&'static str, UserProcess)> {
     let on = |process| move |name| (name, process);
     let journals = QUORUM.into_iter().map(on(JOURNALNODE));
@@ -144,7 +145,7 @@ fn stutter(hosts: &mut UserHosts, node: &str, step: Step) -> Result<()> {
     })
 }
 
-/// Switches on and off for as long as the step is held; off at the end.
+/// Toggles a fault during the step's hold time, and leaves it off.
 pub(super) fn moments(step: Step, mut switch: impl FnMut(bool) -> Result<()>) -> Result<()> {
     let mut rng = ChaCha8Rng::seed_from_u64(step.seed);
     let mut left_ms = step.hold_ms;
@@ -159,11 +160,11 @@ pub(super) fn moments(step: Step, mut switch: impl FnMut(bool) -> Result<()>) ->
     switch(false)
 }
 
-/// Restarts one JournalNode after the other. One that hands over is in step all the time, and the
-/// next one follows at once.
+/// Does a rolling restart of the JournalNodes. A node that hands over stays in sync, so the next
+/// one follows immediately.
 fn restart_journalnodes(hosts: &mut UserHosts) -> Result<()> {
     for node in QUORUM {
-        // A frozen one ends when it wakes up.
+        // A suspended node exits only after it is resumed.
         hosts.signal(node, JOURNALNODE, Signal::CONT)?;
         let how = hosts.restart(node, JOURNALNODE)?;
         hosts.await_listening(node)?;
@@ -201,9 +202,9 @@ pub enum Role {
 /// The direction of a clock jump of one hour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Jump {
-    /// Into what is to come.
+    /// Into the future.
     Forward,
-    /// Into what has been.
+    /// Into the past.
     Back,
 }
 
@@ -250,7 +251,7 @@ pub enum Fault {
     Delay(Role),
     /// The wall clock of a NameNode's host jumps.
     JumpClock(Role, Jump),
-    /// The host of a JournalNode and a ZooKeeper voter is cut off.
+    /// The host of a JournalNode and a ZooKeeper voter is partitioned.
     IsolateNode(Node),
     /// Packets from that host are lost in bursts.
     LoseBursts(Node),
@@ -260,15 +261,15 @@ pub enum Fault {
     DelayNode(Node),
     /// The wall clock of a JournalNode jumps.
     JumpNodeClock(Node, Jump),
-    /// A JournalNode that is stopped every other moment: all its answers are late.
+    /// A JournalNode is repeatedly suspended and resumed, so all its responses are late.
     Stutter(Node),
     /// No room is left on a journal's file system.
     FillDisk(Node),
     /// A journal's file system aborts and becomes read-only, with files open.
     DiskError(Node),
-    /// Every JournalNode is ended and started again, one after the other.
+    /// A rolling restart of all JournalNodes.
     RestartJournalNodes,
-    /// Every controller is ended and started again, one after the other.
+    /// A rolling restart of all controllers.
     RestartControllers,
 }
 

@@ -9,13 +9,14 @@ use crate::ha::{NAMENODES, QUORUM, UserHosts};
 use crate::lab::SlowLink;
 
 const CLIENT: &str = "client";
-/// Of a lossy link. More, and a connection of TCP no longer lives; less, and few calls notice.
+/// The loss rate of a lossy link. With more, TCP connections break; with less, few calls are
+/// affected.
 const LOST_PERCENT: u32 = 15;
-/// Of a slow link: from another town to another continent.
+/// The delay of a slow link, from regional to intercontinental.
 const DELAY_MS: Range<u64> = 20..400;
-/// Of a JournalNode: RPC and HTTP.
+/// A JournalNode's RPC and HTTP ports.
 const JOURNALNODE_PORTS: [u16; 2] = [8485, 8480];
-/// Of a ZooKeeper server: for clients, and among each other, since an observer may be on the host.
+/// ZooKeeper's client port and its peer ports, which matter because the host may run an observer.
 const ZOOKEEPER_PORTS: [u16; 3] = [2181, 2888, 3888];
 
 type HostOf<'a> = &'a dyn Fn(Role) -> &'static str;
@@ -23,14 +24,14 @@ type HostOf<'a> = &'a dyn Fn(Role) -> &'static str;
 /// The current faults in the network between the hosts.
 #[derive(Debug, Default)]
 pub(super) struct Network {
-    /// Hosts whose packets wait.
+    /// Hosts whose packets are delayed.
     slow: BTreeMap<&'static str, SlowLink>,
     /// Whether there is any filter.
     filtered: bool,
 }
 
 impl Network {
-    /// Does what is a matter of the network.
+    /// Injects the step's fault if it is a network fault.
     pub(super) fn harm(&mut self, hosts: &UserHosts, step: Step, host: HostOf) -> Result<()> {
         self.filtered = true;
         let lab = &hosts.lab;

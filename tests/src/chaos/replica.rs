@@ -13,11 +13,11 @@ use crate::inspect::{JournalDir, SegmentFile};
 pub struct Transaction {
     /// The code of the edit operation.
     pub opcode: u8,
-    /// All of it.
+    /// The whole encoded transaction.
     pub bytes: Vec<u8>,
 }
 
-/// The finished segments of one JournalNode.
+/// The finalized segments of one JournalNode.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Replica {
     /// The name of the JournalNode.
@@ -29,8 +29,8 @@ pub struct Replica {
 }
 
 impl Replica {
-    /// Reads those of all JournalNodes, up to the last transaction that all have finished now:
-    /// NameNodes finish further segments while these are read.
+    /// Reads the replicas of all JournalNodes, up to the last transaction that all have finalized
+    /// now. NameNodes finalize more segments during the read.
     pub fn of_all(journals: &[JournalDir]) -> Result<Vec<Self>> {
         let ends = journals.iter().map(|dir| Ok(dir.finalized()?.last().map_or(0, |it| it.last)));
         let ends = ends.collect::<Result<Vec<_>>>()?;
@@ -38,8 +38,8 @@ impl Replica {
         QUORUM.into_iter().zip(journals).map(|(node, dir)| Self::read(node, dir, last)).collect()
     }
 
-    /// Reads those that begin up to a transaction. Damage is an error, and so is a file that is not
-    /// what its name says.
+    /// Reads the segments that begin at or before `last`. Fails if a file is corrupt or does not
+    /// match its name.
     pub fn read(node: &str, dir: &JournalDir, last: u64) -> Result<Self> {
         let mut replica = Self { node: node.to_owned(), ..Self::default() };
         for segment in dir.finalized()?.into_iter().filter(|it| it.first <= last) {

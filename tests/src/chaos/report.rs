@@ -27,11 +27,11 @@ pub struct Event {
 pub struct Totals {
     /// Operations that were acknowledged.
     pub acknowledged: usize,
-    /// Operations with an unknown end.
+    /// Operations with an unknown outcome.
     pub unknown: usize,
     /// The longest time without an acknowledgement.
     pub longest_pause_ms: u64,
-    /// Finished segments on each JournalNode.
+    /// Finalized segments on each JournalNode.
     pub segments: usize,
     /// Transactions that were compared on all of them.
     pub transactions: usize,
@@ -110,8 +110,8 @@ impl Totals {
     }
 }
 
-/// Judges a whole run by what is in its folder and in its journals: notes how much there is, and
-/// what must never be seen. Damage in a journal is an error.
+/// Checks a whole run from its folder and its journals, and adds totals and violations to the
+/// report. Fails if a journal is corrupt.
 pub fn judge(root: &Path, journals: &[JournalDir], report: &mut Report) -> Result<()> {
     let (history, held) = (Clients::recorded(root)?, Clients::listed(root)?);
     let (replicas, writings) = (Replica::of_all(journals)?, Writing::of_all(root)?);
@@ -164,8 +164,8 @@ impl Kept {
         Self { root: root.to_owned() }
     }
 
-    /// Judges the run once more, by the checks of now: the end may have been found guilty by a
-    /// check that was wrong. What stopped a run before its end stays.
+    /// Checks the run again with the current checks, in case a faulty check failed it. An error
+    /// that aborted the run stays in the report.
     pub fn judge(&self) -> Result<Report> {
         let file = self.root.join(Self::REPORT);
         let text = fs::read(&file).with_context(|| format!("no report: {}", file.display()))?;

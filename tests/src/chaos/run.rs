@@ -94,9 +94,9 @@ impl Run {
         Ok(())
     }
 
-    /// Waits until one NameNode is active, the other standby, and clients write. A process that
-    /// ends meanwhile is started again: a fenced NameNode does, and one seconds later whose
-    /// journals were restarted within a segment (HDFS-15060).
+    /// Waits until one NameNode is active, the other is standby, and clients write. Restarts any
+    /// process that exits meanwhile. A fenced NameNode exits, and so does, seconds later, a
+    /// NameNode whose JournalNodes were restarted within a segment (HDFS-15060).
     fn converge(&mut self) -> Result<&'static str> {
         let goal = self.clients.acknowledged()? + SOME;
         wait_until("one active, one standby, and clients that write", CONVERGENCE_LIMIT, || {
@@ -134,7 +134,8 @@ impl Run {
 /// Faults of one round, the second on top of the first.
 const FAULTS_PER_ROUND: usize = 2;
 
-/// The longest hold is more than a session and a NameNode's patience with its log are apart.
+/// The longest hold exceeds the difference between the session timeout and the NameNode's edit log
+/// timeout.
 const HOLD_MS: std::ops::Range<u64> = 2_000..9_000;
 
 /// One fault, and how long it is left alone before what comes next.
@@ -142,7 +143,7 @@ const HOLD_MS: std::ops::Range<u64> = 2_000..9_000;
 pub struct Step {
     /// The fault to inject.
     pub fault: Fault,
-    /// For how long nothing else is.
+    /// The time to wait before the next action.
     pub hold_ms: u64,
     /// Decides the details of faults that have some.
     pub seed: u64,
@@ -156,7 +157,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Plans that many rounds. Faults are dealt from a shuffled pack, so that none waits for long.
+    /// Plans the rounds. Faults are drawn without replacement, so that each fault occurs soon.
     pub fn of(seed: u64, rounds: usize) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let mut pack = Vec::new();
@@ -173,7 +174,8 @@ impl Plan {
     }
 }
 
-/// Returns properties that shorten the waits of the user's files: a round has seconds, not minutes.
+/// Returns properties that shorten the timeouts of the user's site files, so that a round takes
+/// seconds instead of minutes.
 pub fn impatient() -> Site {
     let mut site = Site::new();
     site.set("ha.zookeeper.session-timeout.ms", 4000)
@@ -185,10 +187,10 @@ pub fn impatient() -> Site {
         .set("ipc.client.rpc-timeout.ms", 5000)
         .set("ipc.client.connect.max.retries.on.timeouts", 1)
         .set("dfs.client.failover.sleep.max.millis", 1000)
-        // Segments of a round, not of an hour, and what was missed is fetched within one.
+        // Roll segments, and fetch missed ones, within a round instead of an hour.
         .set("dfs.ha.log-roll.period", 15)
-        // A NameNode that starts again in the second hour reads an image, and the journals keep it
-        // all.
+        // A NameNode that restarts late in a long run loads an fsimage, while the journals retain
+        // all edits.
         .set("dfs.namenode.checkpoint.period", 120)
         .set("dfs.namenode.num.extra.edits.retained", 1_000_000_000)
         .set("dfs.namenode.max.extra.edits.segments.retained", 1_000_000)

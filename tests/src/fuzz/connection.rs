@@ -15,8 +15,8 @@ use hadoop_proto::qjournal::{
 use hadoop_proto::{Message, Required, decode};
 use journalnode::editlog::{MIN_OP_BYTES, split};
 
-/// Checks a server without SASL. The first byte says in which pieces the rest arrives, and whether
-/// callers are asked for their rights.
+/// Checks a server without SASL. The first byte selects the chunk size for the remaining input, and
+/// whether authorization is enabled.
 pub(super) fn check(data: &[u8]) {
     let Some((how, stream)) = data.split_first() else { return };
     let authorize = how & 1 == 1;
@@ -39,8 +39,8 @@ pub(super) fn check(data: &[u8]) {
     }
 }
 
-/// Longest packet that the connection and the decoder under test take, in bytes: beyond the
-/// decoder's inbox, so that both of its ways are gone.
+/// The maximum packet size of the connection and the decoder under test, in bytes. It exceeds the
+/// decoder's inbox, so that both of the decoder's code paths are exercised.
 pub(super) const LIMIT_BYTES: usize = 40 * 1024;
 
 /// A reaction of a connection to a stream of bytes.
@@ -120,7 +120,7 @@ fn check_message<M: Message + Required + Default + PartialEq>(bytes: &Bytes) {
     }
 }
 
-/// Checks that the operations of a batch lie side by side from its first byte on.
+/// Checks that the operations of a batch are contiguous from its first byte.
 fn check_records(records: &[u8]) {
     let mut at = 0;
     for op in split(records) {
@@ -132,7 +132,7 @@ fn check_records(records: &[u8]) {
     assert_eq!(at, records.len());
 }
 
-/// Checks the decoder of frames. The first byte says in which pieces the rest arrives.
+/// Checks the frame decoder. The first byte selects the chunk size for the remaining input.
 pub(super) fn check_frames(data: &[u8]) {
     let Some((size, stream)) = data.split_first() else { return };
     let size = 1 + usize::from(*size) * 97;
@@ -184,7 +184,7 @@ fn decode_frames(stream: &[u8], size: usize) -> (Vec<Bytes>, Option<FrameError>)
     (frames, None)
 }
 
-/// Checks that the message that is cut off, its delimiter and the rest are the whole.
+/// Checks that the delimiter, the split-off message and the remainder add up to the input.
 fn check_delimited(mut rest: Bytes) {
     loop {
         let before = rest.clone();

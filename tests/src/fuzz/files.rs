@@ -80,8 +80,8 @@ fn check_limits(file: &[u8], found: Scan) {
     }
 }
 
-/// From any operation in front of the first damage, a scan finds what may be vouched for of the
-/// whole.
+/// Checks that a scan resumed at any operation before the first corruption agrees with the valid
+/// part of the whole file.
 fn check_resumed(file: &[u8], records: &[Record], found: Scan) {
     let Some(header) = found.header else { return };
     let mut highest = None;
@@ -100,7 +100,7 @@ fn check_resumed(file: &[u8], records: &[Record], found: Scan) {
     }
 }
 
-/// Checks that a file that passes as a finished segment has no damage, and has what the scan found.
+/// Checks that a file that passes as a finalized segment has no damage, and has what the scan found.
 fn check_verified(file: &[u8], records: &[Record], found: Scan) {
     let (Some(first), Some(last)) = (records.iter().find_map(txid), found.last) else { return };
     let Ok(extent) = verify(file, TxId(first), last) else { return };

@@ -1,5 +1,5 @@
-//! The rules that every decoder of bytes from outside must keep, whatever the bytes: one function
-//! per kind of input, which panics if the input breaks a rule.
+//! Invariants that every decoder of untrusted input must keep. There is one function per kind of
+//! input, and it panics if an invariant is violated.
 //!
 //! libFuzzer calls these functions with inputs of its own (`tests/fuzz/targets`, `scripts/fuzz`);
 //! an ordinary test calls them with every file of `tests/fuzz/corpus` (`tests/fuzz/replay.rs`).

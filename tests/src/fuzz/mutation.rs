@@ -9,7 +9,8 @@ const ODD: [i64; 9] = [0, -1, 1, 17, 255, -12345, i32::MAX as i64, i64::MAX, i64
 /// Changes to one file, at most.
 const MAX_CHANGES: u32 = 4;
 
-/// Damages an edits file as a disk, a crash or an enemy might. The same seed, the same damage.
+/// Corrupts an edits file as a disk, a crash or an attacker might. The seed determines the
+/// corruption.
 #[derive(Debug)]
 pub struct Mutation {
     random: ChaCha8Rng,
@@ -46,7 +47,8 @@ impl Mutation {
         }
     }
 
-    /// Half of the time where an operation begins: there a reader decides most.
+    /// Picks an offset. Half of the time it is the start of an operation, where a reader makes most
+    /// decisions.
     fn place(&mut self, file: &[u8]) -> usize {
         match self.op(file) {
             Some((offset, _)) if self.random.random_bool(0.5) => offset,
@@ -118,7 +120,7 @@ impl Mutation {
     }
 }
 
-/// Gives an operation the checksum that belongs to it.
+/// Recomputes an operation's checksum.
 fn seal(op: &mut [u8]) {
     let Some((content, checksum)) = op.split_last_chunk_mut::<4>() else { return };
     *checksum = crc32fast::hash(content).to_be_bytes();

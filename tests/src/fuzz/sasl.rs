@@ -19,8 +19,8 @@ const SEAL: u8 = b'S';
 /// The only first token that is taken.
 const TICKET: &[u8] = b"AP-REQ";
 
-/// Checks a server with Kerberos, whose cryptography is a byte in front. The first byte says in
-/// which pieces the rest arrives, and what protects it.
+/// Checks a server with a fake Kerberos, whose encryption only prepends a byte. The first input
+/// byte selects the chunk size and the protection level.
 pub(super) fn check(data: &[u8]) {
     let Some((how, stream)) = data.split_first() else { return };
     let settings = settings(PROTECTIONS[usize::from(how & 3)]);
@@ -112,7 +112,7 @@ impl GssContext for Context {
 mod tests {
     use super::*;
 
-    /// Without it all of the corpus might end at the first message.
+    /// Guards against a corpus in which every input fails at the first message.
     #[test]
     fn the_corpus_has_negotiations_that_lead_to_calls() {
         let seeds: [(&str, &[u8], usize); 3] = [

@@ -129,7 +129,7 @@ impl HaBuilder {
     }
 }
 
-/// Returns Java's times, cut to what a test on one machine needs.
+/// Returns Hadoop's failover timeouts, shortened for a test on one machine.
 fn failover_pace() -> Site {
     let mut site = Site::new();
     site.set("dfs.ha.automatic-failover.enabled", true)
@@ -176,7 +176,7 @@ impl Realm {
         &mut self.kdc
     }
 
-    /// Starts a ZooKeeper that knows its clients by Kerberos.
+    /// Starts a ZooKeeper that authenticates clients with Kerberos.
     pub(super) fn coordination(&self, root: &Path) -> Result<Coordination> {
         let keytab = self.kdc.keytab("zookeeper", &["zookeeper/localhost"])?;
         let principal = format!("zookeeper/localhost@{REALM}");

@@ -13,7 +13,7 @@ use crate::inspect::JournalDir;
 use crate::process::{Daemon, wait_until};
 use crate::ssh::Sshd;
 
-/// Time limit for a failover on a busy machine, with every retry that Java knows.
+/// Timeout for a failover on a busy machine, with every retry that Java knows.
 const FAILOVER_LIMIT: Duration = Duration::from_secs(90);
 
 /// A cluster whose NameNodes have a failover controller each. Everything dies when it is dropped.
@@ -108,13 +108,13 @@ impl HaCluster {
         Ok(())
     }
 
-    /// Opens a session of its own to look at the znodes of the controllers.
+    /// Opens a separate session for reading the controllers' znodes.
     pub fn look_at_znodes(&self) -> Result<ElectorZnodes> {
         let quorum = self.coordination.quorum();
         ElectorZnodes::connect(&quorum, NAMESERVICE, self.credentials.as_deref())
     }
 
-    /// Returns the znodes of the controllers, in a session that all looks share.
+    /// Returns the controllers' znodes, read through a shared session.
     pub fn znodes(&self) -> Result<&ElectorZnodes> {
         if let Some(known) = self.znodes.get() {
             return Ok(known);
@@ -151,7 +151,7 @@ impl HaCluster {
             .map_err(|error| self.explain(error))
     }
 
-    /// Waits until a controller has logged something that `what` is part of.
+    /// Waits until a controller's log contains `what`.
     pub fn await_logged(&self, controller: usize, what: &str) -> Result<()> {
         let controller = &self.controllers[controller];
         wait_until(&format!("\"{what}\" in the log"), FAILOVER_LIMIT, || {
@@ -176,7 +176,7 @@ impl HaCluster {
         Ok(())
     }
 
-    /// Has the active NameNode, which is that one, end the open segment and start the next.
+    /// Rolls the edit log of the active NameNode, whose index is `active`.
     pub fn roll(&self, active: usize) -> Result<()> {
         self.client()?.dfsadmin(&["-fs", &self.namenodes[active].uri(), "-rollEdits"]).map(drop)
     }

@@ -110,7 +110,7 @@ impl ElectorZnodes {
         self.node("ActiveBreadCrumb")
     }
 
-    /// Returns the session that the lock lives with.
+    /// Returns the session that owns the ephemeral lock znode.
     pub fn lock_session(&self) -> Result<Option<i64>> {
         let path = format!("{}/ActiveStandbyElectorLock", self.parent);
         let stat = self.runtime.block_on(self.client.exists(&path))?;

@@ -13,8 +13,8 @@ use rustix::process::Pid;
 use crate::lab::LabHost;
 use crate::process::{Launcher, wait_until};
 
-/// Answers for the wall clock instead of the C library, and leaves all waits alone. libfaketime
-/// answers for waits too; a JVM under it was seen to need a whole processor while idle.
+/// The source of a library that overrides the wall clock and leaves timed waits alone. libfaketime
+/// overrides waits too, and an idle JVM under it was seen to use a whole CPU.
 const SOURCE: &str = include_str!("clock.c");
 /// By how many seconds the clock is wrong.
 const OFFSET: &str = "clock";
@@ -28,12 +28,12 @@ pub struct HostClock<'a> {
 }
 
 impl<'a> HostClock<'a> {
-    /// Returns that of this host.
+    /// Returns the clock of this host.
     pub fn of(host: &'a LabHost) -> Self {
         Self { host }
     }
 
-    /// Makes it, as right as the machine's. Daemons that were started before do not see it.
+    /// Creates the clock with no offset. Daemons that are already running do not use it.
     pub fn create(&self) -> Result<()> {
         fs::write(self.file(OFFSET), 0i64.to_ne_bytes())?;
         let source = self.file("clock.c");
@@ -48,11 +48,11 @@ impl<'a> HostClock<'a> {
     /// Sets the clock ahead or back by this many seconds, also for running daemons.
     pub fn set(&self, seconds: i64) -> Result<()> {
         let file = OpenOptions::new().write(true).open(self.file(OFFSET))?;
-        // In place: daemons have it mapped.
+        // Write in place, because the daemons have the file mapped.
         Ok(file.write_all_at(&seconds.to_ne_bytes(), 0)?)
     }
 
-    /// Runs a daemon by it.
+    /// Returns a launcher whose daemons use this clock.
     pub fn launcher(&self, launcher: &Launcher) -> Launcher {
         if !self.file(LIBRARY).exists() {
             return launcher.clone();
@@ -68,16 +68,16 @@ impl<'a> HostClock<'a> {
     }
 }
 
-/// Enough for hours of a run's segments. Nothing is taken of the machine's disk before it is used.
+/// Enough for hours of segments. The image is sparse, so unused space costs nothing.
 const SIZE_BYTES: u64 = 1 << 30;
-/// Left for the end of a filling, so that not even a block is.
+/// The space left for the last phase of filling the disk, after which not even one block is free.
 const REST_BYTES: u64 = 1 << 20;
 const MOUNT_POINT: &str = "/var/hadoop/journal";
 /// The file that fills the disk.
 const BALLAST: &str = "ballast";
 const DETACH_LIMIT: Duration = Duration::from_secs(20);
-/// Mounts the file system in the namespace of the process that comes of it, and nowhere else: when
-/// that process ends, it is unmounted. A new start finds the room that was taken.
+/// A script that mounts the file system only in the launched process's mount namespace, so it is
+/// unmounted when the process exits. A restart frees the space that was filled.
 const MOUNT: &str = r#"set -e
 e2fsck -p "$1" >&2 || [ $? -le 1 ]
 mkdir -p "$2"
@@ -97,12 +97,12 @@ impl<'a> JournalDisk<'a> {
     /// Its file, in the host's `/var/hadoop`.
     pub const IMAGE: &'static str = "journal.img";
 
-    /// Returns that of this host.
+    /// Returns the journal disk of this host.
     pub fn of(host: &'a LabHost) -> Self {
         Self { host }
     }
 
-    /// Makes it. The JournalNode must not have been started yet.
+    /// Creates the file system. The JournalNode must not have been started yet.
     pub fn create(&self) -> Result<()> {
         File::create(self.image())?.set_len(SIZE_BYTES)?;
         let status =
@@ -116,13 +116,13 @@ impl<'a> JournalDisk<'a> {
         self.image().exists()
     }
 
-    /// Runs a JournalNode on it.
+    /// Returns a launcher that runs a JournalNode on this file system.
     pub fn launcher(&self) -> Result<Launcher> {
         let launcher = self.host.launcher();
         if !self.exists() {
             return Ok(launcher);
         }
-        // Mounted a second time while the first is on its way out, it would be torn apart.
+        // Mounting the image again while it is still being unmounted would corrupt it.
         wait_until("the journal's file system to be unmounted", DETACH_LIMIT, || {
             let attached = Command::new("losetup").arg("-j").arg(self.image()).output()?;
             Ok(attached.stdout.is_empty().then_some(()))
@@ -130,20 +130,20 @@ impl<'a> JournalDisk<'a> {
         Ok(launcher.then(["sh", "-c", MOUNT, "mount", "/var/hadoop/journal.img", MOUNT_POINT]))
     }
 
-    /// Returns its root, by way of the process that it is mounted for.
+    /// Returns the file system's root, as seen through the process that has it mounted.
     pub fn seen_by(process: Pid) -> PathBuf {
         Path::new("/proc")
             .join(process.as_raw_nonzero().to_string())
             .join("root/var/hadoop/journal")
     }
 
-    /// Takes all the room there is.
+    /// Fills all free space.
     pub fn fill(process: Pid) -> Result<()> {
         let mut ballast = File::create(Self::seen_by(process).join(BALLAST))?;
         let room = fstatvfs(&ballast)?;
         let most_bytes = (room.f_bavail * room.f_frsize).saturating_sub(REST_BYTES);
         match fallocate(&ballast, FallocateFlags::empty(), 0, most_bytes) {
-            // The JournalNode has grown its segment meanwhile: all the sooner it is full.
+            // The JournalNode has grown its segment meanwhile, so the disk is full earlier.
             Ok(()) | Err(Errno::NOSPC) => {}
             Err(error) => return Err(error.into()),
         }
@@ -198,7 +198,8 @@ mod tests {
 
     const SHOW: &str = r#"$| = 1; while (1) { print time, " ", int clock_gettime(CLOCK_MONOTONIC), "\n"; select undef, undef, undef, 0.1 }"#;
 
-    /// Returns the last line once its wall clock is that wrong: wall clock and monotonic seconds.
+    /// Waits until the logged wall clock has this offset, and returns the wall-clock and monotonic
+    /// seconds.
     fn shown(log: &Path, wrong_seconds: i64) -> (i64, i64) {
         wait_until(
             &format!("a clock that is {wrong_seconds} s wrong"),

@@ -28,7 +28,7 @@ pub const QUORUM: [&str; 3] = ["node1", "node2", "node3"];
 /// The name that stands for all of them.
 pub const JOURNALS: &str = "journals";
 
-/// In the order of their numbers; the last one observes.
+/// The ZooKeeper hosts, ordered by server ID. The last one is an observer.
 const ZOOKEEPERS: [&str; 4] = ["node1", "node2", "node3", "nn01"];
 
 /// The hosts with a NameNode, its controller and an sshd.
@@ -54,7 +54,7 @@ pub struct UserHosts {
     pub(super) namenodes: BTreeMap<String, Daemon>,
     pub(super) controllers: BTreeMap<String, Daemon>,
     _sshds: Vec<Sshd>,
-    /// The network between them. Dropped last: with it go the namespaces.
+    /// The network between the hosts. It is dropped last, because that removes the namespaces.
     pub lab: Lab,
 }
 
@@ -215,7 +215,7 @@ impl UserHosts {
         Ok(())
     }
 
-    /// Runs `hdfs namenode <args>` on a host, to its end.
+    /// Runs `hdfs namenode <args>` on a host and waits for it to exit.
     pub fn namenode_command(&self, name: &str, args: &[&str]) -> Result<()> {
         let (what, log) =
             (format!("{name} {}", args.join(" ")), self.lab.host(name)?.log("namenode"));
@@ -234,7 +234,7 @@ impl UserHosts {
         Ok(())
     }
 
-    /// Returns the NameNode's process id.
+    /// Returns the NameNode's PID.
     pub fn namenode_pid(&self, name: &str) -> Result<Pid> {
         Ok(self.namenodes.get(name).context("not running")?.pid())
     }
@@ -244,7 +244,7 @@ impl UserHosts {
         self.namenodes.remove(name).context("not running")?.kill()
     }
 
-    /// Waits until a NameNode ends by itself, having logged something that `what` is part of.
+    /// Waits until a NameNode exits on its own with `what` in its log.
     pub fn await_namenode_end(&mut self, name: &str, what: &str) -> Result<()> {
         let mut daemon = self.namenodes.remove(name).context("not running")?;
         let ended = daemon.await_exit(LIMIT).map_err(|error| daemon.explain(error))?;
@@ -277,7 +277,7 @@ impl UserHosts {
         run_to_end(&format!("{to} rsync"), rsync, &host.log("rsync"), LIMIT)
     }
 
-    /// Runs the controller's binary with arguments on a host, to its end.
+    /// Runs the controller's binary with arguments on a host and waits for it to exit.
     pub fn controller_command(
         &self,
         name: &str,
@@ -290,7 +290,7 @@ impl UserHosts {
         run_to_end(&format!("{name} zkfc {}", args.join(" ")), command, &host.log("zkfc"), LIMIT)
     }
 
-    /// Runs one of the tools in our controller's binary on a host, to its end.
+    /// Runs one of the tools in our controller's binary on a host and waits for it to exit.
     pub fn tool(&self, name: &str, args: &[&str]) -> Result<()> {
         let host = self.lab.host(name)?;
         let mut command = host.launcher().command(built_binary("zkfc-rs")?);
@@ -356,7 +356,7 @@ impl UserHosts {
         waited.map_err(|error| self.explain(error))
     }
 
-    /// Waits until the controller of a host has logged something that `what` is part of.
+    /// Waits until the log of a host's controller contains `what`.
     pub fn await_logged(&self, name: &str, what: &str) -> Result<()> {
         let log = self.lab.host(name)?.log("zkfc");
         let waited = wait_until(&format!("\"{what}\" in {}", log.display()), LIMIT, || {
@@ -449,10 +449,10 @@ const NAMENODES2: [(&str, &str); 2] = [("nn01", "nn1"), ("nn02", "nn2")];
 /// Within this, the syncers must have fetched what a JournalNode missed.
 const SYNC_LIMIT: Duration = Duration::from_secs(120);
 
-/// The whole nameservice: brought up, and how it stands.
+/// Starting the whole nameservice, and querying its state.
 impl UserHosts {
-    /// Starts a user's cluster under `root`, everything of ours in it: nn1 active, nn2 standby.
-    /// Journals have file systems of their own, and hosts clocks of their own.
+    /// Starts a user's cluster with `journalnode` and `zkfc-rs` under `root`: nn1 active, nn2
+    /// standby. Each journal has its own file system, and each host its own clock.
     pub fn bring_up(root: &std::path::Path, more: &Site) -> Result<Self> {
         let mut hosts = Self::create(root, KeyKind::EcdsaPem, more)?;
         for node in QUORUM {
@@ -480,7 +480,7 @@ impl UserHosts {
         self.start_namenodes(controllers, namenode_args)
     }
 
-    /// Starts the NameNodes and their controllers. The first to be there is the first to be active.
+    /// Starts the NameNodes and their controllers. The one that starts first becomes active.
     pub fn start_namenodes(
         &mut self,
         controllers: [FailoverControllerKind; 2],
@@ -516,7 +516,7 @@ impl UserHosts {
         Ok(self.client().haadmin(&["-getServiceState", id])?.trim().to_owned())
     }
 
-    /// Waits until all JournalNodes have the same finished segments.
+    /// Waits until all JournalNodes have the same finalized segments.
     pub fn await_equal_segments(&self) -> Result<()> {
         let dirs = self.journal_dirs()?;
         wait_until("the same finished segments on every JournalNode", SYNC_LIMIT, || {

@@ -10,7 +10,7 @@ use super::UserHosts;
 use crate::hadoop::{FailoverControllerKind, http_body};
 use crate::process::{Daemon, wait_until};
 
-/// Time limit for an orderly end.
+/// Timeout for a graceful shutdown.
 const END_LIMIT: Duration = Duration::from_secs(20);
 
 const JOURNALNODE_HTTP_PORT: u16 = 8480;
@@ -20,11 +20,11 @@ const CONTROLLER_HTTP_PORT: u16 = 8029;
 /// A process of a user's cluster that can be ended and started again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UserProcess {
-    /// Ours, on node1 to node3.
+    /// `journalnode`, on node1 to node3.
     JournalNode,
     /// Hadoop's, on nn01 and nn02.
     NameNode,
-    /// Ours, beside each NameNode.
+    /// `zkfc-rs`, next to each NameNode.
     Controller,
 }
 
@@ -48,7 +48,7 @@ impl fmt::Display for UserProcess {
 }
 
 impl UserHosts {
-    /// Whether the process runs; frozen is running.
+    /// Whether the process is running. A suspended process counts as running.
     pub fn is_running(&mut self, name: &str, process: UserProcess) -> Result<bool> {
         let daemon = self.daemons(process).get_mut(name);
         daemon.map_or(Ok(false), |daemon| Ok(daemon.exited()?.is_none()))
@@ -71,7 +71,7 @@ impl UserHosts {
         Ok(())
     }
 
-    /// Sends SIGTERM and waits until it has ended.
+    /// Sends SIGTERM and waits until it has exited.
     pub fn end(&mut self, name: &str, process: UserProcess) -> Result<()> {
         if !self.is_running(name, process)? {
             return Ok(());
@@ -127,13 +127,13 @@ impl UserHosts {
         self.datanodes.drain(..).try_for_each(Daemon::kill)
     }
 
-    /// Returns its process id, if it runs.
+    /// Returns its PID, if it runs.
     pub fn pid(&mut self, name: &str, process: UserProcess) -> Result<Option<Pid>> {
         let running = self.is_running(name, process)?;
         Ok(running.then(|| self.daemons(process)[name].pid()))
     }
 
-    /// Whether a JournalNode is in step with its writer, or has none to be in step with.
+    /// Whether a JournalNode is in sync with its writer, or has no writer.
     pub fn is_ready(&self, node: &str) -> Result<bool> {
         let host = self.lab.host(node)?;
         let address = SocketAddrV4::new(host.address().parse()?, JOURNALNODE_HTTP_PORT);
@@ -149,7 +149,8 @@ impl UserHosts {
         Ok(metrics.lines().find(is_gauge).is_some_and(|line| line.ends_with(" 1")))
     }
 
-    /// Waits until a JournalNode listens, asked from its own host: others may be cut off.
+    /// Waits until a JournalNode listens. Checks from its own host, since others may be
+    /// partitioned.
     pub fn await_listening(&self, node: &str) -> Result<()> {
         let launcher = self.lab.host(node)?.launcher();
         wait_until(&format!("{node} to listen"), END_LIMIT, || {

@@ -8,14 +8,14 @@ use anyhow::{Result, bail, ensure};
 
 use crate::hadoop::state_at;
 
-/// Time between two questions to the same NameNode.
+/// The interval between polls of the same NameNode.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Asks every NameNode for its state, all the time, and knows for how long each was active.
+/// Polls every NameNode's state continuously, and records when each was active.
 ///
-/// A NameNode counts as active from one answer "active" to the next; a failure, another state or a
-/// question that hung in between ends the span. So two spans that overlap are two active
-/// NameNodes, however slow this machine is.
+/// A NameNode counts as active between two consecutive "active" responses. A failure, another state
+/// or a hung request ends the span. Overlapping spans therefore prove split-brain, however slow
+/// this machine is.
 #[derive(Debug)]
 pub struct Witness {
     stop: Arc<AtomicBool>,

@@ -72,14 +72,13 @@ impl ClassPath {
         &self.java
     }
 
-    /// Returns the classes of daemons as a JVM wants them in memory, where this Java keeps such
-    /// archives.
+    /// Returns the class data sharing archive of the daemons' classes, if this JVM supports one.
     pub fn archive(&self) -> Option<&Path> {
         self.archive.as_deref()
     }
 
-    /// Returns it as `java -cp` takes it. Site files go after it: an archive is for class paths
-    /// that begin alike.
+    /// Returns the class path for `java -cp`. Append the site files after it, because the archive
+    /// only applies to class paths with the same prefix.
     pub fn entries(&self) -> &str {
         &self.entries
     }

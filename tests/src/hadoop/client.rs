@@ -16,7 +16,7 @@ use crate::process::{Daemon, Launcher, Shared, start_time, wait_until};
 
 /// Longer than a client's own retries through a failover.
 const ANSWER_LIMIT: Duration = Duration::from_secs(180);
-/// Time limit for a controller to learn that its NameNode is healthy.
+/// Timeout for a controller to learn that its NameNode is healthy.
 const HEALTHY_LIMIT: Duration = Duration::from_secs(30);
 
 /// Hadoop's client and admin tools in a long-lived JVM (`tests/java/src/Driver.java`).
@@ -75,8 +75,8 @@ impl HdfsClient {
 
     /// Sends one command and waits for its answer; an exception on the Java side is an error.
     ///
-    /// Once more if a connection was at its end: Hadoop keeps idle ones for ten seconds, and
-    /// finds out at the next use that the NameNode has been restarted since.
+    /// Retries once if a connection was stale. Hadoop keeps idle connections for ten seconds, and
+    /// only notices a NameNode restart at the next use.
     pub fn call(&self, words: &[&str]) -> Result<String> {
         match self.call_once(words) {
             Err(error) if error.to_string().contains("java.io.EOFException") => {
@@ -112,8 +112,8 @@ impl HdfsClient {
         self.call(&[&["haadmin"], args].concat())
     }
 
-    /// Runs `hdfs haadmin -failover <from> <to>`, again as long as the controller of `to` has not
-    /// asked a NameNode for its health since that one started.
+    /// Runs `hdfs haadmin -failover <from> <to>`. Retries while the controller of `to` has not yet
+    /// checked the health of its newly started NameNode.
     pub fn fail_over(&self, from: &str, to: &str) -> Result<()> {
         let output =
             wait_until("a controller that knows its NameNode", HEALTHY_LIMIT, || {

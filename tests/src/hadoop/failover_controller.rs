@@ -11,13 +11,13 @@ use rustix::process::Signal;
 use super::{Site, add_tickets, java};
 use crate::process::{Daemon, Launcher, PortLease, built_binary, wait_until};
 
-/// Time limit for a controller to start serving: it first waits for ZooKeeper.
+/// Timeout for a controller to start serving: it first waits for ZooKeeper.
 const START_LIMIT: Duration = Duration::from_secs(60);
-/// Time limit for `-formatZK`.
+/// Timeout for `-formatZK`.
 const COMMAND_LIMIT: Duration = Duration::from_secs(60);
 
-/// Fences a NameNode of this machine. For Java's controller, whose sshfence now and then never ends:
-/// it begins to listen to a command that it has started already, and misses the end of a short one.
+/// A fencing method for a local NameNode. It is for Hadoop's ZKFC, whose sshfence sometimes hangs:
+/// it starts listening only after it has started a command, and misses the exit of a short one.
 pub const FENCE_BY_COMMAND: &str = "shell(! fuser $target_port/tcp || fuser -k $target_port/tcp)";
 
 /// The implementation of a failover controller.
@@ -75,7 +75,8 @@ impl FailoverController {
         Ok(Self { namenode: namenode.into(), kind, root, rpc, daemon: None, login: None })
     }
 
-    /// Sets the file by which Java's controller logs in to ZooKeeper; ours has a key for it.
+    /// Sets the JAAS file with which Hadoop's ZKFC logs in to ZooKeeper. `zkfc-rs` uses a
+    /// configuration key instead.
     pub fn log_in_by(&mut self, login: &Path) {
         self.login = Some(login.to_owned());
     }
@@ -88,7 +89,7 @@ impl FailoverController {
         site.write(&self.conf_dir())
     }
 
-    /// Runs it with arguments, such as `-formatZK`, to its end.
+    /// Runs it with arguments, such as `-formatZK` and waits for it to exit.
     pub fn run(&self, arguments: &[&str]) -> Result<ExitStatus> {
         let mut command = self.command()?;
         command.args(arguments);
@@ -121,7 +122,7 @@ impl FailoverController {
         self.daemon.take().context("not running")?.kill()
     }
 
-    /// Sends SIGTERM and waits until it has ended.
+    /// Sends SIGTERM and waits until it has exited.
     pub fn terminate(&mut self) -> Result<ExitStatus> {
         self.daemon.take().context("not running")?.terminate()
     }

@@ -16,7 +16,7 @@ const QUICK_OPTIONS: [&str; 7] = [
     "-XX:+UseSerialGC",
     "-Xshare:auto",
     "-XX:+UnlockDiagnosticVMOptions",
-    // A tenth of a start.
+    // Saves a tenth of the startup time.
     "-XX:-BytecodeVerificationRemote",
 ];
 
@@ -36,8 +36,8 @@ const JVM_OPTIONS: [&str; 5] = [
 pub enum Jvm {
     /// Quick to start and small: for tests, which are about bytes, not throughput.
     Quick,
-    /// As it comes, and as Hadoop's scripts start it: both compilers, and a heap and a collector of
-    /// the JVM's own choice.
+    /// The JVM's defaults, as Hadoop's scripts start it: both JIT compilers, and the default heap
+    /// size and garbage collector.
     AsInstalled,
 }
 
@@ -109,7 +109,7 @@ fn java_with(
     Ok(command)
 }
 
-/// Returns all words before the class in such a command.
+/// Returns the `java` command line up to the main class.
 pub fn java_words(conf_dir: &Path) -> Result<Vec<String>> {
     words_with(ClassPath::of_hadoop(Release::of(conf_dir)?.hadoop)?, Jvm::Quick, conf_dir)
 }

@@ -10,7 +10,7 @@ use super::{Jvm, Site, add_tickets, http_body, java_on};
 use crate::inspect::JournalDir;
 use crate::process::{Daemon, Launcher, PortLease, built_binary};
 
-/// Time limit for a JournalNode to start serving RPC and HTTP.
+/// Timeout for a JournalNode to start serving RPC and HTTP.
 const START_LIMIT: Duration = Duration::from_secs(60);
 
 /// The implementation of a JournalNode.
@@ -127,12 +127,12 @@ impl JournalNode {
         self.daemon.take().context("not running")?.kill()
     }
 
-    /// Sends SIGTERM and waits until it has ended.
+    /// Sends SIGTERM and waits until it has exited.
     pub fn terminate(&mut self) -> Result<ExitStatus> {
         self.daemon.take().context("not running")?.terminate()
     }
 
-    /// Has a node of ours hand over to a new process; what it says of it.
+    /// Makes a `journalnode` hand over to a new process, and returns what it logs about that.
     pub fn hand_over(&mut self) -> Result<String> {
         let daemon = self.daemon.as_mut().context("not running")?;
         daemon.be_replaced(START_LIMIT)

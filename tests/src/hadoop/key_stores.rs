@@ -22,9 +22,9 @@ const CREDENTIALS: &str = "org.apache.hadoop.security.alias.CredentialShell";
 /// The format of a `keytool` keystore.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoreKind {
-    /// Since Java 9.
+    /// The default since Java 9.
     Pkcs12,
-    /// Before.
+    /// The default before Java 9.
     Jks,
 }
 
@@ -37,15 +37,16 @@ impl StoreKind {
     }
 }
 
-/// A key, and trust in it, in both formats, as operators make them with the JDK's `keytool`: for
-/// daemons on this machine, which Java calls by name and ours by address.
+/// Keystores and truststores in both formats, created with the JDK's `keytool` as operators do.
+/// They are for local daemons, which Java clients reach by host name and the Rust clients by
+/// address.
 #[derive(Debug)]
 pub struct KeyStores {
     dir: PathBuf,
 }
 
 impl KeyStores {
-    /// Makes a key with a certificate that it signs itself.
+    /// Creates a key with a self-signed certificate.
     pub fn make(root: &Path) -> Result<Self> {
         let dir = root.join("stores");
         fs::create_dir_all(&dir)?;

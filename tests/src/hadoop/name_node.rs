@@ -9,9 +9,9 @@ use rustix::process::Signal;
 use super::{Jvm, Site, java_on, jmx_bean};
 use crate::process::{Daemon, Launcher, PortLease, run_to_end};
 
-/// Time limit for a NameNode to answer for its HA state.
+/// Timeout for a NameNode to answer for its HA state.
 const START_LIMIT: Duration = Duration::from_secs(120);
-/// Time limit for `-format`, `-bootstrapStandby` and similar commands.
+/// Timeout for `-format`, `-bootstrapStandby` and similar commands.
 const COMMAND_LIMIT: Duration = Duration::from_secs(120);
 
 /// A NameNode's ports and directories, and its process while it runs.
@@ -102,7 +102,7 @@ impl NameNode {
         self.daemon.take().context("not running")?.kill()
     }
 
-    /// Sends SIGTERM and waits until it has ended.
+    /// Sends SIGTERM and waits until it has exited.
     pub fn terminate(&mut self) -> Result<ExitStatus> {
         self.daemon.take().context("not running")?.terminate()
     }

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail};
 
 use crate::process::cache_dir;
 
-/// Written last, so that a folder of an interrupted download is not taken for whole.
+/// A marker file that is written last, so that an interrupted download is not taken as complete.
 pub(super) const COMPLETE: &str = "complete";
 
 /// The first release whose client is an artifact of its own.
@@ -114,7 +114,7 @@ pub(super) fn run(mut command: Command, program: &str, package: &str) -> Result<
     Ok(())
 }
 
-/// Returns the FNV-1a hash of 64 bits: it names a folder and guards nothing.
+/// Returns the 64-bit FNV-1a hash. It only names a folder, and is not used for security.
 pub(super) fn fingerprint(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3)
@@ -179,7 +179,7 @@ impl Release {
         Ok(Self { hadoop: hadoop.parse()?, zookeeper: zookeeper.parse()? })
     }
 
-    /// Has it run with the site files of `conf_dir`.
+    /// Selects this release for processes that use the site files in `conf_dir`.
     pub fn write(self, conf_dir: &Path) -> Result<()> {
         let text = format!("{} {}", self.hadoop, self.zookeeper);
         fs::write(conf_dir.join(FILE), text).with_context(|| format!("in {}", conf_dir.display()))

@@ -107,7 +107,8 @@ pub fn add_tickets(command: &mut Command, conf_dir: &Path) {
     if has_tickets(conf_dir) {
         let krb5_conf = conf_dir.join(KRB5_CONF);
         command.env("KRB5CCNAME", conf_dir.join(TICKETS));
-        // Java's launcher takes options from there, and the library of all others its file.
+        // The Java launcher reads its options, and the Kerberos library its file name, from the
+        // environment.
         let option = format!("-Djava.security.krb5.conf={}", krb5_conf.display());
         command.env("JDK_JAVA_OPTIONS", option).env("KRB5_CONFIG", krb5_conf);
     }

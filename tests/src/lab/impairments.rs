@@ -23,8 +23,8 @@ impl Lab {
         self.drop_both_ways(name, &["-p", "tcp", "-m", "multiport", "--ports", &ports])
     }
 
-    /// Lets everything that a host sends wait, each packet for a time in that range. It lasts until
-    /// `unfilter` and the end of what is returned.
+    /// Delays each packet that a host sends by a random time in this range. To end the delay, call
+    /// `unfilter` and drop the returned link.
     pub fn delay(&self, name: &str, delay_ms: Range<u64>, seed: u64) -> Result<SlowLink> {
         let host = self.host(name)?;
         let link = SlowLink::of(host, delay_ms, seed)?;
@@ -110,7 +110,7 @@ mod tests {
                     first.get_or_insert_with(|| begun.elapsed());
                     numbers.push(u32::from_be_bytes(bytes));
                 }
-                // By the end of another test's process.
+                // The exit of another test's process interrupted the call.
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(_) => break,
             }

@@ -29,13 +29,13 @@ const PREFIX: &str = "hdfsha";
 
 const BRIDGE: &str = "bridge0";
 
-/// A network card that no host has: what is sent there is lost.
+/// A MAC address that no host has, so packets sent to it are lost.
 const NOBODY: &str = "02:00:00:00:00:99";
 
 /// An address in the network that no host has.
 const NO_HOST: &str = "10.77.0.250";
 
-/// Time limit for killed processes to be gone.
+/// Timeout for killed processes to be gone.
 const END_LIMIT: Duration = Duration::from_secs(20);
 
 /// Hosts on a private bridge. Dropping it removes the namespaces, and with them every device.
@@ -73,17 +73,17 @@ impl Lab {
         host.with_context(|| format!("no host {name} in the lab"))
     }
 
-    /// Pulls the host's cable.
+    /// Disconnects the host from the network.
     pub fn cut(&self, name: &str) -> Result<()> {
         ip(&["-n", &self.switch, "link", "set", &self.host(name)?.port, "down"])
     }
 
-    /// Plugs it in again.
+    /// Reconnects the host.
     pub fn heal(&self, name: &str) -> Result<()> {
         ip(&["-n", &self.switch, "link", "set", &self.host(name)?.port, "up"])
     }
 
-    /// Loses on the way, without a word, whatever one host sends to another. The other way stays.
+    /// Silently drops all packets from one host to another. The opposite direction still works.
     pub fn lose(&self, from: &str, to: &str) -> Result<()> {
         let (from, to) = (self.host(from)?, self.host(to)?);
         ip(&[
@@ -101,7 +101,7 @@ impl Lab {
         ])
     }
 
-    /// Lets everything arrive again that a host sends.
+    /// Stops dropping the packets that a host sends.
     pub fn deliver(&self, from: &str) -> Result<()> {
         let from = &self.host(from)?.namespace;
         ip(&["-n", from, "neigh", "flush", "dev", "eth0", "nud", "permanent"])
@@ -299,13 +299,13 @@ impl LabHost {
         Launcher::through(prefix)
     }
 
-    /// Does something in a thread of its own that is in the host's network. A socket that comes out
-    /// of it stays there.
+    /// Runs `work` on a new thread in the host's network namespace. Sockets that it creates stay in
+    /// that namespace.
     pub fn inside<T: Send>(&self, work: impl FnOnce() -> Result<T> + Send) -> Result<T> {
         run_in(&self.space()?, work)
     }
 
-    /// Returns its network.
+    /// Opens the host's network namespace.
     fn space(&self) -> Result<File> {
         Ok(File::open(format!("/var/run/netns/{}", self.namespace))?)
     }
@@ -333,7 +333,7 @@ impl LabHost {
         Ok(fs::write(self.root.join("nsswitch.conf"), "hosts: files\n")?)
     }
 
-    /// Lets processes that start from now on ask a dead name server before they read the hosts file.
+    /// Makes processes started from now on query an unresponsive DNS server before the hosts file.
     pub fn ask_dead_name_server(&self) -> Result<()> {
         let dead = format!("nameserver {NO_HOST}\noptions timeout:3 attempts:1\n");
         fs::write(self.root.join("resolv.conf"), dead)?;

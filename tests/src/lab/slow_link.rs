@@ -60,11 +60,11 @@ pub(super) const QUEUE: u16 = 7;
 /// Packets that may be on their way at once; more are lost, as on a real link.
 const ON_THE_WAY: u32 = 20_000;
 
-/// Between two looks at what has arrived and what is due.
+/// The interval at which new and due packets are checked.
 const TICK: Duration = Duration::from_millis(1);
 
-/// Every packet that a host sends waits for a time of its own before it leaves: it is late, and
-/// some overtake others. Ends when it is dropped; what still waits leaves then.
+/// Delays each packet that a host sends by its own random time, which also reorders packets.
+/// Dropping the link releases all held packets.
 #[derive(Debug)]
 pub struct SlowLink {
     ended: Arc<AtomicBool>,
@@ -101,7 +101,7 @@ impl Drop for SlowLink {
     fn drop(&mut self) {
         self.ended.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {
-            // It has said what went wrong.
+            // The thread has already reported its error.
             let _ = thread.join();
         }
     }
@@ -120,7 +120,7 @@ fn open(namespace: &str) -> Result<Queue> {
     Ok(queue)
 }
 
-/// Packets in the order in which they are due; two of one moment in that of their arrival.
+/// Held packets, ordered by due time and then by arrival.
 struct Waiting {
     queue: Queue,
     packets: BTreeMap<(Instant, u64), Message>,

@@ -14,7 +14,7 @@ use super::{start_time, wait_until};
 const TAIL_LINES: usize = 40;
 /// Longer lines of a log are not shown.
 const MAX_LINE_BYTES: usize = 2000;
-/// Time limit for a daemon to obey SIGTERM.
+/// Timeout for a daemon to obey SIGTERM.
 const STOP_LIMIT: Duration = Duration::from_secs(30);
 
 /// A child process in its own process group, its output in a log file; killed when dropped.
@@ -59,7 +59,7 @@ impl Daemon {
         Ok(Self { name: name.to_owned(), child, successor: None, log: log.to_owned() })
     }
 
-    /// Returns the process id. That of the first process is the group id too.
+    /// Returns the PID. That of the first process is the group id too.
     pub fn pid(&self) -> Pid {
         self.successor.unwrap_or_else(|| Pid::from_child(&self.child))
     }

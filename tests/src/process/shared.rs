@@ -14,7 +14,7 @@ use super::target_dir;
 
 /// A process that all scenarios of a test program use, started by the first one that needs it.
 ///
-/// It costs more to start than most scenarios take of it. It ends with the test program.
+/// Starting the process takes longer than most scenarios use it. It exits with the test program.
 #[derive(Debug)]
 pub struct Shared<T> {
     running: Mutex<Option<Arc<T>>>,
@@ -27,7 +27,7 @@ impl<T: Send + Sync + 'static> Shared<T> {
         Self { running: Mutex::new(None) }
     }
 
-    /// Returns the one that is there, if it still `serves`, or what `start` makes in an empty
+    /// Returns the existing process if it still `serves`. Otherwise calls `start` with an empty
     /// folder.
     pub fn get(
         &self,
@@ -38,7 +38,7 @@ impl<T: Send + Sync + 'static> Shared<T> {
         if let Some(there) = running.as_ref().filter(|there| serves(there)) {
             return Ok(there.clone());
         }
-        // Daemons die with the thread that starts them, and a test's ends with the test.
+        // A daemon dies with the thread that started it, and a test's thread exits with the test.
         let (sender, started) = channel();
         thread::spawn(move || {
             let made = shared_folder().and_then(|(folder, lock)| Ok((start(&folder)?, lock)));

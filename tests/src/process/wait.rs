@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail};
 use rustix::process::Pid;
 
-/// Time between two looks at a condition.
+/// The interval between checks of a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(40);
 
-/// The longest such time. A costly look, such as `haadmin`, must not take the processor from the JVM
-/// that it waits for.
+/// The maximum polling interval. An expensive check, such as `haadmin`, must not take the CPU from
+/// the JVM that it waits for.
 const SLOWEST_POLL: Duration = Duration::from_millis(250);
 
 /// Polls `look` until it returns `Some`, for at most `limit`.

@@ -35,7 +35,7 @@ impl WorkDir {
         let mut folder = Self::create(name)?;
         let started = Instant::now();
         let result = scenario(&folder.path);
-        // Not by a macro, which the test runner would hide.
+        // Write directly, because the test runner captures `eprintln!`.
         writeln!(stderr(), "{name}: {:.0} s", started.elapsed().as_secs_f32())?;
         folder.succeeded = result.is_ok();
         result

@@ -32,7 +32,7 @@ enum End {
 impl Front {
     /// The owner's first argument.
     pub const OWNER: &str = "--owner";
-    /// The line by which the owner says that it has shown everything, and stays.
+    /// The line with which the owner reports that the tour is over and the cluster keeps running.
     pub const STAYS: &str = "\u{4}";
 
     /// Returns the front of the cluster in this folder.
@@ -155,7 +155,7 @@ impl Owner {
         fs::write(self.file(), note).with_context(|| format!("write {}", self.file().display()))
     }
 
-    /// Returns its process id, if it runs. A process that merely got the same number is not it.
+    /// Returns the owner's PID if it is running. Ignores another process that has reused the PID.
     pub fn running(&self) -> Option<Pid> {
         let note = fs::read_to_string(self.file()).ok()?;
         let (pid, started) = note.split_once(' ')?;
@@ -176,7 +176,7 @@ impl Owner {
     /// Does the same, but keeps the folder with its logs.
     pub fn end(&self) -> Result<()> {
         if let Some(pid) = self.running() {
-            // Its daemons asked the kernel to end with it.
+            // The kernel kills the owner's daemons when the owner exits.
             kill_process(pid, Signal::KILL).context("end the owner of the cluster")?;
             wait_until("the owner of the cluster to end", END_LIMIT, || {
                 Ok(self.running().is_none().then_some(()))

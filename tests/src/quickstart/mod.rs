@@ -1,8 +1,9 @@
 //! `scripts/quickstart`: a user's whole recipe for a cluster with automatic failover, shown step
 //! by step on this machine.
 //!
-//! Two processes: one in front that prints and takes Ctrl-C, and behind it the owner of the
-//! cluster. Whenever the owner ends, however it ends, all that it started ends too.
+//! There are two processes. The front process prints output and handles Ctrl-C, and a background
+//! process owns the cluster. When the owner exits for any reason, everything that it started exits
+//! too.
 
 mod front;
 mod timeline;
@@ -28,7 +29,7 @@ const HDFS: &str = include_str!("hdfs.sh");
 
 const OURS: [&str; 2] = ["zkfc-rs", "journalnode"];
 
-/// A tool's answer is not to be looked for between Hadoop's log lines.
+/// A log4j configuration that keeps Hadoop's log lines from burying a tool's output.
 const QUIET: &str = "log4j.rootLogger=WARN,console\n\
     log4j.appender.console=org.apache.log4j.ConsoleAppender\n\
     log4j.appender.console.target=System.err\n\

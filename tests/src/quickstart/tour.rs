@@ -20,7 +20,7 @@ const FILE: &str = "/quickstart.dat";
 const FILE_BYTES: u32 = 4 << 20;
 /// Operations between two steps.
 const SOME: u64 = 200;
-/// Time limit for a NameNode to leave safe mode after a start.
+/// Timeout for a NameNode to leave safe mode after a start.
 const SAFE_MODE_LIMIT: Duration = Duration::from_secs(120);
 const RECORD_LIMIT: Duration = Duration::from_secs(30);
 /// Time between two checks of a kept cluster for killed daemons.
@@ -80,7 +80,7 @@ impl Tour {
             say_on(name, "hdfs namenode, zkfc-rs");
             self.hosts.start_namenode(name)?;
             self.hosts.start_controller(name, OURS)?;
-            // The first to be there is the first to be active.
+            // The NameNode that starts first becomes active.
             self.hosts.await_state(id, state)?;
         }
         say_on("node1", "hdfs datanode");

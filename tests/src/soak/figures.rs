@@ -15,13 +15,13 @@ pub enum Figure {
     Descriptors,
     /// Threads.
     Threads,
-    /// Transactions that a journal is behind what it knows to be committed.
+    /// A journal's lag behind the last transaction that it knows to be committed.
     LagTxns,
-    /// Finished segments that a journal keeps.
+    /// Finalized segments that a journal keeps.
     Segments,
 }
 
-/// The second half of a run has what the first half had.
+/// The allowed memory growth: the second half of a run must use about as much as the first.
 const MEMORY_GROWTH_KIB: f64 = 12.0 * 1024.0;
 
 const DESCRIPTORS_GROWTH: f64 = 16.0;
@@ -31,7 +31,7 @@ const THREADS_GROWTH: f64 = 4.0;
 /// About two checkpoints' worth.
 const SEGMENTS_GROWTH: f64 = 12.0;
 
-/// About what a second writes: a node that is behind for longer does not keep up.
+/// About one second of writes. A node that lags by more is not keeping up.
 const LAG_TXNS: f64 = 1000.0;
 
 impl Figure {
@@ -105,7 +105,7 @@ impl Series {
         self.samples.iter().fold(0.0, |most, sample| sample.value.max(most))
     }
 
-    /// Returns the value in the middle.
+    /// Returns the median.
     pub fn median(&self) -> f64 {
         median(&self.samples)
     }
@@ -116,7 +116,7 @@ impl Series {
         self.quarter(3) - self.quarter(1)
     }
 
-    /// Returns the middle of the last quarter.
+    /// Returns the median of the last quarter.
     pub fn in_the_end(&self) -> f64 {
         self.quarter(3)
     }
@@ -126,7 +126,7 @@ impl Series {
         median(&self.samples[bound(number)..bound(number + 1)])
     }
 
-    /// Returns the straight line through what follows the first quarter, by least squares.
+    /// Returns the least-squares slope of the samples after the first quarter.
     pub fn slope_per_hour(&self) -> f64 {
         let warm = &self.samples[self.samples.len() / 4..];
         let mean = |of: fn(&Sample) -> f64| warm.iter().map(of).sum::<f64>() / count(warm);

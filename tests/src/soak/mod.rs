@@ -19,17 +19,17 @@ pub struct Row {
     pub daemon: String,
     /// The name of the figure.
     pub figure: String,
-    /// At the start.
+    /// The first value.
     pub first: f64,
-    /// In the middle.
+    /// The median.
     pub median: f64,
-    /// At the end.
+    /// The last value.
     pub last: f64,
-    /// At most.
+    /// The maximum.
     pub max: f64,
     /// The growth per hour, after the first quarter.
     pub slope_per_hour: f64,
-    /// The last quarter above the second.
+    /// The growth from the second quarter to the last.
     pub growth: f64,
     /// The reason why it exceeds its bound, if it does.
     pub exceeds: Option<String>,
@@ -44,7 +44,7 @@ pub struct Report {
     pub samples: usize,
     /// Operations that were acknowledged.
     pub acknowledged: usize,
-    /// Operations with an unknown end.
+    /// Operations with an unknown outcome.
     pub unknown: usize,
     /// The longest time without an acknowledgement.
     pub longest_pause_ms: u64,

@@ -14,10 +14,10 @@ use crate::process::wait_until;
 
 const HTTP_PORT: u16 = 8480;
 const BEAN: &str = "Hadoop:service=JournalNode,name=Journal-nsd1907";
-/// Operations that must be acknowledged before the first look, and after each failover.
+/// Operations that must be acknowledged before the first sample, and after each failover.
 const SOME: u64 = 60;
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
-/// From one failover to the next. They are asked for and unasked for in turn.
+/// The interval between failovers. Planned and unplanned failovers alternate.
 const FAILOVER_INTERVAL: Duration = Duration::from_secs(45);
 /// Within this there must be one active and one standby NameNode again.
 const CONVERGENCE_LIMIT: Duration = Duration::from_secs(120);
@@ -121,8 +121,8 @@ impl Run {
         Ok(())
     }
 
-    /// Waits until the other NameNode is active and the first one standby, and clients write. What
-    /// a fence has ended is started again; what our daemons take is looked at meanwhile.
+    /// Waits until the NameNodes have swapped roles and clients write. Meanwhile, restarts fenced
+    /// processes and samples the daemons' resource usage.
     fn converge(&mut self, active: &str) -> Result<usize> {
         let deadline = Instant::now() + CONVERGENCE_LIMIT;
         while self.hosts.settled().ok().flatten() != Some(active) {
@@ -142,8 +142,8 @@ impl Run {
         Ok(usize::try_from(self.clients.acknowledged()?)?)
     }
 
-    /// Begins a shift, looks at the one before the last, and removes it: a file system that grows
-    /// for hours would be another load at the end than at the start.
+    /// Begins a new shift, then checks and removes the shift before the last. Otherwise the file
+    /// system would grow for hours, and the load would change during the run.
     fn relieve(&mut self) -> Result<()> {
         self.clients.next_shift()?;
         if let Some(done) = self.clients.shift().checked_sub(2).filter(|shift| *shift > 0) {
@@ -198,7 +198,7 @@ impl Run {
     }
 }
 
-/// Checkpoints and purges of hours within a minute.
+/// Returns properties that compress hours of checkpoints and purges into a minute.
 fn purging() -> Site {
     let mut site = impatient();
     site.set("dfs.namenode.checkpoint.period", 30)

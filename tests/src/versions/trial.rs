@@ -14,10 +14,10 @@ use crate::process::wait_until;
 
 const SESSION_TIMEOUT_MS: u32 = 10_000;
 
-/// A NameNode answers no question for its health while it becomes active.
+/// A NameNode does not respond to health checks while it transitions to active.
 const HEALTH_TIMEOUT_MS: u32 = 15_000;
 
-/// A cluster that steps are taken on, under load from when it has a client.
+/// The cluster on which the steps run. It is under load as soon as it has a client.
 #[derive(Debug)]
 pub struct Trial {
     cluster: HaCluster,
@@ -107,7 +107,7 @@ impl Trial {
     }
 }
 
-/// Time limit for a NameNode to end after `sshfence` has killed it.
+/// Timeout for a NameNode to end after `sshfence` has killed it.
 const FENCED_LIMIT: Duration = Duration::from_secs(10);
 
 /// The steps for a cluster, by the names of the columns.
@@ -238,7 +238,7 @@ fn hand_over(trial: &mut Trial) -> Result<()> {
     trial.conclude()
 }
 
-/// Time limit for the image for a rollback.
+/// Timeout for the image for a rollback.
 const PREPARED_LIMIT: Duration = Duration::from_secs(120);
 
 /// A rolling upgrade of the NameNodes, by the names of the columns.
@@ -259,7 +259,8 @@ struct Upgrade {
     to: Release,
 }
 
-/// Takes the NameNodes of a cluster under `root` up, down, up again, and finalizes.
+/// Upgrades, downgrades and upgrades the NameNodes of a cluster under `root`, then finalizes the
+/// upgrade.
 pub fn try_upgrade(
     root: &Path,
     from: Release,

@@ -73,8 +73,8 @@ impl ZooKeeperEnsemble {
     }
 }
 
-/// Forwards connections to a server while it is open. Shut, it ends those there are and takes no
-/// others, while the server lives on.
+/// A proxy that forwards connections to a server while it is open. When shut, it closes existing
+/// connections and refuses new ones, while the server keeps running.
 #[derive(Debug)]
 pub struct Gate {
     address: String,

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-/// The system's would make an authority of every certificate.
+/// A private OpenSSL configuration, because the system's would mark every certificate as a CA.
 const CONFIG: &str = "openssl.cnf";
 
 /// A certificate authority of a test's own; everything is in PEM files of one folder.
@@ -16,7 +16,7 @@ pub struct Authority {
 }
 
 impl Authority {
-    /// Makes one that signs itself.
+    /// Creates a self-signed CA.
     pub fn new(dir: &Path, name: &str) -> Result<Self> {
         fs::create_dir_all(dir)?;
         fs::write(dir.join(CONFIG), "[req]\ndistinguished_name = name\n[name]\n")?;

@@ -18,7 +18,7 @@ use super::Authority;
 use crate::hadoop::{Release, write_log4j, zookeeper};
 use crate::process::{Daemon, Launcher, PortLease, Shared};
 
-/// Time limit for a server to start serving.
+/// Timeout for a server to start serving.
 const START_LIMIT: Duration = Duration::from_secs(60);
 
 /// ZooKeeper's unit of time: sessions may be as short as two of it, and expire on a multiple.
@@ -223,8 +223,8 @@ pub fn four_letter_word(server: SocketAddrV4, word: &str) -> Result<String> {
 
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A ZooKeeper of its own for a scenario that does nothing to the server: a znode, empty at first,
-/// of a server that all of them share. Clients with this address see nothing beside it.
+/// A private, initially empty chroot on the shared ZooKeeper server, for scenarios that do not
+/// disturb the server. Clients that use this address see nothing outside the chroot.
 #[derive(Debug)]
 pub struct Chroot {
     server: Arc<ZooKeeperServer>,

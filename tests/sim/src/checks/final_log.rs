@@ -47,9 +47,9 @@ const SAME: &str = "all replicas are the same";
 
 const WHOLE: &str = "the log has no gap";
 
-/// After everything is healed, all replicas have the same finished segments, byte for byte, and
-/// these are the log from its first transaction on. Gives that log back. `replicas` are the
-/// finished segments by first transaction, each cut into its transactions.
+/// Checks that, after healing, all replicas have byte-identical finalized segments that cover the
+/// log from its first transaction. Returns that log. `replicas` holds each node's finalized
+/// segments, keyed by first transaction and split into transactions.
 pub fn replicas_agree(
     replicas: &[BTreeMap<TxId, Vec<(TxId, Bytes)>>],
 ) -> Result<BTreeMap<TxId, Bytes>, Violation> {

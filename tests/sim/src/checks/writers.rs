@@ -8,8 +8,8 @@ const FENCING: &str = "a fenced writer gets no quorum";
 
 const ONCE: &str = "an epoch has one writer";
 
-/// Checks that a writer had no success with a request that it made after a newer one had won its
-/// epoch: a majority had promised itself to the newer one before (`Journal.checkRequest`).
+/// Checks that a request failed if it was sent after a newer writer had won its epoch: a majority
+/// had already promised the newer epoch (`Journal.checkRequest`).
 pub fn no_success_after_fencing(ledger: &Ledger, epoch: Epoch, asked_at: u64) -> Option<Violation> {
     let newer = ledger.opened.range(Epoch(epoch.0 + 1)..);
     let (by, _) = newer.into_iter().find(|(_, opened)| opened.at < asked_at)?;
@@ -35,8 +35,8 @@ pub fn recovery_has_what_was_acknowledged(
     Some(violation(epoch, next, *txid, lost.epoch))
 }
 
-/// The same for an acknowledgement that came late: a newer writer may have won meanwhile, and
-/// then it must have found the transaction.
+/// Checks recovery against a late acknowledgement: if a newer writer won in the meantime, its
+/// recovery must have found the transaction.
 pub fn recovery_had_what_was_acknowledged(
     ledger: &Ledger,
     epoch: Epoch,

@@ -39,8 +39,8 @@ pub(crate) const NODES: usize = 3;
 /// The journal that they keep.
 pub(crate) const JOURNAL: &str = "j";
 
-/// The path of its directory on every disk: under a directory that real machines have too, since
-/// that is checked.
+/// The journal's directory on every simulated disk. The parent directory must also exist on the
+/// real machine, because its existence is checked.
 pub(crate) const ROOT: &str = "/tmp/j";
 
 pub(super) const RPC_PORT: u16 = 8485;
@@ -65,7 +65,7 @@ pub(super) fn namespace() -> NamespaceInfo {
     })
 }
 
-/// Hadoop's limits, shortened alike: simulated seconds are not free.
+/// Returns Hadoop's timeouts, all scaled down, because simulated time costs real time.
 pub(super) fn options() -> QuorumOptions {
     let (slow, fast) = (Duration::from_secs(4), Duration::from_secs(1));
     let defaults = QuorumOptions::default();

@@ -16,7 +16,7 @@ pub(crate) use clients::{NODES, ROOT, format, tail};
 pub(crate) use node::{EDITS, Node};
 pub(crate) use writer::{WriterHost, write_on};
 
-/// A host of the simulated network. Its address stands for it: no name is looked up.
+/// A host of the simulated network. It is identified by its address, without DNS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Host {
     /// A JournalNode, by number.
@@ -27,7 +27,7 @@ pub(crate) enum Host {
     Reader,
     /// Formats the journal, then is gone.
     Operator,
-    /// The writer that comes when all is well again.
+    /// The writer that starts after all faults are healed.
     LastWriter,
 }
 
@@ -60,12 +60,11 @@ impl fmt::Display for Host {
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 thread_local! {
-    /// The lead of the wall clocks of all hosts of this thread.
+    /// How far ahead the wall clocks of all hosts simulated by this thread are.
     static WALL_CLOCK_JUMP: Cell<Duration> = const { Cell::new(Duration::ZERO) };
 }
 
-/// The monotonic clock of one host, which may be made to jump: what a host sees that was stopped
-/// for a while.
+/// The monotonic clock of one host. A jump simulates that the host was suspended.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Clock(Rc<Cell<Option<Duration>>>);
 

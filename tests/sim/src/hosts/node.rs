@@ -27,7 +27,7 @@ use super::{Clock, Host, wall_clock};
 pub(crate) const EDITS: &str = "/tmp";
 /// The space that must stay free for a new segment to start, in bytes.
 const RESERVE_BYTES: u64 = 3 * 1024 * 1024;
-/// The longest silence of a peer in a transfer.
+/// A transfer fails if the peer sends nothing for this long.
 const TRANSFER_PATIENCE: Duration = Duration::from_secs(2);
 const SYNC_INTERVAL: Duration = Duration::from_secs(2);
 /// Longer than any writer of a run waits for an answer.

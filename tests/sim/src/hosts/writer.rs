@@ -13,13 +13,13 @@ use super::{Clock, Host};
 use crate::history::{History, transaction};
 use crate::seed::Seed;
 
-/// Most transactions of a batch.
+/// Maximum number of transactions in a batch.
 const BATCH_TXNS: u64 = 8;
-/// Most batches of a segment.
+/// Maximum number of batches in a segment.
 const SEGMENT_BATCHES: u64 = 12;
-/// The time that nodes that are behind may take to answer.
+/// The time that lagging nodes may take to respond.
 const SETTLE: Duration = Duration::from_secs(5);
-/// Most segments that a writer writes before it steps back.
+/// Maximum number of segments that a writer writes before it steps down.
 const SEGMENTS: u64 = 6;
 
 /// A machine with a NameNode on it, as far as the journal sees it.
@@ -65,7 +65,7 @@ impl WriterHost {
         }
     }
 
-    /// `None` if it did not become the writer.
+    /// Tries to become the writer, and returns `None` if that fails.
     async fn open(&self) -> Result<Option<QuorumWriter>, Box<dyn std::error::Error>> {
         match QuorumWriter::open(&journal()?, &targets(), &namespace(), options()).await {
             Ok(writer) => Ok(self.begin(&writer).await?.then_some(writer)),
@@ -76,7 +76,7 @@ impl WriterHost {
         }
     }
 
-    /// Records where it continues. Returns whether that is known.
+    /// Records the transaction at which the writer continues. Returns whether that is known.
     async fn begin(&self, writer: &QuorumWriter) -> Result<bool, Box<dyn std::error::Error>> {
         let next = match writer.next_txid() {
             Some(next) => next,
@@ -118,7 +118,7 @@ impl WriterHost {
         Ok(())
     }
 
-    /// One segment, finished or left open. Gives what comes next.
+    /// Writes one segment, and finalizes it or leaves it in progress. Returns what comes next.
     async fn segment(
         &self,
         writer: &mut QuorumWriter,

@@ -22,7 +22,7 @@ const FORMAT_PATIENCE: Duration = Duration::from_secs(10);
 /// Segments that the last writer must finish.
 const LAST_SEGMENTS: usize = 3;
 const ROOM_BYTES: u64 = 1 << 40;
-/// 2025: when all simulations begin.
+/// The wall-clock time at which all simulations begin: the start of 2025.
 const EPOCH: Duration = Duration::from_secs(1_735_689_600);
 
 /// Everything that is simulated, between two steps.
@@ -75,7 +75,7 @@ impl<'a> Cluster<'a> {
         let sync_on_write = self.seed.percent(20);
         let cache_bytes = [None, Some(16 << 10), Some(1 << 20)][self.seed.index(3)];
         for (index, disk) in disks.iter().enumerate() {
-            // Before anything is planned for the disk, and without a crash: it works.
+            // This cannot fail: no fault is planned for the disk yet, and it has not crashed.
             let _ = disk.create_dir_all(Path::new(EDITS));
             let node = Rc::new(Node::new(index, disk.clone(), sync_on_write, cache_bytes));
             self.nodes.push(Rc::clone(&node));
@@ -115,7 +115,7 @@ impl<'a> Cluster<'a> {
         true
     }
 
-    /// Lets faults happen. Whether all that was seen holds.
+    /// Runs the fault phase. Returns whether all invariants held.
     pub(super) fn safety_phase(&mut self) -> bool {
         let end = self.sim.elapsed() + self.options.safety;
         let mut choice = Seed::new(self.number, 4);
@@ -159,7 +159,7 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// A fresh writer must get on.
+    /// Checks that a new writer makes progress.
     pub(super) fn last_writer(&mut self) -> Result<(), String> {
         let host = Host::LastWriter;
         let seed = Seed::new(self.number, 5);
@@ -178,7 +178,7 @@ impl<'a> Cluster<'a> {
         Err(format!("a new writer did not get on within {:?}", self.options.patience))
     }
 
-    /// All replicas must become the same.
+    /// Waits for all replicas to converge.
     pub(super) fn converge(&mut self) -> Result<(), String> {
         let end = self.sim.elapsed() + self.options.patience;
         while self.sim.elapsed() < end {
@@ -200,7 +200,7 @@ impl<'a> Cluster<'a> {
         self.faults
     }
 
-    /// One step of time. Whether all clients are done.
+    /// Advances time by one step. Returns whether all clients are done.
     fn step(&mut self) -> bool {
         let done = match self.sim.step() {
             Ok(done) => done,
@@ -269,7 +269,7 @@ impl<'a> Cluster<'a> {
     }
 
     fn down(&mut self, node: usize, loss: Loss) {
-        // First of all: what ends in order would clean up behind itself.
+        // Turn the disk off first, because an orderly shutdown would clean up its files.
         self.nodes[node].disk.turn_off();
         self.sim.crash(Host::Node(node).address());
         match loss {
@@ -296,7 +296,8 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// One disk at a time may be lost: of a blank node's promises the others have the witness.
+    /// Wipes a disk. Only one disk may be lost at a time, because the other nodes must still know
+    /// the promises that the blank node made.
     fn wipe(&mut self, node: usize) {
         let formatted = |other: usize| replica::is_formatted(&self.nodes[other].disk);
         if !(0..NODES).all(formatted) {
@@ -312,8 +313,8 @@ impl<'a> Cluster<'a> {
         self.watches[node] = Watch::default();
     }
 
-    /// A blank node waits by its clock until no writer counts its old answers: that clock keeps
-    /// time, as a machine's monotonic clock does.
+    /// Makes a host's clock jump. A blank node waits until no writer counts its old responses, so
+    /// its clock must stay accurate, as a real monotonic clock does.
     fn jump_clock(&mut self, host: Host, by: Duration) {
         match host {
             Host::Node(index) if replica::is_formatted(&self.nodes[index].disk) => {

@@ -64,7 +64,8 @@ fn disks(seed: u64, options: Options) -> Vec<FaultyDisk> {
     (0..NODES).map(disk).collect()
 }
 
-/// Gives the number of faults. Ends at the first violation: what follows from it says little.
+/// Returns the number of faults. Stops at the first violation, since later ones are usually
+/// consequences.
 fn whole_run(seed: u64, options: Options, history: &History, disks: &[FaultyDisk]) -> usize {
     let mut cluster = Cluster::new(seed, options, history.clone(), disks);
     let lived = cluster.format() && cluster.safety_phase();
@@ -144,7 +145,7 @@ pub struct Outcome {
     pub seed: u64,
     /// The events, line by line.
     pub trace: Vec<String>,
-    /// Stands for the trace and for all bytes of all replicas.
+    /// A hash of the trace and of all bytes of all replicas.
     pub digest: u64,
     /// Simulated time.
     pub simulated: Duration,
@@ -152,7 +153,7 @@ pub struct Outcome {
     pub acknowledged: usize,
     /// Writers that won an epoch.
     pub epochs: usize,
-    /// Faults that were made.
+    /// Number of injected faults.
     pub faults: usize,
     /// The properties that do not hold; empty for a good run.
     pub violations: Vec<Violation>,

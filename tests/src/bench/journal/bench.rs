@@ -9,7 +9,7 @@ use super::measurements::{
 use super::{Figures, hadoop_client};
 use crate::hadoop::Site;
 
-/// Longer than a server's turn takes to come again: neither is to close a connection meanwhile.
+/// Longer than the wait between a server's turns, so that no idle connection is closed.
 const CONNECTION_IDLE_MS: u32 = 600_000;
 
 /// The common state of all measurements.
@@ -18,7 +18,7 @@ pub struct Bench {
     pub extent: Extent,
     /// The figures measured so far.
     pub figures: Figures,
-    /// Of all clients in Rust: one thread.
+    /// The single-threaded runtime of all Rust clients.
     pub runtime: Runtime,
     root: PathBuf,
 }
@@ -51,19 +51,19 @@ pub enum Section {
     Latency,
     /// One client, three JournalNodes.
     Quorum,
-    /// Both again, with Hadoop's client in place of ours.
+    /// `Latency` and `Quorum` with Hadoop's client instead of the Rust client.
     HadoopClient,
     /// Many journals on one JournalNode.
     Journals,
-    /// The same, written by Hadoop's client.
+    /// `Journals` with Hadoop's client.
     HadoopJournals,
-    /// Processor time of the server for a batch.
+    /// The server's CPU time per batch.
     Cpu,
     /// From exec to the first answer.
     Start,
     /// Resident memory and threads.
     Memory,
-    /// A long segment that its writer left open.
+    /// Recovery of a long in-progress segment.
     Recovery,
     /// `getJournaledEdits`.
     Edits,
@@ -71,12 +71,12 @@ pub enum Section {
     Download,
     /// A directory of very many segments.
     Segments,
-    /// Of the binary.
+    /// The size of the binary.
     Size,
 }
 
 impl Section {
-    /// In the order in which they run.
+    /// All sections, in the order in which they run.
     pub const ALL: [Self; 13] = [
         Self::Latency,
         Self::Quorum,
@@ -93,7 +93,7 @@ impl Section {
         Self::Size,
     ];
 
-    /// As it is written on the command line.
+    /// Returns the section's name on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Self::Latency => "latency",
@@ -112,7 +112,7 @@ impl Section {
         }
     }
 
-    /// Returns the one of this name.
+    /// Returns the section with this name.
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|section| section.name() == name)
     }
@@ -142,15 +142,16 @@ impl Section {
 pub struct Extent {
     /// Number of turns of each server.
     pub rounds: usize,
-    /// Of batches of 1 KB in a round; larger ones in proportion to what they take.
+    /// Number of 1 KB batches per round. Larger batches are fewer, in proportion to their duration.
     pub batches: usize,
-    /// Windows after which a server that has not settled is taken as it is.
+    /// Maximum number of warm-up windows. After that, a server is measured even if it is not
+    /// steady.
     pub warm_up_windows: usize,
-    /// Of the long segment.
+    /// The size of the long segment.
     pub long_segment_bytes: u64,
-    /// In the full directory.
+    /// Number of segments in the full directory.
     pub segments: u64,
-    /// Times a process is started, for what is measured once for each.
+    /// Number of process starts, for values that are measured once per start.
     pub starts: usize,
 }
 
@@ -167,7 +168,7 @@ impl Extent {
         }
     }
 
-    /// Enough to see that everything works, and too little to believe a number.
+    /// Returns an extent for a smoke test. Its results are not reliable.
     pub fn quick() -> Self {
         Self {
             rounds: 2,
@@ -182,7 +183,7 @@ impl Extent {
     /// Batches of this size in a round.
     pub fn batches_of(&self, batch_bytes: usize) -> usize {
         const KIB: usize = 1024;
-        /// A batch takes this time to travel, and as long for each further stretch.
+        /// A batch's duration grows by one base round trip for each additional this many bytes.
         const STRETCH: usize = 30 * KIB;
         (self.batches * STRETCH / (STRETCH + batch_bytes)).max(20)
     }

@@ -10,10 +10,10 @@ pub struct Figures {
     failures: BTreeMap<(&'static str, Who), String>,
 }
 
-/// Ours held against a goal.
+/// A measurement of `journalnode`, compared with a goal.
 #[derive(Debug)]
 pub struct Comparison {
-    /// Ours ÷ theirs, or ours without a counterpart.
+    /// The value of `journalnode` divided by the baseline, or the value itself without a baseline.
     pub ratio: f64,
     /// The factor by which it may be wrong.
     pub noise: f64,
@@ -42,7 +42,7 @@ impl Figures {
         self.failures.get(&(key, who)).map(String::as_str)
     }
 
-    /// Holds a line of ours against one of its goals.
+    /// Compares the values of `journalnode` for a line with one of the line's goals.
     pub fn compare(&self, line: &Line, goal: Goal) -> Comparison {
         let ours = self.series(line.key, Who::Ours);
         let theirs = goal.beside().map(|who| self.series(line.key, who));
@@ -62,7 +62,7 @@ impl Figures {
         let (ours, again) = (self.series(key, Who::Ours), self.series(key, Who::Again));
         let control = factor(ours.median(), again.median());
         let all = [control, ours.doubt(), again.doubt(), theirs.map_or(1.0, Series::doubt)];
-        // `max` would pass over what is not a number.
+        // `max` would ignore NaN.
         all.into_iter().fold(1.0, |most, one| if one <= most { most } else { one + 0.0 * most })
     }
 }
@@ -82,24 +82,24 @@ impl Series {
         &self.0
     }
 
-    /// Returns the smallest; not a number without any.
+    /// Returns the minimum, or NaN without values.
     pub fn min(&self) -> f64 {
         self.0.iter().copied().fold(f64::NAN, f64::min)
     }
 
-    /// Returns the largest; not a number without any.
+    /// Returns the maximum, or NaN without values.
     pub fn max(&self) -> f64 {
         self.0.iter().copied().fold(f64::NAN, f64::max)
     }
 
-    /// Returns the one in the middle, or between the two there; not a number without any.
+    /// Returns the median, or NaN without values.
     pub fn median(&self) -> f64 {
         median(self.0.clone())
     }
 
-    /// Returns the factor, at least 1, by which the median may be off: how far its interval of
-    /// confidence of 95 % reaches, by rank and so whatever the distribution. Not a number with
-    /// fewer than two rounds.
+    /// Returns the median's uncertainty as a factor of at least 1: the extent of its 95 %
+    /// confidence interval. The interval is based on ranks, so it holds for any distribution.
+    /// Returns NaN with fewer than two rounds.
     pub fn doubt(&self) -> f64 {
         if self.0.len() < 2 {
             return f64::NAN;
@@ -113,8 +113,8 @@ impl Series {
     }
 }
 
-/// Returns how many values at each end lie outside of the interval: the normal approximation of the
-/// sign test, and none of few values.
+/// Returns how many values at each end lie outside the confidence interval, by the normal
+/// approximation of the sign test. Returns 0 for small samples.
 fn ranks_outside(values: usize) -> usize {
     /// Half of the 1.96 standard deviations that hold 95 %.
     const REACH: f64 = 0.98;
@@ -129,9 +129,9 @@ impl FromIterator<f64> for Series {
     }
 }
 
-/// By what two values differ: at least 1, whichever is larger.
+/// Returns the ratio of the larger value to the smaller one.
 pub fn factor(one: f64, other: f64) -> f64 {
-    // `max` would pass over what is not a number.
+    // `max` would ignore NaN.
     let ratio = one / other;
     if ratio < 1.0 { 1.0 / ratio } else { ratio }
 }
@@ -147,20 +147,20 @@ fn median(mut values: Vec<f64>) -> f64 {
 pub enum Who {
     /// Hadoop's JournalNode.
     Java,
-    /// Ours.
+    /// `journalnode`.
     Ours,
-    /// Ours once more, beside itself: the control.
+    /// A second instance of `journalnode`, as the control.
     Again,
     /// The disk alone.
     Floor,
     /// A server that only receives, writes, syncs and answers.
     Bare,
-    /// Ours on a directory without segments.
+    /// `journalnode` on a directory without segments.
     Empty,
 }
 
 impl Who {
-    /// As JSON names it.
+    /// Returns the name used in JSON.
     pub fn key(self) -> &'static str {
         match self {
             Self::Java => "java",

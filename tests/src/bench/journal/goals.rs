@@ -191,18 +191,18 @@ const LEAST_NOISE: f64 = 1.05;
 /// The goal of a line.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Goal {
-    /// Ours ÷ theirs is at most this.
+    /// The ratio of `journalnode` to the baseline is at most this.
     AtMost(f64, Who),
-    /// Ours ÷ theirs is at least this.
+    /// The ratio of `journalnode` to the baseline is at least this.
     AtLeast(f64, Who),
-    /// Ours alone is at most this, in the line's unit.
+    /// The value of `journalnode` is at most this, in the line's unit.
     Limit(f64),
-    /// Shown beside theirs, not judged.
+    /// The value is shown next to the baseline, without a verdict.
     Shown(Who),
 }
 
 impl Goal {
-    /// Returns the server with whose values ours are compared.
+    /// Returns the baseline with which `journalnode` is compared.
     pub fn beside(self) -> Option<Who> {
         match self {
             Self::AtMost(_, who) | Self::AtLeast(_, who) | Self::Shown(who) => Some(who),
@@ -257,9 +257,9 @@ pub enum Verdict {
     Met,
     /// Missed, even if the noise was all against us.
     Missed,
-    /// One or the other: the noise is larger than the distance to the goal.
+    /// Undecided: the noise is larger than the distance to the goal.
     InsideNoise,
-    /// Java's does not do it at all, and ours does.
+    /// Hadoop's JournalNode fails at this, and `journalnode` succeeds.
     JavaFails,
     /// The value has no goal.
     Shown,
@@ -287,11 +287,11 @@ pub struct Line {
     pub key: &'static str,
     /// Its name in reports.
     pub what: &'static str,
-    /// Of its values.
+    /// The unit of its values.
     pub unit: &'static str,
     /// The part of the benchmark that measures it.
     pub section: Section,
-    /// Each gets a row.
+    /// The goals. Each goal gets a row in the table.
     pub goals: &'static [Goal],
 }
 

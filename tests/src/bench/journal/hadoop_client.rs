@@ -8,7 +8,7 @@ use super::{Bench, Server, Who, turns, warm_up};
 use crate::hadoop::{HdfsClient, Jvm};
 use crate::process::Launcher;
 
-/// A size of batches, and its lines.
+/// The batch sizes, each with the keys of its report lines.
 const SIZES: [(usize, &str, Option<&str>); 3] = [
     (100, "hadoop-100B-p50", None),
     (1000, "hadoop-1KB-p50", Some("hadoop-1KB-p99")),
@@ -37,7 +37,7 @@ pub(super) struct Timed {
 }
 
 impl Timed {
-    /// Of a command that answers with them.
+    /// Runs a client command that responds with timings.
     pub(super) fn of(client: &HdfsClient, command: &[&str]) -> Result<Self> {
         let output = client.call(command)?;
         let numbers: Vec<f64> = output.split(' ').map(str::parse).collect::<Result<_, _>>()?;
@@ -105,7 +105,7 @@ fn measure_windows(
     record: impl Fn(&mut Bench, Who, Timed),
 ) -> Result<()> {
     let batches = bench.extent.batches_of(bytes);
-    // Twice: the client is compiled while the first of them is warmed up.
+    // Warm up twice, because the JIT compiles the client during the first server's warm-up.
     for _ in 0..2 {
         for subject in subjects.iter() {
             warm_up(bench.extent.warm_up_windows, || {

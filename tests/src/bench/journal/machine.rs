@@ -16,19 +16,20 @@ use crate::process::{Daemon, Launcher};
 
 const LATENCY_REQUEST: &str = "/dev/cpu_dma_latency";
 
-/// By which the disk is judged.
+/// Number of batches used to measure the disk's latency.
 const BATCHES: usize = 500;
 
-/// A sleeping core costs milliseconds, many times what the disk takes; less is the disk's mood.
+/// The speedup that justifies busy loops. Waking a core costs milliseconds, many times the disk's
+/// latency. A smaller factor is normal variation of the disk.
 const WORTH_IT: f64 = 3.0;
 
 /// A guard that keeps every core awake, if the machine needs it. On some idle virtual machines, a
 /// completed disk request waits milliseconds for a sleeping core. On others the loops only take
-/// processor time from the measured processes, for a clock tick now and then. Servers, clients and
+/// CPU time from the measured processes, for a clock tick now and then. Servers, clients and
 /// the floor find the machine in the same state.
 pub struct Awake {
     spinners: Vec<Daemon>,
-    /// Holds as long as it is open.
+    /// The sleep state request, which stays in effect while this file is open.
     request: Option<File>,
     disk_us: f64,
     disk_us_with_loops: f64,
@@ -70,8 +71,8 @@ impl Awake {
     }
 }
 
-/// One that calls the kernel all the time, which gives the core to others then. A loop that never
-/// does holds them up for a tick of the clock now and then.
+/// Starts a busy loop that makes system calls continuously, so that the kernel can preempt it
+/// promptly. A loop without system calls sometimes delays other processes by a clock tick.
 fn spin(core: usize, log: &Path) -> Result<Daemon> {
     let core = core.to_string();
     let launcher = Launcher::through(["chrt", "--idle", "0", "taskset", "--cpu-list", &core]);
@@ -89,8 +90,7 @@ fn request() -> Option<File> {
 /// Size of a read.
 const READ_BYTES: usize = 1 << 20;
 
-/// Forgets what the page cache has of every file in a folder. Their pages must be on the disk
-/// first.
+/// Evicts every file in a folder from the page cache. Dirty pages must be written to disk first.
 pub fn drop_pages(folder: &Path) -> Result<()> {
     for entry in fs::read_dir(folder).with_context(|| format!("list {}", folder.display()))? {
         let path = entry?.path();
@@ -117,7 +117,7 @@ pub fn read_once(path: &Path) -> Result<Duration> {
 /// The resource usage of a process, as counted by the kernel.
 #[derive(Debug, Clone, Copy)]
 pub struct Usage {
-    /// Of the processor, since it began.
+    /// CPU time since the process started.
     pub cpu: Duration,
     /// Resident memory.
     pub resident_mib: f64,
@@ -126,7 +126,7 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// Of a server, now.
+    /// Reads a server's current usage.
     pub fn of(server: &mut Server) -> Result<Self> {
         let daemon = server.node.daemon()?;
         let status = fs::read_to_string(format!("/proc/{}/status", daemon.pid()))?;
@@ -163,14 +163,14 @@ impl ContextSwitches {
     }
 }
 
-/// Returns the processor time that a daemon has used so far, threads that have ended included. Its
-/// clock is exact, where `/proc` counts hundredths of a second.
+/// Returns a daemon's CPU time so far, including threads that have exited. The process's CPU clock
+/// is exact, whereas `/proc` counts hundredths of a second.
 pub fn cpu_of(daemon: &Daemon) -> Result<Duration> {
     let pid = Pid::from_raw(daemon.pid().as_raw_nonzero().get());
     Ok(clock_getcpuclockid(pid)?.now()?.into())
 }
 
-/// Returns that of a thread, by its folder in `/proc`; none if it has ended.
+/// Returns the CPU time of the thread with this `/proc` folder, or zero if it has exited.
 pub fn cpu_of_thread(thread: &Path) -> Duration {
     let schedstat = fs::read_to_string(thread.join("schedstat")).unwrap_or_default();
     let nanos = schedstat.split(' ').next().and_then(|nanos| nanos.parse().ok());

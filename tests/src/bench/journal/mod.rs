@@ -1,12 +1,12 @@
-//! `scripts/bench journal`: a JournalNode's speed, ours beside Java's and beside what the disk
-//! alone takes, held against the goals.
+//! `scripts/bench journal`: compares the performance of `journalnode` with Hadoop's JournalNode,
+//! with the raw disk, and with the goals.
 //!
-//! [`LINES`] is everything that is measured and what it is to reach, and each [`Section`] measures
-//! some of the lines, in a file of its own. Every server has a turn in every round. Both are
-//! written to by the same client: ours ([`QuorumWriter`](journalnode::quorum::QuorumWriter)), or,
-//! in [`Section::HadoopClient`], Hadoop's own. A second instance of ours is the control: what it
-//! differs by from the first is noise, and no verdict is spoken inside of that. A server that only
-//! receives, writes, syncs and answers shows how much there is to win at all.
+//! [`LINES`] lists every measurement and its goals. Each [`Section`] measures some of the lines, in
+//! its own file. Every server has a turn in every round. The same client writes to all servers:
+//! [`QuorumWriter`](journalnode::quorum::QuorumWriter), or Hadoop's client in
+//! [`Section::HadoopClient`]. A second instance of `journalnode` is the control: its difference
+//! from the first is noise, and results within that noise get no verdict. A minimal server that
+//! only receives, writes, syncs and responds shows the best achievable result.
 
 mod bench;
 mod figures;

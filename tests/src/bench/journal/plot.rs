@@ -14,10 +14,10 @@ const CURVES: [(Who, &str, RGBColor); 4] = [
     (Who::Bare, "the barest server", RGBColor(90, 160, 90)),
     (Who::Floor, "write + fdatasync alone", RGBColor(120, 120, 120)),
 ];
-/// Beyond the outermost values.
+/// The factor by which the axes extend beyond the outermost values.
 const MARGIN: f64 = 1.3;
 
-/// Draws the median round trip against the size of a batch, both axes by their logarithm, as SVG.
+/// Draws the median round trip against the batch size as a log-log plot in SVG.
 pub fn plot(figures: &Figures, file: &Path) -> Result<()> {
     let curves = CURVES.map(|(who, name, color)| (points(figures, who), name, color));
     let all: Vec<_> = curves.iter().flat_map(|(points, ..)| points.iter().copied()).collect();
@@ -78,7 +78,7 @@ fn draw(
     Ok(area.present()?)
 }
 
-/// Of 1, 2 and 5 and their tenfolds: those in between leave no room.
+/// Labels only 1, 2 and 5 times a power of ten, because other labels would overlap.
 fn micros_label(micros: f64) -> String {
     let text = format!("{micros:.0}");
     if text.starts_with(['1', '2', '5']) { text } else { String::new() }

@@ -8,8 +8,8 @@ use serde_json::{Map, Value, json};
 use super::figures::Series;
 use super::{Awake, Extent, Figures, Goal, LINES, Line, Section, Who};
 
-/// Returns the goals of these sections, what was measured, and what can be said: a row for each
-/// goal.
+/// Returns a table with one row per goal of these sections: the goal, the measurements and the
+/// verdict.
 pub fn table(figures: &Figures, sections: &[Section]) -> String {
     let mut text = String::new();
     let _ = writeln!(
@@ -57,7 +57,7 @@ fn spread(series: &Series) -> String {
     format!("{min} / {median} / {max}")
 }
 
-/// Returns three digits that mean something, or all before the point.
+/// Formats three significant digits, or the whole integer part if that is longer.
 fn number(value: f64) -> String {
     match value.abs() {
         _ if value.is_nan() => "-".to_owned(),
@@ -70,7 +70,7 @@ fn number(value: f64) -> String {
 
 const ALL: [Who; 6] = [Who::Java, Who::Ours, Who::Again, Who::Floor, Who::Bare, Who::Empty];
 
-/// Returns every value of these sections and what can be said, with the circumstances of the run.
+/// Returns every value and verdict of these sections, with the conditions of the run.
 pub fn json(figures: &Figures, sections: &[Section], circumstances: &[String]) -> Value {
     let lines = LINES.iter().filter(|line| sections.contains(&line.section));
     json!({
@@ -115,7 +115,7 @@ fn goals(figures: &Figures, line: &Line) -> Vec<Value> {
     line.goals.iter().map(one).collect()
 }
 
-/// Of the scheduling policies, by number.
+/// The names of the scheduling policies, indexed by number.
 const POLICIES: [&str; 7] = ["other", "fifo", "rr", "batch", "", "idle", "deadline"];
 
 /// Under which conditions a run was made: what a reader needs to repeat it.
@@ -143,7 +143,7 @@ pub fn circumstances(root: &Path, awake: &Awake, extent: &Extent) -> Result<Vec<
     ])
 }
 
-/// Type and mount options of what holds a folder.
+/// Returns the type and mount options of the file system that contains a folder.
 fn file_system(folder: &Path) -> Result<String> {
     let mounts = fs::read_to_string("/proc/self/mounts")?;
     let holding = mounts.lines().filter_map(|line| {
@@ -151,13 +151,13 @@ fn file_system(folder: &Path) -> Result<String> {
         let at = words.next()?;
         folder.starts_with(at).then(|| (at.len(), words.take(2).collect::<Vec<_>>().join(" ")))
     });
-    // The last of those mounted at the same place lies on top.
+    // If several file systems share a mount point, the last one is visible.
     Ok(holding.max_by_key(|(depth, _)| *depth).map(|(_, named)| named).unwrap_or_default())
 }
 
-/// Servers inherit this process's.
+/// Returns the scheduling policy of this process, which the servers inherit.
 fn policy() -> Result<&'static str> {
-    /// Counted from behind the name, which may hold anything.
+    /// The field's index, counted from after the process name, which may contain any character.
     const FIELD: usize = 38;
     let stat = fs::read_to_string("/proc/self/stat")?;
     let number = stat.rsplit_once(") ").and_then(|(_, rest)| rest.split(' ').nth(FIELD));

@@ -19,7 +19,7 @@ use crate::hadoop::{JournalNode, JournalNodeKind, Jvm, Site};
 
 /// A JournalNode that is measured, in a folder of its own.
 pub struct Server {
-    /// The owner of the values.
+    /// The server to which the measured values are attributed.
     pub who: Who,
     /// The process, its ports and its directory.
     pub node: JournalNode,
@@ -27,7 +27,7 @@ pub struct Server {
 }
 
 impl Server {
-    /// Not started.
+    /// Creates a server without starting it.
     pub fn new(who: Who, name: &str, root: &Path, site: &Site) -> Result<Self> {
         let kind = match who {
             Who::Java => JournalNodeKind::Java,
@@ -39,7 +39,8 @@ impl Server {
         Ok(Self { who, node, root: root.join(name) })
     }
 
-    /// Java's, ours, and ours once more, in the order in which their turns come. Serving.
+    /// Starts Hadoop's JournalNode and two instances of `journalnode`, in turn order, and waits
+    /// until they serve.
     pub fn start_all(root: &Path, site: &Site) -> Result<Vec<Self>> {
         let mut servers = Self::all(root, site)?;
         for server in &mut servers {
@@ -48,13 +49,13 @@ impl Server {
         Ok(servers)
     }
 
-    /// The same, not started.
+    /// Creates the servers of [`Self::start_all`] without starting them.
     pub fn all(root: &Path, site: &Site) -> Result<Vec<Self>> {
         let all = [(Who::Java, "java"), (Who::Ours, "ours"), (Who::Again, "again")];
         all.into_iter().map(|(who, name)| Self::new(who, name, root, site)).collect()
     }
 
-    /// Ends them and removes what they wrote.
+    /// Kills the servers and removes their files.
     pub fn end_all(servers: Vec<Self>) -> Result<()> {
         servers.into_iter().try_for_each(Self::end)
     }
@@ -71,13 +72,13 @@ impl Server {
         Target::new(address.ip().to_string(), address.port())
     }
 
-    /// Everything it keeps.
+    /// Returns the folder with all of the server's files.
     pub fn root(&self) -> &Path {
         &self.root
     }
 }
 
-/// Of each connection's file, in bytes.
+/// The size of each connection's file, in bytes.
 const FILE_BYTES: u64 = 4 << 20;
 
 const JOURNAL: &str = "journal";
@@ -123,7 +124,7 @@ impl BareServer {
         Target::new(self.address.ip().to_string(), self.address.port())
     }
 
-    /// Of the processor, since it began; without connections that have ended.
+    /// Returns the CPU time since the start, excluding closed connections.
     pub fn cpu(&self) -> Duration {
         let threads = self.threads.lock().unwrap_or_else(PoisonError::into_inner);
         threads
@@ -159,7 +160,7 @@ fn serve(mut socket: TcpStream, path: &Path) -> Result<()> {
     Ok(())
 }
 
-/// False when the client has gone.
+/// Reads the next packet. Returns false if the client has disconnected.
 fn next_packet(input: &mut impl Read, packet: &mut Vec<u8>) -> Result<bool> {
     let mut length = [0; 4];
     match input.read_exact(&mut length) {

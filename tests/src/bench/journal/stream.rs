@@ -8,13 +8,13 @@ use journalnode::types::{JournalId, LayoutVersion, StorageInfo, TxId};
 
 use crate::bench::LongLog;
 
-/// Of each operation with what frames it: about what a mkdir takes.
+/// The size of each operation including its framing: about the size of a mkdir.
 pub const OP_BYTES: usize = 100;
 
 /// Opcode, length, transaction id, checksum.
 const FRAME_BYTES: usize = 17;
 
-/// Only its operations are used, and these do not know how many follow.
+/// Used only to generate operations, so the segment length is irrelevant.
 const LOG: LongLog = LongLog { txns_per_segment: 0, body_bytes: OP_BYTES - FRAME_BYTES };
 
 pub const CLUSTER: &str = "CID-bench";
@@ -54,7 +54,7 @@ impl Stream {
         self.write_all(batches).await
     }
 
-    /// Makes batches, which need not be done while the time runs.
+    /// Builds batches in advance, so that building them is not timed.
     pub fn prepare(&mut self, batches: usize, batch_bytes: usize) -> Vec<Batch> {
         let count = (batch_bytes / OP_BYTES).max(1) as u64;
         let one = |_| {
@@ -85,7 +85,7 @@ impl Stream {
         Ok(())
     }
 
-    /// Ends the segment.
+    /// Finalizes the segment.
     pub async fn finalize(&mut self) -> Result<()> {
         Ok(self.writer.finalize(TxId(self.first as i64), TxId(self.next as i64 - 1)).await?)
     }
@@ -112,26 +112,26 @@ pub struct Window {
 }
 
 impl Window {
-    /// In whatever order they were taken.
+    /// Creates a window from round-trip times in any order.
     pub fn new(mut times: Vec<Duration>) -> Self {
         times.sort_unstable();
         Self { sorted: times }
     }
 
-    /// Returns the time that this part of them, from 0 to 1, did not exceed; in µs.
+    /// Returns the quantile `part`, from 0 to 1, in µs.
     pub fn quantile_us(&self, part: f64) -> f64 {
         let rank = (part * self.sorted.len() as f64).ceil() as usize;
         let time = self.sorted.get(rank.saturating_sub(1));
         time.map_or(f64::NAN, |time| time.as_secs_f64() * 1e6)
     }
 
-    /// Returns how many fit into a second, one after the other.
+    /// Returns the rate of sequential round trips per second.
     pub fn per_second(&self) -> f64 {
         self.sorted.len() as f64 / self.sorted.iter().sum::<Duration>().as_secs_f64()
     }
 }
 
-/// Windows this close to each other are alike.
+/// Two windows agree if they differ by at most this factor.
 const AGREEMENT: f64 = 1.05;
 
 /// Gives each one a turn in every round. The order alternates, so that none always follows the same
@@ -150,8 +150,8 @@ pub fn turns<T>(
     Ok(())
 }
 
-/// Repeats a window until two in a row agree, at most this often: Java's compiler works for
-/// seconds.
+/// Repeats a window until two in a row agree, at most `windows` times. The JIT compiler needs
+/// several seconds.
 pub fn warm_up(windows: usize, mut window: impl FnMut() -> Result<f64>) -> Result<()> {
     let mut before = f64::NAN;
     for _ in 0..windows {

@@ -11,12 +11,11 @@ use crate::hadoop::Site;
 
 const TMPFS: &str = "/dev/shm";
 
-/// The kernel counts in hundredths of a second.
+/// Rounds are longer by this factor, because the kernel counts hundredths of a second.
 const LONGER: usize = 2;
 
-/// Measures the processor time of the server for each batch of 1 KB, on the disk and without one;
-/// and the round trip meanwhile, which without a disk is what both ends and the socket between them
-/// take.
+/// Measures the server's CPU time and the round trip per 1 KB batch, with and without a disk.
+/// Without a disk, the round trip is the cost of the client, the server and the socket.
 pub fn measure(bench: &mut Bench) -> Result<()> {
     measure_in(bench, &bench.folder("cpu"), "cpu-disk", "cpu-disk-p50")?;
     let folder = TmpfsFolder::create()?;
@@ -51,14 +50,14 @@ fn measure_in(
     Server::end_all(writers.into_iter().filter_map(|(subject, _)| subject.process()).collect())
 }
 
-/// The server whose processor time is measured.
+/// The server whose CPU time is measured.
 pub(super) enum Subject {
     Server(Server),
     Bare(BareServer),
 }
 
 impl Subject {
-    /// JournalNodes, and the smallest server there could be.
+    /// Starts the JournalNodes and the minimal reference server.
     pub(super) fn start_all(folder: &Path, site: &Site) -> Result<Vec<Self>> {
         let mut subjects: Vec<Self> =
             Server::start_all(folder, site)?.into_iter().map(Self::Server).collect();
@@ -95,7 +94,7 @@ impl Subject {
     }
 }
 
-/// Removed when dropped: what lies there takes memory.
+/// A folder on tmpfs. It is removed on drop, because its files use memory.
 pub(super) struct TmpfsFolder(pub(super) PathBuf);
 
 impl TmpfsFolder {

@@ -13,8 +13,8 @@ const JOURNAL: &str = "served";
 /// Size of a read.
 const READ_BYTES: usize = 1 << 20;
 
-/// A finished segment by HTTP, as a standby or another JournalNode gets it. It is in the page
-/// cache.
+/// Measures the HTTP download of a finalized segment that is in the page cache, as a standby or
+/// another JournalNode would fetch it.
 pub fn measure(bench: &mut Bench) -> Result<()> {
     let mut servers = Server::start_all(&bench.folder("download"), &bench.site())?;
     for server in &servers {
@@ -45,7 +45,7 @@ struct Download {
     seconds: f64,
 }
 
-/// Reads the answer and looks at nothing of it, so that the time is the server's.
+/// Reads and discards the response, so that only the server's time is measured.
 fn download(server: &Server) -> Result<Download> {
     let address = server.node.http_address();
     let begun = Instant::now();
@@ -69,7 +69,7 @@ fn download(server: &Server) -> Result<Download> {
     Ok(Download { bytes: bytes as f64, seconds: begun.elapsed().as_secs_f64() })
 }
 
-/// Of an answer of 200, whose head is read.
+/// Reads the headers of a 200 response and returns its content length.
 fn content_length(answer: &mut impl BufRead) -> Result<u64> {
     let mut line = String::new();
     answer.read_line(&mut line)?;

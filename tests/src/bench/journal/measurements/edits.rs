@@ -8,21 +8,21 @@ use crate::bench::journal::{Bench, Server, Stream, Who, turns, warm_up};
 
 const JOURNAL: &str = "tailed";
 
-/// Of each call.
+/// Number of transactions that each call requests.
 const MAX_TXNS: u32 = 1000;
 
-/// A tenth of it fits into the cache.
+/// Number of transactions written. A tenth of them fit into the cache.
 const TXNS: u64 = 100_000;
 
 const CACHE_BYTES: u64 = 1 << 20;
 
-/// The last ones, which are surely cached.
+/// Number of most recent transactions that are certainly cached.
 const CACHED_TXNS: u64 = 5000;
 
 /// Calls timed together.
 const CALLS: u64 = 50;
 
-/// Far from each other, and each in another place of the segment.
+/// The distance between calls, chosen so that each reads a different part of the segment.
 const STRIDE: u64 = 37_123;
 
 const PLACES: [(&str, Place); 2] = [("edits-cache", Place::Cached), ("edits-lost", Place::Lost)];
@@ -34,12 +34,12 @@ enum Place {
     Lost,
 }
 
-/// A standby's calls for edits, one at a time: of those that are cached, and of those that Java's
-/// cache has lost, which it refuses.
+/// Measures a standby's sequential calls for edits: for cached edits, and for evicted edits, which
+/// Hadoop's JournalNode refuses to serve.
 pub fn measure(bench: &mut Bench) -> Result<()> {
     let mut site = bench.site();
     site.set("dfs.ha.tail-edits.in-progress", true)
-        // As observers have it: they may be behind by anything and still get their edits.
+        // The setting for observers, which get their edits however far they lag.
         .set("dfs.ha.tail-edits.period", "0ms")
         .set("dfs.journalnode.edit-cache-size.bytes", CACHE_BYTES);
     let mut readers = Vec::new();
@@ -87,7 +87,7 @@ async fn fill(server: &Server) -> Result<()> {
     stream.window((TXNS / u64::from(MAX_TXNS)) as usize, batch_bytes).await.map(drop)
 }
 
-/// Each call must give all that it asks for.
+/// Returns the call rate. Each call must return all requested transactions.
 async fn calls_per_second(reader: &JournalWriter, place: Place) -> Result<f64> {
     let begun = Instant::now();
     for call in 0..CALLS {

@@ -26,8 +26,7 @@ impl Floor {
         Self::file(&folder.join("floor"), Self::LENGTH)
     }
 
-    /// Fills a file of this length, which is written from its beginning again when it is at its
-    /// end.
+    /// Prefills a file of this length. Writes wrap around at its end.
     pub fn file(path: &Path, length: u64) -> Result<Self> {
         let mut options = OpenOptions::new();
         let file = options.create(true).truncate(true).write(true).open(path);
@@ -61,7 +60,7 @@ impl Floor {
     }
 }
 
-/// As many as there are threads, each with a file of its own.
+/// One [`Floor`] per thread, each with its own file.
 pub struct Floors(Vec<Floor>);
 
 impl Floors {

@@ -11,10 +11,10 @@ use crate::bench::journal::{Bench, Server, Stream, Usage, Who, turns};
 use crate::hadoop::{ClassPath, Release};
 use crate::process::built_binary;
 
-/// Java continues to compile and collect for some seconds.
+/// The JVM continues JIT compilation and garbage collection for a few seconds.
 const SETTLE: Duration = Duration::from_secs(5);
 
-/// Two turns of the slowest timer of an idle node.
+/// Two periods of the slowest timer of an idle node.
 const IDLE: Duration = Duration::from_secs(10);
 
 /// Number of journals in the load.
@@ -27,7 +27,7 @@ const LARGE_BATCHES: usize = 5;
 const LARGE_BATCH_BYTES: usize = 1_000_000;
 
 /// Resident memory and threads of a server that has answered once, and of one that 16 writers
-/// have written to at the same time; then its processor time, without writers.
+/// have written to at the same time; then its CPU time, without writers.
 pub fn measure_memory(bench: &mut Bench) -> Result<()> {
     // Most of a round is waiting.
     for round in 0..bench.extent.starts.div_ceil(2).max(2) {
@@ -91,8 +91,8 @@ const KEY: &str = "size";
 
 const MIB: f64 = (1 << 20) as f64;
 
-/// Of the binary without symbols; and of the jars that Java's JournalNode is given, for which
-/// one needs a Java runtime besides.
+/// Measures the size of the stripped binary, and of the jars of Hadoop's JournalNode, which also
+/// need a Java runtime.
 pub fn measure_size(bench: &mut Bench) -> Result<()> {
     let folder = bench.folder(KEY);
     fs::create_dir_all(&folder)?;
@@ -113,7 +113,7 @@ pub fn measure_size(bench: &mut Bench) -> Result<()> {
 
 const JOURNAL: &str = "start";
 
-/// From exec until the first RPC is answered, and what the processor did meanwhile.
+/// Measures the elapsed time and the CPU time from exec to the first RPC response.
 pub fn measure_start(bench: &mut Bench) -> Result<()> {
     let mut servers = Server::all(&bench.folder("start"), &bench.site())?;
     turns(bench.extent.starts, &mut servers, |_, server| {

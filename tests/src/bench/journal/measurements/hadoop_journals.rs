@@ -57,7 +57,7 @@ fn measure_case(bench: &mut Bench, case: &Case, folder: &Path) -> Result<()> {
         subject.begin(&client, case.journals)?;
     }
     let batches = (bench.extent.batches * 4 / case.journals).max(20);
-    // Twice: the client is compiled while the first of them is warmed up.
+    // Warm up twice, because the JIT compiles the client during the first server's warm-up.
     for _ in 0..2 {
         for subject in &subjects {
             warm_up(bench.extent.warm_up_windows, || {

@@ -7,7 +7,7 @@ use tokio::task::JoinSet;
 use crate::bench::journal::{BareServer, Bench, Floors, Server, Stream, Who, turns, warm_up};
 use crate::hadoop::Site;
 
-/// Number of journals, and the line.
+/// The numbers of journals, each with the key of its report line.
 const COUNTS: [(usize, &str); 2] = [(16, "journals-16"), (64, "journals-64")];
 
 /// The writer to many files at once.
@@ -102,7 +102,8 @@ pub(in crate::bench::journal) struct Nodes {
 }
 
 impl Nodes {
-    /// Returns a quorum of Java's, one of ours, and one of ours once more. Serving.
+    /// Starts one quorum of Hadoop's JournalNodes and two of `journalnode`, and waits until they
+    /// serve.
     pub(in crate::bench::journal) fn start_all(
         folder: &std::path::Path,
         site: &Site,
@@ -120,7 +121,7 @@ impl Nodes {
         Ok(all)
     }
 
-    /// Ends all of them.
+    /// Stops all quorums.
     pub(in crate::bench::journal) fn end_all(all: Vec<Self>) -> Result<()> {
         all.into_iter().try_for_each(|nodes| Server::end_all(nodes.servers))
     }

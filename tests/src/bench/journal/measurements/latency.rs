@@ -4,7 +4,7 @@ use crate::bench::journal::{
     BareServer, Bench, Floor, Server, Stream, Who, Window, turns, warm_up,
 };
 
-/// A size of batches, and its lines.
+/// A batch size and the keys of its report lines.
 struct Size {
     bytes: usize,
     p50: &'static str,

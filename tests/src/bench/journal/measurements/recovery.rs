@@ -8,12 +8,11 @@ use crate::bench::journal::{Bench, Server, Stream, Who, turns};
 
 const JOURNAL: &str = "long";
 
-/// Asked for only to see whether the server answers: nothing of `JOURNAL` is read for it.
+/// A journal used only to check that the server responds, without making it read `JOURNAL`.
 const OTHER: &str = "other";
 
-/// Measures how long a new writer waits until a JournalNode with a long segment in progress has
-/// prepared its recovery: a node that was killed and finds nothing in the page cache, and one that
-/// ran on.
+/// Measures how long a new writer waits for a JournalNode to prepare the recovery of a long
+/// in-progress segment: after a kill with a cold page cache, and on a node that kept running.
 pub fn measure(bench: &mut Bench) -> Result<()> {
     let mut servers = Server::start_all(&bench.folder("recovery"), &bench.site())?;
     for server in &servers {
@@ -50,7 +49,7 @@ fn restarted(bench: &mut Bench, server: &mut Server) -> Result<()> {
     Ok(())
 }
 
-/// In which the only segment is in progress.
+/// The file of the only segment, which is in progress.
 const SEGMENT_FILE: &str = "edits_inprogress_0000000000000000001";
 
 /// `getJournalState`, `newEpoch`, `prepareRecovery`.

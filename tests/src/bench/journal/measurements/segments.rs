@@ -17,7 +17,7 @@ const LOG: LongLog = LongLog { txns_per_segment: TXNS, body_bytes: 0 };
 /// Segments begun and ended in a round.
 const REPETITIONS: u64 = 20;
 
-/// A server on a directory with many finished segments, or none.
+/// A server on a directory with many finalized segments, or none.
 struct Subject {
     server: Server,
     writer: JournalWriter,
