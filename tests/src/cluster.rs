@@ -133,7 +133,7 @@ fn test_pace() -> Site {
 }
 
 /// Timeout for a load to get more operations acknowledged, failovers included.
-const PROGRESS_LIMIT: Duration = Duration::from_secs(120);
+const PROGRESS_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A client writing in the background, with the list of what was acknowledged.
 #[derive(Debug)]
@@ -177,7 +177,7 @@ impl Load {
     pub fn await_more(&self, more: u64) -> Result<()> {
         let goal = self.acked()? + more;
         let what = format!("load {} to reach {goal} operations", self.name);
-        wait_until(&what, PROGRESS_LIMIT, || Ok((self.acked()? >= goal).then_some(())))
+        wait_until(&what, PROGRESS_TIMEOUT, || Ok((self.acked()? >= goal).then_some(())))
     }
 
     /// Stops writing and fails if any operation did.
@@ -209,7 +209,7 @@ impl Load {
 pub const NAMESERVICE: &str = "ns1";
 
 /// Timeout for a standby to apply what is durable, and for a JournalNode to store it.
-const CATCH_UP_LIMIT: Duration = Duration::from_secs(60);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// NameNodes, their JournalNodes and a client. Everything dies when it is dropped.
 #[derive(Debug)]
@@ -338,7 +338,7 @@ impl Cluster {
         self.roll()?;
         let standby = &self.namenodes[index];
         let what = format!("{} to reach txid {written}", standby.id());
-        wait_until(&what, CATCH_UP_LIMIT, || Ok((standby.last_txid()? >= written).then_some(())))
+        wait_until(&what, CATCH_UP_TIMEOUT, || Ok((standby.last_txid()? >= written).then_some(())))
     }
 
     /// Waits until every running JournalNode has the newest segment open.
@@ -351,7 +351,7 @@ impl Cluster {
     pub fn await_all_equal(&self) -> Result<()> {
         self.await_all_in_sync()?;
         let dirs = self.journal_dirs();
-        wait_until("the open segment to be the same everywhere", CATCH_UP_LIMIT, || {
+        wait_until("the open segment to be the same everywhere", CATCH_UP_TIMEOUT, || {
             let mut open = Vec::new();
             for dir in &dirs {
                 let first = dir.in_progress()?.into_iter().max().unwrap_or_default();

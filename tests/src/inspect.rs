@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use crate::process::wait_until;
 
 /// Timeout for a JournalNode to join a segment.
-const JOIN_LIMIT: Duration = Duration::from_secs(60);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The directory of one journal on one JournalNode.
 #[derive(Debug, Clone)]
@@ -91,7 +91,7 @@ impl JournalDir {
 
     /// Waits until all of `nodes` have the newest segment open.
     pub fn await_in_sync(nodes: &[JournalDir]) -> Result<()> {
-        wait_until("all JournalNodes in the newest segment", JOIN_LIMIT, || {
+        wait_until("all JournalNodes in the newest segment", JOIN_TIMEOUT, || {
             let mut newest = Vec::new();
             for node in nodes {
                 newest.push(node.in_progress()?.into_iter().max());

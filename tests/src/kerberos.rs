@@ -42,7 +42,7 @@ pub const REALM: &str = "HADOOP.TEST";
 /// Debian's folder for the programs of a KDC.
 const SBIN: &str = "/usr/sbin";
 
-const START_LIMIT: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A KDC with a port and a database of its own; killed when dropped.
 #[derive(Debug)]
@@ -119,7 +119,7 @@ impl Kdc {
         command.arg("-n");
         let mut daemon = Daemon::spawn("krb5kdc", command, &self.dir.join("kdc.log"))?;
         let address = self.port.address();
-        daemon.await_ready("port", START_LIMIT, || Ok(Some(TcpStream::connect(address)?)))?;
+        daemon.await_ready("port", START_TIMEOUT, || Ok(Some(TcpStream::connect(address)?)))?;
         self.daemon = Some(daemon);
         Ok(())
     }
@@ -157,13 +157,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_realm_is_there_in_a_moment_and_gives_tickets() {
+    fn kdc_starts_quickly_and_issues_tickets() {
         let folder = tempfile::tempdir().unwrap();
         let started = Instant::now();
         let mut kdc = Kdc::start(folder.path()).unwrap();
         let keytab = kdc.keytab("jn", &["jn/localhost", "HTTP/localhost"]).unwrap();
         assert!(kdc.ticket_cache(&keytab, "HTTP/localhost").unwrap().is_file());
-        assert!(started.elapsed() < START_LIMIT);
+        assert!(started.elapsed() < START_TIMEOUT);
         kdc.stop().unwrap();
         assert!(kdc.ticket_cache(&keytab, "jn/localhost").is_err());
         kdc.resume().unwrap();

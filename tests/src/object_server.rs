@@ -12,7 +12,7 @@ use crate::process::Daemon;
 
 const KEY: &str = "backup";
 const SECRET: &str = "not/a+secret";
-const LIMIT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// SeaweedFS on a host of a lab, with one bucket.
 #[derive(Debug)]
@@ -42,7 +42,7 @@ impl ObjectServer {
         command.arg(format!("-ip={}", host.address())).arg(format!("-dir={}", data.display()));
         command.env("AWS_ACCESS_KEY_ID", KEY).env("AWS_SECRET_ACCESS_KEY", SECRET);
         let mut daemon = Daemon::spawn("seaweedfs", command, &host.log("objects"))?;
-        daemon.await_ready("a bucket", LIMIT, || create_bucket(host).map(Some))?;
+        daemon.await_ready("a bucket", START_TIMEOUT, || create_bucket(host).map(Some))?;
         Ok(Self { address: host.address().to_owned(), _daemon: daemon })
     }
 

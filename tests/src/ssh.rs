@@ -91,9 +91,9 @@ const PATH: [&str; 4] = ["/usr/bin", "/bin", "/usr/sbin", "/sbin"];
 
 const LOG: &str = "sshd.log";
 
-const START_LIMIT: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 
-const BANNER_LIMIT: Duration = Duration::from_secs(5);
+const BANNER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An sshd with its own port, host keys and accepted keys; killed when dropped.
 #[derive(Debug)]
@@ -186,7 +186,7 @@ impl Sshd {
         let address = self.lease.as_ref().context("a lab host's sshd is not started again")?;
         let address = address.address();
         let daemon = self.daemon.insert(spawn(&Launcher::here(), &self.dir)?);
-        daemon.await_ready("banner", START_LIMIT, || banner(address).map(Some))
+        daemon.await_ready("banner", START_TIMEOUT, || banner(address).map(Some))
     }
 }
 
@@ -230,7 +230,7 @@ fn path_of(tool: &str) -> Result<PathBuf> {
 
 fn banner(address: SocketAddrV4) -> Result<()> {
     let mut stream = TcpStream::connect(address)?;
-    stream.set_read_timeout(Some(BANNER_LIMIT))?;
+    stream.set_read_timeout(Some(BANNER_TIMEOUT))?;
     let mut banner = [0; 4];
     stream.read_exact(&mut banner)?;
     ensure!(&banner == b"SSH-", "no banner: {banner:?}");
@@ -238,7 +238,7 @@ fn banner(address: SocketAddrV4) -> Result<()> {
 }
 
 /// Longer than the kernel takes to end a process.
-const END_LIMIT: Duration = Duration::from_secs(20);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 const LISTEN: &str = "$SIG{TERM} = 'IGNORE'; $| = 1; \
     my $s = IO::Socket::INET->new(Listen => 5, LocalAddr => '127.0.0.1') or die $!; \
@@ -281,7 +281,7 @@ impl Victim {
     /// Waits for the process to exit, and returns the signal that killed it.
     pub fn killed_by(&mut self) -> Result<Option<i32>> {
         let ended = || Ok(self.child.try_wait()?);
-        Ok(wait_until("end of the victim", END_LIMIT, ended)?.signal())
+        Ok(wait_until("end of the victim", EXIT_TIMEOUT, ended)?.signal())
     }
 
     /// Whether it accepts connections.

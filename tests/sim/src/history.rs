@@ -57,7 +57,7 @@ impl History {
     }
 
     /// Records that a writer sends a request, and returns the event number.
-    pub(crate) fn asks(&self) -> u64 {
+    pub(crate) fn record_request(&self) -> u64 {
         self.0.borrow_mut().ledger.tick()
     }
 

@@ -115,12 +115,12 @@ impl Trace {
     /// Adds a line.
     pub(crate) fn note(&mut self, at: Duration, what: &str) {
         let line = format!("{:>9.3} {what}", at.as_secs_f64());
-        self.take_in(line.as_bytes());
+        self.add_to_digest(line.as_bytes());
         self.lines.push(line);
     }
 
     /// Adds these bytes to the digest.
-    pub(crate) fn take_in(&mut self, bytes: &[u8]) {
+    pub(crate) fn add_to_digest(&mut self, bytes: &[u8]) {
         self.digest.update(bytes);
     }
 

@@ -28,7 +28,7 @@ fn runs(seeds: Range<u64>, arguments: &[&str]) -> Vec<Summary> {
 }
 
 #[test]
-fn what_must_hold_holds_for_two_hundred_seeds() {
+fn invariants_hold_for_two_hundred_seeds() {
     let started = Instant::now();
     let summaries = runs(0..SEEDS, &[]);
     println!("{:.1} seeds per second", SEEDS as f64 / started.elapsed().as_secs_f64());
@@ -63,7 +63,7 @@ fn is_found(flaw: &str) {
 }
 
 #[test]
-fn an_answer_before_the_edits_are_synced_is_found() {
+fn reply_before_sync_is_detected() {
     is_found("reply-before-sync");
 }
 

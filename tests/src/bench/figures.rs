@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_lies_between_two_values_is_between_them() {
+    fn quantiles_are_interpolated() {
         assert_eq!(spread(vec![4.0, 1.0, 2.0, 10.0]), [1.0, 1.75, 3.0, 5.5, 10.0]);
         assert_eq!(spread(vec![3.0, 1.0, 2.0]), [1.0, 1.5, 2.0, 2.5, 3.0]);
     }

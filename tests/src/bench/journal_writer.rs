@@ -7,7 +7,7 @@ use hadoop_proto::qjournal::*;
 use hadoop_proto::{Message, Required};
 use journalnode::types::LayoutVersion;
 
-use super::{LongLog, START_LIMIT};
+use super::{LongLog, START_TIMEOUT};
 use crate::hadoop::JournalNode;
 
 const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
@@ -35,7 +35,7 @@ impl JournalWriter {
     /// Retries `isFormatted` until the server responds. That call makes the server read the
     /// journal's directory.
     pub async fn await_first_answer(node: &JournalNode, journal: &str) -> Result<()> {
-        let deadline = Instant::now() + START_LIMIT;
+        let deadline = Instant::now() + START_TIMEOUT;
         loop {
             // A connection that was refused is tried again only after a pause.
             let writer = Self::new(node, journal);

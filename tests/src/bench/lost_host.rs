@@ -67,7 +67,7 @@ pub(super) fn measure(
         eprintln!("{kind}: {}, {round} of {rounds}: {one:?}", Fault::LoseHost);
         marks.push(one);
         restore(&hosts.lab, active)?;
-        wait_until("one active and one standby NameNode", super::START_LIMIT, || {
+        wait_until("one active and one standby NameNode", super::START_TIMEOUT, || {
             if !hosts.is_running(active, UserProcess::NameNode)? {
                 hosts.start(active, UserProcess::NameNode)?;
             }

@@ -25,4 +25,4 @@ pub use rounds::{ClientSettings, Fault, Fencing, Selection, measure};
 pub use samples::{Samples, Verdict};
 
 /// Timeout for a JournalNode with many segments to answer.
-const START_LIMIT: Duration = Duration::from_secs(120);
+const START_TIMEOUT: Duration = Duration::from_secs(120);

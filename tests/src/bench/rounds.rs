@@ -39,9 +39,9 @@ const CONNECT_RETRY_MS: u32 = 1_000;
 /// The time for both controllers to find their NameNodes healthy and join the election.
 pub(super) const SETTLE: Duration = Duration::from_secs(3);
 
-const START_LIMIT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
-const SWITCH_LIMIT: Duration = Duration::from_secs(60);
+const SWITCH_TIMEOUT: Duration = Duration::from_secs(60);
 
 const LOAD: &str = "bench";
 
@@ -172,7 +172,7 @@ fn switch_to(controller: SocketAddrV4) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let address = Target::new(controller.ip().to_string(), controller.port());
         let controller = PeerController::new(address, &CallOptions::new(Some(user())));
-        if let Err(fault) = runtime.block_on(controller.graceful_failover(SWITCH_LIMIT)) {
+        if let Err(fault) = runtime.block_on(controller.graceful_failover(SWITCH_TIMEOUT)) {
             eprintln!("haadmin -failover: {fault}");
         }
         Ok(())
@@ -189,8 +189,8 @@ fn cost(cluster: &mut HaCluster, active: usize, standby: usize) -> Result<Cost> 
     let started = Instant::now();
     controller.spawn()?;
     while TcpStream::connect(address).is_err() {
-        if started.elapsed() > START_LIMIT {
-            bail!("no port {address} within {START_LIMIT:?}");
+        if started.elapsed() > START_TIMEOUT {
+            bail!("no port {address} within {START_TIMEOUT:?}");
         }
         sleep(Duration::from_millis(1));
     }

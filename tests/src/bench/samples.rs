@@ -11,10 +11,10 @@ use super::Marks;
 use crate::ha::ElectorZnodes;
 
 /// The polling interval.
-const LOOK_INTERVAL: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Longer than the slowest failover of Hadoop's ZKFC, which is from a suspended NameNode.
-const LIMIT: Duration = Duration::from_secs(180);
+const FAILOVER_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The line that a NameNode logs when it becomes active.
 const TRANSITION_BEGINS: &[u8] = b"Starting services required for active state";
@@ -35,7 +35,7 @@ impl Stopwatch {
         log.seek(SeekFrom::End(0))?;
         let before = znodes.lock_session()?.context("the lock is free")?;
         let lock = thread::spawn(move || {
-            until("another session to hold the lock", LIMIT, || {
+            until("another session to hold the lock", FAILOVER_TIMEOUT, || {
                 Ok(znodes.lock_session()?.filter(|session| *session != before))
             })
         });
@@ -44,13 +44,13 @@ impl Stopwatch {
 
     /// Waits for the end of the failover that `fault` brought about.
     pub fn read(self, fault: Instant) -> Result<Marks> {
-        self.read_within(fault, LIMIT)
+        self.read_within(fault, FAILOVER_TIMEOUT)
     }
 
     /// Waits for the end of the failover, and up to `write_timeout` for the client's next write.
     pub fn read_within(mut self, fault: Instant, write_timeout: Duration) -> Result<Marks> {
         let mut seen = Vec::new();
-        let promoted = until("the NameNode's transition", LIMIT, || {
+        let promoted = until("the NameNode's transition", FAILOVER_TIMEOUT, || {
             self.log.read_to_end(&mut seen)?;
             Ok(seen
                 .windows(TRANSITION_BEGINS.len())
@@ -84,12 +84,12 @@ fn until<T>(
         if Instant::now() > deadline {
             bail!("waited {limit:?} for {what}");
         }
-        thread::sleep(LOOK_INTERVAL);
+        thread::sleep(POLL_INTERVAL);
     }
 }
 
 /// Differences up to this factor always count as noise, however calm the machine.
-const LEAST_NOISE: f64 = 1.1;
+const MIN_NOISE: f64 = 1.1;
 
 /// Timings of one operation, taken in two alternating series on the same server. The difference
 /// between the two medians is the noise.
@@ -132,7 +132,7 @@ impl Samples {
         if !known.iter().all(|number| number.is_finite()) {
             return Verdict::WithinNoise;
         }
-        let noise = self.noise().max(other.noise()).max(LEAST_NOISE);
+        let noise = self.noise().max(other.noise()).max(MIN_NOISE);
         if ratio > noise {
             Verdict::Slower
         } else if ratio < 1.0 / noise {
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_difference_inside_the_noise_of_either_is_none() {
+    fn difference_within_the_noise_is_not_significant() {
         let calm = samples([&[100, 101, 99], &[102, 100, 101]]);
         let rough = samples([&[100, 100, 100], &[200, 200, 200]]);
         assert_eq!(calm.compare(&samples([&[130], &[131]])), Verdict::Slower);
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn one_series_alone_proves_nothing() {
+    fn single_series_gives_no_verdict() {
         let half = samples([&[100], &[]]);
         assert_eq!(half.compare(&samples([&[900], &[900]])), Verdict::WithinNoise);
     }

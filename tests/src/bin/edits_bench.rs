@@ -20,7 +20,7 @@ const STEADY_WITHIN: f64 = 0.1;
 /// Long enough that a GC pause or a stall of the machine has little effect.
 const WARM_WINDOW: Duration = Duration::from_secs(3);
 /// A server that is not steady by then is measured all the same; the noise shows it.
-const WARM_LIMIT: Duration = Duration::from_secs(60);
+const WARM_UP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Number of calls that are timed together.
 const CALLS: u64 = 50;
 const JOURNAL: &str = "tailed";
@@ -141,14 +141,14 @@ enum ReadError {
 async fn warm(writer: &JournalWriter, place: Place) -> Result<String, ReadError> {
     let begun = Instant::now();
     let mut before = window(writer, place).await?;
-    while begun.elapsed() < WARM_LIMIT {
+    while begun.elapsed() < WARM_UP_TIMEOUT {
         let now = window(writer, place).await?;
         if (now / before - 1.0).abs() <= STEADY_WITHIN {
             return Ok(format!("steady after {:.0} s", begun.elapsed().as_secs_f64()));
         }
         before = now;
     }
-    Ok(format!("not steady within {WARM_LIMIT:?}"))
+    Ok(format!("not steady within {WARM_UP_TIMEOUT:?}"))
 }
 
 /// Returns the mean time of [`CALLS`] calls over one window, in seconds.

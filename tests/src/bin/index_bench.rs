@@ -16,7 +16,7 @@ use tokio::runtime::Runtime;
 const SEGMENTS: u64 = 100_000;
 const JOURNAL: &str = "long";
 const LOG: LongLog = LongLog { txns_per_segment: 2, body_bytes: 0 };
-const LIMIT: Duration = Duration::from_secs(600);
+const INDEX_TIMEOUT: Duration = Duration::from_secs(600);
 const POLL: Duration = Duration::from_millis(20);
 /// The unit of `st_blocks`, whatever the file system has.
 const BLOCK_BYTES: u64 = 512;
@@ -86,13 +86,13 @@ fn millis(time: Duration) -> f64 {
 }
 
 fn await_complete(node: &JournalNode) -> Result<()> {
-    let deadline = Instant::now() + LIMIT;
+    let deadline = Instant::now() + INDEX_TIMEOUT;
     loop {
         let status = IndexStatus::of(node)?;
         if status.is_ready && status.segments == SEGMENTS {
             return Ok(());
         }
-        ensure!(Instant::now() < deadline, "not complete within {LIMIT:?}: {status:?}");
+        ensure!(Instant::now() < deadline, "not complete within {INDEX_TIMEOUT:?}: {status:?}");
         std::thread::sleep(POLL);
     }
 }

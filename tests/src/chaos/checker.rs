@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_namenode_is_stopped_only_if_both_services_may_be_hidden() {
+    fn namenode_may_be_stopped_only_if_both_services_can_be_unreachable() {
         let (one, two) = (Node(1), Node(2));
         for (faults, is_due) in [
             ([Fault::FreezeZooKeeper, Fault::KillJournalNode(one)], false),
@@ -406,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_begins_like_another_is_another() {
+    fn names_with_a_common_prefix_are_distinct() {
         assert_eq!(logged(&[op("a", Answer::Acknowledged)], &["ab", "a", "a.from"]), []);
     }
 
@@ -479,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn other_lines_say_nothing_of_writing() {
+    fn unrelated_log_lines_are_ignored() {
         let log = "2026-11-25T04:26:45.1Z  INFO journalnode: promised epoch journal=n epoch=1 peer=10.77.0.14:3\n\
                2026-11-25T04:26:45.2Z  INFO journalnode: writer epoch journal=n epoch=1 peer=10.77.0.14:3\n\
                2026-11-25T04:26:45.3Z  INFO journalnode: segment started journal=n segment=209 peer=10.77.0.14:3\n";

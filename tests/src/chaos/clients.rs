@@ -16,7 +16,7 @@ const ID: &str = "chaos";
 const CLIENTS: &str = "3";
 
 /// Much longer than a client takes to give up on an operation and try the next.
-const PROGRESS_LIMIT: Duration = Duration::from_secs(180);
+const PROGRESS_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Clients that write continuously through the nameservice, and their history. They work in shifts.
 /// Each shift has its own folder, so that it can be checked or removed separately.
@@ -49,7 +49,7 @@ impl Clients {
     /// Waits until that many more operations were acknowledged.
     pub fn await_more(&self, more: u64) -> Result<()> {
         let goal = self.acknowledged()? + more;
-        wait_until(&format!("{goal} acknowledged operations"), PROGRESS_LIMIT, || {
+        wait_until(&format!("{goal} acknowledged operations"), PROGRESS_TIMEOUT, || {
             Ok((self.acknowledged()? >= goal).then_some(()))
         })
     }
@@ -196,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn half_a_line_is_not_an_operation() {
+    fn incomplete_last_line_is_ignored() {
         let text =
             "mkdir 7/t0-0000001 5 9 ok\nrename 7/t1-0000002 6 10 unknown java.io\ncreate 7/t0-";
         let history = Operation::history(text).unwrap();

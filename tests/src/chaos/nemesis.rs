@@ -12,14 +12,14 @@ use crate::ha::{HostClock, JournalDisk, NAMENODES, QUORUM, Restart, UserHosts, U
 use crate::process::wait_until;
 
 /// The duration of a burst, or of the pause between two bursts.
-const MOMENT_MS: std::ops::Range<u64> = 40..400;
+const BURST_MS: std::ops::Range<u64> = 40..400;
 
 const JUMP_SECONDS: i64 = 3600;
 
 /// Timeout for a restarted JournalNode to be in sync before the next one is restarted. It is longer
 /// than the log roll interval. The node never gets in sync while an earlier fault blocks the
 /// writer.
-const IN_STEP_LIMIT: Duration = Duration::from_secs(25);
+const IN_SYNC_TIMEOUT: Duration = Duration::from_secs(25);
 
 const NAMENODE: UserProcess = UserProcess::NameNode;
 
@@ -151,7 +151,7 @@ pub(super) fn moments(step: Step, mut switch: impl FnMut(bool) -> Result<()>) ->
     let mut left_ms = step.hold_ms;
     while left_ms > 0 {
         for on in [true, false] {
-            let moment_ms = rng.random_range(MOMENT_MS).min(left_ms);
+            let moment_ms = rng.random_range(BURST_MS).min(left_ms);
             switch(on)?;
             sleep(Duration::from_millis(moment_ms));
             left_ms -= moment_ms;
@@ -170,8 +170,8 @@ fn restart_journalnodes(hosts: &mut UserHosts) -> Result<()> {
         hosts.await_listening(node)?;
         if how == Restart::Plain {
             let in_step = || Ok(hosts.is_ready(node)?.then_some(()));
-            if wait_until("to be in step", IN_STEP_LIMIT, in_step).is_err() {
-                println!("{node} is not in step after {IN_STEP_LIMIT:?}; the next one's turn");
+            if wait_until("to be in step", IN_SYNC_TIMEOUT, in_step).is_err() {
+                println!("{node} is not in step after {IN_SYNC_TIMEOUT:?}; the next one's turn");
             }
         }
     }

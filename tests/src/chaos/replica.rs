@@ -148,7 +148,7 @@ mod tests {
     const ONE_TO_TWO: &str = "edits_0000000000000000001-0000000000000000002";
 
     #[test]
-    fn padding_does_not_matter_and_another_byte_does() {
+    fn replica_comparison_ignores_padding_but_not_content() {
         let plain = file(&[1, 2]);
         let padded: Vec<u8> = plain.iter().copied().chain([0xff; 40]).collect();
         let other = encode_op(OP_MKDIR, TxId(2), b"bodY");

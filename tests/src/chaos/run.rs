@@ -12,10 +12,10 @@ use crate::hadoop::Site;
 use crate::process::wait_until;
 
 /// Operations that must be acknowledged before a fault, and after a round was healed.
-const SOME: u64 = 60;
+const PROGRESS_OPERATIONS: u64 = 60;
 
 /// Within this, healed hosts must have one active and one standby NameNode again.
-const CONVERGENCE_LIMIT: Duration = Duration::from_secs(180);
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The cluster, the clients and the nemesis of one run.
 #[derive(Debug)]
@@ -45,7 +45,7 @@ impl Run {
     fn start(root: &Path, seed: u64, rounds: usize) -> Result<Self> {
         let hosts = UserHosts::bring_up(root, &impatient())?;
         let clients = Clients::start(hosts.client(), root)?;
-        clients.await_more(SOME)?;
+        clients.await_more(PROGRESS_OPERATIONS)?;
         let (nemesis, report) = (Nemesis::default(), Report::new(seed, rounds));
         let mut run = Self { hosts, clients, nemesis, begun: Instant::now(), report };
         run.say(0, "nn1 is active, nn2 is standby, clients write");
@@ -98,8 +98,8 @@ impl Run {
     /// process that exits meanwhile. A fenced NameNode exits, and so does, seconds later, a
     /// NameNode whose JournalNodes were restarted within a segment (HDFS-15060).
     fn converge(&mut self) -> Result<&'static str> {
-        let goal = self.clients.acknowledged()? + SOME;
-        wait_until("one active, one standby, and clients that write", CONVERGENCE_LIMIT, || {
+        let goal = self.clients.acknowledged()? + PROGRESS_OPERATIONS;
+        wait_until("one active, one standby, and clients that write", CONVERGENCE_TIMEOUT, || {
             self.nemesis.heal(&mut self.hosts)?;
             let settled = self.hosts.settled()?;
             Ok(settled.filter(|_| self.clients.acknowledged().is_ok_and(|it| it >= goal)))
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_pack_has_every_fault_once() {
+    fn full_cycle_of_the_plan_has_every_fault_once() {
         let all = Fault::all();
         let plan = Plan::of(1, all.len() / FAULTS_PER_ROUND);
         let dealt: HashSet<Fault> = plan.rounds.iter().flatten().map(|step| step.fault).collect();

@@ -14,7 +14,7 @@ use crate::process::{Daemon, wait_until};
 use crate::ssh::Sshd;
 
 /// Timeout for a failover on a busy machine, with every retry that Java knows.
-const FAILOVER_LIMIT: Duration = Duration::from_secs(90);
+const FAILOVER_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// A cluster whose NameNodes have a failover controller each. Everything dies when it is dropped.
 #[derive(Debug)]
@@ -135,7 +135,7 @@ impl HaCluster {
     /// it: the whole of a failover.
     pub fn await_active(&self, index: usize) -> Result<()> {
         let what = format!("{} to be active", self.namenodes[index].id());
-        wait_until(&what, FAILOVER_LIMIT, || {
+        wait_until(&what, FAILOVER_TIMEOUT, || {
             let state = self.namenodes[index].state()?;
             ensure!(state == "active", "it is {state}");
             self.ensure_owned_by(index).map(Some)
@@ -147,14 +147,14 @@ impl HaCluster {
     pub fn await_state(&self, index: usize, state: &str) -> Result<()> {
         let what = format!("{} to be {state}", self.namenodes[index].id());
         let namenode = &self.namenodes[index];
-        wait_until(&what, FAILOVER_LIMIT, || Ok((namenode.state()? == state).then_some(())))
+        wait_until(&what, FAILOVER_TIMEOUT, || Ok((namenode.state()? == state).then_some(())))
             .map_err(|error| self.explain(error))
     }
 
     /// Waits until a controller's log contains `what`.
     pub fn await_logged(&self, controller: usize, what: &str) -> Result<()> {
         let controller = &self.controllers[controller];
-        wait_until(&format!("\"{what}\" in the log"), FAILOVER_LIMIT, || {
+        wait_until(&format!("\"{what}\" in the log"), FAILOVER_TIMEOUT, || {
             Ok(controller.logged()?.contains(what).then_some(()))
         })
         .map_err(|error| self.explain(error))

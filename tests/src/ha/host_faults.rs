@@ -75,7 +75,7 @@ const REST_BYTES: u64 = 1 << 20;
 const MOUNT_POINT: &str = "/var/hadoop/journal";
 /// The file that fills the disk.
 const BALLAST: &str = "ballast";
-const DETACH_LIMIT: Duration = Duration::from_secs(20);
+const DETACH_TIMEOUT: Duration = Duration::from_secs(20);
 /// A script that mounts the file system only in the launched process's mount namespace, so it is
 /// unmounted when the process exits. A restart frees the space that was filled.
 const MOUNT: &str = r#"set -e
@@ -123,7 +123,7 @@ impl<'a> JournalDisk<'a> {
             return Ok(launcher);
         }
         // Mounting the image again while it is still being unmounted would corrupt it.
-        wait_until("the journal's file system to be unmounted", DETACH_LIMIT, || {
+        wait_until("the journal's file system to be unmounted", DETACH_TIMEOUT, || {
             let attached = Command::new("losetup").arg("-j").arg(self.image()).output()?;
             Ok(attached.stdout.is_empty().then_some(()))
         })?;
@@ -179,7 +179,7 @@ mod tests {
     const HOUR_SECONDS: i64 = 3600;
 
     #[test]
-    fn only_the_wall_clock_jumps_and_in_a_process_that_runs() {
+    fn wall_clock_of_a_running_process_jumps_and_monotonic_clock_does_not() {
         let folder = tempfile::tempdir().unwrap();
         let lab = Lab::create(folder.path(), &["a"]).unwrap();
         let host = lab.host("a").unwrap();

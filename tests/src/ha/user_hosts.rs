@@ -38,7 +38,7 @@ pub(crate) const ZOOKEEPER_PORT: u16 = 2181;
 
 const DATANODE: &str = "org.apache.hadoop.hdfs.server.datanode.DataNode";
 
-const LIMIT: Duration = Duration::from_secs(120);
+const STEP_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A user's five hosts with the user's own site files, and a sixth for the client: ZooKeeper and
 /// JournalNodes on node1 to node3, NameNodes, controllers and sshd on nn01 and nn02, and an
@@ -163,7 +163,7 @@ impl UserHosts {
         for (name, daemon) in ZOOKEEPERS.into_iter().zip(&mut self.zookeepers) {
             // A server listens before it has a leader, and a controller tries to connect once.
             let role = || zookeeper_role(&self.lab, name).map(Some);
-            daemon.await_ready("in the quorum", LIMIT, role)?;
+            daemon.await_ready("in the quorum", STEP_TIMEOUT, role)?;
         }
         Ok(())
     }
@@ -199,7 +199,9 @@ impl UserHosts {
         let client = &self.client;
         let daemon = self.journalnodes.get_mut(name).context("not running")?;
         daemon
-            .await_ready("serving", LIMIT, || client.call(&["connect", name, "8485"]).map(Some))
+            .await_ready("serving", STEP_TIMEOUT, || {
+                client.call(&["connect", name, "8485"]).map(Some)
+            })
             .map(drop)
     }
 
@@ -208,7 +210,7 @@ impl UserHosts {
         let command = java(&self.lab.host(name)?.launcher(), &self.conf, DATANODE)?;
         let mut daemon = self.spawn(name, "datanode", command)?;
         let live = format!("Live datanodes ({})", self.datanodes.len() + 1);
-        daemon.await_ready("counted", LIMIT, || {
+        daemon.await_ready("counted", STEP_TIMEOUT, || {
             Ok(self.client.dfsadmin(&["-report", "-live"])?.contains(&live).then_some(()))
         })?;
         self.datanodes.push(daemon);
@@ -219,7 +221,7 @@ impl UserHosts {
     pub fn namenode_command(&self, name: &str, args: &[&str]) -> Result<()> {
         let (what, log) =
             (format!("{name} {}", args.join(" ")), self.lab.host(name)?.log("namenode"));
-        run_to_end(&what, self.namenode(name, args)?, &log, LIMIT)
+        run_to_end(&what, self.namenode(name, args)?, &log, STEP_TIMEOUT)
     }
 
     /// Starts a NameNode and does not wait.
@@ -247,7 +249,7 @@ impl UserHosts {
     /// Waits until a NameNode exits on its own with `what` in its log.
     pub fn await_namenode_end(&mut self, name: &str, what: &str) -> Result<()> {
         let mut daemon = self.namenodes.remove(name).context("not running")?;
-        let ended = daemon.await_exit(LIMIT).map_err(|error| daemon.explain(error))?;
+        let ended = daemon.await_exit(STEP_TIMEOUT).map_err(|error| daemon.explain(error))?;
         ensure!(!ended.success(), "{name} ended well");
         let log = fs::read_to_string(daemon.log())?;
         ensure!(
@@ -274,7 +276,7 @@ impl UserHosts {
         rsync.args(["-aSH", &format!("{from}:/var/hadoop/dfs"), "/var/hadoop/"]);
         // No operator is there to accept the key of a new host.
         rsync.env("RSYNC_RSH", "ssh -o StrictHostKeyChecking=accept-new");
-        run_to_end(&format!("{to} rsync"), rsync, &host.log("rsync"), LIMIT)
+        run_to_end(&format!("{to} rsync"), rsync, &host.log("rsync"), STEP_TIMEOUT)
     }
 
     /// Runs the controller's binary with arguments on a host and waits for it to exit.
@@ -287,7 +289,12 @@ impl UserHosts {
         let host = self.lab.host(name)?;
         let mut command = kind.command(&host.launcher(), &self.conf)?;
         command.args(args);
-        run_to_end(&format!("{name} zkfc {}", args.join(" ")), command, &host.log("zkfc"), LIMIT)
+        run_to_end(
+            &format!("{name} zkfc {}", args.join(" ")),
+            command,
+            &host.log("zkfc"),
+            STEP_TIMEOUT,
+        )
     }
 
     /// Runs one of the tools in our controller's binary on a host and waits for it to exit.
@@ -295,7 +302,7 @@ impl UserHosts {
         let host = self.lab.host(name)?;
         let mut command = host.launcher().command(built_binary("zkfc-rs")?);
         command.args(args).arg("--config").arg(&self.conf);
-        run_to_end(&format!("{name} {}", args.join(" ")), command, &host.log("tools"), LIMIT)
+        run_to_end(&format!("{name} {}", args.join(" ")), command, &host.log("tools"), STEP_TIMEOUT)
     }
 
     /// Returns the output of one of our binaries, run as a tool on a host, whatever its exit
@@ -348,7 +355,7 @@ impl UserHosts {
 
     /// Waits until `haadmin -getServiceState` names that state.
     pub fn await_state(&self, id: &str, state: &str) -> Result<()> {
-        let waited = wait_until(&format!("{id} to be {state}"), LIMIT, || {
+        let waited = wait_until(&format!("{id} to be {state}"), STEP_TIMEOUT, || {
             let printed = self.client.haadmin(&["-getServiceState", id])?;
             ensure!(printed.contains(state), "it is {printed}");
             Ok(Some(()))
@@ -359,7 +366,7 @@ impl UserHosts {
     /// Waits until the log of a host's controller contains `what`.
     pub fn await_logged(&self, name: &str, what: &str) -> Result<()> {
         let log = self.lab.host(name)?.log("zkfc");
-        let waited = wait_until(&format!("\"{what}\" in {}", log.display()), LIMIT, || {
+        let waited = wait_until(&format!("\"{what}\" in {}", log.display()), STEP_TIMEOUT, || {
             Ok(fs::read_to_string(&log)?.contains(what).then_some(()))
         });
         waited.map_err(|error| self.explain(error))
@@ -447,7 +454,7 @@ fn zoo_cfg(hosts: &[&str], ticks: &str) -> String {
 const NAMENODES2: [(&str, &str); 2] = [("nn01", "nn1"), ("nn02", "nn2")];
 
 /// Within this, the syncers must have fetched what a JournalNode missed.
-const SYNC_LIMIT: Duration = Duration::from_secs(120);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Starting the whole nameservice, and querying its state.
 impl UserHosts {
@@ -519,7 +526,7 @@ impl UserHosts {
     /// Waits until all JournalNodes have the same finalized segments.
     pub fn await_equal_segments(&self) -> Result<()> {
         let dirs = self.journal_dirs()?;
-        wait_until("the same finished segments on every JournalNode", SYNC_LIMIT, || {
+        wait_until("the same finished segments on every JournalNode", SYNC_TIMEOUT, || {
             let segments = dirs.iter().map(JournalDir::ranges).collect::<Result<BTreeSet<_>>>()?;
             Ok((segments.len() == 1).then_some(()))
         })

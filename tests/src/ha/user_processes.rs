@@ -11,7 +11,7 @@ use crate::hadoop::{FailoverControllerKind, http_body};
 use crate::process::{Daemon, wait_until};
 
 /// Timeout for a graceful shutdown.
-const END_LIMIT: Duration = Duration::from_secs(20);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 const JOURNALNODE_HTTP_PORT: u16 = 8480;
 
@@ -78,7 +78,7 @@ impl UserHosts {
         }
         let mut daemon = self.daemons(process).remove(name).context("not running")?;
         daemon.signal(Signal::TERM)?;
-        daemon.await_exit(END_LIMIT).map(drop)
+        daemon.await_exit(EXIT_TIMEOUT).map(drop)
     }
 
     /// Restarts it without waiting. A process that catches SIGUSR2 is replaced by a new one
@@ -100,12 +100,12 @@ impl UserHosts {
     fn replace(&mut self, name: &str, process: UserProcess) -> Result<()> {
         let daemon = self.daemons(process).get_mut(name).context("not running")?;
         if process == UserProcess::JournalNode {
-            daemon.be_replaced(END_LIMIT)?;
+            daemon.be_replaced(EXIT_TIMEOUT)?;
             let (file, pid) = (daemon.log().with_extension("pid"), daemon.pid());
             return Ok(fs::write(file, pid.as_raw_nonzero().to_string())?);
         }
         daemon.signal(Signal::USR2)?;
-        daemon.await_exit(END_LIMIT)?;
+        daemon.await_exit(EXIT_TIMEOUT)?;
         self.start(name, process)
     }
 
@@ -153,7 +153,7 @@ impl UserHosts {
     /// partitioned.
     pub fn await_listening(&self, node: &str) -> Result<()> {
         let launcher = self.lab.host(node)?.launcher();
-        wait_until(&format!("{node} to listen"), END_LIMIT, || {
+        wait_until(&format!("{node} to listen"), EXIT_TIMEOUT, || {
             let asked = launcher.command("nc").args(["-z", node, "8485"]).status()?;
             Ok(asked.success().then_some(()))
         })

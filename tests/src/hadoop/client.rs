@@ -15,9 +15,9 @@ use super::{Jvm, Release, Site, has_tickets, java, java_on};
 use crate::process::{Daemon, Launcher, Shared, start_time, wait_until};
 
 /// Longer than a client's own retries through a failover.
-const ANSWER_LIMIT: Duration = Duration::from_secs(180);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(180);
 /// Timeout for a controller to learn that its NameNode is healthy.
-const HEALTHY_LIMIT: Duration = Duration::from_secs(30);
+const HEALTHY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Hadoop's client and admin tools in a long-lived JVM (`tests/java/src/Driver.java`).
 #[derive(Debug)]
@@ -115,13 +115,12 @@ impl HdfsClient {
     /// Runs `hdfs haadmin -failover <from> <to>`. Retries while the controller of `to` has not yet
     /// checked the health of its newly started NameNode.
     pub fn fail_over(&self, from: &str, to: &str) -> Result<()> {
-        let output =
-            wait_until("a controller that knows its NameNode", HEALTHY_LIMIT, || {
-                match self.haadmin(&["-failover", from, to]) {
-                    Err(refused) if is_not_healthy_yet(&refused) => Err(refused),
-                    output => Ok(Some(output)),
-                }
-            })??;
+        let output = wait_until("a controller that knows its NameNode", HEALTHY_TIMEOUT, || {
+            match self.haadmin(&["-failover", from, to]) {
+                Err(refused) if is_not_healthy_yet(&refused) => Err(refused),
+                output => Ok(Some(output)),
+            }
+        })??;
         ensure!(output.contains("successful"), "-failover {from} {to}: {output}");
         Ok(())
     }
@@ -158,9 +157,9 @@ impl HdfsClient {
             ClientJvm::Own { daemon, .. } => daemon,
             ClientJvm::Shared { sessions, .. } => &sessions.daemon,
         };
-        let line = self.answers.recv_timeout(ANSWER_LIMIT).map_err(|why| {
+        let line = self.answers.recv_timeout(RESPONSE_TIMEOUT).map_err(|why| {
             let why = match why {
-                RecvTimeoutError::Timeout => format!("no answer within {ANSWER_LIMIT:?}"),
+                RecvTimeoutError::Timeout => format!("no answer within {RESPONSE_TIMEOUT:?}"),
                 RecvTimeoutError::Disconnected => "the client has ended".to_owned(),
             };
             daemon.explain(anyhow!("`{question}`: {why}"))
@@ -209,7 +208,7 @@ impl Sessions {
         let mut command = java(&Launcher::here(), &conf_dir, DRIVER)?;
         command.arg("sessions");
         let (daemon, _, stdout) = Daemon::spawn_piped("client", command, &folder.join("log"))?;
-        let output = lines_of(stdout).recv_timeout(ANSWER_LIMIT);
+        let output = lines_of(stdout).recv_timeout(RESPONSE_TIMEOUT);
         let port = output.ok().and_then(|line| line.strip_prefix("OK ")?.parse().ok());
         let port = port.ok_or_else(|| daemon.explain(anyhow!("the client names no port")))?;
         Ok(Self { daemon, address: SocketAddrV4::new(Ipv4Addr::LOCALHOST, port) })

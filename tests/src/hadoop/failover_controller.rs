@@ -12,9 +12,9 @@ use super::{Site, add_tickets, java};
 use crate::process::{Daemon, Launcher, PortLease, built_binary, wait_until};
 
 /// Timeout for a controller to start serving: it first waits for ZooKeeper.
-const START_LIMIT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for `-formatZK`.
-const COMMAND_LIMIT: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A fencing method for a local NameNode. It is for Hadoop's ZKFC, whose sshfence sometimes hangs:
 /// it starts listening only after it has started a command, and misses the exit of a short one.
@@ -93,7 +93,7 @@ impl FailoverController {
     pub fn run(&self, arguments: &[&str]) -> Result<ExitStatus> {
         let mut command = self.command()?;
         command.args(arguments);
-        Daemon::spawn(&self.name(), command, &self.log())?.await_exit(COMMAND_LIMIT)
+        Daemon::spawn(&self.name(), command, &self.log())?.await_exit(COMMAND_TIMEOUT)
     }
 
     /// Starts the daemon without waiting.
@@ -113,7 +113,7 @@ impl FailoverController {
     pub fn await_serving(&mut self) -> Result<()> {
         let rpc = self.rpc.address();
         self.daemon()?
-            .await_ready("serving", START_LIMIT, || Ok(Some(TcpStream::connect(rpc)?)))?;
+            .await_ready("serving", START_TIMEOUT, || Ok(Some(TcpStream::connect(rpc)?)))?;
         Ok(())
     }
 
@@ -160,7 +160,7 @@ impl FailoverController {
     /// Returns the address of its web pages, from its log: `dfs.ha.zkfc.rs.http-address` may leave
     /// the port to it.
     pub fn http_address(&self) -> Result<SocketAddrV4> {
-        wait_until("the pages of a controller", START_LIMIT, || {
+        wait_until("the pages of a controller", START_TIMEOUT, || {
             let log = self.logged()?;
             let mut found =
                 log.lines().filter_map(|line| line.split("HTTP server listens on ").nth(1));

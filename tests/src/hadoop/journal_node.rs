@@ -11,7 +11,7 @@ use crate::inspect::JournalDir;
 use crate::process::{Daemon, Launcher, PortLease, built_binary};
 
 /// Timeout for a JournalNode to start serving RPC and HTTP.
-const START_LIMIT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The implementation of a JournalNode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -115,7 +115,7 @@ impl JournalNode {
     pub fn await_serving(&mut self) -> Result<()> {
         let (rpc, http) = (self.rpc.address(), self.http.address());
         let daemon = self.daemon.as_mut().context("not started")?;
-        daemon.await_ready("serving", START_LIMIT, || {
+        daemon.await_ready("serving", START_TIMEOUT, || {
             TcpStream::connect(rpc)?;
             Ok(Some(TcpStream::connect(http)?))
         })?;
@@ -135,7 +135,7 @@ impl JournalNode {
     /// Makes a `journalnode` hand over to a new process, and returns what it logs about that.
     pub fn hand_over(&mut self) -> Result<String> {
         let daemon = self.daemon.as_mut().context("not running")?;
-        daemon.be_replaced(START_LIMIT)
+        daemon.be_replaced(START_TIMEOUT)
     }
 
     /// Sets the launcher of the next start.

@@ -10,9 +10,9 @@ use super::{Jvm, Site, java_on, jmx_bean};
 use crate::process::{Daemon, Launcher, PortLease, run_to_end};
 
 /// Timeout for a NameNode to answer for its HA state.
-const START_LIMIT: Duration = Duration::from_secs(120);
+const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// Timeout for `-format`, `-bootstrapStandby` and similar commands.
-const COMMAND_LIMIT: Duration = Duration::from_secs(120);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A NameNode's ports and directories, and its process while it runs.
 #[derive(Debug)]
@@ -55,7 +55,7 @@ impl NameNode {
         let name = format!("{} {}", self.id, args.join(" "));
         let mut command = java_on(self.jvm, &Launcher::here(), &self.conf_dir(), Self::CLASS)?;
         command.args(args);
-        run_to_end(&name, command, &self.log(), COMMAND_LIMIT)
+        run_to_end(&name, command, &self.log(), COMMAND_TIMEOUT)
     }
 
     /// Starts the daemon, with a start option such as `-upgrade` if any, without waiting.
@@ -76,7 +76,7 @@ impl NameNode {
     pub fn await_serving(&mut self) -> Result<()> {
         let http = self.http.address();
         let daemon = self.daemon.as_mut().context("not started")?;
-        daemon.await_ready("serving", START_LIMIT, || {
+        daemon.await_ready("serving", START_TIMEOUT, || {
             let state = state_at(http)?;
             Ok(matches!(state.as_str(), "standby" | "active").then_some(()))
         })

@@ -191,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_version_is_three_numbers_that_are_compared_as_such() {
+    fn versions_have_three_parts_and_compare_numerically() {
         let version = |text: &str| text.parse::<Version>();
         assert!(version("2.10.2").unwrap() > version("2.7.7").unwrap());
         assert_eq!(version("2.10.2").unwrap().to_string(), "2.10.2");

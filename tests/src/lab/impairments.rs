@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_of_the_packets_is_lost_in_each_direction_until_the_filters_go() {
+    fn packet_loss_affects_both_directions_until_filters_are_removed() {
         with_two_hosts(|lab| {
             for name in ["a", "b"] {
                 lab.lose_share(name, 30)?;
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delayed_packet_is_late_and_overtaken_and_none_is_lost() {
+    fn delay_reorders_packets_without_loss() {
         with_two_hosts(|lab| {
             let link = lab.delay("a", 50..150, 1)?;
             let (numbers, first) = received(lab)?;
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn ports_that_are_lost_take_no_others_with_them() {
+    fn blocking_ports_leaves_other_ports_reachable() {
         with_two_hosts(|lab| {
             let b = lab.host("b")?;
             let listen = |port| b.inside(move || Ok(TcpListener::bind(("0.0.0.0", port))?));

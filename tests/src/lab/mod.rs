@@ -30,13 +30,13 @@ const PREFIX: &str = "hdfsha";
 const BRIDGE: &str = "bridge0";
 
 /// A MAC address that no host has, so packets sent to it are lost.
-const NOBODY: &str = "02:00:00:00:00:99";
+const UNUSED_MAC: &str = "02:00:00:00:00:99";
 
 /// An address in the network that no host has.
 const NO_HOST: &str = "10.77.0.250";
 
 /// Timeout for killed processes to be gone.
-const END_LIMIT: Duration = Duration::from_secs(20);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Hosts on a private bridge. Dropping it removes the namespaces, and with them every device.
 #[derive(Debug)]
@@ -93,7 +93,7 @@ impl Lab {
             "replace",
             &to.address,
             "lladdr",
-            NOBODY,
+            UNUSED_MAC,
             "dev",
             "eth0",
             "nud",
@@ -189,7 +189,7 @@ fn remove(space: &str) -> Result<()> {
     if !Path::new("/var/run/netns").join(space).exists() {
         return Ok(());
     }
-    wait_until(&format!("the processes in {space} to end"), END_LIMIT, || {
+    wait_until(&format!("the processes in {space} to end"), EXIT_TIMEOUT, || {
         let running = ip_output(&["netns", "pids", space])?;
         let pids = running.lines().filter_map(|line| line.parse().ok().and_then(Pid::from_raw));
         for pid in pids {

@@ -58,7 +58,7 @@ fn copy(mut from: TcpStream, mut to: TcpStream) -> io::Result<()> {
 pub(super) const QUEUE: u16 = 7;
 
 /// Packets that may be on their way at once; more are lost, as on a real link.
-const ON_THE_WAY: u32 = 20_000;
+const MAX_IN_FLIGHT: u32 = 20_000;
 
 /// The interval at which new and due packets are checked.
 const TICK: Duration = Duration::from_millis(1);
@@ -114,7 +114,7 @@ fn open(namespace: &str) -> Result<Queue> {
         Queue::open().context("netfilter queues need CONFIG_NETFILTER_NETLINK_QUEUE")?;
     queue.bind(QUEUE)?;
     queue.set_copy_range(QUEUE, 0)?;
-    queue.set_queue_max_len(QUEUE, ON_THE_WAY)?;
+    queue.set_queue_max_len(QUEUE, MAX_IN_FLIGHT)?;
     queue.set_recv_enobufs(false)?;
     queue.set_nonblocking(true);
     Ok(queue)
@@ -137,15 +137,15 @@ impl Waiting {
 
     fn carry(&mut self, ended: &AtomicBool) -> Result<()> {
         while !ended.load(Ordering::Relaxed) {
-            self.take_in()?;
-            self.let_go(Some(Instant::now()))?;
+            self.receive_packets()?;
+            self.release_packets(Some(Instant::now()))?;
             sleep(TICK);
         }
-        self.take_in()?;
-        self.let_go(None)
+        self.receive_packets()?;
+        self.release_packets(None)
     }
 
-    fn take_in(&mut self) -> Result<()> {
+    fn receive_packets(&mut self) -> Result<()> {
         loop {
             match self.queue.recv() {
                 Ok(packet) => {
@@ -160,7 +160,7 @@ impl Waiting {
     }
 
     /// Releases all packets that are due by then, or all.
-    fn let_go(&mut self, due: Option<Instant>) -> Result<()> {
+    fn release_packets(&mut self, due: Option<Instant>) -> Result<()> {
         while let Some(first) = self.packets.first_entry() {
             if due.is_some_and(|due| first.key().0 > due) {
                 break;

@@ -15,7 +15,7 @@ const TAIL_LINES: usize = 40;
 /// Longer lines of a log are not shown.
 const MAX_LINE_BYTES: usize = 2000;
 /// Timeout for a daemon to obey SIGTERM.
-const STOP_LIMIT: Duration = Duration::from_secs(30);
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A child process in its own process group, its output in a log file; killed when dropped.
 #[derive(Debug)]
@@ -92,13 +92,13 @@ impl Daemon {
     pub fn kill(mut self) -> Result<()> {
         self.signal(Signal::KILL)?;
         self.child.wait().with_context(|| format!("wait for {}", self.name))?;
-        self.await_exit(STOP_LIMIT).map(drop)
+        self.await_exit(STOP_TIMEOUT).map(drop)
     }
 
     /// Sends SIGTERM and waits until the process is gone.
     pub fn terminate(mut self) -> Result<ExitStatus> {
         self.signal(Signal::TERM)?;
-        self.await_exit(STOP_LIMIT)
+        self.await_exit(STOP_TIMEOUT)
     }
 
     /// Returns the exit status, if the process and its replacement, if any, have ended. It is
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_known_which_signals_a_process_catches() {
+    fn caught_signals_are_reported() {
         let folder = tempfile::tempdir().unwrap();
         let script = "trap : USR2; echo ready; while :; do sleep 1; done";
         let log = folder.path().join("log");
@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn an_early_end_shows_the_log() {
+    fn early_exit_error_includes_the_log() {
         let folder = tempfile::tempdir().unwrap();
         let script = "echo the reason; exit 3";
         let mut daemon = Daemon::spawn("sh", sh(script), &folder.path().join("log")).unwrap();

@@ -11,21 +11,21 @@ const POLL_INTERVAL: Duration = Duration::from_millis(40);
 
 /// The maximum polling interval. An expensive check, such as `haadmin`, must not take the CPU from
 /// the JVM that it waits for.
-const SLOWEST_POLL: Duration = Duration::from_millis(250);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Polls `look` until it returns `Some`, for at most `limit`.
+/// Polls `probe` until it returns `Some`, for at most `limit`.
 ///
-/// An `Err` of `look` means "not yet" and is shown after a timeout: a starting daemon refuses
+/// An `Err` of `probe` means "not yet" and is shown after a timeout: a starting daemon refuses
 /// connections, which is not a reason to give up.
 pub fn wait_until<T>(
     what: &str,
     limit: Duration,
-    mut look: impl FnMut() -> Result<Option<T>>,
+    mut probe: impl FnMut() -> Result<Option<T>>,
 ) -> Result<T> {
     let deadline = Instant::now() + limit;
     loop {
         let begun = Instant::now();
-        let last = match look() {
+        let last = match probe() {
             Ok(Some(value)) => return Ok(value),
             Ok(None) => None,
             Err(error) => Some(error),
@@ -36,7 +36,7 @@ pub fn wait_until<T>(
                 None => bail!("{what}: not within {limit:?}"),
             }
         }
-        std::thread::sleep((begun.elapsed() * 10).clamp(POLL_INTERVAL, SLOWEST_POLL));
+        std::thread::sleep((begun.elapsed() * 10).clamp(POLL_INTERVAL, MAX_POLL_INTERVAL));
     }
 }
 
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_error_means_not_yet() {
+    fn polling_continues_after_an_error() {
         let mut looks = 0;
         let seen = wait_until("third look", Duration::from_secs(5), || {
             looks += 1;

@@ -134,7 +134,7 @@ async fn relay(owner: &mut Child) -> Result<End> {
     Ok(if owner.wait().await?.success() { End::Done } else { End::Failed })
 }
 
-const END_LIMIT: Duration = Duration::from_secs(20);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The process that a cluster belongs to, as noted in the cluster's folder: `pid start-time`.
 #[derive(Debug)]
@@ -178,7 +178,7 @@ impl Owner {
         if let Some(pid) = self.running() {
             // The kernel kills the owner's daemons when the owner exits.
             kill_process(pid, Signal::KILL).context("end the owner of the cluster")?;
-            wait_until("the owner of the cluster to end", END_LIMIT, || {
+            wait_until("the owner of the cluster to end", EXIT_TIMEOUT, || {
                 Ok(self.running().is_none().then_some(()))
             })?;
         }
@@ -195,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_process_with_the_same_number_is_left_alone() {
+    fn process_with_a_reused_pid_is_not_killed() {
         let folder = tempfile::tempdir().unwrap();
         let owner = Owner::of(folder.path());
         assert_eq!(owner.running(), None);

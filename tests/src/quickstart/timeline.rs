@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn midnight_may_come_between() {
+    fn timeline_can_span_midnight() {
         let killed = 20_000 * DAY_MS - 40;
         let log = "2024-10-04T00:00:00.002Z INFO leaving the election: x";
         assert_eq!(detected_in(log, killed).unwrap(), 42);

@@ -19,10 +19,10 @@ const URI: &str = "hdfs://nsd1907";
 const FILE: &str = "/quickstart.dat";
 const FILE_BYTES: u32 = 4 << 20;
 /// Operations between two steps.
-const SOME: u64 = 200;
+const PROGRESS_OPERATIONS: u64 = 200;
 /// Timeout for a NameNode to leave safe mode after a start.
-const SAFE_MODE_LIMIT: Duration = Duration::from_secs(120);
-const RECORD_LIMIT: Duration = Duration::from_secs(30);
+const SAFE_MODE_TIMEOUT: Duration = Duration::from_secs(120);
+const RECORD_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time between two checks of a kept cluster for killed daemons.
 const REAP_INTERVAL: Duration = Duration::from_secs(1);
 /// The HTTP port of the controllers.
@@ -98,7 +98,7 @@ impl Tour {
     pub fn keep(mut self) -> Result<()> {
         self.fail_over()?;
         say("waiting until nn1 is out of safe mode");
-        wait_until("nn1 to leave safe mode", SAFE_MODE_LIMIT, || {
+        wait_until("nn1 to leave safe mode", SAFE_MODE_TIMEOUT, || {
             let client = self.hosts.client();
             let output = client.dfsadmin(&["-fs", "hdfs://nn01:8020", "-safemode", "get"])?;
             Ok(output.contains("OFF").then_some(()))
@@ -146,14 +146,14 @@ impl Tour {
     fn fail_over(&mut self) -> Result<()> {
         let file = self.put_file()?;
         let load = Load::start(self.hosts.client(), "quickstart", URI, &self.folder.join("acked"))?;
-        load.await_more(SOME)?;
+        load.await_more(PROGRESS_OPERATIONS)?;
         let (acked, pid) = (load.acked()?, self.hosts.namenode_pid("nn01")?);
         say(&format!("a client writes to {URI}: {acked} operations acknowledged so far"));
         say(&format!("kill -9 of the active NameNode (nn01, process {pid})"));
         let killed = now_ms()?;
         self.hosts.kill_namenode("nn01")?;
         self.hosts.await_state("nn2", "active")?;
-        load.await_more(SOME)?;
+        load.await_more(PROGRESS_OPERATIONS)?;
         let timeline = self.timeline(&load, killed)?;
         println!("\n{timeline}");
         self.check(&load, &file)?;
@@ -181,7 +181,7 @@ impl Tour {
     }
 
     fn timeline(&self, load: &Load, killed: u64) -> Result<Timeline> {
-        let record = wait_until("the failover in the history", RECORD_LIMIT, || {
+        let record = wait_until("the failover in the history", RECORD_TIMEOUT, || {
             let output = self.hosts.tool_output("client", "zkfc-rs", &["history", "--json"])?;
             let mut history: serde_json::Value = serde_json::from_str(&output)?;
             let latest = history.pointer_mut("/nameservices/0/failovers/0");

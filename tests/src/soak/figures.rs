@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_flat_after_its_start_has_not_grown() {
+    fn warm_up_does_not_count_as_growth() {
         let warm_up = (0..60).map(|minute| if minute < 10 { f64::from(minute) } else { 10.0 });
         let series = series(warm_up);
         assert_eq!((series.first(), series.last(), series.max()), (0.0, 10.0, 10.0));
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_nothing() {
+    fn empty_series_gives_zero() {
         let none = Series::default();
         assert_eq!(
             (none.first(), none.median(), none.growth(), none.slope_per_hour()),
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_end_counts_for_what_comes_and_goes() {
+    fn fluctuating_values_are_bounded_only_in_the_last_quarter() {
         assert!(Bound::InTheEnd(34.0).exceeded_by(&rising()).is_some());
         assert_eq!(Bound::InTheEnd(35.0).exceeded_by(&rising()), None);
         let mut falling = Series::default();

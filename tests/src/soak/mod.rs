@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_daemon_that_leaks_descriptors_is_a_fault_and_one_that_does_not_is_none() {
+    fn only_a_daemon_that_leaks_descriptors_is_reported() {
         let mut figures = BTreeMap::new();
         for (daemon, step) in [("leaky", 1), ("sound", 0)] {
             let mut series = Series::default();

@@ -15,12 +15,12 @@ use crate::process::wait_until;
 const HTTP_PORT: u16 = 8480;
 const BEAN: &str = "Hadoop:service=JournalNode,name=Journal-nsd1907";
 /// Operations that must be acknowledged before the first sample, and after each failover.
-const SOME: u64 = 60;
+const PROGRESS_OPERATIONS: u64 = 60;
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
 /// The interval between failovers. Planned and unplanned failovers alternate.
 const FAILOVER_INTERVAL: Duration = Duration::from_secs(45);
 /// Within this there must be one active and one standby NameNode again.
-const CONVERGENCE_LIMIT: Duration = Duration::from_secs(120);
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The cluster, its clients, and what was seen so far.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ impl Run {
     pub fn soak(root: &Path, length: Duration) -> Result<Report> {
         let hosts = UserHosts::bring_up(root, &purging())?;
         let clients = Clients::start(hosts.client(), root)?;
-        clients.await_more(SOME)?;
+        clients.await_more(PROGRESS_OPERATIONS)?;
         let (figures, report, begun) = (BTreeMap::new(), Report::default(), Instant::now());
         let mut run = Self { hosts, clients, begun, figures, report };
         let ended = run.keep_busy(length).and_then(|()| run.conclude());
@@ -124,11 +124,11 @@ impl Run {
     /// Waits until the NameNodes have swapped roles and clients write. Meanwhile, restarts fenced
     /// processes and samples the daemons' resource usage.
     fn converge(&mut self, active: &str) -> Result<usize> {
-        let deadline = Instant::now() + CONVERGENCE_LIMIT;
+        let deadline = Instant::now() + CONVERGENCE_TIMEOUT;
         while self.hosts.settled().ok().flatten() != Some(active) {
             ensure!(
                 Instant::now() < deadline,
-                "{active} is not active within {CONVERGENCE_LIMIT:?}"
+                "{active} is not active within {CONVERGENCE_TIMEOUT:?}"
             );
             for name in NAMENODES {
                 if !self.hosts.is_running(name, UserProcess::NameNode)? {
@@ -138,7 +138,7 @@ impl Run {
             self.sample()?;
             sleep(SAMPLE_INTERVAL);
         }
-        self.clients.await_more(SOME)?;
+        self.clients.await_more(PROGRESS_OPERATIONS)?;
         Ok(usize::try_from(self.clients.acknowledged()?)?)
     }
 
@@ -189,7 +189,7 @@ impl Run {
         for node in QUORUM {
             let host = self.hosts.lab.host(node)?;
             let address = SocketAddrV4::new(host.address().parse()?, HTTP_PORT);
-            wait_until(&format!("{node} to have caught up"), CONVERGENCE_LIMIT, || {
+            wait_until(&format!("{node} to have caught up"), CONVERGENCE_TIMEOUT, || {
                 let bean = host.inside(|| jmx_bean(address, BEAN))?;
                 Ok((bean["CurrentLagTxns"].as_u64() == Some(0)).then_some(()))
             })?;

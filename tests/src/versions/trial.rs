@@ -108,7 +108,7 @@ impl Trial {
 }
 
 /// Timeout for a NameNode to end after `sshfence` has killed it.
-const FENCED_LIMIT: Duration = Duration::from_secs(10);
+const FENCED_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The steps for a cluster, by the names of the columns.
 const STEPS: [(&str, Take<Trial>); 15] = [
@@ -156,7 +156,7 @@ fn freeze_namenode(trial: &mut Trial) -> Result<()> {
     let frozen = trial.active;
     trial.cluster.namenodes[frozen].signal(Signal::STOP)?;
     trial.cluster.await_active(1 - frozen)?;
-    trial.cluster.namenodes[frozen].daemon()?.await_exit(FENCED_LIMIT)?;
+    trial.cluster.namenodes[frozen].daemon()?.await_exit(FENCED_TIMEOUT)?;
     trial.await_taken_over()
 }
 
@@ -239,7 +239,7 @@ fn hand_over(trial: &mut Trial) -> Result<()> {
 }
 
 /// Timeout for the image for a rollback.
-const PREPARED_LIMIT: Duration = Duration::from_secs(120);
+const PREPARED_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A rolling upgrade of the NameNodes, by the names of the columns.
 const UPGRADE_STEPS: [(&str, Take<Upgrade>); 7] = [
@@ -283,7 +283,7 @@ impl Upgrade {
     fn prepare(&mut self) -> Result<()> {
         let client = self.trial.cluster.client()?;
         client.dfsadmin(&["-rollingUpgrade", "prepare"])?;
-        wait_until("the image for a rollback", PREPARED_LIMIT, || {
+        wait_until("the image for a rollback", PREPARED_TIMEOUT, || {
             let output = client.dfsadmin(&["-rollingUpgrade", "query"])?;
             Ok(output.contains("Proceed with rolling upgrade").then_some(()))
         })

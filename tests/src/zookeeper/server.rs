@@ -19,7 +19,7 @@ use crate::hadoop::{Release, write_log4j, zookeeper};
 use crate::process::{Daemon, Launcher, PortLease, Shared};
 
 /// Timeout for a server to start serving.
-const START_LIMIT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// ZooKeeper's unit of time: sessions may be as short as two of it, and expire on a multiple.
 pub const TICK: Duration = Duration::from_millis(200);
@@ -141,7 +141,7 @@ impl ZooKeeperServer {
 
     pub(super) fn await_serving(&mut self) -> Result<()> {
         let address = self.address();
-        self.running()?.await_ready("serving", START_LIMIT, || Ok(Some(mode(address)?)))?;
+        self.running()?.await_ready("serving", START_TIMEOUT, || Ok(Some(mode(address)?)))?;
         Ok(())
     }
 
@@ -208,12 +208,12 @@ pub(crate) fn mode(address: SocketAddrV4) -> Result<String> {
     }
 }
 
-const ANSWER_LIMIT: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns a server's answer to `srvr`, `stat`, `ruok`, `dump`, ….
 pub fn four_letter_word(server: SocketAddrV4, word: &str) -> Result<String> {
-    let mut stream = TcpStream::connect_timeout(&server.into(), ANSWER_LIMIT)?;
-    stream.set_read_timeout(Some(ANSWER_LIMIT))?;
+    let mut stream = TcpStream::connect_timeout(&server.into(), RESPONSE_TIMEOUT)?;
+    stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
     stream.write_all(word.as_bytes())?;
     stream.shutdown(Shutdown::Write)?;
     let mut answer = String::new();

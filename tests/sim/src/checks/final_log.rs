@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_a_changed_and_an_invented_transaction_are_found() {
+    fn missing_changed_and_invented_transactions_are_detected() {
         let mut ledger = Ledger::default();
         let attempt = Attempt { epoch: Epoch(1), bytes: "a".into() };
         ledger.attempts.insert(TxId(1), vec![attempt.clone()]);
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_read_and_is_gone_is_found() {
+    fn lost_transaction_that_a_standby_read_is_detected() {
         let mut ledger = Ledger::default();
         ledger.read.insert(TxId(1), "a".into());
         let log = BTreeMap::from([(TxId(1), Bytes::from("a"))]);

@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn it_may_neither_shrink_nor_run_ahead() {
+    fn committed_txid_may_neither_decrease_nor_run_ahead() {
         let mut node = CommittedTxIds::default();
         assert_eq!(node.observe(None, None), None);
         assert_eq!(node.observe(Some(TxId(3)), Some(TxId(3))), None);

@@ -73,7 +73,7 @@ mod tests {
     use crate::history::{Attempt, Opened};
 
     #[test]
-    fn only_what_was_asked_after_the_newer_writer_won_is_wrong() {
+    fn only_requests_sent_after_fencing_must_fail() {
         let mut ledger = Ledger::default();
         ledger.opened.insert(Epoch(2), Opened { at: 10, next: TxId(5) });
         assert_eq!(no_success_after_fencing(&ledger, Epoch(1), 9), None);
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn an_acknowledged_transaction_behind_the_start_of_a_newer_writer_is_lost() {
+    fn acknowledged_transaction_missed_by_recovery_is_detected() {
         let mut ledger = Ledger::default();
         let attempt = Attempt { epoch: Epoch(1), bytes: "x".into() };
         ledger.acknowledged.insert(TxId(7), attempt);
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn other_bytes_for_what_was_read_are_wrong() {
+    fn changed_content_of_a_read_transaction_is_detected() {
         let mut ledger = Ledger::default();
         ledger.read.insert(TxId(1), "a".into());
         assert_eq!(one_content(&ledger, TxId(1), &"a".into()), None);

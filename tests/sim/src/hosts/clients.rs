@@ -9,14 +9,14 @@ use super::Host;
 use crate::history::History;
 
 /// The interval at which a standby asks for new edits.
-const PERIOD: Duration = Duration::from_millis(300);
+const TAIL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// A standby: reads committed edits and records them.
 pub(crate) async fn tail(history: History) -> turmoil::Result {
     let reader = QuorumReader::new(&journal()?, &targets(), &namespace(), options());
     let mut since = TxId(1);
     loop {
-        sleep(PERIOD).await;
+        sleep(TAIL_INTERVAL).await;
         let Ok(edits) = reader.committed_edits(since).await else { continue };
         let Some(last) = edits.last() else { continue };
         history.note(&format!("reader read {since}-{last}"));

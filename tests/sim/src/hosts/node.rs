@@ -28,7 +28,7 @@ pub(crate) const EDITS: &str = "/tmp";
 /// The space that must stay free for a new segment to start, in bytes.
 const RESERVE_BYTES: u64 = 3 * 1024 * 1024;
 /// A transfer fails if the peer sends nothing for this long.
-const TRANSFER_PATIENCE: Duration = Duration::from_secs(2);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 const SYNC_INTERVAL: Duration = Duration::from_secs(2);
 /// Longer than any writer of a run waits for an answer.
 const SETTLE: Duration = Duration::from_secs(10);
@@ -86,7 +86,7 @@ impl Node {
 
     fn journal_node(&self) -> JournalNode {
         let directories = EditsDirectories::new(EDITS.into(), BTreeMap::new());
-        let fetcher = SegmentFetcher::new(TRANSFER_PATIENCE).with_reserve(RESERVE_BYTES);
+        let fetcher = SegmentFetcher::new(TRANSFER_TIMEOUT).with_reserve(RESERVE_BYTES);
         let storage = StorageOptions {
             sync_on_write: self.sync_on_write,
             now: wall_clock,
@@ -118,7 +118,7 @@ fn sync_options() -> SyncOptions {
     SyncOptions {
         enabled: true,
         interval: SYNC_INTERVAL,
-        transfer_timeout: TRANSFER_PATIENCE,
+        transfer_timeout: TRANSFER_TIMEOUT,
         bandwidth: None,
         reserve_bytes: RESERVE_BYTES,
         rejoin: true,

@@ -125,7 +125,7 @@ impl WriterHost {
         epoch: Epoch,
         first: TxId,
     ) -> Result<TxId, QuorumError> {
-        let asked = self.history.asks();
+        let asked = self.history.record_request();
         let started = writer.start_segment(first).await;
         self.record_outcome(&Step::Start(first), epoch, asked, started)?;
         let mut next = first;
@@ -133,7 +133,7 @@ impl WriterHost {
             self.pause(0, 100).await;
             next = self.batch(writer, epoch, next).await?;
         }
-        let asked = self.history.asks();
+        let asked = self.history.record_request();
         let finalized = writer.finalize(first, next.previous()).await;
         self.record_outcome(&Step::Finalize(first, next.previous()), epoch, asked, finalized)?;
         Ok(next)
@@ -151,7 +151,7 @@ impl WriterHost {
         let batch: Vec<(TxId, Bytes)> = txids.map(one).collect();
         let records: Vec<u8> = batch.iter().flat_map(|(_, bytes)| bytes.to_vec()).collect();
         self.history.attempts(epoch, &batch);
-        let asked = self.history.asks();
+        let asked = self.history.record_request();
         let written = writer.write(first, count as u32, records.into()).await;
         let last = TxId(first.0 + count - 1);
         self.record_outcome(&Step::Write(first, last), epoch, asked, written)?;

@@ -16,9 +16,9 @@ use crate::{Options, hosts, process, replica};
 /// The time that passes in one step. Messages arrive at the begin of a step.
 const STEP: Duration = Duration::from_millis(5);
 /// The interval at which the nodes are checked, in steps.
-const LOOK_STEPS: u64 = 10;
+const CHECK_INTERVAL_STEPS: u64 = 10;
 /// Longest time the journal may take to be formatted.
-const FORMAT_PATIENCE: Duration = Duration::from_secs(10);
+const FORMAT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Segments that the last writer must finish.
 const LAST_SEGMENTS: usize = 3;
 const ROOM_BYTES: u64 = 1 << 40;
@@ -87,7 +87,7 @@ impl<'a> Cluster<'a> {
     pub(super) fn format(&mut self) -> bool {
         self.sim.client(Host::Operator.address(), hosts::format());
         while !self.step() {
-            if self.sim.elapsed() > FORMAT_PATIENCE {
+            if self.sim.elapsed() > FORMAT_TIMEOUT {
                 return false;
             }
         }
@@ -165,7 +165,7 @@ impl<'a> Cluster<'a> {
         let seed = Seed::new(self.number, 5);
         let writer = WriterHost::new(host, self.writers.len(), seed, self.history.clone());
         self.sim.client(host.address(), hosts::write_on(writer, LAST_SEGMENTS));
-        let end = self.sim.elapsed() + self.options.patience;
+        let end = self.sim.elapsed() + self.options.liveness_timeout;
         while self.sim.elapsed() < end {
             let done = self.step();
             if !self.holds() {
@@ -175,14 +175,14 @@ impl<'a> Cluster<'a> {
                 return Ok(());
             }
         }
-        Err(format!("a new writer did not get on within {:?}", self.options.patience))
+        Err(format!("a new writer did not get on within {:?}", self.options.liveness_timeout))
     }
 
     /// Waits for all replicas to converge.
     pub(super) fn converge(&mut self) -> Result<(), String> {
-        let end = self.sim.elapsed() + self.options.patience;
+        let end = self.sim.elapsed() + self.options.liveness_timeout;
         while self.sim.elapsed() < end {
-            for _ in 0..LOOK_STEPS * 4 {
+            for _ in 0..CHECK_INTERVAL_STEPS * 4 {
                 self.step();
             }
             let segments: Vec<_> =
@@ -193,7 +193,7 @@ impl<'a> Cluster<'a> {
         }
         let names = self.nodes.iter().map(|node| replica::names(&node.disk));
         let names: Vec<_> = names.collect();
-        Err(format!("replicas still differ after {:?}: {names:?}", self.options.patience))
+        Err(format!("replicas still differ after {:?}: {names:?}", self.options.liveness_timeout))
     }
 
     pub(super) fn faults(&self) -> usize {
@@ -211,7 +211,7 @@ impl<'a> Cluster<'a> {
         };
         self.steps += 1;
         self.history.set_now(self.sim.elapsed());
-        if self.steps.is_multiple_of(LOOK_STEPS) {
+        if self.steps.is_multiple_of(CHECK_INTERVAL_STEPS) {
             self.inspect();
         }
         done

@@ -31,8 +31,8 @@ pub fn run(seed: u64, options: Options) -> Outcome {
             recorded.report([Violation::new(NO_PANIC, panic)]);
         }
         for (name, bytes) in disks.iter().flat_map(replica::files) {
-            recorded.trace.take_in(name.as_bytes());
-            recorded.trace.take_in(&bytes);
+            recorded.trace.add_to_digest(name.as_bytes());
+            recorded.trace.add_to_digest(&bytes);
         }
     });
     history.with(|recorded| outcome(seed, recorded, faults, disks))
@@ -127,14 +127,18 @@ pub struct Options {
     pub safety: Duration,
     /// The time that the healed cluster may take to make progress and to converge, in simulated
     /// time.
-    pub patience: Duration,
+    pub liveness_timeout: Duration,
     /// A known bug to run with.
     pub flaw: Option<Flaw>,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { safety: Duration::from_secs(20), patience: Duration::from_secs(90), flaw: None }
+        Self {
+            safety: Duration::from_secs(20),
+            liveness_timeout: Duration::from_secs(90),
+            flaw: None,
+        }
     }
 }
 

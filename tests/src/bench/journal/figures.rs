@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_difference_between_two_of_ours_is_noise() {
+    fn difference_from_the_control_counts_as_noise() {
         let unlike = figures(&[10.0, 10.0], &[4.0, 4.0], &[6.0, 6.0]).compare(&LINE, HALF);
         assert_eq!((unlike.noise, unlike.verdict), (1.5, Verdict::InsideNoise));
         let alike = figures(&[10.0, 10.0], &[4.0, 4.0], &[4.0, 4.0]).compare(&LINE, HALF);
@@ -214,13 +214,13 @@ mod tests {
     }
 
     #[test]
-    fn unrest_of_java_is_noise_too() {
+    fn variance_of_hadoops_journalnode_counts_as_noise() {
         let restless = figures(&[10.0, 40.0], &[15.0, 15.0], &[15.0, 15.0]).compare(&LINE, HALF);
         assert_eq!((restless.noise, restless.verdict), (2.5, Verdict::InsideNoise));
     }
 
     #[test]
-    fn a_round_alone_proves_nothing() {
+    fn single_round_gives_no_verdict() {
         let alone = figures(&[10.0], &[1.0], &[1.0]).compare(&LINE, HALF);
         assert_eq!(alone.verdict, Verdict::Unknown);
         let uncontrolled = figures(&[10.0, 10.0], &[1.0, 1.0], &[]).compare(&LINE, HALF);
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn where_java_fails_an_answer_is_enough() {
+    fn any_result_suffices_where_hadoops_journalnode_fails() {
         let mut figures = figures(&[], &[1.0, 1.0], &[1.0, 1.0]);
         figures.fail(KEY, Who::Java, "an exception".to_owned());
         assert_eq!(figures.compare(&LINE, HALF).verdict, Verdict::JavaFails);
@@ -246,20 +246,20 @@ mod tests {
     }
 
     #[test]
-    fn extremes_are_of_all_rounds() {
+    fn min_and_max_cover_all_rounds() {
         let values = series([3.0, 1.0, 2.0]);
         assert_eq!((values.min(), values.max()), (1.0, 3.0));
     }
 
     #[test]
-    fn nothing_measured_is_not_a_number() {
+    fn empty_series_gives_nan() {
         let none = series([]);
         assert!(none.median().is_nan() && none.min().is_nan() && none.max().is_nan());
         assert!(none.doubt().is_nan());
     }
 
     #[test]
-    fn of_few_rounds_all_are_in_doubt_and_of_many_the_middle() {
+    fn confidence_interval_narrows_with_more_rounds() {
         assert_eq!(series([1.0, 2.0, 4.0]).doubt(), 2.0);
         assert_eq!(series([5.0, 5.0, 5.0]).doubt(), 1.0);
         assert_eq!([2, 5, 6, 10, 20, 100].map(ranks_outside), [0, 0, 0, 1, 5, 39]);
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_round_alone_is_nothing_to_rely_on() {
+    fn single_round_has_no_confidence_interval() {
         assert!(series([5.0]).doubt().is_nan());
     }
 }

@@ -186,7 +186,7 @@ pub const LINES: &[Line] = &[
 ];
 
 /// Differences up to this factor always count as noise, however calm the machine.
-const LEAST_NOISE: f64 = 1.05;
+const MIN_NOISE: f64 = 1.05;
 
 /// The goal of a line.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -213,7 +213,7 @@ impl Goal {
     /// Judges a ratio, or a value if there is nothing to compare with. `noise` is the possible
     /// error in either direction, as a factor.
     pub fn judge(self, value: f64, noise: f64) -> Verdict {
-        let noise = if noise < LEAST_NOISE { LEAST_NOISE } else { noise };
+        let noise = if noise < MIN_NOISE { MIN_NOISE } else { noise };
         if let Self::Shown(_) = self {
             return Verdict::Shown;
         }
@@ -302,7 +302,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_section_has_a_line_and_every_line_a_name_of_its_own() {
+    fn every_section_has_a_line_and_line_keys_are_unique() {
         let keys: BTreeSet<_> = LINES.iter().map(|line| line.key).collect();
         assert_eq!(keys.len(), LINES.len());
         for section in Section::ALL {
@@ -331,13 +331,13 @@ mod tests {
     }
 
     #[test]
-    fn no_machine_is_calmer_than_the_least_noise() {
+    fn minimum_noise_always_applies() {
         assert_eq!(HALF.judge(0.5, 1.0), Verdict::InsideNoise);
         assert_eq!(HALF.judge(0.47, 1.0), Verdict::Met);
     }
 
     #[test]
-    fn a_limit_is_judged_without_anybody_beside() {
+    fn absolute_limit_needs_no_baseline() {
         let limit = Goal::Limit(5.0);
         assert_eq!(limit.beside(), None);
         assert_eq!(limit.judge(3.0, 1.1), Verdict::Met);
@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_number_nothing_is_said() {
+    fn nan_gives_an_unknown_verdict() {
         assert_eq!(HALF.judge(f64::NAN, 1.1), Verdict::Unknown);
         assert_eq!(HALF.judge(0.1, f64::NAN), Verdict::Unknown);
         assert_eq!(Goal::Shown(Who::Java).judge(0.1, 1.1), Verdict::Shown);

@@ -21,7 +21,7 @@ const BATCHES: usize = 500;
 
 /// The speedup that justifies busy loops. Waking a core costs milliseconds, many times the disk's
 /// latency. A smaller factor is normal variation of the disk.
-const WORTH_IT: f64 = 3.0;
+const MIN_SPEEDUP: f64 = 3.0;
 
 /// A guard that keeps every core awake, if the machine needs it. On some idle virtual machines, a
 /// completed disk request waits milliseconds for a sleeping core. On others the loops only take
@@ -48,7 +48,7 @@ impl Awake {
         let log = folder.join("spinner.log");
         let mut spinners = (0..cores).map(|core| spin(core, &log)).collect::<Result<Vec<_>>>()?;
         let disk_us_with_loops = median_us()?;
-        if disk_us < WORTH_IT * disk_us_with_loops {
+        if disk_us < MIN_SPEEDUP * disk_us_with_loops {
             spinners.clear();
         }
         Ok(Self { spinners, request, disk_us, disk_us_with_loops })

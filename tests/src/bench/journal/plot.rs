@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_curve_for_each_that_was_measured() {
+    fn every_measured_server_gets_a_curve() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("plot.svg");
         let mut figures = Figures::default();
@@ -111,13 +111,13 @@ mod tests {
     }
 
     #[test]
-    fn labels_leave_each_other_room() {
+    fn axis_labels_do_not_overlap() {
         let shown = [100.0, 200.0, 300.0, 500.0, 900.0, 1000.0].map(micros_label);
         assert_eq!(shown, ["100", "200", "", "500", "", "1000"]);
     }
 
     #[test]
-    fn nothing_measured_is_nothing_to_draw() {
+    fn nothing_is_plotted_without_measurements() {
         let file = Path::new("/nonexistent/plot.svg");
         assert!(plot(&Figures::default(), file).unwrap_err().to_string().contains("latency"));
     }

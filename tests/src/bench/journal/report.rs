@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_as_long_as_they_mean_something() {
+    fn numbers_are_rounded_by_magnitude() {
         let shown = [12345.6, 12.345, 1.2345, 0.0123, f64::NAN].map(number);
         assert_eq!(shown, ["12346", "12.3", "1.23", "0.012", "-"]);
     }

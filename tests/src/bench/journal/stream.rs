@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_quantile_is_a_time_that_was_taken() {
+    fn quantile_is_one_of_the_samples() {
         let window = Window::new((1..=100).rev().map(Duration::from_micros).collect());
         assert_eq!(window.quantile_us(0.5).round(), 50.0);
         assert_eq!(window.quantile_us(0.99).round(), 99.0);
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rate_goes_by_the_mean() {
+    fn rate_is_computed_from_the_mean() {
         let window = Window::new(vec![Duration::from_millis(1), Duration::from_millis(3)]);
         assert_eq!(window.per_second().round(), 500.0);
     }
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn warming_up_has_an_end_even_if_none_agree() {
+    fn warm_up_stops_even_if_no_windows_agree() {
         let mut windows = 0;
         warm_up(3, || {
             windows += 1;

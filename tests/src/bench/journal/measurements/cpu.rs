@@ -12,7 +12,7 @@ use crate::hadoop::Site;
 const TMPFS: &str = "/dev/shm";
 
 /// Rounds are longer by this factor, because the kernel counts hundredths of a second.
-const LONGER: usize = 2;
+const ROUND_LENGTH_FACTOR: usize = 2;
 
 /// Measures the server's CPU time and the round trip per 1 KB batch, with and without a disk.
 /// Without a disk, the round trip is the cost of the client, the server and the socket.
@@ -33,7 +33,7 @@ fn measure_in(
         let stream = bench.runtime.block_on(Stream::begin("cpu", &[subject.target()]))?;
         writers.push((subject, stream));
     }
-    let batches = bench.extent.batches * LONGER;
+    let batches = bench.extent.batches * ROUND_LENGTH_FACTOR;
     for (_, stream) in &mut writers {
         warm_up(bench.extent.warm_up_windows, || {
             Ok(bench.runtime.block_on(stream.window(batches, BATCH_BYTES))?.quantile_us(0.5))
