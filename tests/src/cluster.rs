@@ -433,7 +433,7 @@ pub(crate) fn secure_site(kdc: &Kdc) -> Result<Site> {
         .set("dfs.namenode.keytab.file", namenode.display())
         .set("dfs.journalnode.kerberos.principal", principal("jn"))
         .set("dfs.journalnode.keytab.file", journalnode.display())
-        // As operators for Kubernetes set it. Callers ask for `HTTP/` all the same.
+        // Kubernetes operators set this principal. Callers still request tickets for `HTTP/`.
         .set("dfs.journalnode.kerberos.internal.spnego.principal", principal("jn"))
         .set("dfs.web.authentication.kerberos.principal", principal("HTTP"))
         .set("dfs.web.authentication.kerberos.keytab", journalnode.display())

@@ -1,4 +1,4 @@
-//! Looking into JournalNodes' directories from outside.
+//! Inspects JournalNodes' directories from outside the process.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -78,7 +78,7 @@ impl Kdc {
         self.keytab_for(name, principals, Duration::from_hours(24))
     }
 
-    /// Does the same for principals whose tickets are good for `life`.
+    /// Like [`Self::keytab`], for principals with the ticket lifetime `life`.
     pub fn keytab_for(&self, name: &str, principals: &[&str], life: Duration) -> Result<PathBuf> {
         let keytab = self.dir.join(format!("{name}.keytab"));
         let mut commands = String::new();
@@ -136,7 +136,7 @@ impl Kdc {
     }
 }
 
-/// Runs a program to its end and returns all it said.
+/// Runs a program and returns its output.
 fn run(mut command: Command, input: &str) -> Result<String> {
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command

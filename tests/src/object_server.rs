@@ -25,7 +25,7 @@ impl ObjectServer {
     /// The URL of a folder in its bucket.
     pub const FOLDER: &str = "s3://backup/hdfs";
 
-    /// Starts it and creates the bucket.
+    /// Starts the server and creates the bucket.
     pub fn start(lab: &Lab, host: &str) -> Result<Self> {
         let program = installed()?;
         let host = lab.host(host)?;

@@ -105,14 +105,14 @@ pub struct Sshd {
 }
 
 impl Sshd {
-    /// Starts one on a loopback port of its own, which lets `accepted` in as the user that runs the
-    /// test.
+    /// Starts an sshd on its own loopback port. The `accepted` keys log in as the user that runs
+    /// the test.
     pub fn start(dir: &Path, accepted: &[&KeyPair]) -> Result<Self> {
         Self::with_setting(dir, accepted, "")
     }
 
-    /// Starts one that runs `script` instead of every command, with the command in
-    /// SSH_ORIGINAL_COMMAND.
+    /// Starts an sshd that runs `script` instead of every command, with the command in
+    /// `SSH_ORIGINAL_COMMAND`.
     pub fn forcing(dir: &Path, accepted: &[&KeyPair], script: &str) -> Result<Self> {
         let path = dir.join("forced");
         fs::write(&path, format!("#!/bin/bash\n{script}\n"))?;
@@ -123,7 +123,7 @@ impl Sshd {
         Self::with_setting(dir, accepted, &format!("ForceCommand {}", path.display()))
     }
 
-    /// Starts one whose logins know no programs but `tools` and the shell.
+    /// Starts an sshd whose sessions can run only `tools` and the shell.
     pub fn with_only(dir: &Path, accepted: &[&KeyPair], tools: &[&str]) -> Result<Self> {
         let bin = dir.join("bin");
         fs::create_dir(&bin)?;
@@ -138,7 +138,7 @@ impl Sshd {
         Self::forcing(dir, accepted, &script)
     }
 
-    /// Starts one with one more line of sshd_config.
+    /// Starts an sshd with an additional line in `sshd_config`.
     pub fn with_setting(dir: &Path, accepted: &[&KeyPair], setting: &str) -> Result<Self> {
         let lease = PortLease::take()?;
         configure(dir, &lease.address().to_string(), accepted, setting)?;
@@ -148,7 +148,7 @@ impl Sshd {
         Ok(sshd)
     }
 
-    /// Starts one on port 22 of a lab host, without waiting for it.
+    /// Starts an sshd on port 22 of a lab host, without waiting for it.
     pub fn on_host(launcher: &Launcher, dir: &Path, accepted: &[&KeyPair]) -> Result<Self> {
         configure(dir, "0.0.0.0:22", accepted, "")?;
         let daemon = Some(spawn(launcher, dir)?);
@@ -252,7 +252,7 @@ pub struct Victim {
 }
 
 impl Victim {
-    /// Starts one on a loopback port of its own.
+    /// Starts a victim on its own loopback port.
     pub fn start() -> Result<Self> {
         let mut command = Launcher::here().command("perl");
         command.args(["-MIO::Socket::INET", "-e", LISTEN]);

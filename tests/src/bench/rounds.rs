@@ -30,10 +30,10 @@ const SESSION_TIMEOUT_MS: u32 = 10_000;
 
 const HEALTH_TIMEOUT_MS: u32 = 5_000;
 
-/// Java's default for the thread dump of an unhealthy NameNode.
+/// Hadoop's default timeout for the thread dump of an unhealthy NameNode.
 const THREAD_DUMP_TIMEOUT_MS: u32 = 20_000;
 
-/// Java's default for the pause after a refused connect.
+/// Hadoop's default retry interval after a refused connection.
 const CONNECT_RETRY_MS: u32 = 1_000;
 
 /// The time for both controllers to find their NameNodes healthy and join the election.

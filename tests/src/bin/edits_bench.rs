@@ -28,7 +28,7 @@ const SEGMENTS: u64 = 10;
 const BATCH_TXNS: u64 = 1000;
 /// Number of transactions that a call asks for.
 const MAX_TXNS: u32 = 1000;
-/// About what a mkdir takes.
+/// Operations of about the size of a mkdir.
 const LOG: LongLog = LongLog { txns_per_segment: 10_000, body_bytes: 100 };
 const TXNS: u64 = SEGMENTS * LOG.txns_per_segment;
 /// The cache holds a tenth of the written edits.

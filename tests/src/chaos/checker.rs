@@ -30,7 +30,7 @@ impl Checker {
     }
 
     /// Checks that no operation is in the log twice, or was tried again though it had been done.
-    /// The log may be what a purge has left.
+    /// The log may have been partly purged.
     pub fn twice(history: &[Operation], applied: &Applied) -> Vec<Violation> {
         let mut found = Vec::new();
         for operation in history {

@@ -50,7 +50,7 @@ pub struct Report {
     pub rounds: usize,
     /// Number of rounds that were healed, converged and passed all checks.
     pub rounds_done: usize,
-    /// Whether nothing was found, and the run came to its end.
+    /// Whether the run completed without violations.
     pub passed: bool,
     /// Violations of the guarantees.
     pub violations: Vec<String>,
@@ -80,12 +80,12 @@ impl Report {
         }
     }
 
-    /// Whether nothing was found, and the run came to its end.
+    /// Whether the run completed without violations.
     pub fn has_passed(&self) -> bool {
         self.violations.is_empty() && self.stopped_by.is_none()
     }
 
-    /// Notes what was found.
+    /// Adds violations to the report.
     pub fn add(&mut self, found: &[Violation]) {
         self.violations.extend(found.iter().map(ToString::to_string));
     }
@@ -103,7 +103,7 @@ impl Totals {
         self.longest_pause_ms = pauses.max().unwrap_or_default();
     }
 
-    /// Counts what one of the equal replicas has.
+    /// Counts the segments and transactions of one of the identical replicas.
     pub fn count_log(&mut self, replica: &Replica) {
         self.segments = replica.segments.len();
         self.transactions = replica.transactions.len();

@@ -106,7 +106,7 @@ impl Testbed {
         self.run_observed(schedule, |_, _| Ok(()))
     }
 
-    /// Does the same, and calls `observe` with the time since the start ten times a second.
+    /// Like [`Self::run`], but calls `observe` with the time since the start ten times a second.
     pub fn run_observed(
         &mut self,
         schedule: &Schedule,

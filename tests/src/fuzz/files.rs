@@ -100,7 +100,7 @@ fn check_resumed(file: &[u8], records: &[Record], found: Scan) {
     }
 }
 
-/// Checks that a file that passes as a finalized segment has no damage, and has what the scan found.
+/// Checks that a file accepted as a finalized segment is not corrupt and matches the scan.
 fn check_verified(file: &[u8], records: &[Record], found: Scan) {
     let (Some(first), Some(last)) = (records.iter().find_map(txid), found.last) else { return };
     let Ok(extent) = verify(file, TxId(first), last) else { return };

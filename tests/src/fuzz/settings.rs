@@ -56,7 +56,7 @@ fn check_key(conf: &Configuration, key: &str) {
     let _ = (conf.is_final(key), conf.origin(key));
 }
 
-/// A line as Java's patterns have it, where a dot matches no end of a line.
+/// A line as Java's regular expressions match it: a dot matches no line terminator.
 static LINE: LazyLock<Regex> = LazyLock::new(|| {
     let pattern = r"\A([a-zA-Z0-9.$]+)(?:\(([^\r\n\u{85}\u{2028}\u{2029}]+)\))?\z";
     Regex::new(pattern).unwrap_or_else(|error| panic!("{error}"))

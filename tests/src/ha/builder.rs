@@ -47,7 +47,7 @@ impl HaBuilder {
         self
     }
 
-    /// Uses JournalNodes of that kind instead of ours.
+    /// Uses JournalNodes of this kind. The default is `journalnode`.
     pub fn journalnodes(mut self, kind: JournalNodeKind) -> Self {
         self.cluster = self.cluster.journalnodes([kind; JOURNALNODES]);
         self
@@ -193,7 +193,7 @@ impl Realm {
         &self.site
     }
 
-    /// Returns the login configuration that Java's controllers are given.
+    /// Returns the JAAS configuration for Hadoop's ZKFC.
     pub(super) fn login(&self) -> &Path {
         &self.login
     }

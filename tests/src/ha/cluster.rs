@@ -13,7 +13,7 @@ use crate::inspect::JournalDir;
 use crate::process::{Daemon, wait_until};
 use crate::ssh::Sshd;
 
-/// Timeout for a failover on a busy machine, with every retry that Java knows.
+/// Timeout for a failover on a busy machine, including all of Hadoop's retries.
 const FAILOVER_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// A cluster whose NameNodes have a failover controller each. Everything dies when it is dropped.
@@ -80,7 +80,7 @@ impl HaCluster {
         self.witness = Some(Witness::start(watched));
     }
 
-    /// Starts the NameNode of that index and its controller again, if they have ended.
+    /// Restarts the NameNode with this index and its controller if they have exited.
     pub fn recover(&mut self, index: usize) -> Result<()> {
         let has_ended = |daemon: Result<&mut Daemon>| match daemon {
             Ok(daemon) => Ok(daemon.exited()?.is_some()),
@@ -100,7 +100,7 @@ impl HaCluster {
         self.format_zookeeper_with(index, &[])
     }
 
-    /// Does the same with more arguments.
+    /// Like [`Self::format_zookeeper`], with additional arguments.
     pub fn format_zookeeper_with(&self, index: usize, arguments: &[&str]) -> Result<()> {
         let arguments = [&["-formatZK", "-nonInteractive"], arguments].concat();
         let status = self.controllers[index].run(&arguments)?;

@@ -65,7 +65,7 @@ impl UserHosts {
         Self::create_with_ticks(root, key, more, SHORT_TICKS)
     }
 
-    /// Does the same with ZooKeeper's usual tick of two seconds.
+    /// Like [`Self::create`], with ZooKeeper's usual tick of two seconds.
     pub fn create_with_default_ticks(root: &Path, key: KeyKind, more: &Site) -> Result<Self> {
         Self::create_with_ticks(root, key, more, DEFAULT_TICKS)
     }
@@ -168,7 +168,7 @@ impl UserHosts {
         Ok(())
     }
 
-    /// Starts the JournalNodes, ours, and waits for them.
+    /// Starts `journalnode` on all JournalNode hosts, and waits until they serve.
     pub fn start_journalnodes(&mut self) -> Result<()> {
         self.start_journalnodes_of(JournalNodeKind::Rust)
     }
@@ -179,7 +179,7 @@ impl UserHosts {
         QUORUM.into_iter().try_for_each(|name| self.await_journalnode(name))
     }
 
-    /// Starts one JournalNode, ours, and does not wait.
+    /// Starts `journalnode` on one host, without waiting.
     pub fn start_journalnode(&mut self, name: &str) -> Result<()> {
         self.start_journalnode_of(JournalNodeKind::Rust, name)
     }
@@ -229,7 +229,7 @@ impl UserHosts {
         self.start_namenode_with(name, &[])
     }
 
-    /// Does the same with arguments, such as `-D` and a property of this one alone.
+    /// Starts a NameNode with arguments, such as a `-D` property for this NameNode only.
     pub fn start_namenode_with(&mut self, name: &str, args: &[&str]) -> Result<()> {
         let daemon = self.spawn(name, "namenode", self.namenode(name, args)?)?;
         self.namenodes.insert(name.to_owned(), daemon);
@@ -297,7 +297,7 @@ impl UserHosts {
         )
     }
 
-    /// Runs one of the tools in our controller's binary on a host and waits for it to exit.
+    /// Runs a `zkfc-rs` tool on a host and waits for it to exit.
     pub fn tool(&self, name: &str, args: &[&str]) -> Result<()> {
         let host = self.lab.host(name)?;
         let mut command = host.launcher().command(built_binary("zkfc-rs")?);
@@ -453,7 +453,7 @@ fn zoo_cfg(hosts: &[&str], ticks: &str) -> String {
 /// The hosts of the NameNodes, and the NameNodes' ids.
 const NAMENODES2: [(&str, &str); 2] = [("nn01", "nn1"), ("nn02", "nn2")];
 
-/// Within this, the syncers must have fetched what a JournalNode missed.
+/// Timeout for the syncers to fetch the segments that a JournalNode missed.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Starting the whole nameservice, and querying its state.

@@ -17,7 +17,7 @@ const JOURNALNODE_HTTP_PORT: u16 = 8480;
 
 const CONTROLLER_HTTP_PORT: u16 = 8029;
 
-/// A process of a user's cluster that can be ended and started again.
+/// A process of a user's cluster that can be stopped and restarted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UserProcess {
     /// `journalnode`, on node1 to node3.
@@ -54,7 +54,7 @@ impl UserHosts {
         daemon.map_or(Ok(false), |daemon| Ok(daemon.exited()?.is_none()))
     }
 
-    /// Starts it and does not wait.
+    /// Starts the process without waiting.
     pub fn start(&mut self, name: &str, process: UserProcess) -> Result<()> {
         match process {
             UserProcess::JournalNode => self.start_journalnode(name),

@@ -59,7 +59,7 @@ impl HdfsClient {
         Self::start_on(Jvm::Quick, launcher, conf_dir, log)
     }
 
-    /// Does the same on such a JVM.
+    /// Like [`Self::start`], with the given JVM setup.
     pub fn start_on(jvm: Jvm, launcher: &Launcher, conf_dir: &Path, log: &Path) -> Result<Self> {
         let command = java_on(jvm, launcher, conf_dir, DRIVER)?;
         let (daemon, commands, stdout) = Daemon::spawn_piped("client", command, log)?;
@@ -175,13 +175,13 @@ impl HdfsClient {
 impl Drop for HdfsClient {
     fn drop(&mut self) {
         if let ClientJvm::Shared { commands, .. } = &self.jvm {
-            // Its end of the connection is open as long as the thread that reads the answers.
+            // Shut down explicitly, because the reader thread keeps the connection open.
             let _ = commands.shutdown(Shutdown::Both);
         }
     }
 }
 
-/// Whether a controller refused because its NameNode is not healthy yet, in Java's words or ours.
+/// Whether Hadoop's ZKFC or `zkfc-rs` refused because its NameNode is not healthy yet.
 fn is_not_healthy_yet(refused: &Error) -> bool {
     let why = format!("{refused:#}");
     why.contains("is not currently healthy") || why.contains("is not healthy")

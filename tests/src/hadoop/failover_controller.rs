@@ -25,7 +25,7 @@ pub const FENCE_BY_COMMAND: &str = "shell(! fuser $target_port/tcp || fuser -k $
 pub enum FailoverControllerKind {
     /// Hadoop's.
     Java,
-    /// Ours: the binary `zkfc-rs`.
+    /// `zkfc-rs`.
     Rust,
 }
 
@@ -89,7 +89,7 @@ impl FailoverController {
         site.write(&self.conf_dir())
     }
 
-    /// Runs it with arguments, such as `-formatZK` and waits for it to exit.
+    /// Runs the controller with arguments, such as `-formatZK`, and waits for it to exit.
     pub fn run(&self, arguments: &[&str]) -> Result<ExitStatus> {
         let mut command = self.command()?;
         command.args(arguments);

@@ -24,7 +24,7 @@ const JVM_OPTIONS: [&str; 5] = [
     // A killed JVM would leave its file in /tmp.
     "-XX:-UsePerfData",
     "-Djava.net.preferIPv4Stack=true",
-    // Hadoop 3.4 looks into java.lang, which Java 17 has closed.
+    // Hadoop 3.4 uses reflection on java.lang, which Java 17 forbids by default.
     "--add-opens=java.base/java.lang=ALL-UNNAMED",
     // Standard output is for answers.
     "-Xlog:disable",
@@ -69,7 +69,7 @@ pub fn java(launcher: &Launcher, conf_dir: &Path, main_class: &str) -> Result<Co
     java_on(Jvm::Quick, launcher, conf_dir, main_class)
 }
 
-/// Does the same on such a JVM.
+/// Like [`java()`], with the given JVM setup.
 pub fn java_on(
     jvm: Jvm,
     launcher: &Launcher,

@@ -18,7 +18,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(60);
 pub enum JournalNodeKind {
     /// Hadoop's.
     Java,
-    /// Ours: the binary `journalnode`.
+    /// `journalnode`.
     Rust,
 }
 
@@ -143,7 +143,7 @@ impl JournalNode {
         self.launcher = launcher;
     }
 
-    /// Sets the JVM for the next start of Java's.
+    /// Sets the JVM setup for the next start of Hadoop's JournalNode.
     pub fn run_on(&mut self, jvm: Jvm) {
         self.jvm = jvm;
     }
@@ -178,12 +178,12 @@ impl JournalNode {
         self.http.address()
     }
 
-    /// Returns the address of the inspection service; Java's nodes have none.
+    /// Returns the address of the inspection service, which Hadoop's JournalNode lacks.
     pub fn inspect_address(&self) -> SocketAddrV4 {
         self.inspect.address()
     }
 
-    /// Returns a metric of a node of ours by its name and labels.
+    /// Returns a metric of `journalnode` by its name and labels.
     pub fn metric(&self, name: &str) -> Result<f64> {
         let text = String::from_utf8(http_body(self.http_address(), "/metrics")?)?;
         let value = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));

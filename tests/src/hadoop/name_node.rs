@@ -9,7 +9,7 @@ use rustix::process::Signal;
 use super::{Jvm, Site, java_on, jmx_bean};
 use crate::process::{Daemon, Launcher, PortLease, run_to_end};
 
-/// Timeout for a NameNode to answer for its HA state.
+/// Timeout for a starting NameNode to report its HA state.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// Timeout for `-format`, `-bootstrapStandby` and similar commands.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
@@ -50,7 +50,7 @@ impl NameNode {
         site.write(&self.conf_dir())
     }
 
-    /// Runs `hdfs namenode <args>` to its end, answering yes to what it asks.
+    /// Runs `hdfs namenode <args>`, confirms its prompts, and waits for it to exit.
     pub fn run(&self, args: &[&str]) -> Result<()> {
         let name = format!("{} {}", self.id, args.join(" "));
         let mut command = java_on(self.jvm, &Launcher::here(), &self.conf_dir(), Self::CLASS)?;

@@ -98,7 +98,7 @@ pub(super) fn java_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("java")
 }
 
-/// Runs a command to its end, and fails with all it said unless it exits with 0.
+/// Runs a command, and fails with its output unless it exits with 0.
 pub(super) fn run(mut command: Command, program: &str, package: &str) -> Result<()> {
     let output = match command.output() {
         Ok(output) => output,

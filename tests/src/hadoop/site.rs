@@ -27,7 +27,7 @@ struct Tickets {
 }
 
 impl Site {
-    /// Creates one without properties.
+    /// Creates a site without properties.
     pub fn new() -> Self {
         Self::default()
     }

@@ -35,7 +35,7 @@ impl Lab {
         Ok(link)
     }
 
-    /// Takes away what the other functions here have set, on all hosts.
+    /// Removes the packet filters from all hosts.
     pub fn unfilter(&self) -> Result<()> {
         for host in self.hosts() {
             iptables(&host.namespace, &["-F"])?;

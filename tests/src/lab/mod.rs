@@ -193,7 +193,7 @@ fn remove(space: &str) -> Result<()> {
         let running = ip_output(&["netns", "pids", space])?;
         let pids = running.lines().filter_map(|line| line.parse().ok().and_then(Pid::from_raw));
         for pid in pids {
-            // It may have ended in between.
+            // The process may have exited in the meantime.
             let _ = kill_process(pid, Signal::KILL);
         }
         Ok(running.is_empty().then_some(()))
@@ -260,7 +260,7 @@ exec "$@""#;
 pub struct LabHost {
     name: String,
     namespace: String,
-    /// The bridge's end of its cable.
+    /// The bridge port to which the host is connected.
     port: String,
     address: String,
     root: PathBuf,

@@ -20,8 +20,8 @@ use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use super::{LabHost, run_in};
 
 impl LabHost {
-    /// Returns an address on this machine's loopback that leads to a port of the host, until this
-    /// process ends: a browser is not in the lab.
+    /// Forwards a loopback address to a port of the host until this process exits, so that a
+    /// browser outside the lab can reach it. Returns the loopback address.
     pub fn forward(&self, port: u16) -> Result<SocketAddr> {
         let there: SocketAddr = format!("{}:{port}", self.address).parse()?;
         let space = self.space()?;

@@ -110,7 +110,7 @@ impl Daemon {
         }
     }
 
-    /// Whether the process catches that signal, or would be ended by it.
+    /// Whether the process has a handler for this signal.
     pub fn catches(&self, signal: Signal) -> Result<bool> {
         let status = format!("/proc/{}/status", self.pid().as_raw_nonzero());
         let status = std::fs::read_to_string(&status)?;
@@ -119,7 +119,7 @@ impl Daemon {
         Ok(caught >> (signal.as_raw() - 1) & 1 == 1)
     }
 
-    /// Waits until the process ends by itself.
+    /// Waits until the process exits on its own.
     pub fn await_exit(&mut self, limit: Duration) -> Result<ExitStatus> {
         let what = format!("{} to exit", self.name);
         wait_until(&what, limit, || self.exited()).map_err(|e| self.explain(e))
@@ -174,7 +174,7 @@ pub fn run_to_end(name: &str, mut command: Command, log: &Path, limit: Duration)
     command.stdin(Stdio::piped()).stdout(append(log)?);
     let mut daemon = Daemon::start(name, command, log)?;
     let mut stdin = daemon.child.stdin.take().context("stdin was piped")?;
-    // A command that asks nothing may have closed its end already.
+    // A command without prompts may have closed its standard input already.
     let _ = stdin.write_all(b"Y\nY\n");
     drop(stdin);
     let status = daemon.await_exit(limit)?;

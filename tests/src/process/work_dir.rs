@@ -30,7 +30,7 @@ impl WorkDir {
         Self::attempt(name, scenario).unwrap_or_else(|error| panic!("{name}: {error:#}"));
     }
 
-    /// Does the same for a caller that continues after an error.
+    /// Like [`Self::run`], but returns the error instead of panicking.
     pub fn attempt<T>(name: &str, scenario: impl FnOnce(&Path) -> Result<T>) -> Result<T> {
         let mut folder = Self::create(name)?;
         let started = Instant::now();

@@ -40,7 +40,7 @@ impl Front {
         Self { folder: folder.to_owned(), owner: Owner::of(folder) }
     }
 
-    /// Ends what an earlier run left.
+    /// Stops the cluster that an earlier run left behind.
     pub fn stop(&self) -> Result<()> {
         let was_running = self.owner.running().is_some();
         self.owner.stop()?;
@@ -87,7 +87,7 @@ impl Front {
         }
         self.owner.stop().context("clean up after an earlier run")?;
         fs::create_dir_all(&self.folder)?;
-        // The first time it is downloaded, and says so.
+        // The first run downloads Hadoop and prints a notice.
         ClassPath::of_hadoop(Release::of_this_run()?.hadoop).map(drop)
     }
 
@@ -111,7 +111,7 @@ impl Front {
     fn start_owner(&self, option: Option<&str>) -> Result<Child> {
         let mut command = Command::new(std::env::current_exe()?);
         command.arg(Self::OWNER).args(option);
-        // In a group of its own: Ctrl-C is for the front, which knows what to do.
+        // Use a separate process group, so that only the front process receives Ctrl-C.
         command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped());
         command.stderr(fs::File::create(self.folder.join("owner.log"))?);
         let child = command.spawn().context("start the owner of the cluster")?;
@@ -121,7 +121,7 @@ impl Front {
     }
 }
 
-/// Prints what the owner says until it ends, or stays.
+/// Prints the owner's output until the owner exits or reports that it keeps running.
 async fn relay(owner: &mut Child) -> Result<End> {
     let stdout = owner.stdout.take().context("its output was piped")?;
     let mut lines = BufReader::new(stdout).lines();
@@ -163,7 +163,7 @@ impl Owner {
         (start_time(pid)? == started).then_some(pid)
     }
 
-    /// Ends it, and with it every process of the cluster; removes the namespaces and the folder.
+    /// Kills the owner and all processes of the cluster, and removes the namespaces and the folder.
     pub fn stop(&self) -> Result<()> {
         self.end()?;
         if self.folder.exists() {
@@ -173,7 +173,7 @@ impl Owner {
         Ok(())
     }
 
-    /// Does the same, but keeps the folder with its logs.
+    /// Like [`Self::stop`], but keeps the folder with its logs.
     pub fn end(&self) -> Result<()> {
         if let Some(pid) = self.running() {
             // The kernel kills the owner's daemons when the owner exits.

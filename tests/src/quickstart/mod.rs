@@ -71,7 +71,7 @@ impl<'a> Commands<'a> {
         Ok(commands)
     }
 
-    /// Does the same, with an `hdfs` that starts Java's daemons.
+    /// Like [`Self::write`], with an `hdfs` that starts Hadoop's daemons.
     pub fn write_for_javas(folder: &'a Path, hosts: &UserHosts) -> Result<Self> {
         for host in hosts.lab.hosts() {
             fs::write(folder.join(host.name()).join("java"), "")?;

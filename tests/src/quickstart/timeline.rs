@@ -21,7 +21,7 @@ impl Timeline {
         let promoted = back(active, phases.transition_ms, "transition")?;
         let fenced = back(promoted, phases.breadcrumb_ms, "breadcrumb")?;
         let locked = back(fenced, phases.fence_ms, "fencing")?;
-        // No NameNode could acknowledge anything between its end and this.
+        // No NameNode could acknowledge anything between the kill and the promotion.
         let acked = acked.iter().copied().find(|at| *at >= promoted);
         let detected = detected_in(log, killed)?;
         let since = |at: u64| at.saturating_sub(killed);

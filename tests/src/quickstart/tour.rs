@@ -94,7 +94,7 @@ impl Tour {
         self.fail_over()
     }
 
-    /// Does the same, and then stays until it is killed.
+    /// Like [`Self::show`], but keeps the cluster running until this process is killed.
     pub fn keep(mut self) -> Result<()> {
         self.fail_over()?;
         say("waiting until nn1 is out of safe mode");
@@ -109,10 +109,10 @@ impl Tour {
         self.stay()
     }
 
-    /// Starts a cluster of Java's daemons alone, and stays until it is killed.
+    /// Starts a cluster with only Hadoop's daemons, and runs until this process is killed.
     pub fn keep_javas(folder: &Path) -> Result<()> {
         say("six hosts on this machine, with Java's JournalNodes and controllers");
-        // Java's sshfence reads no other key that today's sshd accepts.
+        // This is the only key type that both Hadoop's sshfence and a current sshd support.
         let mut hosts = UserHosts::create(folder, KeyKind::EcdsaPem, &Site::new())?;
         hosts.format_and_start([FailoverControllerKind::Java; 2], JournalNodeKind::Java, &[])?;
         hosts.start_datanode("node1")?;

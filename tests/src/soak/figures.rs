@@ -35,7 +35,7 @@ const SEGMENTS_GROWTH: f64 = 12.0;
 const LAG_TXNS: f64 = 1000.0;
 
 impl Figure {
-    /// Returns the figures of a process from `/proc`.
+    /// Returns a process's measurements from `/proc`.
     pub fn of_process(usage: Usage) -> [(Self, u64); 4] {
         [
             (Self::ResidentKib, usage.resident_kib),
@@ -70,7 +70,7 @@ impl fmt::Display for Figure {
     }
 }
 
-/// Values of one figure over a run, in order.
+/// The values of one metric during a run, in order.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Series {
     samples: Vec<Sample>,
@@ -147,7 +147,7 @@ fn median(samples: &[Sample]) -> f64 {
     values.get(values.len() / 2).copied().unwrap_or_default()
 }
 
-/// The limit of a figure.
+/// The limit for a metric.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Bound {
     /// Maximum growth from the second to the last quarter.

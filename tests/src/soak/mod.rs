@@ -12,12 +12,12 @@ use serde::Serialize;
 pub use figures::{Bound, Figure, Series, Usage};
 pub use run::Run;
 
-/// One figure of one daemon.
+/// One metric of one daemon.
 #[derive(Debug, Clone, Serialize)]
 pub struct Row {
     /// The name of the daemon.
     pub daemon: String,
-    /// The name of the figure.
+    /// The name of the metric.
     pub figure: String,
     /// The first value.
     pub first: f64,
@@ -48,7 +48,7 @@ pub struct Report {
     pub unknown: usize,
     /// The longest time without an acknowledgement.
     pub longest_pause_ms: u64,
-    /// Failovers that were asked for.
+    /// Requested, graceful failovers.
     pub failovers_planned: usize,
     /// Failovers after a kill.
     pub failovers_unplanned: usize,
@@ -56,14 +56,14 @@ pub struct Report {
     pub last_txid: u64,
     /// The first one that they still have: all before were purged.
     pub first_txid: u64,
-    /// All figures.
+    /// One row for each metric of each daemon.
     pub rows: Vec<Row>,
-    /// Violations of the guarantees, and figures that grew too much.
+    /// Violations of the guarantees, and metrics that grew too much.
     pub faults: Vec<String>,
 }
 
 impl Report {
-    /// Notes the figures, and as a fault what exceeds its bound.
+    /// Adds the metrics, and records a fault for each metric that exceeds its bound.
     pub fn add_figures(&mut self, figures: &BTreeMap<(String, Figure), Series>) {
         for ((daemon, figure), series) in figures {
             let exceeds = figure.bound().exceeded_by(series);
@@ -82,7 +82,7 @@ impl Report {
         }
     }
 
-    /// Returns a line for each figure.
+    /// Returns a table with a line for each metric.
     pub fn table(&self) -> String {
         let head = ["daemon", "figure", "first", "median", "last", "max", "per hour", "growth"];
         let [daemon, figure, numbers @ ..] = head;

@@ -31,7 +31,7 @@ pub struct Step {
     pub failure: Option<String>,
 }
 
-/// Does what a step is named for.
+/// The function that performs a step.
 type Take<T> = fn(&mut T) -> Result<()>;
 
 impl Row {

@@ -49,7 +49,7 @@ impl Trial {
         self.cluster.namenodes[0].run(&["-format", "-force", "-nonInteractive"])
     }
 
-    /// Runs `-formatZK`, also where a controller of Java's has ended and its lock is still there.
+    /// Runs `-formatZK`, even if the lock of an exited Hadoop ZKFC still exists.
     fn format_zookeeper(&mut self) -> Result<()> {
         self.cluster.format_zookeeper_with(0, &["-force", "-force"])
     }
@@ -107,7 +107,7 @@ impl Trial {
     }
 }
 
-/// Timeout for a NameNode to end after `sshfence` has killed it.
+/// Timeout for a NameNode to exit after `sshfence` has killed it.
 const FENCED_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The steps for a cluster, by the names of the columns.
@@ -180,8 +180,8 @@ fn rejoin(trial: &mut Trial) -> Result<()> {
     trial.await_writes()
 }
 
-/// Replaces one JournalNode and one controller by Java's; each controller takes over from the
-/// other.
+/// Replaces one JournalNode and one controller with Hadoop's daemons. Each controller then takes
+/// over from the other.
 fn mix(trial: &mut Trial) -> Result<()> {
     become_kind(trial, JournalNodeKind::Java)?;
     let standby = 1 - trial.active;
@@ -217,8 +217,8 @@ fn format_again(trial: &mut Trial) -> Result<()> {
     trial.bootstrap("second")
 }
 
-/// Removes the journals of Java's JournalNodes: those of Hadoop 2.10 cannot be formatted over, not
-/// even by force.
+/// Removes the journals of Hadoop's JournalNodes. Hadoop 2.10 cannot reformat an existing journal,
+/// even with `-force`.
 fn empty_javas_journals(trial: &mut Trial) -> Result<()> {
     let journalnodes = trial.cluster.journalnodes.iter_mut();
     for journalnode in journalnodes.filter(|node| node.kind() == JournalNodeKind::Java) {
@@ -229,7 +229,7 @@ fn empty_javas_journals(trial: &mut Trial) -> Result<()> {
     Ok(())
 }
 
-/// Hands a journal from Java's JournalNode, which has formatted it, to ours and back.
+/// Hands a journal that Hadoop's JournalNode formatted to `journalnode`, and back.
 fn hand_over(trial: &mut Trial) -> Result<()> {
     become_kind(trial, trial.journalnode)?;
     trial.fail_over()?;

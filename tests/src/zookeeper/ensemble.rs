@@ -19,12 +19,12 @@ pub struct ZooKeeperEnsemble {
 }
 
 impl ZooKeeperEnsemble {
-    /// Starts it under `root` and waits until all four serve.
+    /// Starts the ensemble under `root` and waits until all four servers serve.
     pub fn start(root: &Path) -> Result<Self> {
         Self::start_release(root, Release::of_this_run()?)
     }
 
-    /// Does the same with servers of that release.
+    /// Like [`Self::start`], with servers of the given release.
     pub fn start_release(root: &Path, release: Release) -> Result<Self> {
         let mut ports = Vec::new();
         let mut members = String::new();

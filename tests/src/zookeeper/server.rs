@@ -117,13 +117,13 @@ impl ZooKeeperServer {
         Ok(server)
     }
 
-    /// Starts it and waits until it serves.
+    /// Starts the server and waits until it serves.
     pub fn start(&mut self) -> Result<()> {
         self.spawn()?;
         self.await_serving()
     }
 
-    /// Starts it and does not wait: a member serves when a majority runs.
+    /// Starts the server without waiting, because a member serves only once a majority runs.
     pub(super) fn spawn(&mut self) -> Result<()> {
         let conf_dir = self.root.join("conf");
         fs::create_dir_all(&conf_dir)?;
@@ -232,7 +232,7 @@ pub struct Chroot {
 }
 
 impl Chroot {
-    /// Makes one, and starts the server if it is the first.
+    /// Creates a chroot, and starts the shared server on first use.
     pub fn create() -> Result<Self> {
         static SERVER: Shared<ZooKeeperServer> = Shared::new();
         static NEXT: AtomicU32 = AtomicU32::new(1);

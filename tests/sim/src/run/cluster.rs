@@ -13,7 +13,7 @@ use crate::nemesis::{Event, Loss, Schedule, USUAL_LATENCY};
 use crate::seed::Seed;
 use crate::{Options, hosts, process, replica};
 
-/// The time that passes in one step. Messages arrive at the begin of a step.
+/// The time that passes in one step. Messages arrive at the beginning of a step.
 const STEP: Duration = Duration::from_millis(5);
 /// The interval at which the nodes are checked, in steps.
 const CHECK_INTERVAL_STEPS: u64 = 10;
@@ -133,7 +133,8 @@ impl<'a> Cluster<'a> {
         true
     }
 
-    /// Ends every fault, and starts what is down or, as an operator would, out of service.
+    /// Heals every fault, starts the hosts that are down, and restarts out-of-service nodes as an
+    /// operator would.
     pub(super) fn heal(&mut self) {
         self.history.note("all is healed");
         let hosts = self.hosts();

@@ -118,7 +118,7 @@ fn goals(figures: &Figures, line: &Line) -> Vec<Value> {
 /// The names of the scheduling policies, indexed by number.
 const POLICIES: [&str; 7] = ["other", "fifo", "rr", "batch", "", "idle", "deadline"];
 
-/// Under which conditions a run was made: what a reader needs to repeat it.
+/// Returns the conditions of a run, which a reader needs to repeat it.
 pub fn circumstances(root: &Path, awake: &Awake, extent: &Extent) -> Result<Vec<String>> {
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease")?;
     let cores = thread::available_parallelism()?;
