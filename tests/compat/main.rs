@@ -1,8 +1,8 @@
-//! Real NameNodes of Hadoop 3.4.3 on our JournalNodes, on Java's, and on both together.
+//! Real Hadoop 3.4.3 NameNodes with `journalnode`, with Hadoop's JournalNode, and with both mixed.
 //!
-//! A missing `journalnode` binary fails these tests. `COMPAT_KINDS=java` runs them all on Java's
-//! JournalNodes, to separate faults of a scenario from ours. `HADOOP_RELEASE=2.10.2` selects
-//! another Hadoop.
+//! These tests need the `journalnode` binary. `COMPAT_KINDS=java` runs them all with Hadoop's
+//! JournalNodes, to tell a bug in a scenario from a bug in `journalnode`. `HADOOP_RELEASE=2.10.2`
+//! selects another Hadoop release.
 
 mod kinds;
 

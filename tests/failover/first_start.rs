@@ -44,7 +44,7 @@ fn it_is_finished_after_kills_and_never_formats_over_data() {
         let client = HdfsClient::start(&host.launcher(), &root.join("conf"), &host.log("client"))?;
         client.mkdirs("hdfs://ns1", "/kept")?;
 
-        // The one that formatted loses its volume, and ZooKeeper its data.
+        // The NameNode that formatted the cluster loses its volume, and ZooKeeper loses its data.
         site.running.retain(|name, _| name.starts_with("journalnode"));
         fs::remove_dir_all(site.volume("namenode-1")?.join("name"))?;
         fs::remove_dir_all(site.volume("zookeeper")?.join("data"))?;
@@ -60,7 +60,7 @@ fn it_is_finished_after_kills_and_never_formats_over_data() {
 #[test]
 #[ignore = "takes minutes: scripts/package/test-first-start"]
 fn every_order_leads_to_one_namespace() {
-    // The NameNodes are alike, so their order among themselves does not count.
+    // The NameNodes are interchangeable, so their relative order does not matter.
     for (zookeeper, journalnodes) in (0..3).flat_map(|one| (0..4).map(move |other| (one, other))) {
         let mut order = NAMENODES.to_vec();
         order.insert(zookeeper, "zookeeper");
@@ -141,7 +141,7 @@ impl Containers {
         Ok(Self { root: root.to_owned(), running: BTreeMap::new(), lab })
     }
 
-    /// Returns once it listens; for a NameNode, at once.
+    /// Starts a service and waits until it listens. Does not wait for a NameNode.
     fn start(&mut self, name: &str) -> Result<()> {
         let conf = self.root.join("conf");
         match name {
@@ -175,7 +175,8 @@ impl Containers {
         Ok(())
     }
 
-    /// Kills a NameNode's container as soon as a file appears. The next ones follow within milliseconds.
+    /// Kills a NameNode's container as soon as `file` appears. Polls fast, because the next files
+    /// are written within milliseconds.
     fn kill_at(&mut self, name: &str, file: &Path) -> Result<()> {
         let (daemon, begun) = (self.running.remove(&format!("{name}/main")), Instant::now());
         while !file.exists() {
@@ -185,7 +186,8 @@ impl Containers {
         Ok(kill_process_group(daemon.context("not running")?.pid(), Signal::KILL)?)
     }
 
-    /// Waits for an active and a standby NameNode. Controllers that end are restarted, as containers are.
+    /// Waits for an active and a standby NameNode. Restarts any controller that exits, as a
+    /// container runtime would.
     fn await_pair(&mut self) -> Result<()> {
         wait_until("a primary and a replica", LIMIT, || {
             let mut roles = Vec::new();

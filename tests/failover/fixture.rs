@@ -17,7 +17,7 @@ use system_tests::zookeeper::{Chroot, Gate};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::timeout;
 
-/// The lock of nn1, as Java's controller wrote it.
+/// The lock data of nn1, as written by Hadoop's ZKFC.
 pub const JAVA_NN1: Bytes = Bytes::from_static(
     b"\x0a\x07nsd1907\x12\x03nn1\x1a\x0a127.0.0.11\x20\x85\x9d\x01\x28\x99\x9d\x01",
 );
@@ -30,7 +30,7 @@ pub const ACL: &str = "digest:hdfs:Rqc/eU/YLg4bkzNvY5214ox3UMs=:rwcda";
 pub const AUTH: &str = "digest:hdfs:secret";
 pub const PARENT: &str = "/hadoop-ha/nsd1907";
 
-/// Returns a NameNode as lock and breadcrumb name it.
+/// Returns the data that identifies a NameNode in the lock and the breadcrumb.
 pub fn node(nameservice: &str, id: &str, address: SocketAddr, zkfc_port: u16) -> Bytes {
     let (hostname, port) = (address.ip().to_string(), address.port().into());
     let id = NameNodeId::new(nameservice, id);
@@ -51,7 +51,7 @@ pub fn settings(quorum: impl ToString) -> ZooKeeperSettings {
     }
 }
 
-/// Returns the same with an ACL and credentials.
+/// Returns settings for an ensemble, with an ACL and credentials.
 pub fn secured(quorum: impl ToString, acl: &str, auth: &str) -> Result<ZooKeeperSettings> {
     let (acl, auth) = (AclEntry::parse_list(acl)?, AuthEntry::parse_list(auth)?);
     Ok(ZooKeeperSettings { acl, auth, ..settings(quorum) })
@@ -76,7 +76,7 @@ pub async fn formatted(settings: &ZooKeeperSettings) -> Result<ZooKeeperLock> {
     Ok(lock)
 }
 
-/// A session of which the events are listened to.
+/// A session together with the receiver of its events.
 pub struct Listened {
     pub session: Arc<dyn LockSession>,
     pub events: UnboundedReceiver<SessionEvent>,
@@ -89,7 +89,7 @@ impl Listened {
         Ok(Self { session, events })
     }
 
-    /// Waits for the next event, which must be this one.
+    /// Waits for the next event, and checks that it is `expected`.
     pub async fn expect(&mut self, expected: SessionEvent) -> Result<()> {
         let event = self.next().await?;
         ensure!(event == expected, "{event} instead of {expected}");
@@ -105,7 +105,7 @@ impl Listened {
         }
     }
 
-    /// Whether the lock is ours.
+    /// Whether this session holds the lock.
     pub async fn owns_lock(&self) -> Result<bool> {
         let owner = self.session.stat_lock().await?;
         Ok(owner.is_some_and(|owner| owner.session == self.session.id()))
@@ -130,13 +130,13 @@ pub async fn client(quorum: impl ToString) -> Result<Client> {
     known_client(quorum, "").await
 }
 
-/// Returns one with credentials.
+/// Connects a plain client that authenticates with `auth`.
 pub async fn known_client(quorum: impl ToString, auth: &str) -> Result<Client> {
     let ensemble = Ensemble::new(&secured(quorum, "", auth)?)?;
     Ok(ensemble.open(unbounded_channel().0).await?)
 }
 
-/// Creates a znode that is open to all, and those above it.
+/// Creates a znode and its ancestors, all with an open ACL.
 pub async fn create_all(client: &Client, path: &str) -> Result<()> {
     let ends = path.match_indices('/').map(|(at, _)| at).skip(1).chain([path.len()]);
     for end in ends {
@@ -153,7 +153,7 @@ pub fn world() -> Vec<AclEntry> {
     AclEntry::parse_list("world:anyone:rwcda").unwrap_or_default()
 }
 
-/// Runs a scenario with a ZooKeeper that is empty, on a server that it leaves alone.
+/// Runs a scenario in an empty ZooKeeper chroot. The scenario must not disturb the server.
 pub fn with_server<S, F>(name: &str, scenario: S)
 where
     S: FnOnce(Chroot) -> F,

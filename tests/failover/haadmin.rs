@@ -1,4 +1,4 @@
-//! Hadoop's own `hdfs haadmin -failover` against our end of `ZKFCProtocol`.
+//! Hadoop's `hdfs haadmin -failover` against the `ZKFCProtocol` server of `zkfc-rs`.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -86,7 +86,7 @@ async fn serve(scripted: Arc<ScriptedController>, own: &str) -> Result<SocketAdd
     Ok(address)
 }
 
-/// Returns the configuration of haadmin. No NameNode runs: it asks controllers only.
+/// Returns the configuration for haadmin. No NameNode runs, because haadmin only calls controllers.
 fn site(nn2: SocketAddr, nn1: SocketAddr) -> Site {
     let mut site = Site::new();
     site.set("fs.defaultFS", "hdfs://ns1")

@@ -1,6 +1,6 @@
 use system_tests::hadoop::FailoverControllerKind::{self, Java, Rust};
 
-/// Returns the kinds of the controllers of nn1 and nn2 where both are ours.
+/// Returns the controller kinds for a cluster in which nn1 and nn2 both run `zkfc-rs`.
 pub(crate) fn rust() -> [FailoverControllerKind; 2] {
     [or_java(Rust); 2]
 }

@@ -1,5 +1,5 @@
-//! The ladder of docs/swap.md, up and down under load, on a cluster with HTTPS alone. At the top the
-//! active NameNode is lost under a pause.
+//! The migration steps of docs/swap.md and their rollback, under load on an HTTPS-only cluster.
+//! After the last step, the active NameNode is killed while automatic failover is paused.
 
 use std::net::SocketAddrV4;
 use std::path::Path;
@@ -48,7 +48,7 @@ fn each_rung_is_climbed_and_taken_back() {
                 && nn2.lag_txns.is_some()
                 && seen.journal.nodes.iter().all(|node| node.last_write_ms.is_some())
         })?;
-        // The archiver reads the files of nn1, and is to use HTTPS alone too.
+        // The archiver reads the site files of nn1, and must also use only HTTPS.
         cluster.namenodes[0].configure(cluster.site())?;
         cluster.archive().context("archive")?;
         serve_both(&cluster)?;
@@ -56,7 +56,7 @@ fn each_rung_is_climbed_and_taken_back() {
         await_seen(page.address(), "nn2 is active.", |seen| seen.failovers.len() == 1)?;
         cluster.recover(0)?;
         replace_journalnodes(&mut cluster, &load, JournalNodeKind::Rust)?;
-        // Without one of our controllers, a JournalNode's page asks the NameNodes itself.
+        // Without any `zkfc-rs`, a JournalNode's overview page polls the NameNodes itself.
         ensure_journalnode_shows_lag(&cluster)?;
         replace_controllers(&mut cluster, 1, Rust)?;
         // The observer notices the swaps at once, and keeps the failover of Hadoop's ZKFC.
@@ -75,7 +75,7 @@ fn each_rung_is_climbed_and_taken_back() {
     });
 }
 
-/// One after the other, with a roll after each, while nn2 is active.
+/// Replaces the JournalNodes one by one, and rolls the edit log after each. nn2 must be active.
 fn replace_journalnodes(cluster: &mut HaCluster, load: &Load, kind: JournalNodeKind) -> Result<()> {
     for index in 0..cluster.journalnodes.len() {
         let node = &mut cluster.journalnodes[index];
@@ -89,7 +89,7 @@ fn replace_journalnodes(cluster: &mut HaCluster, load: &Load, kind: JournalNodeK
     Ok(())
 }
 
-/// The standby's first; the other one after a planned failover.
+/// Replaces the standby's controller, fails over, and then replaces the other controller.
 fn replace_controllers(
     cluster: &mut HaCluster,
     active: usize,
@@ -121,7 +121,7 @@ fn ensure_journalnode_shows_lag(cluster: &HaCluster) -> Result<()> {
     })
 }
 
-/// Gives each daemon a key, and trust in the others.
+/// Gives each daemon a keystore, and a truststore for the other daemons.
 fn serve_https(root: &Path, cluster: &HaCluster) -> Result<()> {
     let stores = KeyStores::make(root)?;
     serve_both(cluster)?;
@@ -132,7 +132,7 @@ fn serve_https(root: &Path, cluster: &HaCluster) -> Result<()> {
     folders.try_for_each(|folder| stores.write(&folder, StoreKind::Pkcs12))
 }
 
-/// The NameNodes serve the tests over HTTP too.
+/// Configures the NameNodes to also serve HTTP, which the tests use.
 fn serve_both(cluster: &HaCluster) -> Result<()> {
     let mut site = cluster.site().clone();
     site.set("dfs.http.policy", "HTTP_AND_HTTPS");
@@ -160,8 +160,9 @@ fn await_seen(
     })
 }
 
-/// A planned failover works. After a kill no NameNode takes over, and everything says so. The outage
-/// counts from the kill, not from the end of the pause.
+/// Pauses automatic failover. A planned failover still works. After the active NameNode is killed,
+/// no standby takes over, and the page, `status`, the metrics and `/ready` all report that. The
+/// outage is measured from the kill, not from the end of the pause.
 fn under_a_pause(cluster: &mut HaCluster, page: SocketAddrV4) -> Result<()> {
     let tool = |cluster: &HaCluster, arguments: &[&str]| {
         Ok::<_, anyhow::Error>(cluster.controllers[0].run(arguments)?.code())

@@ -1,15 +1,15 @@
-//! `zkfc-rs` and its parts beside real ZooKeeper, and with Hadoop's own daemons and tools.
+//! Tests `zkfc-rs` and its components with a real ZooKeeper and Hadoop's own daemons and tools.
 //!
-//! A missing `zkfc-rs` binary fails the tests of the command line: `cargo build -p failover`.
-//! `HADOOP_RELEASE=2.10.2 ZOOKEEPER_RELEASE=3.4.14` runs them with others than Hadoop 3.4.3 and its
-//! ZooKeeper.
+//! The command-line tests need the `zkfc-rs` binary: run `cargo build -p failover` first. The
+//! default is Hadoop 3.4.3 with its ZooKeeper. To select other releases, set for example
+//! `HADOOP_RELEASE=2.10.2 ZOOKEEPER_RELEASE=3.4.14`.
 
 mod fixture;
 mod kinds;
 mod namenode;
 mod zkfc;
 
-/// The lock, the breadcrumb and the ledger in real ZooKeeper, also while it fails.
+/// The lock, the breadcrumb and the ledger in a real ZooKeeper, including ZooKeeper failures.
 mod coordination {
     pub(crate) mod access;
     mod breadcrumb;

@@ -1,5 +1,5 @@
-//! Every command in the manual that can run here does: the blocks marked `sh`, in the cluster that
-//! the manual describes, each on the host that its mark names.
+//! Runs every `sh` code block of the manual in the cluster that the manual describes. Each block
+//! runs on the host that its info string names.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
-//! NameNodes as far as their answers go, for what their edits say nothing of: a real one takes
-//! seconds to start.
+//! Fake NameNodes that only serve `HAServiceProtocol`, for tests that need no edits. A real
+//! NameNode takes seconds to start.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -61,7 +61,7 @@ impl Protocol for Transitions {
     }
 }
 
-/// A NameNode that is well, and obeys.
+/// A NameNode that is always healthy and performs every requested transition.
 pub struct FakeNameNode {
     pub address: SocketAddr,
     transitions: Arc<Transitions>,
@@ -69,7 +69,7 @@ pub struct FakeNameNode {
 }
 
 impl FakeNameNode {
-    /// Starts one on this port, or on any if it is 0.
+    /// Starts a fake NameNode on `port`, or on any free port if `port` is 0.
     pub async fn start(state: HaServiceStateProto, port: u16) -> Result<Self> {
         let transitions = Arc::new(Transitions(Mutex::new(vec![state])));
         let (loopback, options) =
@@ -80,7 +80,7 @@ impl FakeNameNode {
         Ok(Self { address, transitions, serving })
     }
 
-    /// Closes its sockets, as the end of its process does.
+    /// Closes the sockets, as the exit of a real NameNode would.
     pub async fn kill(&mut self) {
         self.serving.abort();
         let _ = (&mut self.serving).await;
@@ -93,7 +93,7 @@ const NAMESERVICE: &str = "ns1";
 const IDS: [&str; 2] = ["nn1", "nn2"];
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Two NameNodes that only answer, and real controllers of them.
+/// Two fake NameNodes with real controllers.
 pub struct Controlled {
     quorum: String,
     runtime: Runtime,

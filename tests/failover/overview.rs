@@ -31,7 +31,7 @@ fn each_page_shows_a_failover_that_waits_for_fencing() {
     });
 }
 
-/// A browser with some pages open. It ends when its input does.
+/// A browser with some pages open. It exits when its standard input is closed.
 struct Browser {
     _process: Child,
     input: ChildStdin,
@@ -58,8 +58,8 @@ impl Browser {
         Ok(Self { _process: process, input, output })
     }
 
-    /// Waits until each page has this headline. Its console must have no error, and axe-core must
-    /// find no barrier for any user.
+    /// Waits until each page has this headline. The console must show no error, and axe-core must
+    /// find no accessibility violation.
     fn expect(&mut self, headline: &str) -> Result<()> {
         writeln!(self.input, "{headline}")?;
         let mut answer = String::new();

@@ -1,5 +1,5 @@
-//! An operator moves the active NameNode, or stops and replaces controllers, in a ZooKeeper that
-//! others use too. One controller is Java's.
+//! An operator fails over, or stops and replaces controllers, while other applications share the
+//! ZooKeeper. One of the controllers is Hadoop's ZKFC.
 
 use std::net::SocketAddrV4;
 use std::time::{Duration, Instant};
@@ -23,7 +23,7 @@ use crate::namenode::{self, Controlled};
 /// Longer than a restart on a busy machine, and long enough to distinguish a hand-over from an
 /// expiry.
 const SESSION: Duration = Duration::from_secs(20);
-/// Time limit for the end of the process, and for a page to show what is there.
+/// The timeout for the lock to be released, and for a page to show the current state.
 const LIMIT: Duration = Duration::from_secs(30);
 const END_LIMIT: Duration = Duration::from_secs(5);
 
@@ -32,9 +32,9 @@ fn ours_and_javas_take_turns() {
     WorkDir::run("failover.planned", |root| {
         let mut cluster = HaCluster::builder(root, &[or_java(Rust), Java, or_java(Rust)])
             .set("ha.zookeeper.session-timeout.ms", SESSION.as_millis())
-            // A NameNode answers no question for its health while it becomes active.
+            // A NameNode does not respond to health checks while it becomes active.
             .set("ha.health-monitor.rpc-timeout.ms", 15_000)
-            // Java's controller has to fence nn1 only.
+            // Hadoop's ZKFC only has to fence nn1.
             .set("dfs.ha.fencing.methods.ns1.nn1", FENCE_BY_COMMAND)
             .set("ha.zookeeper.acl", ACL)
             .set("ha.zookeeper.auth", AUTH)
@@ -58,7 +58,8 @@ fn ours_and_javas_take_turns() {
     });
 }
 
-/// `hdfs haadmin`, unmodified: Java's controller asks ours, ours asks Java's, and ours ours.
+/// Graceful failovers with the unmodified `hdfs haadmin`: from `zkfc-rs` to Hadoop's ZKFC, from
+/// Hadoop's ZKFC to `zkfc-rs`, and between two `zkfc-rs`.
 // FC-073, FC-076, FC-106, FC-107
 fn graceful(cluster: &HaCluster, load: &Load) -> Result<()> {
     let client = cluster.client()?;
@@ -71,7 +72,7 @@ fn graceful(cluster: &HaCluster, load: &Load) -> Result<()> {
     let all = client.haadmin(&["-getAllServiceState"])?;
     ensure!(all.contains("active") && all.contains("standby"), "{all}");
     client.haadmin(&["-checkHealth", "nn2"])?;
-    // A second time to the one that is active already changes nothing.
+    // A failover to the NameNode that is already active changes nothing.
     client.haadmin(&["-failover", "nn3", "nn1"])?;
     cluster.ensure_owned_by(0)
 }
@@ -81,7 +82,7 @@ fn graceful(cluster: &HaCluster, load: &Load) -> Result<()> {
 fn observer(cluster: &HaCluster) -> Result<()> {
     cluster.client()?.haadmin(&["-transitionToObserver", "--forcemanual", "nn3"])?;
     cluster.await_state(2, "observer")?;
-    // Its controller finds out at the next look at its NameNode, and may still win until then.
+    // The controller notices at its next health check, and could still win the election until then.
     let known = match cluster.controllers[2].kind() {
         Java => "Yielding from election",
         Rust => "an observer does not join the election",
@@ -89,7 +90,7 @@ fn observer(cluster: &HaCluster) -> Result<()> {
     cluster.await_logged(2, known)
 }
 
-/// SIGTERM of our controllers.
+/// Stops both `zkfc-rs` controllers with SIGTERM.
 // FC-037, FC-055, FC-078
 fn planned_stop(cluster: &mut HaCluster) -> Result<()> {
     cluster.controllers[2].terminate()?;
@@ -104,7 +105,7 @@ fn planned_stop(cluster: &mut HaCluster) -> Result<()> {
     let refused = cluster.client()?.haadmin(&["-failover", "nn2", "nn1"]);
     ensure!(refused.is_err(), "handed over without a controller: {refused:?}");
     cluster.ensure_owned_by(1)?;
-    // Java's controllers pass nothing on, so a JournalNode shows what it sees itself.
+    // Hadoop's ZKFC shares no overview data, so the JournalNode shows what it polls itself.
     ensure_seen(cluster.journalnodes[0].http_address(), "nn2 is active.")?;
     cluster.controllers[2].start()
 }
@@ -127,7 +128,7 @@ fn javas_keeps_the_lock_until_its_session_expires() {
     });
 }
 
-/// Waits until an overview has this headline, three JournalNodes in step and Java's controller.
+/// Waits until an overview shows this headline, three JournalNodes in sync, and Hadoop's ZKFC.
 fn ensure_seen(page: SocketAddrV4, headline: &str) -> Result<()> {
     wait_until(headline, LIMIT, || {
         let overview = http_body(page, "/overview.json")?;
@@ -146,7 +147,8 @@ fn ensure_seen(page: SocketAddrV4, headline: &str) -> Result<()> {
 /// failover.
 fn replaced(cluster: &mut HaCluster, load: &Load) -> Result<()> {
     for replaced in 1..=2 {
-        // It marks its lock once its NameNode is active; only then is there something to leave.
+        // The controller can only hand over a marked lock, and marks it once its NameNode is
+        // active.
         load.await_more(30)?;
         cluster.controllers[0].signal(Signal::USR2)?;
         let ended = cluster.controllers[0].daemon()?.await_exit(END_LIMIT)?;
@@ -162,8 +164,8 @@ fn replaced(cluster: &mut HaCluster, load: &Load) -> Result<()> {
     cluster.await_state(1, "standby")
 }
 
-/// Java's controller takes over from ours. Then the observer becomes a standby, and with that a
-/// candidate again: the last one.
+/// Hadoop's ZKFC takes over from `zkfc-rs`. Then the observer becomes a standby, and takes over as
+/// the last remaining candidate.
 // FC-061, FC-107, FC-108
 fn last_candidate(cluster: &mut HaCluster) -> Result<()> {
     cluster.namenodes[0].kill()?;

@@ -34,7 +34,8 @@ fn ensure_seen(cluster: &HaCluster) -> Result<()> {
 #[test]
 fn kerberos() {
     WorkDir::run("failover.kerberos", |root| {
-        // On a busy machine a JVM takes its time for a first ticket, and loses a shorter session.
+        // On a busy machine a JVM is slow to get its first ticket, and a shorter session would
+        // expire.
         let timeout = ("ha.zookeeper.session-timeout.ms", 15_000);
         let builder =
             HaCluster::builder(root, &[Java, or_java(Rust)]).secure().set(timeout.0, timeout.1);
@@ -42,7 +43,7 @@ fn kerberos() {
         cluster.bring_up()?;
         ensure_seen(&cluster)?;
         let load = cluster.start_load("secure")?;
-        // Each controller is asked by Hadoop's tool, and asks the other.
+        // Each controller receives a call from haadmin, and calls the other controller.
         for (from, to, active) in [("nn1", "nn2", 1), ("nn2", "nn1", 0)] {
             cluster.client()?.fail_over(from, to)?;
             cluster.await_active(active)?;
@@ -51,7 +52,8 @@ fn kerberos() {
         let asked = &cluster.controllers[1];
         asked.run(&["status"])?;
         ensure!(asked.logged()?.contains("nn1 is active; see below"), "{}", asked.logged()?);
-        // It also tries ssh, which a busy machine may be too slow for.
+        // The exit status is ignored: `doctor` also tries ssh, which may time out on a busy
+        // machine.
         asked.run(&["doctor"])?;
         ensure!(asked.logged()?.contains("3 of 3 answer"), "JournalNodes: {}", asked.logged()?);
         cluster.namenodes[0].kill()?;
@@ -59,13 +61,13 @@ fn kerberos() {
         cluster.controllers[0].kill()?;
         cluster.controllers[0].become_kind(or_java(Rust));
         cluster.recover(0)?;
-        // Its keeper asks the JournalNodes, once another controller could rely on that.
+        // Self-fencing polls the JournalNodes only once another controller could rely on the lease.
         wait_until("the NameNode to be guarded", LIMIT, || {
             let log = cluster.controllers[1].logged()?;
             let is_guarded = log.contains("the NameNode is guarded") || or_java(Rust) == Java;
             Ok(is_guarded.then_some(()))
         })?;
-        // Everybody has tickets, so nothing may end without it.
+        // All daemons already have tickets, so a KDC outage must not terminate any of them.
         cluster.realm.as_mut().context("no realm")?.kdc().stop()?;
         load.await_more(500)?;
         cluster.realm.as_mut().context("no realm")?.kdc().resume()?;

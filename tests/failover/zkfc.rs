@@ -52,8 +52,8 @@ impl Zkfc {
         self.site.write(&self.conf)
     }
 
-    /// Returns the command, not started. The name of a tool comes first, else Hadoop's own options
-    /// do.
+    /// Builds the command. `--config` follows the subcommand if there is one, and otherwise comes
+    /// first.
     pub fn command(&self, arguments: &[&str]) -> Result<Command> {
         let tool = arguments.iter().take_while(|word| !word.starts_with('-')).count().min(1);
         let (tool, arguments) = arguments.split_at(tool);
@@ -62,22 +62,22 @@ impl Zkfc {
         Ok(command)
     }
 
-    /// Runs it to its end.
+    /// Runs the command to completion, with `answers` as its standard input.
     pub fn output(&self, arguments: &[&str], answers: &str) -> Result<Output> {
         output_of(self.command(arguments)?, answers)
     }
 
-    /// Runs it and returns its standard output; its status must be this one.
+    /// Runs the command, checks its exit status, and returns its standard output.
     pub async fn stdout(&self, status: i32, arguments: &[&str]) -> Result<String> {
         Ok(String::from_utf8(self.checked(status, arguments, "").await?.stdout)?)
     }
 
-    /// Runs it and returns its standard error; its status must be this one.
+    /// Runs the command, checks its exit status, and returns its standard error.
     pub async fn stderr(&self, status: i32, arguments: &[&str], answers: &str) -> Result<String> {
         Ok(String::from_utf8(self.checked(status, arguments, answers).await?.stderr)?)
     }
 
-    /// Runs it and returns its standard output, parsed as JSON.
+    /// Runs the command, checks its exit status, and parses its standard output as JSON.
     pub async fn json(&self, status: i32, arguments: &[&str]) -> Result<Value> {
         Ok(serde_json::from_str(&self.stdout(status, arguments).await?)?)
     }
@@ -93,11 +93,11 @@ impl Zkfc {
     }
 }
 
-/// Runs a command to its end.
+/// Runs a command to completion, with `answers` as its standard input.
 pub fn output_of(mut command: Command, answers: &str) -> Result<Output> {
     let piped = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = piped.spawn()?;
-    // A command that asks nothing may have closed its end already.
+    // A command that does not prompt may already have closed the pipe.
     let _ = child.stdin.take().context("stdin was piped")?.write_all(answers.as_bytes());
     Ok(child.wait_with_output()?)
 }

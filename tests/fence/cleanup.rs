@@ -1,4 +1,4 @@
-//! Nothing is left of a method that ended, failed, or was given up.
+//! A fencing method leaves no process or file behind when it succeeds, fails or is cancelled.
 
 use std::fs;
 use std::net::TcpListener;

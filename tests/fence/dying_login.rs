@@ -1,4 +1,4 @@
-//! The login that is kept ready for a failover dies in the middle of it.
+//! The ssh connection that was prepared for a failover breaks in the middle of fencing.
 
 use std::fs;
 use std::io;
@@ -13,10 +13,10 @@ use tokio::net::{TcpListener, TcpStream};
 
 use crate::fixture::{Case, proof, sshfence_at, target};
 
-/// The bytes by which the cuts lie apart: less than one message of the shell.
+/// The distance in bytes between the break points. It is less than one message of the shell.
 const STEP_BYTES: i64 = 200;
 
-/// A way to an sshd that breaks after a number of bytes, in both directions together.
+/// A TCP proxy to an sshd. It breaks after a number of bytes, counted over both directions.
 struct Way {
     port: u16,
     left_bytes: Arc<AtomicI64>,
@@ -60,7 +60,7 @@ async fn pass(
     }
 }
 
-/// No login but the ready one is possible at first: what it says counts alone.
+/// New logins are refused at first, so the result depends only on the prepared login.
 #[tokio::test]
 async fn a_ready_login_that_dies_at_any_step_neither_fakes_a_death_nor_delays_one() {
     let case = Case::new();

@@ -7,7 +7,7 @@ use system_tests::process;
 use system_tests::ssh::{KeyKind, KeyPair, Sshd};
 use tempfile::TempDir;
 
-/// A folder with one accepted key, and where a test's sshd goes.
+/// A temporary directory for a test's sshd, with one authorized key.
 pub(crate) struct Case {
     pub(crate) dir: TempDir,
     pub(crate) key: KeyPair,

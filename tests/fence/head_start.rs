@@ -1,4 +1,4 @@
-//! Preparations before it is certain that force is needed.
+//! ssh logins that are prepared before it is known whether fencing is needed.
 
 use std::fs;
 use std::future::pending;
@@ -104,7 +104,7 @@ async fn a_host_that_refuses_new_logins_is_fenced_through_the_open_one() {
     assert_eq!(victim.killed_by().unwrap(), Some(9));
 }
 
-/// The open login hangs for as long as its command may take, which is longer than anyone waits.
+/// The prepared login hangs until its command timeout, which is longer than the test may take.
 #[tokio::test]
 async fn a_host_that_no_packet_reaches_leaves_the_next_method_its_turn_at_once() {
     let case = Case::new();
@@ -127,7 +127,7 @@ async fn a_host_that_no_packet_reaches_leaves_the_next_method_its_turn_at_once()
     assert_eq!(report.fenced_by.as_deref(), Some("shell(true)"), "{report}");
 }
 
-/// The port is free there, which says nothing of the machine that has the name now.
+/// A free port on the old machine says nothing about the machine that has the host name now.
 #[tokio::test]
 async fn a_login_on_the_machine_that_had_the_name_before_proves_nothing() {
     let case = Case::new();
@@ -158,7 +158,7 @@ async fn a_shell_that_waits_on_the_target_does_it_all() {
     assert_eq!(victim.killed_by().unwrap(), Some(9));
 }
 
-/// Somebody may have written a key for `sshfence` alone.
+/// A key may have a forced command in `authorized_keys` that kills the NameNode.
 #[tokio::test]
 async fn a_command_that_belongs_to_the_key_runs_only_to_fence() {
     let case = Case::new();

@@ -1,6 +1,6 @@
-//! The keys and servers that let `sshfence` in, and the time that it tries.
+//! The key types, servers and timeouts that `sshfence` supports.
 //!
-//! `accept`, `accept-new` and `strict` against a host key that is new, known or changed.
+//! Also tests `accept`, `accept-new` and `strict` with a new, a known and a changed host key.
 
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
@@ -11,8 +11,8 @@ use system_tests::ssh::{KeyKind, KeyPair, Sshd, Victim};
 
 use crate::fixture::{Case, fence, options, proof, reason, target};
 
-/// Java 3.4.3 fences with the ECDSA key in PEM format only. JSch 0.1.55 cannot read OpenSSH's own
-/// format, and signs for RSA with SHA-1, which sshd refuses since OpenSSH 8.8.
+/// Hadoop 3.4.3 can only fence with the ECDSA key in PEM format. JSch 0.1.55 cannot read OpenSSH's
+/// own format, and signs RSA with SHA-1, which sshd rejects since OpenSSH 8.8.
 async fn fences_with(kind: KeyKind) {
     let dir = tempfile::tempdir().unwrap();
     let key = KeyPair::generate(dir.path(), "key", kind).unwrap();
@@ -125,7 +125,7 @@ async fn fc_103_a_breadcrumb_cannot_run_commands() {
     }
 }
 
-/// ssh gets the address at which the host was found, and looks for the key of its name.
+/// ssh connects to the resolved address, but looks up the host key by host name.
 #[tokio::test]
 async fn a_host_is_known_by_its_name_with_or_without_the_port() {
     let case = Case::new();

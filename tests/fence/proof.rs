@@ -1,4 +1,4 @@
-//! The proof that the owner of the port is gone.
+//! How `sshfence` verifies that the process on the NameNode's port is dead.
 
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use crate::fixture::{Case, fence, proof, reason, sshfence, target};
 const AS_NOBODY: &str = "exec setpriv --reuid=65534 --regid=65534 --clear-groups -- \
     env SSH_CONNECTION=\"$SSH_CONNECTION\" sh -c \"$SSH_ORIGINAL_COMMAND\"";
 
-/// Returns a port that stays free: a victim of another test that got it would be killed.
+/// Returns a reserved free port. If another test's victim got the port, it would be killed.
 fn free_port() -> u16 {
     static LEASE: LazyLock<PortLease> = LazyLock::new(|| PortLease::take().unwrap());
     LEASE.port()
@@ -38,7 +38,7 @@ async fn fc_100_neighbours_are_left_alone() {
     assert!(neighbour.is_alive().unwrap() && neighbour.answers());
 }
 
-/// Java reports success here: it takes a missing `nc` for a closed port.
+/// Hadoop's sshfence reports success here, because it mistakes a missing `nc` for a closed port.
 #[tokio::test]
 async fn fc_101_a_user_without_permission_does_not_fence() {
     let case = Case::new();
@@ -57,7 +57,7 @@ async fn fc_102_a_port_without_an_owner_is_fenced() {
     assert!(proof(&report).contains("says ss"), "{report}");
 }
 
-/// Tests each probe alone, on a free port and on one whose owner is not to be killed.
+/// Tests a single probe, both on a free port and on a port whose owner survives.
 async fn the_probe_answers(tools: &[&str], fakes: &str, name: &str) {
     let case = Case::new();
     let bin = case.path().join("bin");
@@ -129,7 +129,7 @@ async fn fc_103_a_fuser_that_claims_success_needs_a_free_port_too() {
     assert!(reason(&report).contains("no tool on the target can show"), "{report}");
 }
 
-/// Java does not fence here.
+/// Hadoop's sshfence fails in this case.
 #[tokio::test]
 async fn without_fuser_the_owner_is_found_by_ss() {
     let case = Case::new();
@@ -181,7 +181,7 @@ async fn fc_103_other_ends_of_fuser_do_not_fence() {
 #[tokio::test]
 async fn fc_103_a_command_that_hangs_costs_the_deadline() {
     let case = Case::new();
-    // It ends when the folder of this test goes.
+    // The command exits when the test's directory is deleted.
     let script = case.hanging_command();
     let sshd = Sshd::forcing(case.path(), &[&case.key], &script).unwrap();
     let mut options = case.options();

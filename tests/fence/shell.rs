@@ -53,7 +53,7 @@ async fn fc_096_and_097_the_environment_is_hadoops() {
     assert!(!env.contains("source_"), "{env}");
 }
 
-/// Java waits indefinitely.
+/// Hadoop's shell fencer waits indefinitely.
 #[tokio::test]
 async fn the_deadline_kills_the_whole_group() {
     let dir = tempfile::tempdir().unwrap();
@@ -79,7 +79,7 @@ async fn dropping_kills_the_whole_group() {
     await_end_of(&file);
 }
 
-/// Java took 60 s for this one.
+/// Hadoop's shell fencer took 60 s in this case.
 #[tokio::test]
 async fn a_child_in_the_background_that_holds_the_pipes_does_not_hold_us() {
     let dir = tempfile::tempdir().unwrap();
@@ -87,7 +87,7 @@ async fn a_child_in_the_background_that_holds_the_pipes_does_not_hold_us() {
     let started = Instant::now();
     proof(&run(&format!("sleep 60 & echo $! > {}", file.display())).await);
     assert!(started.elapsed() < Duration::from_secs(10), "{:?}", started.elapsed());
-    // Not killed: it may be what powers the machine off in a moment.
+    // The child must survive, because it may be about to power off the target.
     let pid = pid_in(&file).unwrap();
     assert!(is_running(pid));
     let raw = rustix::process::Pid::from_raw(i32::try_from(pid).unwrap()).unwrap();
@@ -141,8 +141,8 @@ async fn fc_099_output_is_logged_by_line_with_the_prefix() {
     let subscriber =
         tracing_subscriber::fmt().with_writer(move || writer.clone()).with_ansi(false).finish();
     let subscriber = Dispatch::new(subscriber);
-    // A single one is not asked about lines that the thread of another test logs first, and they
-    // stay off.
+    // If there is only a single dispatcher, `tracing` does not consult it for call sites that
+    // another test's thread reaches first, and those call sites stay disabled.
     let _second = Dispatch::new(tracing_subscriber::registry());
     run("echo one; echo two; echo three >&2").with_subscriber(subscriber).await;
     let text = String::from_utf8(log.0.lock().unwrap().clone()).unwrap();

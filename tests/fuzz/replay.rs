@@ -1,5 +1,5 @@
-//! Every file of the corpora, and every input that once broke something, through the function that
-//! fuzzing feeds (`system_tests::fuzz`). A few seconds; for fuzzing itself see `scripts/fuzz`.
+//! Replays every corpus file, including inputs that once caused a failure, through the fuzz checks
+//! (`system_tests::fuzz`). This takes a few seconds. For fuzzing itself, see `scripts/fuzz`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use system_tests::fuzz::{Mutation, TARGETS, Target};
 
-/// Damaged copies of each edits file, by seed.
+/// The number of damaged copies of each edits file.
 const MUTANTS: u64 = 50;
 
 #[test]

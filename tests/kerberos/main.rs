@@ -1,5 +1,5 @@
-//! Our Kerberos against a real KDC: logins, contexts, and RPC between two ends of ours. Java's ends
-//! are in `compat/namenode/secure.rs`.
+//! Tests Kerberos against a real KDC: logins, security contexts, and RPC between a Rust client and
+//! a Rust server. `compat/namenode/secure.rs` covers Hadoop's clients and servers.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,18 +24,18 @@ fn meet(mech: Mech, service: &str, target: &str, folder: &Path) {
     assert!(answer.complete && !client.complete);
     assert!(client.context.step(&answer.token.unwrap()).unwrap().complete);
     assert_eq!(server.peer().unwrap(), NN);
-    // The realm may be for the KDC to know.
+    // The name may lack the realm, if the client left the realm to the KDC.
     let peer = client.context.peer().unwrap();
     assert!(principal.starts_with(&peer), "{peer}");
     for confidential in [false, true] {
         let token = client.context.wrap(b"call", confidential).unwrap();
         assert_eq!(token.windows(4).any(|window| window == b"call"), !confidential);
         assert_eq!(server.unwrap(&token).unwrap(), "call");
-        // The same once more is a replay.
+        // Unwrapping the same token again is a replay.
         assert!(server.unwrap(&token).is_err());
     }
     if mech == Mech::Spnego {
-        // A request of HTTP has no other proof than this token.
+        // This token is the only authentication that an HTTP request has.
         assert!(acceptor.accept().step(&client.token).is_err(), "a replay was let in");
     }
 }
@@ -53,8 +53,8 @@ fn both_ends_know_whom_they_talk_to() {
     meet(Mech::Spnego, "HTTP", "HTTP/localhost", &folder);
 }
 
-/// A server that is replaced passes its contexts on, and keeps them if the next one does not take
-/// over.
+/// During a hand-over, the old server exports its security contexts. It can still use them if the
+/// new process fails to take over.
 #[test]
 fn a_context_continues_in_another_process() {
     let Some(folder) = inner("a_context_continues_in_another_process", |kdc| {
@@ -108,7 +108,7 @@ fn a_web_server_takes_tickets_for_each_of_its_names() {
     assert!(error.to_string().contains("klist -k"), "{error}");
 }
 
-/// As the released versions did; Java's JournalNode does not start.
+/// Earlier releases also start in this case. Hadoop's JournalNode does not.
 #[test]
 fn a_journalnode_starts_without_a_key_for_its_pages() {
     let here = "a_journalnode_starts_without_a_key_for_its_pages";
@@ -149,13 +149,13 @@ fn a_ticket_for_another_service_is_refused() {
     };
 }
 
-/// Names the folder of the KDC in a process that is a test's inner half.
+/// The environment variable that passes the KDC's directory to a test's child process.
 const FOLDER: &str = "KERBEROS_TEST_FOLDER";
 
-/// Runs the test `name` of this binary once more in a process of its own that knows the KDC: the
-/// library takes krb5.conf from the environment, and only a parent can set that.
+/// Reruns the test `name` in a child process that is configured for the KDC. The Kerberos library
+/// finds krb5.conf through the environment, which only a parent process can set.
 ///
-/// In that process this is `Some`: the folder where the outer half has left keytabs.
+/// Returns the directory with the keytabs in the child process, and `None` in the parent.
 fn inner(name: &str, prepare: impl FnOnce(&mut Kdc)) -> Option<PathBuf> {
     if let Some(folder) = std::env::var_os(FOLDER) {
         return Some(folder.into());
@@ -179,7 +179,7 @@ fn a_login_that_cannot_work_says_what_to_do() {
         let keytab = kdc.keytab("jn", &["jn/localhost"]).unwrap();
         kdc.keytab("gone", &["gone/localhost"]).unwrap();
         kdc.administer("delprinc -force gone/localhost\n").unwrap();
-        // Another key than the keytab has.
+        // `cpw` below changes the key in the KDC, so that the keytab is out of date.
         fs::copy(&keytab, keytab.with_file_name("old.keytab")).unwrap();
         kdc.keytab("nn", &["nn/localhost"]).unwrap();
         kdc.administer("cpw -randkey nn/localhost\n").unwrap();

@@ -1,4 +1,4 @@
-//! The manual: its links, the files, tests and messages that it names, and its blocks of commands.
+//! Checks the manual's links and code blocks, and the files, tests and messages that it cites.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -116,7 +116,7 @@ fn every_page_that_the_sources_name_exists() {
     assert!(wrong.is_empty(), "there is no such page:\n{}", wrong.join("\n"));
 }
 
-/// A block without a known mark would neither be run nor be known to need more than a test has.
+/// A code block with an unknown info string would be skipped silently by the test of the manual.
 #[test]
 fn every_block_says_what_it_is() {
     let mut wrong = Vec::new();
@@ -133,8 +133,8 @@ fn every_block_says_what_it_is() {
     assert!(wrong.is_empty(), "see CONTRIBUTING.md for the marks:\n{}", wrong.join("\n"));
 }
 
-/// A proof is a file, a test or the beginning of its name, or a case in quotes. `…` in front stands
-/// for the file before.
+/// `tests/behaviours.md` cites a file, a test name or its prefix, or a quoted case. A leading `…`
+/// stands for the previously cited file.
 #[test]
 fn every_proof_is_a_test() {
     let proof = Regex::new(r#"`([\w/]+\.rs|…)(?:::(\w+))?…?`|"(JN-[^"]+)""#).unwrap();
@@ -169,7 +169,7 @@ fn sources() -> String {
     Regex::new(r"\\\n\s*").unwrap().replace_all(&text, "").into_owned()
 }
 
-/// An operator looks a message up as the log has it. `…` stands for what differs.
+/// Operators search for a message exactly as it is logged. `…` stands for a variable part.
 #[test]
 fn every_message_of_the_troubleshooting_page_is_in_the_sources() {
     let sources = sources();

@@ -1,4 +1,4 @@
-//! Imports form no rings, so each folder and each file can be understood with only those before it.
+//! Checks that imports form no cycles, so that the modules can be read in dependency order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,7 +9,7 @@ use syn::{Attribute, ItemMod, ItemUse, UseTree};
 
 use super::{files_below, root, shown};
 
-/// The modules at the top of each crate. One imports only those to its left.
+/// The top-level modules of each crate. A module may only import those to its left.
 const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
@@ -35,7 +35,7 @@ type Names = Vec<String>;
 /// The paths in one file, without those of its tests.
 #[derive(Default)]
 struct Paths {
-    /// By the name that `use` gives them.
+    /// The imported paths, keyed by their local name.
     imported: BTreeMap<String, Names>,
     in_code: Vec<Names>,
     /// The number of `mod NAME {` around the present place.
@@ -135,8 +135,8 @@ impl Crate {
         Self(files.iter().filter_map(|file| Some((module(source, file)?, parse(file)))).collect())
     }
 
-    /// Returns the module that defines what a path names, behind all re-exports. What another crate
-    /// defines counts for the module that imports it.
+    /// Returns the module that defines a path, following all re-exports. An item of another crate
+    /// is attributed to the module that imports it.
     fn resolve(&self, from: &[String], path: &[String]) -> Names {
         let Some((first, rest)) = path.split_first() else { return from.to_vec() };
         let child = [from, &path[..1]].concat();
@@ -164,7 +164,7 @@ impl Crate {
         in_code.chain(imported).filter(|other| !module.starts_with(other)).collect()
     }
 
-    /// Returns the files of a ring, if there is one.
+    /// Returns the files of an import cycle, if there is one.
     fn find_ring(&self) -> Option<Vec<String>> {
         let mut left: BTreeMap<_, _> = self.0.keys().map(|one| (one, self.needs(one))).collect();
         while let Some((&leaf, _)) = left.iter().find(|(_, needs)| needs.is_empty()) {

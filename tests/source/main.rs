@@ -17,7 +17,7 @@ fn root() -> &'static Path {
     tests.parent().unwrap()
 }
 
-/// Returns all files below a folder that end in this, in order.
+/// Returns the sorted paths of all files below `folder` that end in `ending`.
 fn files_below(folder: &Path, ending: &str) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).unwrap() {

@@ -1,5 +1,5 @@
-//! Fencing end to end: an old writer gets an IOException on every write method, and nothing of it
-//! reaches the log.
+//! End-to-end fencing: an old writer gets an IOException from every write method, and none of its
+//! edits reach the log.
 
 use std::time::Duration;
 
@@ -12,8 +12,8 @@ const EXIT_LIMIT: Duration = Duration::from_secs(60);
 /// newEpoch twice, journal twice, heartbeat, start, finalize, purge, prepare and accept recovery.
 const WRITE_METHODS: usize = 10;
 
-/// nn1 sleeps through nn2's take-over in mid-segment, wakes up believing it is active, and is asked
-/// to write. Then it is started again; nn2 stays active.
+/// nn1 is suspended while nn2 takes over in the middle of a segment. nn1 resumes, still believes
+/// that it is active, and receives a write. Then nn1 is restarted, and nn2 stays active.
 pub(super) fn fence_a_sleeper(cluster: &mut Cluster) -> Result<Load> {
     let load = cluster.start_load("fenced")?;
     load.await_more(57)?;
@@ -33,11 +33,11 @@ pub(super) fn fence_a_sleeper(cluster: &mut Cluster) -> Result<Load> {
     for index in 0..cluster.journalnodes.len() {
         cluster.journalnodes[index].kill()?;
         cluster.journalnodes[index].start()?;
-        // The writer needs a majority in the open segment before the next one goes.
+        // The writer needs a majority in the in-progress segment before the next node is killed.
         cluster.roll()?;
         cluster.await_all_in_sync()?;
     }
-    // The promise is on disk: a restart lets no old writer back in.
+    // The promised epoch is on disk, so the old writer stays fenced after a restart.
     every_method_is_refused(cluster)?;
 
     cluster.namenodes[0].start(&[])?;
@@ -47,10 +47,10 @@ pub(super) fn fence_a_sleeper(cluster: &mut Cluster) -> Result<Load> {
     Ok(load)
 }
 
-/// Sends every write method of the epoch before the promise to every JournalNode; no byte may
-/// change.
+/// Calls every write method on every JournalNode with the epoch before the promised epoch. No file
+/// may change.
 fn every_method_is_refused(cluster: &Cluster) -> Result<()> {
-    // From now on no write of the new writer is still on its way.
+    // After this, no write of the new writer is in flight.
     cluster.await_all_equal()?;
     let next = (cluster.namenodes[1].last_txid()? + 1).to_string();
     for (node, dir) in cluster.journalnodes.iter().zip(cluster.journal_dirs()) {

@@ -1,5 +1,5 @@
-//! JournalNodes replaced one after the other under load: their directories continued by the other
-//! kind and handed back, and all of them restarted within one segment (HDFS-15060).
+//! JournalNodes are replaced one by one under load. `journalnode` and Hadoop's JournalNode take
+//! over each other's directories, and all nodes restart within one segment (HDFS-15060).
 
 use std::path::Path;
 use std::time::Duration;
@@ -54,12 +54,13 @@ fn scenario(root: &Path) -> Result<()> {
     }
     cluster.ensure_segments_whole()?;
 
-    // What no JournalNode can prevent, and what Java's do not.
+    // No JournalNode can prevent the first failure, and Hadoop's JournalNodes do not prevent the
+    // second.
     acknowledged_before_it_is_written(root, &mut cluster).context("a repeated call")?;
     restart_java_within_a_segment(&mut cluster).context("from Java's to Java's")
 }
 
-/// Replaces one node at a time, the next one only when the last is in the newest segment again.
+/// Replaces one node at a time, and waits until it has joined the newest segment before continuing.
 fn replace_all(c: &mut Cluster, load: &Load, kind: JournalNodeKind, how: [Stop; 3]) -> Result<()> {
     for (index, how) in how.into_iter().enumerate() {
         let node = &mut c.journalnodes[index];
@@ -82,7 +83,8 @@ fn fail_over(cluster: &Cluster, to: usize) -> Result<()> {
     cluster.activate(to)
 }
 
-/// No client notices. Two rounds: a process that took over can hand over again.
+/// Hands over every node without any client noticing. The second round shows that a process that
+/// took over can hand over again.
 fn replace_within_a_segment(cluster: &mut Cluster, load: &Load) -> Result<()> {
     let before = open_segments(cluster)?;
     for index in [0, 1, 2, 0, 1, 2] {
@@ -101,11 +103,11 @@ fn open_segments(cluster: &Cluster) -> Result<Vec<Option<u64>>> {
     cluster.journal_dirs().into_iter().map(newest).collect()
 }
 
-/// A NameNode ends itself with the first flush that a majority does not take.
+/// A NameNode aborts at the first flush that a majority does not accept.
 const ABORT_LIMIT: Duration = Duration::from_secs(60);
 
-/// Java's restarted node is left out until the next roll, so the second restart takes the majority
-/// away, and ends nn2, which is active.
+/// The writer excludes a restarted Hadoop JournalNode until the next roll. The second restart
+/// therefore breaks the quorum, and the active NameNode nn2 aborts.
 fn restart_java_within_a_segment(cluster: &mut Cluster) -> Result<()> {
     let load = cluster.start_load("last")?;
     load.await_more(50)?;

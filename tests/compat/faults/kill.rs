@@ -13,7 +13,7 @@ use system_tests::process::{WorkDir, wait_until};
 use super::fencing::fence_a_sleeper;
 use crate::kinds::two_rust_one_java;
 
-/// The writer tries a node that is back within seconds.
+/// The writer retries a restarted node within seconds.
 const READY_LIMIT: Duration = Duration::from_secs(60);
 
 #[test]
@@ -24,14 +24,14 @@ fn nothing_acknowledged_is_lost() {
         let mut cluster = builder.journalnodes(two_rust_one_java()).build()?;
         cluster.bring_up()?;
         let mut loads = Vec::new();
-        // One of ours, and Java's.
+        // jn1 runs `journalnode`, and jn3 runs Hadoop's JournalNode.
         for index in [0, 2] {
             let killed = kill_and_rejoin(&mut cluster, index);
             loads.push(killed.with_context(|| format!("jn{} is killed", index + 1))?);
         }
         loads.push(fence_a_sleeper(&mut cluster).context("the active NameNode sleeps")?);
-        // In the end no node alone has every segment. A NameNode that starts reads them all, and the
-        // two nodes that it hears of must make the log whole.
+        // By the end, no single node has every segment. A starting NameNode reads all segments, so
+        // any two nodes that respond must have the complete log between them.
         loads.push(kill_writers(&mut cluster).context("the active NameNode is killed")?);
         for namenode in [cluster.active()?, &cluster.namenodes[0]] {
             loads.iter().try_for_each(|load| load.ensure_all_there(&namenode.uri()))?;
@@ -40,7 +40,7 @@ fn nothing_acknowledged_is_lost() {
     });
 }
 
-/// The load runs through it all: a client must not notice.
+/// Kills and restarts a JournalNode under load. No client request may fail.
 // JN-148, JN-153
 fn kill_and_rejoin(cluster: &mut Cluster, index: usize) -> Result<Load> {
     let name = format!("kill-{index}");
@@ -66,7 +66,8 @@ fn kill_and_rejoin(cluster: &mut Cluster, index: usize) -> Result<Load> {
     Ok(load)
 }
 
-/// A node that the writer leaves out says so until the next roll (HDFS-17444).
+/// Waits for `/ready`. A node that the writer excludes is not ready until the next roll
+/// (HDFS-17444).
 fn await_readiness(cluster: &Cluster, index: usize, ready: bool) -> Result<()> {
     let node = &cluster.journalnodes[index];
     if node.kind() == Java {
@@ -88,12 +89,13 @@ fn open_segment(cluster: &Cluster, index: usize) -> Result<String> {
     Ok(format!("edits_inprogress_{open:019}"))
 }
 
-/// In mid-segment under load; the other one recovers and continues. Begins and ends with nn2 active.
+/// Kills the active NameNode in the middle of a segment under load. The other NameNode recovers the
+/// segment and continues. nn2 is active before and after.
 // JN-152
 fn kill_writers(cluster: &mut Cluster) -> Result<Load> {
     let load = cluster.start_load("steady")?;
 
-    // The JournalNode that dies with the writer has no say in the recovery.
+    // The JournalNode that is killed with the writer does not take part in the recovery.
     load.await_more(131)?;
     cluster.journalnodes[0].kill()?;
     take_over(cluster, &load, 0)?;
@@ -108,15 +110,15 @@ fn kill_writers(cluster: &mut Cluster) -> Result<Load> {
     Ok(load)
 }
 
-/// A JournalNode that was frozen holds less of the segment and has to fetch the rest from another
-/// one.
+/// A JournalNode that was suspended has a shorter copy of the segment, and must fetch the rest from
+/// a peer.
 fn with_a_short_copy(cluster: &mut Cluster, load: &Load) -> Result<()> {
     load.await_more(50)?;
     cluster.journalnodes[2].daemon()?.signal(Signal::STOP)?;
     load.await_more(80)?;
     cluster.namenodes[0].kill()?;
     cluster.journalnodes[2].daemon()?.signal(Signal::CONT)?;
-    // Without it only the short copy and one whole one are left to recover from.
+    // Without jn2, the recovery only has the short copy and one complete copy.
     cluster.journalnodes[1].kill()?;
     cluster.activate(1)?;
     load.await_more(50)?;
@@ -138,8 +140,8 @@ const PATH: &str = "/told-and-not-written";
 
 /// Hadoop's NameNode acknowledges a repeated call before any journal has its edit: a directory
 /// already exists in memory, and the retry cache has a rename before its edit is synced
-/// (`FSEditLogAsync`). No JournalNode can prevent this: `hand_over.rs` runs it with Java's. Clients
-/// that record acknowledged operations, such as those of chaos, must not retry that early.
+/// (`FSEditLogAsync`). No JournalNode can prevent this, as `hand_over.rs` shows with Hadoop's.
+/// Clients that record acknowledged operations, as in the chaos tests, must not retry that early.
 ///
 /// Leaves nn1 killed, and nn2 active.
 pub(super) fn acknowledged_before_it_is_written(root: &Path, cluster: &mut Cluster) -> Result<()> {
@@ -152,7 +154,7 @@ pub(super) fn acknowledged_before_it_is_written(root: &Path, cluster: &mut Clust
     }
     impatient.mkdirs(&cluster.uri(), PATH)?;
     cluster.namenodes[0].kill()?;
-    // The requests that they were sent and have not read are lost with them.
+    // Killing the JournalNodes discards the requests that they have not read yet.
     cluster.journalnodes.iter_mut().try_for_each(JournalNode::kill)?;
     cluster.start_journalnodes()?;
     cluster.activate(1)?;

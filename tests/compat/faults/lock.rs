@@ -1,4 +1,4 @@
-//! Two JournalNodes, ours and Java's, on one directory: the second one is refused.
+//! If two JournalNodes use the same directory, the second is refused, whichever kind it is.
 
 use std::path::Path;
 
@@ -19,7 +19,7 @@ use crate::kinds::or_java;
 const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 const JOURNAL: &str = "shared";
 
-/// Java's is refused what ours holds, and ours what Java's holds.
+/// Hadoop's JournalNode respects the directory lock of `journalnode`, and vice versa.
 // JN-115
 #[test]
 fn the_second_of_two_kinds_is_refused() {

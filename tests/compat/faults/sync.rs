@@ -10,7 +10,7 @@ use system_tests::process::{WorkDir, wait_until};
 
 use crate::kinds::two_rust_one_java;
 
-/// A few rounds with every peer.
+/// Long enough for a few sync rounds with every peer.
 const SYNC_LIMIT: Duration = Duration::from_secs(60);
 
 // JN-130, JN-137, JN-138, JN-139
@@ -22,13 +22,13 @@ fn what_a_node_missed_comes_from_its_peers() {
             .journalnodes(two_rust_one_java())
             .set("dfs.journalnode.sync.interval", "1000")
             .build()?;
-        // The NameNodes keep their own pages as they are.
+        // The HTTP policy of the NameNodes does not change.
         for namenode in &cluster.namenodes {
             stores.write(&namenode.conf_dir(), StoreKind::Jks)?;
         }
         configure_peer(&cluster, 0, 2, &cluster.site().clone())?;
         cluster.bring_up()?;
-        // Java's fetches from ours, ours from Java's.
+        // Hadoop's JournalNode fetches from `journalnode`, and then the other way round.
         for index in [2, 0] {
             miss_segments(&mut cluster, index).context("over HTTP")?;
         }
@@ -49,7 +49,7 @@ fn what_a_node_missed_comes_from_its_peers() {
     });
 }
 
-/// Ends segments while this node is away, and waits until it has them.
+/// Finalizes segments while this node is down, restarts it, and waits until it has fetched them.
 fn miss_segments(cluster: &mut Cluster, index: usize) -> Result<()> {
     cluster.journalnodes[index].kill()?;
     for path in ["/without", "/still-without"] {
@@ -61,7 +61,7 @@ fn miss_segments(cluster: &mut Cluster, index: usize) -> Result<()> {
     missed.retain(|segment| !here.contains(segment));
     ensure!(missed.len() >= 2, "it missed {missed:?}");
     cluster.journalnodes[index].start()?;
-    // A syncer begins with the first request for its journal.
+    // The syncer only starts with the first request for its journal.
     cluster.roll()?;
     let dir = &cluster.journal_dirs()[index];
     wait_until("the missed segments", SYNC_LIMIT, || {
@@ -70,7 +70,7 @@ fn miss_segments(cluster: &mut Cluster, index: usize) -> Result<()> {
     })
 }
 
-/// Lets a JournalNode know one other alone.
+/// Configures a JournalNode with a single peer.
 fn configure_peer(cluster: &Cluster, index: usize, peer: usize, site: &Site) -> Result<()> {
     let [one, other] = [index, peer].map(|index| cluster.journalnodes[index].rpc_address());
     let mut site = site.clone();
@@ -78,7 +78,7 @@ fn configure_peer(cluster: &Cluster, index: usize, peer: usize, site: &Site) -> 
     cluster.journalnodes[index].configure(&site)
 }
 
-/// The JournalNodes change one after the other.
+/// Switches the JournalNodes to HTTPS one by one.
 fn serve_https_only(cluster: &mut Cluster, stores: &KeyStores) -> Result<()> {
     let mut site = cluster.site().clone();
     site.set("dfs.http.policy", "HTTPS_ONLY");

@@ -1,5 +1,5 @@
-//! What operators do with a NameNode, one after the other: edits of its own are copied to
-//! JournalNodes, checkpoints purge them, and the layout is upgraded, rolled back and upgraded again.
+//! Routine NameNode maintenance: local edits are copied to the JournalNodes, checkpoints purge
+//! them, and the layout is upgraded, rolled back and upgraded again.
 
 use std::fs;
 use std::time::Duration;
@@ -41,7 +41,7 @@ fn convert_to_ha(cluster: &mut Cluster) -> Result<()> {
     let initialize = ["-initializeSharedEdits", "-nonInteractive"];
     cluster.namenodes[0].run(&initialize)?;
     copied_to_a_majority(cluster)?;
-    // A formatted journal is not formatted over unless it is forced.
+    // An existing journal is only reformatted with `-force`.
     let before = cluster.journal_dirs()[0].contents()?;
     ensure!(cluster.namenodes[0].run(&initialize).is_err(), "{NAMESERVICE} was formatted twice");
     let output = fs::read_to_string(cluster.namenodes[0].log())?;
@@ -79,7 +79,7 @@ fn write_without_ha(cluster: &mut Cluster) -> Result<()> {
     cluster.namenodes[0].terminate().map(drop)
 }
 
-/// The command ends when two have all; what the third one has by then is a matter of luck.
+/// The command returns once two nodes have all edits. The third node may still be lagging.
 fn copied_to_a_majority(cluster: &Cluster) -> Result<()> {
     let mut copies = Vec::new();
     for dir in cluster.journal_dirs() {
@@ -116,7 +116,7 @@ fn checkpoint(cluster: &mut Cluster) -> Result<()> {
     cluster.ensure_segments_whole()
 }
 
-/// Leaves nn1 active with what it had before -upgrade kept aside, and nn2 stopped.
+/// Leaves nn1 active with its pre-upgrade state in `previous`, and nn2 stopped.
 fn restart_with_upgrade(cluster: &mut Cluster) -> Result<()> {
     let written = cluster.namenodes[0].last_txid()?;
     cluster.namenodes.iter_mut().try_for_each(NameNode::kill)?;

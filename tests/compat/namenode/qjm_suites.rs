@@ -11,8 +11,8 @@
 //! in the client remain.
 //!
 //! testSelectViaRpcAfterJNRestart requires that a restarted JournalNode has lost its cached edits,
-//! so that the client must stream a file. Ours answers from its files (`tailing.rs`, JN-102), so
-//! the test runs only with Java's.
+//! so that the client must stream a file. `journalnode` serves the edits from its files
+//! (`tailing.rs`, JN-102), so the test only runs with Hadoop's JournalNode.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -46,8 +46,8 @@ fn quorum_journal_manager() {
 #[test]
 fn qjm_with_faults() {
     WorkDir::run("qjm_suites.qjm_with_faults", |root| {
-        // It starts about six hundred JournalNodes: seconds of ours, a quarter of an hour of
-        // Java's.
+        // That test starts about 600 JournalNodes. This takes seconds with `journalnode`, but 15
+        // minutes with Hadoop's JournalNode.
         let java = or_java(Rust) == JournalNodeKind::Java;
         let left_out: &[&str] = if java { &["testRecoverAfterDoubleFailures"] } else { &[] };
         suite(root, "TestQJMWithFaults", left_out)
@@ -77,7 +77,7 @@ const LOG4J: &str = "log4j.rootLogger=WARN,console\n\
     log4j.appender.console.layout=org.apache.log4j.PatternLayout\n\
     log4j.appender.console.layout.ConversionPattern=%d{ISO8601} %p %c{2}: %m%n\n";
 
-/// Without these, which no client sees, a node starts with three quarters of the work.
+/// Disables two features that clients cannot see, which saves a quarter of a node's startup work.
 const UNSEEN: [&str; 4] =
     ["-D", "dfs.journalnode.index.dir=off", "-D", "dfs.journalnode.inspect-address=off"];
 

@@ -1,4 +1,4 @@
-//! A cluster with Kerberos: real NameNodes, a real KDC, our JournalNodes and Java's.
+//! A Kerberos cluster with real NameNodes, a real KDC, `journalnode` and Hadoop's JournalNode.
 
 use std::fs;
 use std::path::Path;
@@ -18,7 +18,7 @@ use crate::kinds::two_rust_one_java;
 
 const Q_JOURNAL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 const PROTECTION: &str = "hadoop.rpc.protection";
-/// A few rounds with every peer.
+/// Long enough for a few sync rounds with every peer.
 const SYNC_LIMIT: Duration = Duration::from_secs(60);
 
 // JN-029, JN-038
@@ -29,7 +29,7 @@ fn every_connection_is_authenticated() {
         let mut cluster = Cluster::builder(root)
             .journalnodes(two_rust_one_java())
             .secure(&kdc)?
-            // Each NameNode takes one of them and no other.
+            // Each NameNode is later configured with exactly one of these levels.
             .set(PROTECTION, "authentication,integrity,privacy")
             .set("dfs.journalnode.sync.interval", "1000")
             .set("dfs.journalnode.sync.format.wait", "1000")
@@ -55,14 +55,15 @@ fn every_connection_is_authenticated() {
         let tail = tool(&cluster, &["tail", "--from-start", "--count", "3"], None)?;
         let lines = String::from_utf8_lossy(&tail.stdout).lines().count();
         ensure!(lines == 3, "{lines} lines; {}", String::from_utf8_lossy(&tail.stderr));
-        // The majority is one of ours and one of Java's.
+        // The remaining majority is one `journalnode` and one Hadoop JournalNode.
         cluster.journalnodes[1].kill()?;
         cluster.archive().context("archive")?;
         serve_without_a_key_for_the_host(&kdc, &mut cluster).context("keys of a service")
     });
 }
 
-/// Stackable's keytabs have `HTTP/` for a name that no caller uses. As in Java, a name must do then.
+/// Stackable's keytabs have an `HTTP/` principal for a host name that no caller uses. In that case
+/// `user.name` must be accepted instead of a ticket, as it is by Hadoop's JournalNode.
 fn serve_without_a_key_for_the_host(kdc: &Kdc, cluster: &mut Cluster) -> Result<()> {
     let mut site = cluster.site().clone();
     site.set(
@@ -88,7 +89,8 @@ fn serve_without_a_key_for_the_host(kdc: &Kdc, cluster: &mut Cluster) -> Result<
     Ok(())
 }
 
-/// Formats the JournalNodes and starts both; nn1, the active one, with privacy, nn2 with integrity.
+/// Formats the JournalNodes and starts both NameNodes: nn1 (active) with `privacy`, and nn2 with
+/// `integrity`.
 fn start_namenodes(cluster: &mut Cluster) -> Result<()> {
     protect(cluster, 0, "privacy")?;
     cluster.namenodes[0].run(&["-format", "-nonInteractive"])?;
@@ -106,7 +108,7 @@ fn protect(cluster: &Cluster, namenode: usize, protection: &str) -> Result<()> {
     cluster.namenodes[namenode].configure(&site)
 }
 
-/// A connection that has proved whose it is changes hands with the proof.
+/// An authenticated connection must stay authenticated across a hand-over.
 // JN-030, JN-031, JN-032
 fn write_and_replace(cluster: &mut Cluster, name: &str) -> Result<()> {
     let load = cluster.start_load(name)?;
@@ -120,11 +122,12 @@ fn write_and_replace(cluster: &mut Cluster, name: &str) -> Result<()> {
     cluster.await_all_equal()
 }
 
-/// The standby reads edits with its credentials from the RPC server, since no ticket for the web
-/// server is available. It has none yet, as nothing was finalized before.
+/// The KDC is down, so the standby cannot get a ticket for the web server, and must read edits with
+/// its credentials from the RPC server. It has no cached ticket, because no segment was finalized
+/// before.
 ///
-/// It was idle while JournalNodes were replaced. A connection of its that broke would end it at its
-/// first use.
+/// The standby was idle while the JournalNodes were replaced. If any of its connections had broken,
+/// it would abort on first using that connection.
 fn lose_kdc_and_active(root: &Path, kdc: &mut Kdc, cluster: &mut Cluster) -> Result<()> {
     cluster.mkdirs("/before")?;
     kdc.stop()?;
@@ -141,11 +144,11 @@ fn lose_kdc_and_active(root: &Path, kdc: &mut Kdc, cluster: &mut Cluster) -> Res
     kdc.resume()
 }
 
-/// jn2 loses its directory under load, and is a member again. It authenticates to its peers with its
-/// own credentials, for their state and for the segments.
+/// jn2 loses its directory under load and rejoins the quorum. It authenticates to its peers with
+/// its own credentials, to fetch their state and their segments.
 // HDFS-16690, with a majority.
 fn come_back_wiped(cluster: &mut Cluster) -> Result<()> {
-    // Java's own way back is of Hadoop 3.5, and off there.
+    // Hadoop's JournalNode can only do this since Hadoop 3.5, where it is off by default.
     if cluster.journalnodes[1].kind() != Rust {
         return Ok(());
     }
@@ -159,7 +162,7 @@ fn come_back_wiped(cluster: &mut Cluster) -> Result<()> {
     cluster.journalnodes[1].start()?;
     load.await_more(100)?;
 
-    // Ends the segment that the lost node took part in.
+    // The node must wait until the segment that it took part in is finalized.
     let open = other.in_progress()?.into_iter().max().context("no segment in progress")?;
     let log = cluster.journalnodes[1].daemon()?.log().to_owned();
     let waits =
@@ -203,7 +206,7 @@ fn tool(cluster: &Cluster, arguments: &[&str], tickets: Option<&Path>) -> Result
     Ok(command.output()?)
 }
 
-/// Callers without a proof, and with another name.
+/// Checks that unauthenticated callers and callers with the wrong principal are rejected.
 // JN-008, JN-035
 fn refuse_strangers(root: &Path, kdc: &Kdc, cluster: &Cluster) -> Result<()> {
     let refusal = ask_without_proof(&cluster.journalnodes[0])?;

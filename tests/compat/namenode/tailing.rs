@@ -1,5 +1,5 @@
-//! A standby that reads the open segment by RPC, also after it was stopped while much more was
-//! written than the edits cache holds.
+//! A standby tails the in-progress segment by RPC, even after it was suspended while far more edits
+//! were written than the edits cache holds.
 
 use std::fs;
 use std::path::Path;
@@ -15,16 +15,16 @@ use crate::kinds::two_rust_one_java;
 
 /// Number of transactions that a NameNode takes with one request; 5000 unless configured.
 const MAX_TXNS: u64 = 100;
-/// Room for less than what one request takes.
+/// The size of the edits cache, which is too small for a single full response.
 const CACHE_BYTES: u64 = 10_000;
 /// Number of operations written while the standby is stopped; most have a few transactions.
 const BACKLOG: u64 = 400;
-/// Still several answers of a JournalNode.
+/// A smaller backlog that still needs several responses.
 const SHORT_BACKLOG: u64 = 120;
 const PERIOD: &str = "dfs.ha.tail-edits.period";
 const TAIL_LIMIT: Duration = Duration::from_secs(30);
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(120);
-/// The message of a tailing NameNode when a majority of the JournalNodes missed.
+/// A tailing NameNode logs this when a majority of the JournalNodes had a cache miss.
 const FELL_BACK: &str = "via RPC; falling back to streaming";
 
 #[test]
@@ -36,14 +36,14 @@ fn a_standby_reads_the_open_segment() {
             .set(PERIOD, "100ms")
             .set("dfs.ha.tail-edits.qjm.rpc.max-txns", MAX_TXNS)
             .set("dfs.journalnode.edit-cache-size.bytes", CACHE_BYTES)
-            // Else every other client asks nn2 first, and waits for it while it is stopped.
+            // Otherwise half of the clients try nn2 first, and hang while it is suspended.
             .set("dfs.client.failover.random.order", false)
             .build()?;
         cluster.bring_up()?;
         follow(&mut cluster).context("step by step")?;
 
         let by_rpc = catch_up(root, &cluster, "rpc", BACKLOG).context("far behind")?;
-        // Java's answer from their cache alone.
+        // Hadoop's JournalNodes only serve edits from their cache.
         let ours = cluster.journalnodes[0].kind() == Rust;
         ensure!((by_rpc.fell_back == 0) == ours && (by_rpc.from_disk > 0) == ours, "{by_rpc:?}");
 
@@ -87,8 +87,8 @@ fn follow(cluster: &mut Cluster) -> Result<()> {
     load.ensure_all_there(&cluster.namenodes[1].uri())
 }
 
-/// Restarts our JournalNodes for standbys that ask every 12 s: one answer per period would hold
-/// such a one back for minutes.
+/// Restarts each `journalnode` with a tailing period of 12 s. With one response per period, such a
+/// standby would need minutes to catch up.
 fn answer_seldom(cluster: &mut Cluster) -> Result<()> {
     let mut site = cluster.site().clone();
     site.set(PERIOD, "12s");
@@ -109,7 +109,8 @@ fn answer_seldom(cluster: &mut Cluster) -> Result<()> {
 /// The result of a standby's catch-up.
 #[derive(Debug)]
 struct CaughtUp {
-    /// Rounds in which it gave RPC up. What it streamed then it logs at most every 5 s.
+    /// The number of fallbacks from RPC to streaming. The standby logs the streaming itself at most
+    /// every 5 s.
     fell_back: usize,
     /// Requests that our JournalNodes answered from their files.
     from_disk: u64,

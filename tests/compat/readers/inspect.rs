@@ -35,7 +35,7 @@ pub(super) fn follow_a_failover(root: &Path, cluster: &mut Cluster) -> Result<()
     load.await_more(100)?;
     load.stop()?;
     cluster.roll()?;
-    // Its first transaction is committed only when another one follows.
+    // The new segment's first transaction is only committed once another transaction follows.
     let end = cluster.journal_dirs()[0].ranges()?.last().context("no finished segment")?.1;
     let end = i64::try_from(end)?;
     let (quorum, node_lines) = (of_quorum.until(end)?, of_node.until(end)?);
@@ -78,7 +78,7 @@ impl Tail {
         Ok(lines.into_iter().map(|line| (txid(&line), line)).collect())
     }
 
-    /// The last one may be half written. What a tool says besides begins with its name.
+    /// Returns the complete JSON lines. Skips a half-written last line and the tool's own messages.
     fn lines(&self) -> Result<Vec<Value>> {
         let text = fs::read_to_string(&self.output)?;
         let whole = text.rsplit_once('\n').map_or("", |(whole, _)| whole);
@@ -100,7 +100,7 @@ fn txid(line: &Value) -> i64 {
 
 /// Expects both writers with their addresses, all segments, and the recovery at the failover.
 fn ensure_history(node: &str) -> Result<()> {
-    // Events are written behind the journal's back.
+    // History events are written asynchronously.
     let events = wait_until("both rolls and the failover in the history", FOLLOW_LIMIT, || {
         let (status, events) = tool(&["history", "--node", node, "--json", "--limit", "1000"])?;
         ensure!(status == 0, "history: {events:?}");
@@ -120,7 +120,7 @@ fn ensure_history(node: &str) -> Result<()> {
     Ok(())
 }
 
-/// A bit that flipped in a finished segment is found, and healed from Java's copies.
+/// A flipped bit in a finalized segment is detected, and repaired from Hadoop's JournalNodes.
 pub(super) fn heal_a_segment(cluster: &Cluster) -> Result<()> {
     let node = &cluster.journalnodes[0];
     let address = node.inspect_address().to_string();

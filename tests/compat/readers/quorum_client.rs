@@ -1,5 +1,5 @@
-//! Our quorum client beside Hadoop's, on the same JournalNodes: each recovers what the other left
-//! and reads all of it.
+//! The Rust quorum client and Hadoop's client share the same JournalNodes. Each recovers and reads
+//! everything that the other wrote.
 
 use std::path::Path;
 use std::time::Duration;
@@ -65,7 +65,7 @@ impl Pair {
         Ok(Self { nodes, java, runtime })
     }
 
-    /// Two finished segments, and a third left open.
+    /// Writes two finalized segments, and leaves a third in progress.
     fn ours_writes(&self) -> Result<()> {
         let admin = QuorumAdmin::new(&journal()?, &self.targets(), &namespace(), options());
         self.runtime.block_on(async {
@@ -89,7 +89,7 @@ impl Pair {
         Ok(())
     }
 
-    /// Java's writer left 14 to 17 in progress.
+    /// Hadoop's writer left transactions 14 to 17 in progress.
     fn ours_recovers_and_reads(&self) -> Result<()> {
         let reader = self.reader()?;
         self.runtime.block_on(async {
@@ -107,7 +107,7 @@ impl Pair {
     fn ours_loses_a_node_and_dies(&mut self) -> Result<()> {
         let mut writer = self.runtime.block_on(self.writer())?;
         self.runtime.block_on(writer.start_segment(TxId(21)))?;
-        // Java's alone are left.
+        // Only Hadoop's JournalNodes remain.
         self.nodes[0].kill()?;
         self.runtime.block_on(write(&mut writer, 21, 22))
     }

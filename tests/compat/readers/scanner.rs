@@ -1,4 +1,5 @@
-//! Damaged edits files, scanned by Java and by us: the same last transaction, the same verdict.
+//! Hadoop's scanner and the Rust scanner must agree on the verdict and the last transaction of
+//! damaged edits files.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,9 +11,9 @@ use system_tests::fuzz::Mutation;
 use system_tests::hadoop::{HdfsClient, Site};
 use system_tests::process::WorkDir;
 
-/// Damaged copies of all seeds together. `SCANNER_MUTANTS` is another number.
+/// The total number of damaged copies. `SCANNER_MUTANTS` overrides it.
 const MUTANTS: u64 = 200;
-/// Copies have the seeds `SCANNER_SEED` and up; 0 by default.
+/// The random seed of the first copy. `SCANNER_SEED` overrides it.
 const FIRST_SEED: u64 = 0;
 /// At most one file in this many may have a different verdict on purpose.
 const KNOWN_SHARE: usize = 20;
@@ -51,13 +52,14 @@ fn scenario(root: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Whether the verdicts differ on purpose (JN-119, JN-120); no Hadoop of today writes such a file.
+/// Whether the verdicts differ on purpose (JN-119, JN-120). No current Hadoop writes such a file.
 ///
-/// - A version of 0 or more is a corrupt header here. Java finds no transaction: to a JournalNode
-///   both are a file to be moved aside.
-/// - Operations without lengths, from before Hadoop 2.3, are refused here, whatever Java finds.
-/// - Behind damage in a file of a future Hadoop a good checksum is enough here, where Java decodes
-///   the operation with the rules of an ancient layout: we never find less.
+/// - A version of 0 or more counts as a corrupt header, whereas Hadoop finds no transaction. In
+///   both cases a JournalNode moves the file aside.
+/// - Operations without lengths, from before Hadoop 2.3, are rejected, whatever Hadoop finds.
+/// - After damage in a file with a future layout version, a valid checksum is enough, whereas
+///   Hadoop decodes the operation by the rules of a very old layout. The Rust scanner never finds
+///   fewer transactions.
 fn is_known_difference(file: &[u8], theirs: &str) -> bool {
     let Some(version) = file.first_chunk().map(|bytes| i32::from_be_bytes(*bytes)) else {
         return false;
@@ -79,7 +81,7 @@ fn has_damage(file: &[u8]) -> bool {
     std::iter::from_fn(next).any(|record| matches!(record, Record::Damage { .. }))
 }
 
-/// The seeds as they are, and damaged copies of each in turn.
+/// Writes the intact seed files, and then damaged copies of each in turn.
 fn write_files(folder: &Path) -> Result<()> {
     fs::create_dir_all(folder)?;
     let seeds = seeds()?;

@@ -1,4 +1,4 @@
-//! `journalnode status` and `verify` beside a NameNode that writes to Java's JournalNodes and ours.
+//! `journalnode status` and `verify` while a NameNode writes to a mixed quorum.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ pub(super) fn show_every_state(cluster: &mut Cluster) -> Result<()> {
     let load = cluster.start_load("steady")?;
     load.await_more(200)?;
     for _ in 0..5 {
-        // Even in the middle of a write, no node may be reported as behind.
+        // Even in the middle of a write, no node may be reported as lagging.
         ensure_all_in_step(cluster)?;
         load.await_more(50)?;
         cluster.roll()?;
@@ -41,7 +41,7 @@ pub(super) fn show_every_state(cluster: &mut Cluster) -> Result<()> {
     let quorum = &seen["quorums"][0];
     ensure!(code == 1 && quorum["has_quorum"] == true, "without jn1: {seen}");
     ensure!(quorum["nodes"][0]["state"] == "unreachable", "without jn1: {seen}");
-    // Alone it lags until the next segment.
+    // The restarted node lags until the next segment starts.
     cluster.journalnodes[0].start()?;
     load.await_more(100)?;
     let (code, seen) = status(cluster)?;
@@ -83,7 +83,7 @@ fn ensure_all_in_step(cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Java's `/jmx` may be ten seconds old (`MetricsSourceAdapter`), and know no writer yet.
+/// Hadoop's `/jmx` may be ten seconds old (`MetricsSourceAdapter`), and may not show a writer yet.
 fn await_facts(cluster: &Cluster) -> Result<()> {
     wait_until("all facts of all nodes", FACTS_LIMIT, || {
         let (_, seen) = status(cluster)?;
@@ -97,7 +97,8 @@ fn nodes(quorum: &Value) -> &[Value] {
     quorum["nodes"].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// `verify` sees the lock of a running JournalNode, also Java's, and accepts a half-written end.
+/// `verify` detects the lock of a running JournalNode of either kind, and accepts a half-written
+/// tail.
 fn verify_while_written(cluster: &Cluster) -> Result<()> {
     for (node, directory) in cluster.journalnodes.iter().zip(cluster.journal_dirs()) {
         let (code, seen) = verify(&directory)?;

@@ -1,5 +1,5 @@
-//! Tools and warnings of `journalnode` beside a NameNode that writes to one of ours and two of
-//! Java's.
+//! The tools and warnings of `journalnode` while a NameNode writes to one `journalnode` and two
+//! Hadoop JournalNodes.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -38,7 +38,7 @@ fn they_tell_what_the_nodes_do() {
     });
 }
 
-/// Runs a tool that prints JSON, one value a line; its exit status and the values.
+/// Runs a tool that prints one JSON value per line, and returns its exit status and the values.
 pub(super) fn tool(arguments: &[&str]) -> Result<(i32, Vec<Value>)> {
     let mut command: Command = Launcher::here().command(built_binary("journalnode")?);
     let output = command.args(arguments).output()?;
@@ -59,7 +59,7 @@ fn slow_disk(root: &Path) -> Result<PathBuf> {
     Ok(library)
 }
 
-/// The JournalNode names it before any NameNode notices.
+/// The JournalNode must report a stalled disk before any NameNode notices.
 fn name_a_slow_disk(cluster: &mut Cluster, slow: &Path) -> Result<()> {
     let load = cluster.start_load("slow")?;
     load.await_more(100)?;

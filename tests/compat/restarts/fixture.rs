@@ -40,7 +40,7 @@ pub(super) fn conclude(cluster: &Cluster, load: &Load, what: &str) -> Result<()>
     Ok(())
 }
 
-/// Waits until a node of ours is in sync, and returns how long that took.
+/// Waits until a `journalnode` is in sync, and returns how long that took.
 pub(super) fn await_in_sync(node: &JournalNode, limit: Duration) -> Result<Duration> {
     let begun = Instant::now();
     wait_until(&format!("{} to be in sync", node.name()), limit, || {

@@ -1,4 +1,4 @@
-//! ACLs and credentials, by digest and by SASL, also beside what others keep in ZooKeeper.
+//! ZooKeeper ACLs and authentication (digest and SASL), also next to other applications' znodes.
 
 use std::path::Path;
 
@@ -25,7 +25,7 @@ fn fc_013_only_the_one_with_the_credentials_takes_the_lock() {
         let stranger = crate::fixture::lock(&settings(server.address()))?.open().await?;
         let refused = stranger.create_lock(JAVA_NN1).await;
         ensure!(refused == Err(LockError::NoAuth), "{refused:?}");
-        // Since 3.8.4 even a look needs the right to read (ZOOKEEPER-2590).
+        // Since ZooKeeper 3.8.4, even `exists` needs read permission (ZOOKEEPER-2590).
         ensure!(stranger.parent_exists().await == Err(LockError::NoAuth));
         let known = lock.open().await?;
         known.create_lock(JAVA_NN1).await?;
@@ -97,7 +97,7 @@ impl Secure {
     }
 }
 
-/// One server for all that needs logins.
+/// All SASL checks share a single server.
 #[test]
 fn only_the_user_of_the_acl_takes_the_lock() {
     WorkDir::run("failover-sasl", |root| {
@@ -134,7 +134,7 @@ async fn fc_017_the_login_configuration_of_javas_controller_is_used(secure: &Sec
     ensure!(output.contains("rejected the credentials from ha.zookeeper.auth"), "{output}");
     let output = stranger.stderr(1, &["-formatZK"], "").await?;
     ensure!(output.contains("jaas-file"), "{output}");
-    // Formatted, and without a way to fence.
+    // Status 4 means that the znode is formatted, but no fencing method is configured.
     known.stderr(4, &[], "").await.map(drop)
 }
 
@@ -148,7 +148,7 @@ const OTHERS: [&str; 6] = [
     "/hadoop-ha/other/ActiveBreadCrumb",
 ];
 
-/// Returns what others keep in the same ZooKeeper. Creates what is missing.
+/// Returns the znodes of other applications, and creates those that are missing.
 // FC-011
 pub(crate) async fn neighbours(client: &Client) -> Result<Vec<(Bytes, Stat)>> {
     let mut znodes = Vec::new();

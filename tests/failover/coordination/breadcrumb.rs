@@ -15,7 +15,7 @@ use crate::namenode::Controlled;
 
 const PATH: &str = "/hadoop-ha/ns1/ActiveBreadCrumb";
 const ATTEMPTS: usize = 5;
-/// Java's pauses last a second each.
+/// Hadoop's ZKFC always waits one second between attempts, so it stays below this total.
 const WITHOUT_BACK_OFF: Duration = Duration::from_secs(1 + 2 + 4 + 8);
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -27,7 +27,7 @@ fn ours_knows_itself_and_fences_a_namenode_that_is_not_configured() {
         ensure!(itself.contains("no previous active to fence, rewriting it"), "{itself}");
         leave(&cluster, "nn9")?;
         cluster.controllers[0].start()?;
-        // It is nn1's own NameNode, by another name.
+        // nn9 has the address of nn1, so it is the same NameNode under another name.
         wait_until("the failover from nn9", LIMIT, || {
             let log = cluster.controllers[0].logged()?;
             Ok(log.contains("failover from ns1/nn9 to ns1/nn1 done").then_some(()))
@@ -61,8 +61,8 @@ fn javas_fences_itself_and_never_pauses_for_longer() {
     });
 }
 
-/// Returns a cluster whose nn1 became active behind a breadcrumb that spells nn1 differently, and
-/// the log of its controller, which is killed.
+/// Returns a cluster whose nn1 became active despite a breadcrumb that spells nn1 differently. Also
+/// returns the log of nn1's controller, which has been killed.
 // FC-008, FC-038
 fn spelled_differently(
     root: &Path,
@@ -83,7 +83,7 @@ fn leave(cluster: &Controlled, namenode: &str) -> Result<()> {
     let zkfc_port = cluster.controllers[0].rpc_address().port();
     let node = node("ns1", namenode, cluster.address(0), zkfc_port);
     cluster.znodes()?.with(async |client| {
-        // There may be none.
+        // The breadcrumb may not exist yet.
         let _ = client.delete(PATH, None).await;
         Ok(client.create(PATH, &node, &world(), CreateMode::Persistent).await?)
     })

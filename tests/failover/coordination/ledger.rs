@@ -1,4 +1,4 @@
-//! The ledger in ZooKeeper, beside the lock.
+//! The ledger in ZooKeeper: failover history, pauses and fencing confirmations.
 
 use anyhow::{Context, Result, ensure};
 use failover::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
@@ -31,7 +31,7 @@ fn paused(why: &str) -> Paused {
     Paused { by: "ann@nn01".to_owned(), at_ms: 1, why: why.to_owned() }
 }
 
-/// Repeats a request until its connection holds.
+/// Retries a request for as long as it fails with a connection loss.
 async fn persist<T>(request: impl AsyncFn() -> Result<T, LedgerError>) -> Result<T> {
     loop {
         match request().await {
@@ -89,7 +89,7 @@ fn controllers_that_record_at_a_time_lose_nothing() {
     });
 }
 
-/// The leader is killed while the pause stands.
+/// Kills the ZooKeeper leader while automatic failover is paused.
 pub(super) async fn a_pause_reaches_a_second_client_and_outlives_the_first(
     ensemble: &mut ZooKeeperEnsemble,
     lock: &ZooKeeperLock,
@@ -104,7 +104,7 @@ pub(super) async fn a_pause_reaches_a_second_client_and_outlives_the_first(
     ensure!(standing.paused == Some(paused("disks")), "{standing:?}");
     let leader = ensemble.leader()?;
     ensemble.server(leader).kill()?;
-    // Until there is another one, no session can be opened.
+    // No session can be opened until a new leader is elected.
     let tool = loop {
         match lock.open().await {
             Err(LockError::ConnectionLoss) => {}

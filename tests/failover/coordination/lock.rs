@@ -1,4 +1,4 @@
-//! Taking the lock, watching it, giving it back, and leaving it to the next process.
+//! Acquiring, watching and releasing the lock, and handing it over to the next process.
 
 use std::time::Instant;
 
@@ -67,7 +67,7 @@ fn each_change_of_the_lock_is_reported_once_per_look() {
         let mut watching = Listened::open(&lock).await?;
         let path = format!("{PARENT}/ActiveStandbyElectorLock");
         let operator = client(server.address()).await?;
-        // Several looks, one watch.
+        // Several calls must set only a single watch.
         for _ in 0..3 {
             ensure!(watching.session.stat_lock().await?.is_none());
         }

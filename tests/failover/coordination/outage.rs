@@ -1,4 +1,4 @@
-//! A server that is killed, stopped or out of reach, alone or in an ensemble.
+//! A ZooKeeper server is killed, suspended or unreachable, either standalone or in an ensemble.
 
 use std::path::Path;
 use std::thread::sleep;
@@ -15,7 +15,7 @@ use crate::fixture::{
     JAVA_NN1, Listened, PATIENCE, TIMEOUT, block_on, formatted, protected, settings, with_server,
 };
 
-/// A server that starts counts the time of the sessions before it serves them.
+/// The session timeout. A starting server already counts it down before it accepts clients.
 const SESSION: Duration = Duration::from_secs(6);
 
 #[test]
@@ -51,7 +51,7 @@ async fn a_server_that_was_stopped_decides_when_it_continues(
     sleep(TIMEOUT * 2);
     ensure!(holder.events.try_recv().is_err(), "no server can have reported its end");
     server.resume()?;
-    // The server decides whether it first expires the session or hears the client.
+    // The server may either expire the session first or receive the client's reconnect first.
     let reported = holder.next().await?;
     match reported {
         SessionEvent::Connected => ensure!(holder.owns_lock().await?),
@@ -92,7 +92,7 @@ async fn fc_021_a_server_that_is_back_after_many_timeouts_finds_the_lock_where_i
     ensure!(holder.owns_lock().await?);
     server.kill()?;
     holder.expect(SessionEvent::Disconnected).await?;
-    // The outage itself: the client gives up after 7/5 of the timeout.
+    // During the outage, a request fails after 7/5 of the session timeout.
     let asked = Instant::now();
     let answer = holder.session.stat_lock().await;
     ensure!(answer == Err(LockError::ConnectionLoss), "{answer:?}");
@@ -160,10 +160,10 @@ fn a_short_cut_keeps_session_and_lock() {
     });
 }
 
-/// Twice the session of any controller.
+/// Twice the session timeout of any controller.
 const OUTAGE: Duration = Duration::from_secs(8);
 
-/// Takes the leader from a session that holds the lock, then all voters, and gives them back.
+/// Kills the leader while a session holds the lock, then kills all voters and restarts them.
 pub(super) async fn fc_021_a_lost_leader_and_a_lost_majority_cost_no_session(
     ensemble: &mut ZooKeeperEnsemble,
 ) -> Result<()> {
@@ -176,7 +176,8 @@ pub(super) async fn fc_021_a_lost_leader_and_a_lost_majority_cost_no_session(
         ensemble.server(voter).kill()?;
     }
     holder.expect(SessionEvent::Disconnected).await?;
-    // If it was with the first that went, the next may have taken it for a moment.
+    // If the client was connected to the first killed server, it may have briefly reconnected to
+    // the next.
     while let Ok(SessionEvent::Connected) = holder.events.try_recv() {
         holder.expect(SessionEvent::Disconnected).await?;
     }
@@ -186,7 +187,7 @@ pub(super) async fn fc_021_a_lost_leader_and_a_lost_majority_cost_no_session(
     settle(&mut holder).await
 }
 
-/// Waits until the holder has contact with a majority, and the lock still.
+/// Waits until the holder is connected to a quorum, and checks that it still holds the lock.
 async fn settle(holder: &mut Listened) -> Result<()> {
     let deadline = tokio::time::Instant::now() + PATIENCE;
     loop {

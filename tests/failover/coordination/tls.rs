@@ -1,4 +1,4 @@
-//! TLS to a real ZooKeeper, which knows its clients by their certificates.
+//! TLS connections to a real ZooKeeper that authenticates clients by their certificates.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -27,8 +27,8 @@ impl Secure {
         server.start()?;
         let files =
             TlsFiles { keystore: authority.issue("nn01")?, truststore: authority.certificate() };
-        // The first login loads the server's TLS, which takes it longer than these short sessions
-        // allow.
+        // The first connection initializes the server's TLS stack, which takes longer than the
+        // short session timeout of these tests.
         let patient = ZooKeeperSettings {
             session_timeout: Duration::from_secs(30),
             tls: Some(files.clone()),
@@ -56,7 +56,7 @@ impl Secure {
     }
 }
 
-/// One server for all that needs TLS.
+/// All TLS checks share a single server.
 #[test]
 fn fc_016_tls_to_a_server_that_knows_its_clients() {
     WorkDir::run("failover-tls", |root| {

@@ -1,4 +1,4 @@
-//! The controllers lose ZooKeeper, in part and as a whole: no reason to touch a NameNode.
+//! A partial or complete ZooKeeper outage must not change the state of any NameNode.
 
 use std::fs;
 use std::path::Path;
@@ -19,7 +19,7 @@ use crate::process::tools::see_and_steer;
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// One ensemble for all that need several servers.
+/// All checks that need several servers share a single ensemble.
 #[test]
 fn a_lost_leader_and_a_lost_majority_cost_no_failover() {
     WorkDir::run("failover.ensemble", |root| {
@@ -40,13 +40,13 @@ fn a_lost_leader_and_a_lost_majority_cost_no_failover() {
     });
 }
 
-/// Stops all servers for several sessions. The first one to go on ends every session before it hears
-/// any, and then the lock is free for all.
+/// Suspends all voters for several session timeouts. The first server to resume expires every
+/// session before any client reconnects, which releases the lock.
 fn freeze(ensemble: &mut ZooKeeperEnsemble, controlled: &Controlled) -> Result<()> {
     (0..3).try_for_each(|voter| ensemble.server(voter).pause())?;
     sleep(SESSION * 3);
     (0..3).try_for_each(|voter| ensemble.server(voter).resume())?;
-    // Until then it is left to the controller of the active NameNode.
+    // For one session timeout, the standby leaves the lock to the active NameNode's controller.
     sleep(SESSION);
     wait_until("the lock to be held", LIMIT, || {
         Ok(controlled.znodes()?.lock_session()?.is_some().then_some(()))
@@ -71,7 +71,7 @@ fn ours_waits_for_it_and_takes_part_again() {
         let mut controlled = Controlled::new(root, server.address(), Rust, &Site::new())?;
         controlled.start()?;
         server.kill()?;
-        // Its controller leaves the election, and wants to join again.
+        // The restart makes the controller leave the election and then try to rejoin.
         controlled.restart_namenode(0)?;
         wait_until("a complaint", LIMIT, || {
             let log = controlled.controllers[0].logged()?;
@@ -99,7 +99,7 @@ fn javas_ends_and_leaves_its_namenode_alone() {
         let server = Chroot::create()?;
         let gate = Gate::before(server.address())?;
         let mut site = Site::new();
-        // With pauses of five seconds.
+        // The retries are five seconds apart.
         site.set("ha.failover-controller.active-standby-elector.zk.op.retries", 1);
         let mut controlled = Controlled::new(root, gate.address(), Java, &site)?;
         controlled.controllers[0].start()?;

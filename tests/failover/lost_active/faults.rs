@@ -1,5 +1,4 @@
-//! One fault of the active NameNode or of its controller after the other, on one cluster under
-//! load.
+//! A series of faults of the active NameNode or its controller, on a single cluster under load.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -20,7 +19,7 @@ const FENCED_LIMIT: Duration = Duration::from_secs(10);
 const POLL_TOLERANCE: Duration = Duration::from_secs(1);
 
 mod kill_active {
-    /// The shortest way to see a failover.
+    /// The quickest test that performs a failover.
     #[test]
     fn rust() {
         super::WorkDir::run("failover.kill_active", super::kill_active);
@@ -61,8 +60,8 @@ fn the_other_one_takes_over_after_each_fault() {
     });
 }
 
-/// Takes the active NameNode away by a fault that has this name. The other one must take over, and
-/// the first one stand by again.
+/// Injects the fault called `name`. The standby must take over, and the old active NameNode must
+/// return as a standby.
 pub(crate) fn take_over(
     cluster: &mut HaCluster,
     load: &Load,
@@ -100,7 +99,7 @@ fn both(cluster: &mut HaCluster, watch: &mut Watch) -> Result<()> {
     watch.see_it_killed(&mut cluster.namenodes[1])
 }
 
-/// The active's controller is stopped for longer than its session, and continues later.
+/// The active's controller is suspended for longer than its session timeout, and then resumed.
 // FC-030, FC-111
 fn stall(cluster: &mut HaCluster, load: &Load) -> Result<()> {
     cluster.controllers[0].signal(Signal::STOP)?;
@@ -111,37 +110,37 @@ fn stall(cluster: &mut HaCluster, load: &Load) -> Result<()> {
     cluster.ensure_owned_by(1)
 }
 
-/// kill -9 of the active's controller alone. That of the other one was stalled before, and must be
-/// in the election again.
+/// kill -9 of only the active's controller. The other controller was suspended earlier, and must
+/// have rejoined the election.
 // FC-091
 fn controller_kill(cluster: &mut HaCluster) -> Result<()> {
     cluster.controllers[1].kill()?;
     cluster.await_active(0)?;
-    // It was well, and did as it was asked: nothing was killed.
+    // The NameNode was healthy and became standby on request, so it must not have been killed.
     cluster.await_state(1, "standby")?;
     ensure!(cluster.namenodes[1].daemon()?.exited()?.is_none(), "a well NameNode was killed");
     Ok(())
 }
 
-/// SIGSTOP of the active NameNode: it is alive, holds its connections and answers nothing.
+/// SIGSTOP of the active NameNode: its connections stay open, but it does not respond.
 // FC-057, FC-059, FC-100
 fn frozen(cluster: &mut HaCluster) -> Result<()> {
     cluster.namenodes[0].signal(Signal::STOP)?;
     cluster.await_active(1)?;
-    // It could not be asked to step down, so sshfence must have killed it.
+    // The NameNode could not be asked to step down, so sshfence must have killed it.
     let ended = cluster.namenodes[0].daemon()?.await_exit(FENCED_LIMIT)?;
     ensure!(!ended.success(), "the frozen NameNode ended with {ended}");
     Ok(())
 }
 
-/// Returns a fencing method that notes each call, and fails as long as a file is missing.
+/// Returns a fencing method that records each call, and fails until the file `allowed` exists.
 pub(crate) fn refusing(root: &Path) -> String {
     let (allowed, asked) = (root.join("allowed"), root.join("asked"));
     format!("shell(echo $target_host >> {}; test -e {})", asked.display(), allowed.display())
 }
 
-/// The old active cannot be fenced at first: no NameNode may become active until it is. Looks
-/// around meanwhile.
+/// Fencing of the old active fails at first, and no NameNode may become active until it succeeds.
+/// The callback runs while the failover is blocked.
 // FC-042, FC-095
 pub(crate) fn fence_refused(
     root: &Path,

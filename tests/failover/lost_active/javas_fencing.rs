@@ -1,4 +1,4 @@
-//! Hadoop's own sshfence where ours does better: what is claimed of it is seen here.
+//! Demonstrates the weaknesses of Hadoop's sshfence that this project claims to fix.
 
 use std::fs;
 use std::path::Path;
@@ -13,7 +13,7 @@ use system_tests::ssh::{KeyKind, KeyPair, Sshd, Victim};
 
 use crate::fixture::block_on;
 
-/// A login without rights over the victim, on a host without any tool but `fuser`.
+/// A login that may not kill the victim, on a host whose only tool is `fuser`.
 const NOBODY_WITHOUT_NC: &str = "fuser() { /usr/bin/fuser \"$@\"; }; export -f fuser; \
     PATH=/nowhere; export PATH; \
     exec /usr/bin/setpriv --reuid=65534 --regid=65534 --clear-groups -- \
@@ -22,7 +22,7 @@ const NOBODY_WITHOUT_NC: &str = "fuser() { /usr/bin/fuser \"$@\"; }; export -f f
 /// Longer than all attempts of a run.
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Returns what Hadoop says of each key, in order.
+/// Runs Hadoop's sshfence with each key, and returns the results in order.
 fn javas_sshfence(root: &Path, sshd: &Sshd, port: u16, keys: &[&KeyPair]) -> Result<Vec<String>> {
     let (conf, log) = (root.join("conf"), root.join("sshfence.log"));
     Site::new().write(&conf)?;
@@ -32,8 +32,8 @@ fn javas_sshfence(root: &Path, sshd: &Sshd, port: u16, keys: &[&KeyPair]) -> Res
         command.args(keys.iter().map(|key| key.private()));
         Daemon::spawn("sshfence", command, &log)?.await_exit(LIMIT)
     };
-    // It begins to listen to a command that it has started already, and waits forever if it has
-    // missed the end of a short one.
+    // Hadoop's sshfence attaches to a command only after starting it, and hangs if a short command
+    // has already exited. Retry once in that case.
     run().or_else(|_| run())?;
     let output = fs::read_to_string(&log)?;
     let outcome = |key: &&KeyPair| {
@@ -48,7 +48,7 @@ fn javas_sshfence(root: &Path, sshd: &Sshd, port: u16, keys: &[&KeyPair]) -> Res
     Ok(keys.iter().map(outcome).collect())
 }
 
-/// Whether our own sshfence is sure that the port's owner is gone.
+/// Whether the sshfence of `zkfc-rs` reports that the process on the port is fenced.
 fn our_sshfence(sshd: &Sshd, port: u16, key: &KeyPair) -> Result<bool> {
     let mut options = FenceOptions::default();
     options.ssh.key_files = vec![key.private().to_owned()];
@@ -66,7 +66,7 @@ fn our_sshfence(sshd: &Sshd, port: u16, key: &KeyPair) -> Result<bool> {
     block_on(async { Ok(fencer.fence(&target).await.fenced_by.is_some()) })
 }
 
-/// Ours fences with all five: `tests/fence/keys.rs`.
+/// `zkfc-rs` fences with all five key types: see `tests/fence/keys.rs`.
 #[test]
 fn java_fences_with_one_of_five_kinds_of_keys() {
     WorkDir::run("failover-javas-keys", |root| {
@@ -78,7 +78,7 @@ fn java_fences_with_one_of_five_kinds_of_keys() {
             key("ed25519", KeyKind::Ed25519)?,
         ];
         let taken = key("ecdsa-pem", KeyKind::EcdsaPem)?;
-        // Last: it ends the victim.
+        // The working key comes last, because it kills the victim.
         let keys: Vec<_> = refused.iter().chain([&taken]).collect();
         let (sshd, mut victim) = (Sshd::start(root, &keys)?, Victim::start()?);
         let output = javas_sshfence(root, &sshd, victim.port(), &keys)?;

@@ -1,5 +1,5 @@
-//! The active NameNode is lost on a user's own hosts and files: killed, or cut off from the network
-//! so that it can be neither reached nor fenced.
+//! The active NameNode is lost in a replica of a user's hosts and site files. It is either killed,
+//! or partitioned so that it can be neither reached nor fenced.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -22,21 +22,22 @@ const NAMESERVICE: &str = "hdfs://nsd1907";
 const LIMIT: Duration = Duration::from_secs(60);
 /// The key that lets a silent host count as fenced.
 const SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
-/// With much time, an old active still wants its edits written when it is back.
+/// With a long write timeout, the old active still tries to write its edits after the partition.
 const WRITE_LIMIT: &str = "dfs.qjournal.write-txns.timeout.ms";
-/// The key by which a controller stops a NameNode that is cut off with it.
+/// The key that lets a controller suspend its NameNode when their host is partitioned.
 const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";
 /// The controller logs this when it kills a superseded NameNode.
 const KILLED: &str = "killing the NameNode: the JournalNodes have promised";
 
-/// Java's JournalNodes are used: our controller has to ask them for evidence, too.
+/// Uses Hadoop's JournalNodes, because `zkfc-rs` must be able to get evidence from them too.
 // FC-042, FC-103, FC-111
 #[test]
 fn a_lost_host_is_replaced_by_evidence_by_a_word_and_when_it_is_back() {
     WorkDir::run("failover.lost_host", |root| {
         let mut site = impatient();
         site.set(SILENCE, "8s").set(WRITE_LIMIT, 120_000).set(SELF_FENCING, false);
-        // NameNodes and controllers count three nodes behind one name.
+        // A single DNS name resolves to all three JournalNodes, for NameNodes and controllers
+        // alike.
         site.set("dfs.namenode.shared.edits.dir", format!("qjournal://{JOURNALS}:8485/nsd1907"))
             .set("dfs.namenode.edits.qjournals.resolution-enabled", true);
         let mut hosts = UserHosts::create(root, KeyKind::EcdsaPem, &site)?;
@@ -47,7 +48,7 @@ fn a_lost_host_is_replaced_by_evidence_by_a_word_and_when_it_is_back() {
         ensure_javas_journalnodes_are_seen(&hosts).context("overview")?;
         evidence_stands_in_for_a_person_with_javas_journalnodes(&mut hosts, &load)
             .context("evidence")?;
-        // What starts from now on has neither.
+        // Processes that start from now on have neither of the two settings.
         let file = hosts.conf().join("hdfs-site.xml");
         let text = fs::read_to_string(&file)?;
         fs::write(&file, text.replace(SILENCE, "unused").replace(WRITE_LIMIT, "unused"))?;
@@ -62,7 +63,8 @@ fn a_lost_host_is_replaced_by_evidence_by_a_word_and_when_it_is_back() {
     });
 }
 
-/// Only ssh can fence, and it reaches nobody. See `failover/src/self_fencing`.
+/// sshfence is the only fencing method, and it cannot reach the host. See
+/// `failover/src/self_fencing`.
 #[test]
 fn a_namenode_that_is_cut_off_is_stopped_by_its_controller() {
     WorkDir::run("failover.self_fencing", |root| {
@@ -73,7 +75,7 @@ fn a_namenode_that_is_cut_off_is_stopped_by_its_controller() {
         load.await_more(50)?;
         hosts.await_logged("nn01", "the NameNode is guarded")?;
 
-        // Clients still reach it.
+        // Clients can still reach nn01.
         let others = ["node1", "node2", "node3", "nn02"];
         for other in others {
             hosts.lab.lose("nn01", other)?;
@@ -88,7 +90,7 @@ fn a_namenode_that_is_cut_off_is_stopped_by_its_controller() {
         hosts.await_logged("nn01", KILLED)?;
         await_standby(&mut hosts, "nn01", "nn1")?;
 
-        // Nobody can take over, so it continues where it was.
+        // No standby can take over, so the suspended NameNode is resumed and stays active.
         await_lease_after_the_kill(&hosts)?;
         NAMENODES.into_iter().try_for_each(|host| hosts.lab.cut(host))?;
         hosts.await_logged("nn02", "the NameNode is suspended: neither ZooKeeper nor")?;
@@ -99,8 +101,8 @@ fn a_namenode_that_is_cut_off_is_stopped_by_its_controller() {
     });
 }
 
-/// Waits until nn2 has a lease that lasts. It only has a lease while nn1 is in the election, and nn1
-/// is there briefly before it is killed.
+/// Waits until nn2 has a stable lease. nn2 only has a lease while nn1 is in the election, and nn1
+/// joins the election briefly before it is killed.
 fn await_lease_after_the_kill(hosts: &UserHosts) -> Result<()> {
     let log = hosts.lab.host("nn01")?.log("zkfc");
     wait_until("nn1 to rejoin the election, and nn2 to have a lease", LIMIT, || {
@@ -110,11 +112,12 @@ fn await_lease_after_the_kill(hosts: &UserHosts) -> Result<()> {
     })
 }
 
-/// They have no report of ours. Their pages and their protocol have enough.
+/// Hadoop's JournalNodes lack the status report of `journalnode`. The overview must get by with
+/// their web pages and RPC.
 fn ensure_javas_journalnodes_are_seen(hosts: &UserHosts) -> Result<()> {
     hosts.client().dfsadmin(&["-fs", "hdfs://nn01:8020", "-rollEdits"])?;
     let page = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 8029);
-    // A node may still be busy with the roll at the first look.
+    // A node may still be busy with the roll at the first poll.
     wait_until("three nodes of Java's in step", LIMIT, || {
         let overview = hosts.lab.host("nn02")?.inside(|| http_body(page, "/overview.json"))?;
         let overview: Overview = serde_json::from_slice(&overview)?;
@@ -152,7 +155,7 @@ fn a_person_may_vouch_for_a_lost_host(hosts: &mut UserHosts, load: &Load) -> Res
     hosts.await_logged("nn02", "failover from nsd1907/nn1 to nsd1907/nn2 done")?;
     load.await_more(30)?;
     hosts.lab.heal("nn01")?;
-    // The old active finds that it is one no longer, or dies of the edits it may not write.
+    // The old active either learns that it was replaced, or aborts because its edits are rejected.
     wait_until("nn1 not to be active", LIMIT, || {
         let output = hosts.client().haadmin(&["-getServiceState", "nn1"]);
         Ok((!output.is_ok_and(|state| state.contains("active"))).then_some(()))
@@ -161,14 +164,14 @@ fn a_person_may_vouch_for_a_lost_host(hosts: &mut UserHosts, load: &Load) -> Res
 
 fn a_lost_host_blocks_the_failover_until_it_is_back(hosts: &mut UserHosts) -> Result<()> {
     cut_until_stuck(hosts, "nn02", "nn01", "nn1")?;
-    // Else it may be the faster one at the lock, and rightly keep its NameNode active.
+    // Otherwise this controller could win the lock again, and rightly keep its NameNode active.
     hosts.kill_controller("nn02")?;
     hosts.lab.heal("nn02")?;
     hosts.await_state("nn1", "active")
 }
 
-/// The method would call anything fenced, so the old active must be asked to step down, however long
-/// it takes to look its name up.
+/// The fencing method always reports success, so the old active must be asked to step down, however
+/// long the DNS lookup takes.
 fn a_dead_name_server_makes_no_second_active(hosts: &mut UserHosts) -> Result<()> {
     let file = hosts.conf().join("hdfs-site.xml");
     let text = fs::read_to_string(&file)?;
@@ -185,8 +188,8 @@ fn a_dead_name_server_makes_no_second_active(hosts: &mut UserHosts) -> Result<()
     hosts.await_logged("nn02", "check the name servers")
 }
 
-/// Cuts the active's host off, and waits until the controller of the standby, `id`, needs an
-/// operator. That one is restarted before, with a new log.
+/// Partitions the active's host, and waits until the controller of the standby `id` needs an
+/// operator. That controller is restarted first, so that it has a fresh log.
 fn cut_until_stuck(hosts: &mut UserHosts, lost: &str, other: &str, id: &str) -> Result<()> {
     let log = hosts.lab.host(other)?.log("zkfc");
     fs::rename(&log, log.with_extension("before.log"))?;
@@ -198,7 +201,7 @@ fn cut_until_stuck(hosts: &mut UserHosts, lost: &str, other: &str, id: &str) -> 
     Ok(())
 }
 
-/// Waits until a NameNode is standby, which is started again if it has ended.
+/// Waits until a NameNode is standby. Restarts the NameNode if it has exited.
 fn await_standby(hosts: &mut UserHosts, name: &str, id: &str) -> Result<()> {
     wait_until(&format!("{id} to be standby"), LIMIT, || {
         if !hosts.is_running(name, UserProcess::NameNode)? {
@@ -209,7 +212,7 @@ fn await_standby(hosts: &mut UserHosts, name: &str, id: &str) -> Result<()> {
     })
 }
 
-/// Returns properties that cut the waits of the user's files short.
+/// Returns properties that shorten the timeouts of the user's site files.
 fn impatient() -> Site {
     let mut impatient = Site::new();
     impatient
@@ -217,7 +220,7 @@ fn impatient() -> Site {
         .set("ha.failover-controller.graceful-fence.rpc-timeout.ms", 2000)
         .set("dfs.ha.fencing.ssh.connect-timeout", 2000)
         .set("ipc.client.connect.timeout", 2000)
-        // A client has a call on its way to the lost host, too.
+        // A client also has a call in flight to the lost host.
         .set("ipc.client.rpc-timeout.ms", 5000)
         .set("ipc.client.connect.max.retries.on.timeouts", 1)
         .set("dfs.client.failover.sleep.max.millis", 1000);
@@ -239,13 +242,14 @@ fn the_standby_takes_over_and_nothing_acknowledged_is_lost() {
     WorkDir::run("failover.user_recipe", user_recipe);
 }
 
-/// A user's own recipe on the user's own hosts and files, byte for byte: format ZooKeeper, start
-/// the JournalNodes, format nn01, carry its folder over to nn02, initialize the shared edits,
-/// start everything, and kill the active with -9.
+/// Follows a user's exact procedure with that user's hosts and site files: format ZooKeeper, start
+/// the JournalNodes, format nn01, copy its directory to nn02, initialize the shared edits, start
+/// everything, and kill the active with -9.
 // FC-045, FC-048, FC-104
 fn user_recipe(root: &Path) -> Result<()> {
     let kinds = kinds::rust();
-    // Java fences with neither of the keys that ssh-keygen makes unasked, and takes one spelling.
+    // Hadoop's ZKFC cannot fence with either default key type of ssh-keygen, and accepts only one
+    // spelling of `-formatZK`.
     let (key, format) = match kinds[0] {
         Java => (KeyKind::EcdsaPem, "-formatZK"),
         Rust => (KeyKind::RsaOpenSsh, "-formatZk"),

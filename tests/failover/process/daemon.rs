@@ -1,5 +1,5 @@
-//! The process `zkfc-rs`: when it does not start, how it ends, and its notifications to systemd
-//! (`sd_notify(3)`, `WatchdogSec`).
+//! The `zkfc-rs` process: startup failures, shutdown, and systemd notifications (`sd_notify(3)`,
+//! `WatchdogSec`).
 
 use std::io::ErrorKind;
 use std::net::TcpStream;
@@ -21,7 +21,7 @@ use tempfile::TempDir;
 use crate::fixture::{PATIENCE, lock, settings, with_server};
 use crate::zkfc::Zkfc;
 
-/// Hadoop's scripts kill after this.
+/// Hadoop's stop scripts send SIGKILL after this time.
 const STOP_LIMIT: Duration = Duration::from_secs(5);
 
 /// The controller of a NameNode that does not run, with an RPC port of its own.
@@ -61,7 +61,7 @@ impl Lonely {
     }
 }
 
-/// Killed when dropped.
+/// A controller process that is killed when dropped.
 struct Running(Child);
 
 impl Running {
@@ -96,7 +96,7 @@ fn fc_052_without_a_way_to_fence_it_ends_with_4() {
     });
 }
 
-/// Java logs in here.
+/// Hadoop's ZKFC also logs in to Kerberos at this point.
 #[test]
 fn fc_088_a_controller_that_cannot_prove_its_identity_does_not_start() {
     with_server("failover-daemon-kerberos", async |server| {
@@ -201,7 +201,7 @@ fn fc_109_the_pages_are_served_where_asked_for() {
         lonely.controller.set("dfs.ha.zkfc.rs.http-address", web.address())?;
         tokio::task::block_in_place(|| {
             let _running = lonely.start()?;
-            // This port opens after the one for calls.
+            // The HTTP port opens after the RPC port.
             let live =
                 wait_until("the pages", PATIENCE, || Ok(http_body(web.address(), "/live").ok()))?;
             ensure!(live == b"ok");
@@ -270,7 +270,7 @@ impl Supervised {
             return match self.socket.recv(&mut message) {
                 Ok(length) => Ok(Some(String::from_utf8(message[..length].to_vec())?)),
                 Err(error) if error.kind() == ErrorKind::WouldBlock => Ok(None),
-                // By the end of another test's process.
+                // The exit of another test's child process interrupts the call.
                 Err(error) if error.kind() == ErrorKind::Interrupted => continue,
                 Err(error) => Err(error.into()),
             };

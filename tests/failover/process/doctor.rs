@@ -1,4 +1,4 @@
-//! `zkfc-rs doctor` and `check-fence`: planted faults are found, each with its fix.
+//! `zkfc-rs doctor` and `check-fence` must find injected faults and suggest a fix for each.
 
 use anyhow::{Context, Result, ensure};
 use failover::coordination::LockService;
@@ -70,7 +70,7 @@ fn planted_faults_are_found_each_with_its_fix() {
         ensure!(fencing.contains("/nonexistent/id_rsa"), "{fencing}");
         expect(&report, "zookeeper", "majority", "doubtful", "three voters")?;
         let data_dir = finding(&report, "zookeeper", "dataDir of")?;
-        // A clone may be in /tmp itself, and its ZooKeeper with it.
+        // If the repository is cloned into /tmp, ZooKeeper's data directory is there too.
         let is_in_tmp = data_dir["found"].as_str().is_some_and(|dir| dir.starts_with("/tmp/"));
         ensure!(data_dir["state"] == if is_in_tmp { "doubtful" } else { "ok" }, "{data_dir:#}");
         expect(&report, "znodes", "/hadoop-ha/nsd1907", "doubtful", "ha.zookeeper.acl")?;
@@ -87,7 +87,7 @@ fn planted_faults_are_found_each_with_its_fix() {
     });
 }
 
-/// Formats the journal on all of them, as `hdfs namenode -format` does.
+/// Formats the journal on all nodes, as `hdfs namenode -format` does.
 async fn format(nodes: &[JournalNode]) -> Result<()> {
     let namespace = NamespaceInfo::of_storage(StorageInfo {
         layout_version: LayoutVersion::CURRENT,

@@ -1,4 +1,4 @@
-//! A health monitor of ours beside a real NameNode, which is frozen, killed and started again.
+//! The health monitor with a real NameNode, which is suspended, killed and restarted.
 
 use std::time::{Duration, Instant};
 
@@ -29,7 +29,7 @@ pub(crate) struct Watch {
 }
 
 impl Watch {
-    /// Watches a standby. Others than its superuser must not be able to order it about.
+    /// Starts monitoring a standby. Also checks that only the superuser may request a transition.
     // FC-064, FC-081
     pub(crate) fn start(namenode: &NameNode) -> Result<Self> {
         let runtime = Runtime::new()?;
@@ -55,7 +55,7 @@ impl Watch {
         Ok(watch)
     }
 
-    /// Freezes the NameNode until that is noticed.
+    /// Suspends the NameNode until the monitor notices.
     // FC-084, FC-085
     pub(crate) fn see_it_frozen(&mut self, namenode: &NameNode) -> Result<()> {
         namenode.signal(Signal::STOP)?;
@@ -68,10 +68,11 @@ impl Watch {
         self.next_change(Health::Healthy).map(drop)
     }
 
-    /// Kills the NameNode: the end of the connection shows it, before the next check.
+    /// Kills the NameNode. The monitor must notice the closed connection before its next health
+    /// check.
     // FC-083
     pub(crate) fn see_it_killed(&mut self, namenode: &mut NameNode) -> Result<()> {
-        // On a busy machine it may have seemed dead before.
+        // On a busy machine, earlier reports may have shown the NameNode as not responding.
         while self.reports.try_recv().is_ok() {}
         while self.next()?.health != Health::Healthy {}
         namenode.signal(Signal::KILL)?;
@@ -89,7 +90,7 @@ impl Watch {
         Ok(ended.context("the monitor runs on without a reader")??)
     }
 
-    /// Waits until its health changes, which must be to this.
+    /// Waits for the next change of health, and checks that the new health is `expected`.
     fn next_change(&mut self, expected: Health) -> Result<HealthReport> {
         loop {
             let report = self.next()?;

@@ -22,7 +22,7 @@ fn roles(status: &Value) -> Vec<String> {
     roles
 }
 
-/// The tools see and steer a protected ensemble.
+/// Checks that the tools can inspect and control an ensemble that is protected by ACLs.
 pub(crate) async fn see_and_steer(ensemble: &mut ZooKeeperEnsemble) -> Result<()> {
     let lock = formatted(&protected(ensemble.quorum())?).await?;
     let mut active = FakeNameNode::start(Active, 0).await?;

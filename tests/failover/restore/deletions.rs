@@ -1,4 +1,4 @@
-//! A wrong `rm`, and the ways back that need no outage.
+//! Recovery from an accidental `rm` without downtime.
 
 use anyhow::{Context, Result, ensure};
 use system_tests::ha::{QUORUM, UserProcess};
@@ -10,7 +10,7 @@ use super::fixture::{Accident, LIMIT, URI};
 
 const DELETED: &str = "journalnode restore --from $PLACE --deleted";
 
-/// Has a meaning for the shell, for Hadoop's globs and for a terminal.
+/// A name with characters that are special to the shell, to Hadoop's globs and to a terminal.
 const ODD_NAME: &str = "it's[1]$HOME\u{1b}c";
 
 #[test]

@@ -17,7 +17,7 @@ pub(super) const URI: &str = "hdfs://nsd1907";
 pub(super) const LIMIT: Duration = Duration::from_secs(120);
 const DATANODE: &str = "node1";
 
-/// Longer than a packet, and different at each place.
+/// The number of lines in a test file. They are all different, and fill more than one packet.
 const LINES: u32 = 40_000;
 
 pub(super) struct Accident {
@@ -116,7 +116,7 @@ impl Accident {
         self.hosts.client().dfsadmin(&line.split(' ').collect::<Vec<_>>())
     }
 
-    /// Writes a file that no other one resembles.
+    /// Writes a file whose content is unique to `seed`.
     pub(super) fn put(&self, path: &str, seed: u32) -> Result<()> {
         let local = self.root.join("content");
         fs::write(&local, content(seed))?;

@@ -15,7 +15,7 @@ use super::fixture::{Accident, URI};
 
 const RESTORE: &str = "journalnode restore --from $PLACE";
 
-/// One archiver runs through all four accidents. The cluster begins with Hadoop's daemons alone.
+/// One archiver runs through all four accidents. The cluster starts with only Hadoop's daemons.
 #[test]
 fn the_namespace_comes_back_after_wrong_deletions_a_format_and_a_lost_quorum() {
     WorkDir::run("failover.restore", |root| {
@@ -124,7 +124,7 @@ fn ensure_refused_until_joined(site: &mut Accident, host: &str) -> Result<()> {
     site.expect(host, "journalnode restore --finish --yes", 2, "does not respond").map(drop)
 }
 
-/// Returns the name of the namespace, which is one of two from now on.
+/// Returns the name of the restored namespace. From now on the archive has two namespaces.
 fn undo_a_format(site: &mut Accident) -> Result<String> {
     let before = utc_with_ms(now_ms());
     site.put("/left-over", 7)?;
@@ -144,7 +144,7 @@ fn undo_a_format(site: &mut Accident) -> Result<String> {
     site.restart_datanode()?;
     site.join_and_finish("nn02", &[])?;
     ensure!(!site.hosts.client().exists(URI, "/left-over")?, "a later file was restored");
-    // The new file must not get the block of that one, whose replica has the same length.
+    // The new file must not reuse the block ID of `/left-over`, whose replica has the same length.
     site.put("/new", 8)?;
     site.ensure_content("/new", 8)?;
     Ok(namespace.to_owned())
