@@ -20,13 +20,13 @@ use system_tests::process::{Daemon, Launcher, PortLease, WorkDir, built_binary, 
 
 use crate::kinds::rust;
 
-const LIMIT: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 const NAMENODES: [&str; 2] = ["namenode-0", "namenode-1"];
 const JOURNALNODES: [&str; 3] = ["journalnode-0", "journalnode-1", "journalnode-2"];
 const FORMATTING: &str = "formatting a new namespace";
 
 #[test]
-fn it_is_finished_after_kills_and_never_formats_over_data() {
+fn bootstrap_resumes_after_kills_and_never_formats_over_data() {
     WorkDir::run("failover.first_start", |root| {
         let mut site = Containers::create(root)?;
         ["namenode-1", "zookeeper"].into_iter().try_for_each(|name| site.start(name))?;
@@ -91,7 +91,8 @@ fn a_failed_download_during_an_upgrade_is_an_error_and_can_be_repeated() {
             let mut command =
                 FailoverControllerKind::Rust.command(&Launcher::here(), &standby.conf_dir())?;
             command.args(["bootstrap", "--hdfs"]).arg(&hdfs).args(options);
-            Daemon::spawn("bootstrap", command, &root.join("bootstrap.log"))?.await_exit(LIMIT)
+            Daemon::spawn("bootstrap", command, &root.join("bootstrap.log"))?
+                .await_exit(WAIT_TIMEOUT)
         };
         let no_download = format!("dfs.namenode.http-address.ns1.nn1={}", closed_port.address());
         let status = bootstrap(&["-D", &no_download])?;
@@ -180,7 +181,7 @@ impl Containers {
     fn kill_at(&mut self, name: &str, file: &Path) -> Result<()> {
         let (daemon, begun) = (self.running.remove(&format!("{name}/main")), Instant::now());
         while !file.exists() {
-            ensure!(begun.elapsed() < LIMIT, "no {}", file.display());
+            ensure!(begun.elapsed() < WAIT_TIMEOUT, "no {}", file.display());
             std::thread::sleep(Duration::from_millis(2));
         }
         Ok(kill_process_group(daemon.context("not running")?.pid(), Signal::KILL)?)
@@ -189,7 +190,7 @@ impl Containers {
     /// Waits for an active and a standby NameNode. Restarts any controller that exits, as a
     /// container runtime would.
     fn await_pair(&mut self) -> Result<()> {
-        wait_until("a primary and a replica", LIMIT, || {
+        wait_until("a primary and a replica", WAIT_TIMEOUT, || {
             let mut roles = Vec::new();
             for name in NAMENODES {
                 let controller = self.running.get_mut(&format!("{name}/zkfc"));
@@ -213,11 +214,11 @@ impl Containers {
 
     fn await_port(&self, name: &str, port: u16) -> Result<()> {
         let connect = || Ok(std::net::TcpStream::connect(("127.0.0.1", port)).map(drop).ok());
-        wait_until(name, LIMIT, || self.lab.host(name)?.inside(connect))
+        wait_until(name, WAIT_TIMEOUT, || self.lab.host(name)?.inside(connect))
     }
 
     fn await_logged(&self, name: &str, text: &str) -> Result<()> {
-        wait_until(text, LIMIT, || Ok(self.logged(name)?.contains(text).then_some(())))
+        wait_until(text, WAIT_TIMEOUT, || Ok(self.logged(name)?.contains(text).then_some(())))
     }
 
     fn logged(&self, name: &str) -> Result<String> {

@@ -24,7 +24,7 @@ pub const JAVA_NN1: Bytes = Bytes::from_static(
 /// The session timeout of these tests.
 pub const TIMEOUT: Duration = Duration::from_secs(2);
 /// Time limit for any expected event.
-pub const PATIENCE: Duration = Duration::from_secs(30);
+pub const EVENT_TIMEOUT: Duration = Duration::from_secs(30);
 /// `hdfs:secret` as ZooKeeper stores it.
 pub const ACL: &str = "digest:hdfs:Rqc/eU/YLg4bkzNvY5214ox3UMs=:rwcda";
 pub const AUTH: &str = "digest:hdfs:secret";
@@ -77,12 +77,12 @@ pub async fn formatted(settings: &ZooKeeperSettings) -> Result<ZooKeeperLock> {
 }
 
 /// A session together with the receiver of its events.
-pub struct Listened {
+pub struct ObservedSession {
     pub session: Arc<dyn LockSession>,
     pub events: UnboundedReceiver<SessionEvent>,
 }
 
-impl Listened {
+impl ObservedSession {
     pub async fn open(lock: &ZooKeeperLock) -> Result<Self> {
         let session = lock.open().await?;
         let events = session.events();
@@ -98,10 +98,10 @@ impl Listened {
 
     /// Waits for the next event, whichever it is.
     pub async fn next(&mut self) -> Result<SessionEvent> {
-        match timeout(PATIENCE, self.events.recv()).await {
+        match timeout(EVENT_TIMEOUT, self.events.recv()).await {
             Ok(Some(event)) => Ok(event),
             Ok(None) => bail!("the session's events have ended"),
-            Err(_) => bail!("no event within {PATIENCE:?}"),
+            Err(_) => bail!("no event within {EVENT_TIMEOUT:?}"),
         }
     }
 
@@ -113,10 +113,10 @@ impl Listened {
 }
 
 /// Checks that a session keeps its permission to take the lock after a lost connection.
-pub async fn known_after_an_interruption(settings: ZooKeeperSettings) -> Result<()> {
+pub async fn check_auth_after_reconnect(settings: ZooKeeperSettings) -> Result<()> {
     let gate = Gate::before(&settings.quorum)?;
     let settings = ZooKeeperSettings { quorum: gate.address().to_owned(), ..settings };
-    let mut known = Listened::open(&formatted(&settings).await?).await?;
+    let mut known = ObservedSession::open(&formatted(&settings).await?).await?;
     gate.shut();
     known.expect(SessionEvent::Disconnected).await?;
     gate.open();
@@ -127,11 +127,11 @@ pub async fn known_after_an_interruption(settings: ZooKeeperSettings) -> Result<
 
 /// Connects a plain client, for requests that the lock service does not have.
 pub async fn client(quorum: impl ToString) -> Result<Client> {
-    known_client(quorum, "").await
+    authenticated_client(quorum, "").await
 }
 
 /// Connects a plain client that authenticates with `auth`.
-pub async fn known_client(quorum: impl ToString, auth: &str) -> Result<Client> {
+pub async fn authenticated_client(quorum: impl ToString, auth: &str) -> Result<Client> {
     let ensemble = Ensemble::new(&secured(quorum, "", auth)?)?;
     Ok(ensemble.open(unbounded_channel().0).await?)
 }

@@ -16,7 +16,7 @@ use system_tests::hadoop::{HdfsClient, Site};
 use system_tests::process::WorkDir;
 
 #[test]
-fn fc_106_haadmin_says_what_the_controller_says() {
+fn fc_106_haadmin_prints_the_controllers_response() {
     WorkDir::run("failover.haadmin", scenario);
 }
 

@@ -17,10 +17,10 @@ use system_tests::hadoop::{
 };
 use system_tests::process::{Daemon, Launcher, PortLease, WorkDir, wait_until};
 
-const LIMIT: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
-fn each_rung_is_climbed_and_taken_back() {
+fn each_migration_step_works_and_can_be_rolled_back() {
     WorkDir::run("failover.ladder", |root| {
         let [nn1, nn2] = [PortLease::take()?, PortLease::take()?];
         let mut cluster = HaCluster::builder(root, &[Java, Java])
@@ -112,7 +112,7 @@ fn fail_over(cluster: &HaCluster, to: usize) -> Result<()> {
 
 fn ensure_journalnode_shows_lag(cluster: &HaCluster) -> Result<()> {
     let url = format!("https://{}/overview.json", cluster.journalnodes[0].http_address());
-    wait_until("the standby's lag", LIMIT, || {
+    wait_until("the standby's lag", WAIT_TIMEOUT, || {
         let page = Command::new("curl")
             .args(["--silent", "--insecure", "--noproxy", "*", &url])
             .output()?;
@@ -151,7 +151,7 @@ fn await_seen(
     headline: &str,
     is_whole: impl Fn(&Nameservice) -> bool,
 ) -> Result<()> {
-    wait_until(headline, LIMIT, || {
+    wait_until(headline, WAIT_TIMEOUT, || {
         let overview: Overview = serde_json::from_slice(&http_body(page, "/overview.json")?)?;
         let seen = &overview.nameservices[0];
         let verdict = seen.verdict.as_ref().context("no verdict")?;
@@ -182,7 +182,7 @@ fn under_a_pause(cluster: &mut HaCluster, page: SocketAddrV4) -> Result<()> {
     let metrics = String::from_utf8(http_body(page, "/metrics")?)?;
     ensure!(metrics.contains("zkfc_active_namenodes{nameservice=\"ns1\"} 0\n"), "{metrics}");
     let controller = cluster.controllers[0].http_address()?;
-    wait_until("/ready to say no", LIMIT, || {
+    wait_until("/ready to say no", WAIT_TIMEOUT, || {
         Ok(http_body(controller, "/ready").is_err().then_some(()))
     })?;
     ensure!(tool(cluster, &["resume"])? == Some(0));

@@ -13,7 +13,7 @@ use system_tests::process::WorkDir;
 use system_tests::quickstart::Commands;
 use system_tests::ssh::KeyKind;
 
-const WHERE_NOT_SAID: &str = "client";
+const DEFAULT_HOST: &str = "client";
 
 #[test]
 fn every_command_in_the_manual_runs() {
@@ -62,7 +62,7 @@ fn blocks(page: &str) -> Vec<(&str, String)> {
     while let Some(line) = lines.next() {
         let Some(mark) = line.strip_prefix("```") else { continue };
         let body: Vec<_> = lines.by_ref().take_while(|line| !line.starts_with("```")).collect();
-        let (language, host) = mark.split_once(' ').unwrap_or((mark, WHERE_NOT_SAID));
+        let (language, host) = mark.split_once(' ').unwrap_or((mark, DEFAULT_HOST));
         if language == "sh" {
             blocks.push((host, body.join("\n") + "\n"));
         }

@@ -91,7 +91,7 @@ impl FakeNameNode {
 pub const SESSION: Duration = Duration::from_secs(4);
 const NAMESERVICE: &str = "ns1";
 const IDS: [&str; 2] = ["nn1", "nn2"];
-const LIMIT: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Two fake NameNodes with real controllers.
 pub struct Controlled {
@@ -162,7 +162,7 @@ impl Controlled {
     /// Waits until a NameNode is active, and lock and breadcrumb name it.
     pub fn await_active(&self, index: usize) -> Result<()> {
         let (id, znodes) = (IDS[index], self.znodes()?);
-        wait_until(&format!("{id} to be active"), LIMIT, || {
+        wait_until(&format!("{id} to be active"), WAIT_TIMEOUT, || {
             let (holder, breadcrumb) = (znodes.lock_holder()?, znodes.breadcrumb()?);
             let is_it = holder.as_ref().is_some_and(|holder| holder.id.namenode == id);
             ensure!(holder == breadcrumb, "lock and breadcrumb: {holder:?}, {breadcrumb:?}");

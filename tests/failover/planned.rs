@@ -24,11 +24,11 @@ use crate::namenode::{self, Controlled};
 /// expiry.
 const SESSION: Duration = Duration::from_secs(20);
 /// The timeout for the lock to be released, and for a page to show the current state.
-const LIMIT: Duration = Duration::from_secs(30);
-const END_LIMIT: Duration = Duration::from_secs(5);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
+const END_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[test]
-fn ours_and_javas_take_turns() {
+fn failovers_work_between_zkfc_rs_and_hadoop_zkfc() {
     WorkDir::run("failover.planned", |root| {
         let mut cluster = HaCluster::builder(root, &[or_java(Rust), Java, or_java(Rust)])
             .set("ha.zookeeper.session-timeout.ms", SESSION.as_millis())
@@ -111,7 +111,7 @@ fn planned_stop(cluster: &mut HaCluster) -> Result<()> {
 }
 
 #[test]
-fn javas_keeps_the_lock_until_its_session_expires() {
+fn a_stopped_hadoop_zkfc_keeps_the_lock_until_its_session_expires() {
     WorkDir::run("failover.planned_stop.java", |root| {
         let server = Chroot::create()?;
         let mut controlled = Controlled::new(root, server.address(), Java, &Site::new())?;
@@ -119,7 +119,7 @@ fn javas_keeps_the_lock_until_its_session_expires() {
         controlled.await_active(0)?;
         let (znodes, stopped) = (controlled.znodes()?, Instant::now());
         controlled.controllers[0].terminate()?;
-        wait_until("the lock to be free", LIMIT, || {
+        wait_until("the lock to be free", WAIT_TIMEOUT, || {
             Ok(znodes.lock_holder()?.is_none().then_some(()))
         })?;
         let took = stopped.elapsed();
@@ -130,7 +130,7 @@ fn javas_keeps_the_lock_until_its_session_expires() {
 
 /// Waits until an overview shows this headline, three JournalNodes in sync, and Hadoop's ZKFC.
 fn ensure_seen(page: SocketAddrV4, headline: &str) -> Result<()> {
-    wait_until(headline, LIMIT, || {
+    wait_until(headline, WAIT_TIMEOUT, || {
         let overview = http_body(page, "/overview.json")?;
         let overview: Overview = serde_json::from_slice(&overview)?;
         let nameservice = &overview.nameservices[0];
@@ -151,7 +151,7 @@ fn replaced(cluster: &mut HaCluster, load: &Load) -> Result<()> {
         // active.
         load.await_more(30)?;
         cluster.controllers[0].signal(Signal::USR2)?;
-        let ended = cluster.controllers[0].daemon()?.await_exit(END_LIMIT)?;
+        let ended = cluster.controllers[0].daemon()?.await_exit(END_TIMEOUT)?;
         ensure!(ended.code() == Some(140), "{ended}");
         cluster.ensure_owned_by(0).context("the lock was not left")?;
         cluster.controllers[0].start()?;

@@ -13,7 +13,7 @@ use system_tests::versions::try_release;
 
 use crate::kinds::or_java;
 
-const LIMIT: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Checks that the overview reaches all servers with the tickets of the controller.
 fn ensure_seen(cluster: &HaCluster) -> Result<()> {
@@ -62,7 +62,7 @@ fn kerberos() {
         cluster.controllers[0].become_kind(or_java(Rust));
         cluster.recover(0)?;
         // Self-fencing polls the JournalNodes only once another controller could rely on the lease.
-        wait_until("the NameNode to be guarded", LIMIT, || {
+        wait_until("the NameNode to be guarded", WAIT_TIMEOUT, || {
             let log = cluster.controllers[1].logged()?;
             let is_guarded = log.contains("the NameNode is guarded") || or_java(Rust) == Java;
             Ok(is_guarded.then_some(()))

@@ -12,7 +12,7 @@ fn row<'a>(rows: &'a [CheckResult], subject: &str) -> &'a CheckResult {
 }
 
 #[tokio::test]
-async fn a_target_in_order_is_good_throughout_and_unharmed() {
+async fn a_correct_setup_passes_every_check_and_kills_nothing() {
     let case = Case::new();
     let (sshd, mut victim) = (case.sshd(), Victim::start().unwrap());
     let rows = sshfence(&sshd, case.options()).check(&target(victim.port())).await;
@@ -36,7 +36,7 @@ async fn a_user_without_permission_is_found_beforehand() {
 }
 
 #[tokio::test]
-async fn keys_login_and_tools_that_lack_are_found_beforehand() {
+async fn check_reports_bad_keys_failed_logins_and_missing_tools() {
     let case = Case::new();
     let locked =
         KeyPair::with_passphrase(case.path(), "locked", KeyKind::Ed25519, "secret").unwrap();
@@ -76,7 +76,7 @@ async fn a_run_directory_without_room_for_the_socket_is_found_beforehand() {
 }
 
 #[tokio::test]
-async fn no_process_on_the_port_leaves_permission_open() {
+async fn permission_is_doubtful_if_no_process_owns_the_port() {
     let case = Case::new();
     let sshd = case.sshd();
     let port = Victim::start().unwrap().port();

@@ -90,11 +90,11 @@ pub(crate) fn reason(report: &FenceReport) -> &str {
     }
 }
 
-const LIMIT: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Polls until `ready` has a value.
 pub(crate) fn wait_until<T>(what: &str, mut ready: impl FnMut() -> Option<T>) -> T {
-    process::wait_until(what, LIMIT, || Ok(ready())).unwrap()
+    process::wait_until(what, WAIT_TIMEOUT, || Ok(ready())).unwrap()
 }
 
 /// A zombie counts as gone: an orphan may stay one for a moment where no init reaps it.

@@ -36,7 +36,7 @@ async fn a_method_uses_the_existing_login() {
 }
 
 #[tokio::test]
-async fn a_login_that_failed_leaves_the_next_method_its_turn() {
+async fn a_failed_login_falls_through_to_the_next_method() {
     let case = Case::new();
     let sshd = Sshd::start(case.path(), &[]).unwrap();
     let methods = format!("sshfence(:{})\nshell(true)", sshd.port());
@@ -58,7 +58,7 @@ async fn an_sshd_that_allows_one_command_at_a_time_is_enough() {
 }
 
 #[tokio::test]
-async fn a_login_that_is_open_is_enough() {
+async fn a_prepared_login_fences_without_a_second_login() {
     let case = Case::new();
     let (sshd, mut victim) = (case.sshd(), Victim::start().unwrap());
     let (fencer, target) = (sshfence(&sshd, case.options()), target(victim.port()));
@@ -70,7 +70,7 @@ async fn a_login_that_is_open_is_enough() {
 }
 
 #[tokio::test]
-async fn a_login_that_answers_no_more_leaves_it_to_a_fresh_one() {
+async fn a_hung_login_is_replaced_by_a_fresh_login() {
     let case = Case::new();
     // The first command hangs.
     let script = format!(
@@ -106,7 +106,7 @@ async fn a_host_that_refuses_new_logins_is_fenced_through_the_open_one() {
 
 /// The prepared login hangs until its command timeout, which is longer than the test may take.
 #[tokio::test]
-async fn a_host_that_no_packet_reaches_leaves_the_next_method_its_turn_at_once() {
+async fn an_unreachable_host_falls_through_to_the_next_method_at_once() {
     let case = Case::new();
     let sshd = Sshd::forcing(case.path(), &[&case.key], &case.hanging_command()).unwrap();
     let mut options = case.options();
@@ -129,7 +129,7 @@ async fn a_host_that_no_packet_reaches_leaves_the_next_method_its_turn_at_once()
 
 /// A free port on the old machine says nothing about the machine that has the host name now.
 #[tokio::test]
-async fn a_login_on_the_machine_that_had_the_name_before_proves_nothing() {
+async fn a_login_to_the_hosts_previous_address_is_not_used() {
     let case = Case::new();
     let (sshd, mut victim) = (case.sshd(), Victim::start().unwrap());
     let (fencer, target) = (sshfence(&sshd, case.options()), target(victim.port()));
@@ -144,7 +144,7 @@ async fn a_login_on_the_machine_that_had_the_name_before_proves_nothing() {
 }
 
 #[tokio::test]
-async fn a_shell_that_waits_on_the_target_does_it_all() {
+async fn a_prepared_shell_fences_without_a_new_ssh_command() {
     let case = Case::new();
     // Every new command takes long, as with slow startup files.
     let script = "echo started; sh -c \"$SSH_ORIGINAL_COMMAND\"";
@@ -160,7 +160,7 @@ async fn a_shell_that_waits_on_the_target_does_it_all() {
 
 /// A key may have a forced command in `authorized_keys` that kills the NameNode.
 #[tokio::test]
-async fn a_command_that_belongs_to_the_key_runs_only_to_fence() {
+async fn a_forced_command_of_the_key_runs_only_when_fencing() {
     let case = Case::new();
     let (sshd, mut victim) = (case.sshd(), Victim::start().unwrap());
     let kill = format!("command=\"fuser -k -n tcp {}\" ", victim.port());

@@ -60,7 +60,7 @@ async fn fc_103_a_key_that_the_target_does_not_know_does_not_fence() {
 }
 
 #[tokio::test]
-async fn fc_103_what_is_wrong_with_a_key_is_said() {
+async fn fc_103_the_report_explains_an_unusable_key() {
     let case = Case::new();
     let (sshd, mut victim) = (case.sshd(), Victim::start().unwrap());
     let locked =
@@ -86,7 +86,7 @@ async fn fc_103_what_is_wrong_with_a_key_is_said() {
 }
 
 #[tokio::test]
-async fn fc_104_a_host_that_never_answers_costs_the_connect_timeout() {
+async fn fc_104_an_unresponsive_host_fails_at_the_connect_timeout() {
     let case = Case::new();
     // The kernel completes the connection, but no server ever answers.
     let hole = TcpListener::bind(("127.0.0.1", 0)).unwrap();
@@ -187,7 +187,7 @@ async fn accept_new_remembers_and_refuses_a_change() {
 }
 
 #[tokio::test]
-async fn strict_wants_the_key_beforehand() {
+async fn strict_requires_a_known_host_key() {
     let case = Case::new();
     let mut sshd = case.sshd();
     let file = case.path().join("known_hosts");

@@ -58,7 +58,7 @@ async fn fc_102_a_port_without_an_owner_is_fenced() {
 }
 
 /// Tests a single probe, both on a free port and on a port whose owner survives.
-async fn the_probe_answers(tools: &[&str], fakes: &str, name: &str) {
+async fn check_probe(tools: &[&str], fakes: &str, name: &str) {
     let case = Case::new();
     let bin = case.path().join("bin");
     // `fuser` exists but kills nothing, so the probe decides.
@@ -84,28 +84,28 @@ async fn the_probe_answers(tools: &[&str], fakes: &str, name: &str) {
 
 #[tokio::test]
 async fn fc_102_ss_alone_is_enough() {
-    the_probe_answers(&["ss"], "", "ss").await;
+    check_probe(&["ss"], "", "ss").await;
 }
 
 #[tokio::test]
 async fn fc_102_the_kernels_table_is_enough_without_ss_and_nc() {
-    the_probe_answers(&["sh"], "", "/proc/net/tcp").await;
+    check_probe(&["sh"], "", "/proc/net/tcp").await;
 }
 
 #[tokio::test]
 async fn fc_102_bash_is_enough_without_ss_and_nc() {
-    the_probe_answers(&["bash"], "", "bash's /dev/tcp").await;
+    check_probe(&["bash"], "", "bash's /dev/tcp").await;
 }
 
 #[tokio::test]
 async fn fc_102_nc_alone_is_enough() {
-    the_probe_answers(&["nc"], "", "nc").await;
+    check_probe(&["nc"], "", "nc").await;
 }
 
 /// An `ss` that lists nothing, as behind a filter, proves nothing; the next probe runs.
 #[tokio::test]
 async fn fc_102_a_probe_that_does_not_see_sshd_is_not_believed() {
-    the_probe_answers(&["sh"], "ss() { :; }; export -f ss;", "/proc/net/tcp").await;
+    check_probe(&["sh"], "ss() { :; }; export -f ss;", "/proc/net/tcp").await;
 }
 
 #[tokio::test]
@@ -162,7 +162,7 @@ async fn fc_103_without_fuser_ss_and_lsof_a_port_in_use_is_not_fenced() {
 }
 
 #[tokio::test]
-async fn fc_103_other_ends_of_fuser_do_not_fence() {
+async fn fc_103_unexpected_exit_statuses_of_fuser_do_not_fence() {
     let case = Case::new();
     for (end, output) in
         [("exit 126", "126"), ("exit 255", "255"), ("kill -KILL $$", "signal"), ("exit 3", "3")]
@@ -179,7 +179,7 @@ async fn fc_103_other_ends_of_fuser_do_not_fence() {
 }
 
 #[tokio::test]
-async fn fc_103_a_command_that_hangs_costs_the_deadline() {
+async fn fc_103_a_hung_command_fails_at_the_deadline() {
     let case = Case::new();
     // The command exits when the test's directory is deleted.
     let script = case.hanging_command();
@@ -193,7 +193,7 @@ async fn fc_103_a_command_that_hangs_costs_the_deadline() {
 }
 
 #[tokio::test]
-async fn fc_092_the_first_success_ends_the_list() {
+async fn fc_092_no_method_runs_after_the_first_success() {
     let case = Case::new();
     let (sshd, victim) = (case.sshd(), Victim::start().unwrap());
     let marker = case.path().join("ran");
@@ -207,7 +207,7 @@ async fn fc_092_the_first_success_ends_the_list() {
 }
 
 #[tokio::test]
-async fn fc_092_all_failing_is_not_fenced() {
+async fn fc_092_fencing_fails_if_every_method_fails() {
     let case = Case::new();
     let (sshd, victim) = (Sshd::start(case.path(), &[]).unwrap(), Victim::start().unwrap());
     let report = sshfence(&sshd, case.options()).fence(&target(victim.port())).await;

@@ -28,7 +28,7 @@ async fn fc_095_only_status_0_of_every_command_fences() {
 }
 
 #[tokio::test]
-async fn fc_095_standard_input_is_at_its_end() {
+async fn fc_095_standard_input_is_at_eof() {
     let report = run("if read -r line; then exit 1; fi").await;
     proof(&report);
 }
@@ -81,7 +81,7 @@ async fn dropping_kills_the_whole_group() {
 
 /// Hadoop's shell fencer took 60 s in this case.
 #[tokio::test]
-async fn a_child_in_the_background_that_holds_the_pipes_does_not_hold_us() {
+async fn a_background_child_that_holds_the_pipes_does_not_delay_fencing() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("pid");
     let started = Instant::now();

@@ -12,7 +12,7 @@ use system_tests::fuzz::{Mutation, TARGETS, Target};
 const MUTANTS: u64 = 50;
 
 #[test]
-fn every_input_of_the_corpora_keeps_the_rules() {
+fn every_corpus_input_passes_the_fuzz_checks() {
     for target in &TARGETS {
         let files = inputs(target);
         assert!(!files.is_empty(), "no corpus for {}", target.name);
@@ -23,7 +23,7 @@ fn every_input_of_the_corpora_keeps_the_rules() {
 }
 
 #[test]
-fn damaged_segments_keep_the_rules() {
+fn damaged_segments_pass_the_fuzz_checks() {
     let edits = Target::named("edits");
     for file in inputs(edits) {
         let content = read(&file);

@@ -118,7 +118,7 @@ fn every_page_that_the_sources_name_exists() {
 
 /// A code block with an unknown info string would be skipped silently by the test of the manual.
 #[test]
-fn every_block_says_what_it_is() {
+fn every_code_block_has_a_known_info_string() {
     let mut wrong = Vec::new();
     for document in documents() {
         let text = fs::read_to_string(&document).unwrap();
@@ -136,7 +136,7 @@ fn every_block_says_what_it_is() {
 /// `tests/behaviours.md` cites a file, a test name or its prefix, or a quoted case. A leading `…`
 /// stands for the previously cited file.
 #[test]
-fn every_proof_is_a_test() {
+fn every_test_cited_in_behaviours_exists() {
     let proof = Regex::new(r#"`([\w/]+\.rs|…)(?:::(\w+))?…?`|"(JN-[^"]+)""#).unwrap();
     let text = fs::read_to_string(root().join("tests/behaviours.md")).unwrap();
     let (mut wrong, mut source) = (Vec::new(), (String::new(), String::new()));

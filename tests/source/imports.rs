@@ -165,7 +165,7 @@ impl Crate {
     }
 
     /// Returns the files of an import cycle, if there is one.
-    fn find_ring(&self) -> Option<Vec<String>> {
+    fn find_cycle(&self) -> Option<Vec<String>> {
         let mut left: BTreeMap<_, _> = self.0.keys().map(|one| (one, self.needs(one))).collect();
         while let Some((&leaf, _)) = left.iter().find(|(_, needs)| needs.is_empty()) {
             left.remove(leaf);
@@ -193,7 +193,7 @@ fn top_module<'a>(module: &[String], path: &'a [String]) -> Option<&'a str> {
 }
 
 #[test]
-fn a_module_imports_only_what_stands_before_it() {
+fn a_module_imports_only_earlier_modules() {
     let mut wrong = BTreeSet::new();
     for (source, order) in ORDER {
         let (source, order) = (root().join(source), order.split(' ').collect::<Vec<_>>());
@@ -213,19 +213,19 @@ fn a_module_imports_only_what_stands_before_it() {
 }
 
 #[test]
-fn no_files_import_each_other_in_a_ring() {
+fn files_have_no_import_cycles() {
     for (source, _) in ORDER {
-        assert_eq!(Crate::read(&root().join(source)).find_ring(), None, "in {source}");
+        assert_eq!(Crate::read(&root().join(source)).find_cycle(), None, "in {source}");
     }
 }
 
 #[test]
-fn a_ring_is_found_behind_a_re_export() {
-    let ring_with = |b: &str| {
+fn a_cycle_is_found_through_a_re_export() {
+    let cycle_with = |b: &str| {
         let files = [("f", "pub use a::A as Old;"), ("f/a", "struct A(super::b::B);"), ("f/b", b)];
         let names = |module: &str| module.split('/').map(str::to_owned).collect();
-        Crate(files.map(|(module, text)| (names(module), Paths::parse(text))).into()).find_ring()
+        Crate(files.map(|(module, text)| (names(module), Paths::parse(text))).into()).find_cycle()
     };
-    assert_eq!(ring_with("use crate::f::Old; struct B(Old);").unwrap(), ["f/a", "f/b"]);
-    assert_eq!(ring_with("struct B(super::Shared);"), None);
+    assert_eq!(cycle_with("use crate::f::Old; struct B(Old);").unwrap(), ["f/a", "f/b"]);
+    assert_eq!(cycle_with("struct B(super::Shared);"), None);
 }

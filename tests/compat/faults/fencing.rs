@@ -8,13 +8,13 @@ use rustix::process::Signal;
 use system_tests::cluster::{Cluster, Load, NAMESERVICE};
 
 /// Time limit for the old NameNode to notice that it is fenced.
-const EXIT_LIMIT: Duration = Duration::from_secs(60);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// newEpoch twice, journal twice, heartbeat, start, finalize, purge, prepare and accept recovery.
 const WRITE_METHODS: usize = 10;
 
 /// nn1 is suspended while nn2 takes over in the middle of a segment. nn1 resumes, still believes
 /// that it is active, and receives a write. Then nn1 is restarted, and nn2 stays active.
-pub(super) fn fence_a_sleeper(cluster: &mut Cluster) -> Result<Load> {
+pub(super) fn fence_suspended_namenode(cluster: &mut Cluster) -> Result<Load> {
     let load = cluster.start_load("fenced")?;
     load.await_more(57)?;
     cluster.namenodes[0].signal(Signal::STOP)?;
@@ -24,7 +24,7 @@ pub(super) fn fence_a_sleeper(cluster: &mut Cluster) -> Result<Load> {
     let old = cluster.namenodes[0].uri();
     let written = cluster.client()?.mkdirs(&old, "/from-the-old-writer");
     ensure!(written.is_err(), "the old NameNode acknowledged a write");
-    let status = cluster.namenodes[0].daemon()?.await_exit(EXIT_LIMIT)?;
+    let status = cluster.namenodes[0].daemon()?.await_exit(EXIT_TIMEOUT)?;
     ensure!(!status.success(), "the old NameNode ended with {status}");
     load.await_more(100)?;
     load.stop()?;

@@ -20,7 +20,7 @@ enum Stop {
 }
 
 #[test]
-fn from_java_to_ours_and_back() {
+fn journalnodes_are_swapped_and_swapped_back_under_load() {
     WorkDir::run("hand_over", scenario);
 }
 
@@ -104,7 +104,7 @@ fn open_segments(cluster: &Cluster) -> Result<Vec<Option<u64>>> {
 }
 
 /// A NameNode aborts at the first flush that a majority does not accept.
-const ABORT_LIMIT: Duration = Duration::from_secs(60);
+const ABORT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The writer excludes a restarted Hadoop JournalNode until the next roll. The second restart
 /// therefore breaks the quorum, and the active NameNode nn2 aborts.
@@ -117,7 +117,7 @@ fn restart_java_within_a_segment(cluster: &mut Cluster) -> Result<()> {
     load.await_more(50)?;
     cluster.journalnodes[1].terminate()?;
     let namenode = cluster.namenodes[1].daemon()?;
-    let ended = wait_until("the active NameNode's end", ABORT_LIMIT, || namenode.exited())?;
+    let ended = wait_until("the active NameNode's end", ABORT_TIMEOUT, || namenode.exited())?;
     ensure!(!ended.success(), "{ended}");
     Ok(())
 }

@@ -10,11 +10,11 @@ use system_tests::hadoop::JournalNodeKind::Java;
 use system_tests::hadoop::{HdfsClient, JournalNode, http_body};
 use system_tests::process::{WorkDir, wait_until};
 
-use super::fencing::fence_a_sleeper;
+use super::fencing::fence_suspended_namenode;
 use crate::kinds::two_rust_one_java;
 
 /// The writer retries a restarted node within seconds.
-const READY_LIMIT: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 fn nothing_acknowledged_is_lost() {
@@ -29,7 +29,7 @@ fn nothing_acknowledged_is_lost() {
             let killed = kill_and_rejoin(&mut cluster, index);
             loads.push(killed.with_context(|| format!("jn{} is killed", index + 1))?);
         }
-        loads.push(fence_a_sleeper(&mut cluster).context("the active NameNode sleeps")?);
+        loads.push(fence_suspended_namenode(&mut cluster).context("the active NameNode sleeps")?);
         // By the end, no single node has every segment. A starting NameNode reads all segments, so
         // any two nodes that respond must have the complete log between them.
         loads.push(kill_writers(&mut cluster).context("the active NameNode is killed")?);
@@ -74,7 +74,7 @@ fn await_readiness(cluster: &Cluster, index: usize, ready: bool) -> Result<()> {
         return Ok(());
     }
     let what = format!("{} to say ready={ready}", node.name());
-    wait_until(&what, READY_LIMIT, || {
+    wait_until(&what, READY_TIMEOUT, || {
         // Any status but 200 is an error.
         let body = http_body(node.http_address(), "/ready");
         let in_step = body

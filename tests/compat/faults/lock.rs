@@ -22,7 +22,7 @@ const JOURNAL: &str = "shared";
 /// Hadoop's JournalNode respects the directory lock of `journalnode`, and vice versa.
 // JN-115
 #[test]
-fn the_second_of_two_kinds_is_refused() {
+fn a_second_journalnode_of_either_kind_cannot_lock_the_directory() {
     WorkDir::run("lock", |root| {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let mut holder = start(root, or_java(Rust))?;

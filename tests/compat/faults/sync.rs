@@ -11,11 +11,11 @@ use system_tests::process::{WorkDir, wait_until};
 use crate::kinds::two_rust_one_java;
 
 /// Long enough for a few sync rounds with every peer.
-const SYNC_LIMIT: Duration = Duration::from_secs(60);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(60);
 
 // JN-130, JN-137, JN-138, JN-139
 #[test]
-fn what_a_node_missed_comes_from_its_peers() {
+fn a_node_fetches_missed_segments_from_its_peers() {
     WorkDir::run("sync", |root| {
         let stores = KeyStores::make(root)?;
         let mut cluster = Cluster::builder(root)
@@ -64,7 +64,7 @@ fn miss_segments(cluster: &mut Cluster, index: usize) -> Result<()> {
     // The syncer only starts with the first request for its journal.
     cluster.roll()?;
     let dir = &cluster.journal_dirs()[index];
-    wait_until("the missed segments", SYNC_LIMIT, || {
+    wait_until("the missed segments", SYNC_TIMEOUT, || {
         let found = dir.ranges()?;
         Ok(missed.iter().all(|segment| found.contains(segment)).then_some(()))
     })

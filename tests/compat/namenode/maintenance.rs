@@ -11,7 +11,7 @@ use system_tests::process::{WorkDir, wait_until};
 
 use crate::kinds::two_rust_one_java;
 
-const PURGE_LIMIT: Duration = Duration::from_secs(90);
+const PURGE_TIMEOUT: Duration = Duration::from_secs(90);
 
 // JN-106, JN-150
 #[test]
@@ -99,7 +99,7 @@ fn checkpoint(cluster: &mut Cluster) -> Result<()> {
     load.stop_without_failures()?;
     // The standby's checkpoint reaches nn1, which then drops older segments on the JournalNodes.
     for dir in cluster.journal_dirs() {
-        wait_until("a purge of the oldest segments", PURGE_LIMIT, || {
+        wait_until("a purge of the oldest segments", PURGE_TIMEOUT, || {
             Ok(dir.finalized()?.first().is_none_or(|oldest| oldest.first > 1).then_some(()))
         })?;
     }

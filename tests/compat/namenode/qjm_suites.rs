@@ -27,7 +27,7 @@ use system_tests::process::{Launcher, WorkDir, run_to_end};
 
 use crate::kinds::or_java;
 
-const SUITE_LIMIT: Duration = Duration::from_secs(900);
+const SUITE_TIMEOUT: Duration = Duration::from_secs(900);
 const PACKAGE: &str = "org.apache.hadoop.hdfs.qjournal.client";
 
 // JN-151
@@ -67,7 +67,7 @@ fn suite(root: &Path, class: &str, left_out: &[&str]) -> Result<()> {
     let mut junit = junit_suite(&conf, &format!("{PACKAGE}.{class}"), left_out)?;
     // Hadoop's suites write below the folder they start in.
     junit.current_dir(root).env("JOURNALNODE_COMMAND", journalnode_command()?);
-    run_to_end(class, junit, &root.join("suite.log"), SUITE_LIMIT)
+    run_to_end(class, junit, &root.join("suite.log"), SUITE_TIMEOUT)
 }
 
 /// TestQuorumJournalManager turns TRACE on; its RPC dumps would be gigabytes.

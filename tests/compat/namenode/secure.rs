@@ -19,7 +19,7 @@ use crate::kinds::two_rust_one_java;
 const Q_JOURNAL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 const PROTECTION: &str = "hadoop.rpc.protection";
 /// Long enough for a few sync rounds with every peer.
-const SYNC_LIMIT: Duration = Duration::from_secs(60);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(60);
 
 // JN-029, JN-038
 #[test]
@@ -167,12 +167,12 @@ fn come_back_wiped(cluster: &mut Cluster) -> Result<()> {
     let log = cluster.journalnodes[1].daemon()?.log().to_owned();
     let waits =
         format!("cannot rejoin yet: the segment that starts at txid {open} is not finished");
-    wait_until("the reason to wait", SYNC_LIMIT, || {
+    wait_until("the reason to wait", SYNC_TIMEOUT, || {
         Ok(fs::read_to_string(&log)?.contains(&waits).then_some(()))
     })?;
     ensure!(!dir.current().exists(), "a member before segment {open} is finished");
     cluster.roll()?;
-    wait_until("it is formatted", SYNC_LIMIT, || {
+    wait_until("it is formatted", SYNC_TIMEOUT, || {
         Ok(dir.current().join("VERSION").exists().then_some(()))
     })?;
     ensure!(
@@ -209,7 +209,7 @@ fn tool(cluster: &Cluster, arguments: &[&str], tickets: Option<&Path>) -> Result
 /// Checks that unauthenticated callers and callers with the wrong principal are rejected.
 // JN-008, JN-035
 fn refuse_strangers(root: &Path, kdc: &Kdc, cluster: &Cluster) -> Result<()> {
-    let refusal = ask_without_proof(&cluster.journalnodes[0])?;
+    let refusal = call_unauthenticated(&cluster.journalnodes[0])?;
     ensure!(refusal.contains("SIMPLE authentication is not enabled.  Available:[KERBEROS]"));
 
     let nobody = tool(cluster, &["status"], Some(&root.join("no-tickets")))?;
@@ -238,7 +238,7 @@ fn refuse_strangers(root: &Path, kdc: &Kdc, cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-fn ask_without_proof(node: &JournalNode) -> Result<String> {
+fn call_unauthenticated(node: &JournalNode) -> Result<String> {
     let address = node.rpc_address();
     let target = Target::new(address.ip().to_string(), address.port());
     let client = Client::new(target, ClientOptions::new(Q_JOURNAL, 1, Some("hdfs".to_owned())));

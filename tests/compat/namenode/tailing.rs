@@ -22,13 +22,13 @@ const BACKLOG: u64 = 400;
 /// A smaller backlog that still needs several responses.
 const SHORT_BACKLOG: u64 = 120;
 const PERIOD: &str = "dfs.ha.tail-edits.period";
-const TAIL_LIMIT: Duration = Duration::from_secs(30);
-const CATCH_UP_LIMIT: Duration = Duration::from_secs(120);
+const TAIL_TIMEOUT: Duration = Duration::from_secs(30);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(120);
 /// A tailing NameNode logs this when a majority of the JournalNodes had a cache miss.
 const FELL_BACK: &str = "via RPC; falling back to streaming";
 
 #[test]
-fn a_standby_reads_the_open_segment() {
+fn a_standby_tails_the_in_progress_segment() {
     WorkDir::run("tailing", |root| {
         let mut cluster = Cluster::builder(root)
             .journalnodes(two_rust_one_java())
@@ -47,7 +47,7 @@ fn a_standby_reads_the_open_segment() {
         let ours = cluster.journalnodes[0].kind() == Rust;
         ensure!((by_rpc.fell_back == 0) == ours && (by_rpc.from_disk > 0) == ours, "{by_rpc:?}");
 
-        answer_seldom(&mut cluster)?;
+        lengthen_tailing_period(&mut cluster)?;
         let streamed =
             catch_up(root, &cluster, "http", SHORT_BACKLOG).context("far behind, asking seldom")?;
         // Neither cached nor from disk: only streaming is left.
@@ -67,7 +67,7 @@ fn follow(cluster: &mut Cluster) -> Result<()> {
         let path = format!("/open-{round}");
         cluster.mkdirs(&path)?;
         let standby = cluster.namenodes[1].uri();
-        wait_until(&format!("{path} at the standby"), TAIL_LIMIT, || {
+        wait_until(&format!("{path} at the standby"), TAIL_TIMEOUT, || {
             Ok(cluster.client()?.exists(&standby, &path)?.then_some(()))
         })?;
     }
@@ -89,7 +89,7 @@ fn follow(cluster: &mut Cluster) -> Result<()> {
 
 /// Restarts each `journalnode` with a tailing period of 12 s. With one response per period, such a
 /// standby would need minutes to catch up.
-fn answer_seldom(cluster: &mut Cluster) -> Result<()> {
+fn lengthen_tailing_period(cluster: &mut Cluster) -> Result<()> {
     let mut site = cluster.site().clone();
     site.set(PERIOD, "12s");
     for index in 0..3 {
@@ -148,7 +148,7 @@ fn write_backlog(cluster: &Cluster, name: &str, operations: u64) -> Result<Vec<L
 fn await_standby(cluster: &Cluster) -> Result<()> {
     let goal = cluster.namenodes[0].last_txid()?;
     let what = format!("the standby to reach txid {goal}");
-    wait_until(&what, CATCH_UP_LIMIT, || {
+    wait_until(&what, CATCH_UP_TIMEOUT, || {
         Ok((cluster.namenodes[1].last_txid()? >= goal).then_some(()))
     })
 }

@@ -15,9 +15,9 @@ use system_tests::process::{Daemon, Launcher, built_binary, wait_until};
 use super::tools::tool;
 
 /// Time limit for committed transactions to be printed.
-const FOLLOW_LIMIT: Duration = Duration::from_secs(60);
+const FOLLOW_TIMEOUT: Duration = Duration::from_secs(60);
 /// Time limit for an interrupted tool to end.
-const END_LIMIT: Duration = Duration::from_secs(10);
+const END_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Leaves nn1 killed, and nn2 active.
 pub(super) fn follow_a_failover(root: &Path, cluster: &mut Cluster) -> Result<()> {
@@ -67,7 +67,7 @@ impl Tail {
     /// Returns all lines by transaction, from 1 to at least `end`, each once and in order.
     fn until(&self, end: i64) -> Result<BTreeMap<i64, Value>> {
         let what = format!("transaction {end} in {}", self.output.display());
-        let lines = wait_until(&what, FOLLOW_LIMIT, || {
+        let lines = wait_until(&what, FOLLOW_TIMEOUT, || {
             let lines = self.lines()?;
             Ok(lines.last().is_some_and(|line| txid(line) >= end).then_some(lines))
         });
@@ -88,7 +88,7 @@ impl Tail {
 
     fn interrupt(mut self) -> Result<()> {
         self.daemon.signal(Signal::INT)?;
-        let status = self.daemon.await_exit(END_LIMIT)?;
+        let status = self.daemon.await_exit(END_TIMEOUT)?;
         ensure!(status.success(), "the tail ended with {status}");
         Ok(())
     }
@@ -101,7 +101,7 @@ fn txid(line: &Value) -> i64 {
 /// Expects both writers with their addresses, all segments, and the recovery at the failover.
 fn ensure_history(node: &str) -> Result<()> {
     // History events are written asynchronously.
-    let events = wait_until("both rolls and the failover in the history", FOLLOW_LIMIT, || {
+    let events = wait_until("both rolls and the failover in the history", FOLLOW_TIMEOUT, || {
         let (status, events) = tool(&["history", "--node", node, "--json", "--limit", "1000"])?;
         ensure!(status == 0, "history: {events:?}");
         let finalized = events.iter().filter(|event| event["what"] == "segment-finalized");
@@ -152,7 +152,7 @@ pub(super) fn heal_a_segment(cluster: &Cluster) -> Result<()> {
 
 fn held_everywhere(cluster: &Cluster) -> Result<String> {
     let dirs = cluster.journal_dirs();
-    wait_until("a finished segment on all nodes", FOLLOW_LIMIT, || {
+    wait_until("a finished segment on all nodes", FOLLOW_TIMEOUT, || {
         let others = [dirs[1].files()?, dirs[2].files()?];
         let here = dirs[0].finalized()?;
         let names = here.iter().rev().filter_map(|segment| segment.path.file_name());

@@ -21,10 +21,10 @@ const CLUSTER_ID: &str = "CID-quorum";
 /// `OP_START_LOG_SEGMENT`: the operation without a body.
 const OP_CODE: u8 = 24;
 /// Time limit for the slowest node to answer all requests.
-const SETTLE_LIMIT: Duration = Duration::from_secs(30);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
-fn each_client_continues_what_the_other_left() {
+fn rust_and_hadoop_clients_recover_each_others_segments() {
     WorkDir::run("quorum_client", scenario);
 }
 
@@ -77,7 +77,7 @@ impl Pair {
             writer.start_segment(TxId(11)).await?;
             write(&mut writer, 11, 11).await?;
             write(&mut writer, 12, 13).await?;
-            ensure!(writer.settle(SETTLE_LIMIT).await, "{:?}", writer.status());
+            ensure!(writer.settle(SETTLE_TIMEOUT).await, "{:?}", writer.status());
             Ok(())
         })
     }
@@ -97,7 +97,7 @@ impl Pair {
             ensure!(writer.epoch() == Epoch(4), "epoch {}", writer.epoch());
             ensure!(writer.next_txid() == Some(TxId(18)), "{:?}", writer.next_txid());
             segment(&mut writer, 18, 20).await?;
-            ensure!(writer.settle(SETTLE_LIMIT).await, "{:?}", writer.status());
+            ensure!(writer.settle(SETTLE_TIMEOUT).await, "{:?}", writer.status());
             let last = read_all(&reader).await?;
             ensure!(last == 20, "ours reads {last} transactions");
             Ok(())

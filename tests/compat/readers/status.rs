@@ -20,7 +20,7 @@ const FACTS: [&str; 7] = [
     "last_written_txid",
     "version",
 ];
-const FACTS_LIMIT: Duration = Duration::from_secs(60);
+const FACTS_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Ends with all JournalNodes stopped.
 pub(super) fn show_every_state(cluster: &mut Cluster) -> Result<()> {
@@ -28,7 +28,7 @@ pub(super) fn show_every_state(cluster: &mut Cluster) -> Result<()> {
     load.await_more(200)?;
     for _ in 0..5 {
         // Even in the middle of a write, no node may be reported as lagging.
-        ensure_all_in_step(cluster)?;
+        ensure_status_in_sync(cluster)?;
         load.await_more(50)?;
         cluster.roll()?;
     }
@@ -50,7 +50,7 @@ pub(super) fn show_every_state(cluster: &mut Cluster) -> Result<()> {
     cluster.roll()?;
     cluster.await_all_in_sync()?;
     load.await_more(50)?;
-    ensure_all_in_step(cluster)?;
+    ensure_status_in_sync(cluster)?;
     load.stop_without_failures()?;
     verify_at_rest(cluster)
 }
@@ -70,7 +70,7 @@ fn one_value(arguments: &[&str]) -> Result<(i32, Value)> {
     Ok((code, values.pop().context("no answer")?))
 }
 
-fn ensure_all_in_step(cluster: &Cluster) -> Result<()> {
+fn ensure_status_in_sync(cluster: &Cluster) -> Result<()> {
     let (code, seen) = status(cluster)?;
     ensure!(code == 0, "not all in step: {seen}");
     let quorum = &seen["quorums"][0];
@@ -85,7 +85,7 @@ fn ensure_all_in_step(cluster: &Cluster) -> Result<()> {
 
 /// Hadoop's `/jmx` may be ten seconds old (`MetricsSourceAdapter`), and may not show a writer yet.
 fn await_facts(cluster: &Cluster) -> Result<()> {
-    wait_until("all facts of all nodes", FACTS_LIMIT, || {
+    wait_until("all facts of all nodes", FACTS_TIMEOUT, || {
         let (_, seen) = status(cluster)?;
         let all = nodes(&seen["quorums"][0]);
         let knows = |shown: &Value| FACTS.iter().all(|key| !shown[*key].is_null());

@@ -15,10 +15,10 @@ use system_tests::process::{Launcher, WorkDir, built_binary, wait_until};
 use super::inspect::{follow_a_failover, heal_a_segment};
 use super::status::show_every_state;
 
-const LIMIT: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
-fn they_tell_what_the_nodes_do() {
+fn tools_report_the_state_of_the_journalnodes() {
     WorkDir::run("tools", |root| {
         let mut cluster = Cluster::builder(root)
             .journalnodes([Rust, Java, Java])
@@ -69,17 +69,17 @@ fn name_a_slow_disk(cluster: &mut Cluster, slow: &Path) -> Result<()> {
         let log = fs::read_to_string(&log)?;
         Ok(log.lines().find(|line| line.contains(text)).map(str::to_owned))
     };
-    let warned = wait_until("the disk is named", LIMIT, || printed("and is not done"))?;
+    let warned = wait_until("the disk is named", WAIT_TIMEOUT, || printed("and is not done"))?;
     let directory = cluster.journal_dirs()[0].root().display().to_string();
     ensure!(warned.contains(&directory) && warned.contains(" mounted at "), "{warned}");
-    wait_until("the metric shows it", LIMIT, || {
+    wait_until("the metric shows it", WAIT_TIMEOUT, || {
         let seconds =
             cluster.journalnodes[0].metric("journalnode_disk_stalled_seconds{journal=\"ns1\"}")?;
         Ok((seconds > 0.0).then_some(()))
     })?;
     load.await_more(100)?;
     fs::remove_file(slow)?;
-    wait_until("it is back", LIMIT, || printed("is done, after"))?;
+    wait_until("it is back", WAIT_TIMEOUT, || printed("is done, after"))?;
 
     load.await_more(50)?;
     load.stop_without_failures()?;

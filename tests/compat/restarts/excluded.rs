@@ -12,8 +12,8 @@ use system_tests::hadoop::{Release, Version, http_body};
 use system_tests::process::{Launcher, WorkDir, wait_until};
 
 use super::fixture::{
-    DELAYED, LIMIT, await_in_sync, await_logged, builder, conclude, ensure_tool, rolls, start_load,
-    times_logged, tool_through,
+    DELAYED, WAIT_TIMEOUT, await_in_sync, await_logged, builder, conclude, ensure_tool, rolls,
+    start_load, times_logged, tool_through,
 };
 
 #[test]
@@ -23,7 +23,7 @@ fn a_roll_is_requested_only_when_the_namenode_can_do_it() {
         cluster.bring_up()?;
         hand_over_without_a_roll(&mut cluster).context("hand-over")?;
         wait_for_safe_mode(&mut cluster).context("safe mode")?;
-        rejoin_with_an_empty_disk(&mut cluster, LIMIT).context("empty disk")?;
+        rejoin_with_an_empty_disk(&mut cluster, WAIT_TIMEOUT).context("empty disk")?;
         spare_an_idle_namenode(&mut cluster).context("no quorum")
     });
 }
@@ -43,7 +43,7 @@ fn wait_for_safe_mode(cluster: &mut Cluster) -> Result<()> {
     cluster.journalnodes[0].start()?;
     await_logged(&mut cluster.journalnodes[0], "cannot roll now: SafeModeException")?;
     cluster.client()?.dfsadmin(&["-fs", &active, "-safemode", "leave"])?;
-    await_in_sync(&cluster.journalnodes[0], LIMIT).map(drop)
+    await_in_sync(&cluster.journalnodes[0], WAIT_TIMEOUT).map(drop)
 }
 
 /// No client writes, so no request of a NameNode shows the node that it has lost the journal.
@@ -61,7 +61,7 @@ fn rejoin_with_an_empty_disk(cluster: &mut Cluster, limit: Duration) -> Result<(
         await_in_sync(&cluster.journalnodes[1], limit)?
     );
     ensure!(rolls(cluster)? == before + 2, "{} rolls", rolls(cluster)? - before);
-    wait_until("the node to have every segment", LIMIT, || {
+    wait_until("the node to have every segment", WAIT_TIMEOUT, || {
         Ok((dirs[1].ranges()? == dirs[2].ranges()?).then_some(()))
     })
 }
@@ -101,7 +101,7 @@ fn a_node_that_may_not_roll_says_so_and_its_peers_give_up_waiting() {
         let load = start_load(&cluster, "denied")?;
         cluster.journalnodes[0].terminate()?;
         cluster.journalnodes[0].start()?;
-        wait_until("three refused requests", LIMIT, || {
+        wait_until("three refused requests", WAIT_TIMEOUT, || {
             let log = fs::read_to_string(cluster.namenodes[0].log())?;
             Ok((log.matches("ClientProtocol.rollEdits from").count() >= 3).then_some(()))
         })?;
@@ -140,7 +140,7 @@ fn a_node_that_fails_every_write_requests_few_rolls() {
         node.terminate()?;
         node.launch_through(Launcher::through(["sh", "-c", r#"trap '' XFSZ; exec "$@""#, "sh"]));
         node.start()?;
-        await_in_sync(node, LIMIT)?;
+        await_in_sync(node, WAIT_TIMEOUT)?;
         // No file may reach the size of a new segment.
         let limit = Rlimit { current: Some(900_000), maximum: None };
         prlimit(Some(node.daemon()?.pid()), Resource::Fsize, limit)?;

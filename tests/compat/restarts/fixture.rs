@@ -7,7 +7,7 @@ use system_tests::cluster::{Cluster, ClusterBuilder, Load};
 use system_tests::hadoop::{JournalNode, add_tickets, http_body};
 use system_tests::process::{Launcher, built_binary, wait_until};
 
-pub(super) const LIMIT: Duration = Duration::from_secs(60);
+pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A JournalNode logs this when it waits for its peers before it exits.
 pub(super) const DELAYED: &str = "delaying the shutdown";
@@ -61,7 +61,7 @@ pub(super) fn times_logged(node: &mut JournalNode, text: &str) -> Result<usize> 
 
 pub(super) fn await_logged(node: &mut JournalNode, text: &str) -> Result<()> {
     let what = format!("{} to log {text:?}", node.name());
-    wait_until(&what, LIMIT, || Ok((times_logged(node, text)? > 0).then_some(())))
+    wait_until(&what, WAIT_TIMEOUT, || Ok((times_logged(node, text)? > 0).then_some(())))
 }
 
 /// Runs a tool with the site files and the launcher of a JournalNode, and returns its exit status and

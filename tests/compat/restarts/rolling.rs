@@ -11,8 +11,8 @@ use system_tests::kerberos::Kdc;
 use system_tests::process::{WorkDir, wait_until};
 
 use super::fixture::{
-    DELAYED, LIMIT, await_in_sync, await_logged, builder, conclude, ensure_tool, rolls, start_load,
-    times_logged,
+    DELAYED, WAIT_TIMEOUT, await_in_sync, await_logged, builder, conclude, ensure_tool, rolls,
+    start_load, times_logged,
 };
 
 const HADOOP_2_7: Release = Release { hadoop: Version(2, 7, 7), zookeeper: Version(3, 4, 13) };
@@ -84,12 +84,16 @@ fn kill_each(cluster: &mut Cluster) -> Result<()> {
         node.kill()?;
         load.await_more(5)?;
         node.spawn()?;
-        println!("{} was in sync {:.2?} after its start", node.name(), await_in_sync(node, LIMIT)?);
+        println!(
+            "{} was in sync {:.2?} after its start",
+            node.name(),
+            await_in_sync(node, WAIT_TIMEOUT)?
+        );
     }
     conclude(cluster, &load, "kill -9")?;
     // Far sooner than the syncer's interval.
     let dirs = cluster.journal_dirs();
-    wait_until("every node to have the segment that it missed", LIMIT, || {
+    wait_until("every node to have the segment that it missed", WAIT_TIMEOUT, || {
         let ranges = dirs.iter().map(|dir| dir.ranges()).collect::<Result<Vec<_>>>()?;
         Ok(ranges.iter().all(|one| *one == ranges[0]).then_some(()))
     })
@@ -112,7 +116,7 @@ fn restart_all_at_once(cluster: &mut Cluster) -> Result<()> {
     for _ in 0..ROUNDS {
         cluster.journalnodes.iter_mut().try_for_each(|node| node.daemon()?.signal(Signal::TERM))?;
         let mut stopping: Vec<_> = cluster.journalnodes.iter_mut().collect();
-        wait_until("every node to be restarted", LIMIT, || {
+        wait_until("every node to be restarted", WAIT_TIMEOUT, || {
             for index in (0..stopping.len()).rev() {
                 if stopping[index].daemon()?.exited()?.is_some() {
                     stopping.remove(index).spawn()?;
@@ -126,7 +130,7 @@ fn restart_all_at_once(cluster: &mut Cluster) -> Result<()> {
 }
 
 fn await_all_in_sync(cluster: &Cluster) -> Result<()> {
-    cluster.journalnodes.iter().try_for_each(|node| await_in_sync(node, LIMIT).map(drop))
+    cluster.journalnodes.iter().try_for_each(|node| await_in_sync(node, WAIT_TIMEOUT).map(drop))
 }
 
 /// A stopped NameNode leaves its segment open, so the nodes still seem to be needed.
@@ -166,7 +170,7 @@ fn restart_one_beside_hadoops(cluster: &mut Cluster) -> Result<()> {
     println!(
         "beside Hadoop's, {} was in sync after {:.2?}",
         node.name(),
-        await_in_sync(node, LIMIT)?
+        await_in_sync(node, WAIT_TIMEOUT)?
     );
     await_logged(node, "rolled the edit log at this node's request")?;
     conclude(cluster, &load, "beside Hadoop's")

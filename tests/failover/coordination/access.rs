@@ -11,15 +11,15 @@ use system_tests::process::WorkDir;
 use system_tests::zookeeper::{Logins, ZooKeeperServer};
 
 use crate::fixture::{
-    ACL, AUTH, JAVA_NN1, PARENT, block_on, create_all, formatted, known_after_an_interruption,
-    known_client, lock, secured, settings, with_server,
+    ACL, AUTH, JAVA_NN1, PARENT, authenticated_client, block_on, check_auth_after_reconnect,
+    create_all, formatted, lock, secured, settings, with_server,
 };
 use crate::zkfc::Zkfc;
 
 const SEVERAL: &str = "digest:other:nothing, digest:hdfs:secret";
 
 #[test]
-fn fc_013_only_the_one_with_the_credentials_takes_the_lock() {
+fn fc_013_taking_the_lock_requires_credentials() {
     with_server("failover-access-digest", async |server| {
         let lock = formatted(&secured(server.address(), ACL, SEVERAL)?).await?;
         let stranger = crate::fixture::lock(&settings(server.address()))?.open().await?;
@@ -31,7 +31,7 @@ fn fc_013_only_the_one_with_the_credentials_takes_the_lock() {
         known.create_lock(JAVA_NN1).await?;
         known.write_breadcrumb(JAVA_NN1, None).await?;
         ensure!(stranger.read_breadcrumb().await == Err(LockError::NoAuth));
-        only_hdfs(&known_client(server.address(), AUTH).await?, PARENT).await
+        only_hdfs(&authenticated_client(server.address(), AUTH).await?, PARENT).await
     });
 }
 
@@ -46,20 +46,20 @@ pub(crate) async fn only_hdfs(reader: &Client, parent: &str) -> Result<()> {
 }
 
 #[test]
-fn fc_012_an_empty_acl_leaves_all_to_the_creator() {
+fn fc_012_an_empty_acl_gives_access_only_to_the_creator() {
     with_server("failover-access-creator", async |server| {
         let lock = formatted(&secured(server.address(), "", AUTH)?).await?;
         let known = lock.open().await?;
         known.create_lock(JAVA_NN1).await?;
         known.write_breadcrumb(JAVA_NN1, None).await?;
-        only_hdfs(&known_client(server.address(), AUTH).await?, PARENT).await
+        only_hdfs(&authenticated_client(server.address(), AUTH).await?, PARENT).await
     });
 }
 
 #[test]
-fn fc_013_credentials_are_given_again_after_an_interruption() {
+fn fc_013_credentials_are_resent_after_a_reconnect() {
     with_server("failover-access-again", async |server| {
-        known_after_an_interruption(secured(server.address(), ACL, SEVERAL)?).await
+        check_auth_after_reconnect(secured(server.address(), ACL, SEVERAL)?).await
     });
 }
 
@@ -103,7 +103,7 @@ fn only_the_user_of_the_acl_takes_the_lock() {
     WorkDir::run("failover-sasl", |root| {
         let secure = Secure::start(root)?;
         block_on(async {
-            fc_017_the_login_configuration_of_javas_controller_is_used(&secure).await?;
+            fc_017_hadoops_jaas_configuration_is_used(&secure).await?;
             let known = formatted(&secure.settings("zkfc", "secret")?).await?.open().await?;
             known.create_lock(JAVA_NN1).await?;
             known.write_breadcrumb(JAVA_NN1, None).await?;
@@ -114,12 +114,12 @@ fn only_the_user_of_the_acl_takes_the_lock() {
                 ensure!(refused == Some(LockError::AuthFailed), "{stranger:?}: {refused:?}");
             }
             known.close().await;
-            known_after_an_interruption(secure.settings("zkfc", "secret")?).await
+            check_auth_after_reconnect(secure.settings("zkfc", "secret")?).await
         })
     });
 }
 
-async fn fc_017_the_login_configuration_of_javas_controller_is_used(secure: &Secure) -> Result<()> {
+async fn fc_017_hadoops_jaas_configuration_is_used(secure: &Secure) -> Result<()> {
     let controller = |file: &Path| {
         let file = file.display().to_string();
         let keys = [("dfs.ha.zkfc.rs.zookeeper.jaas-file", file.as_str())];

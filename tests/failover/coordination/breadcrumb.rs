@@ -17,10 +17,10 @@ const PATH: &str = "/hadoop-ha/ns1/ActiveBreadCrumb";
 const ATTEMPTS: usize = 5;
 /// Hadoop's ZKFC always waits one second between attempts, so it stays below this total.
 const WITHOUT_BACK_OFF: Duration = Duration::from_secs(1 + 2 + 4 + 8);
-const LIMIT: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
-fn ours_knows_itself_and_fences_a_namenode_that_is_not_configured() {
+fn zkfc_rs_recognizes_its_own_breadcrumb_and_fences_an_unconfigured_namenode() {
     WorkDir::run("failover.breadcrumb", |root| {
         let server = Chroot::create()?;
         let (mut cluster, itself) = spelled_differently(root, &server, Rust)?;
@@ -28,7 +28,7 @@ fn ours_knows_itself_and_fences_a_namenode_that_is_not_configured() {
         leave(&cluster, "nn9")?;
         cluster.controllers[0].start()?;
         // nn9 has the address of nn1, so it is the same NameNode under another name.
-        wait_until("the failover from nn9", LIMIT, || {
+        wait_until("the failover from nn9", WAIT_TIMEOUT, || {
             let log = cluster.controllers[0].logged()?;
             Ok(log.contains("failover from ns1/nn9 to ns1/nn1 done").then_some(()))
         })?;
@@ -37,7 +37,7 @@ fn ours_knows_itself_and_fences_a_namenode_that_is_not_configured() {
 }
 
 #[test]
-fn javas_fences_itself_and_never_pauses_for_longer() {
+fn hadoop_zkfc_fences_its_own_namenode_and_never_backs_off() {
     WorkDir::run("failover.breadcrumb_java", |root| {
         let server = Chroot::create()?;
         let (mut cluster, itself) = spelled_differently(root, &server, Java)?;
@@ -45,7 +45,7 @@ fn javas_fences_itself_and_never_pauses_for_longer() {
         leave(&cluster, "nn9")?;
         cluster.controllers[0].start()?;
         let await_failures = |count| {
-            wait_until(&format!("failure {count}"), LIMIT, || {
+            wait_until(&format!("failure {count}"), WAIT_TIMEOUT, || {
                 let log = cluster.controllers[0].logged()?;
                 let failures = log.matches("Exception handling the winning of election").count();
                 Ok((failures >= count).then_some(()))

@@ -8,7 +8,8 @@ use failover::coordination::{AclEntry, LockService};
 use system_tests::process::{PortLease, built_binary};
 
 use crate::fixture::{
-    ACL, AUTH, JAVA_NN1, PARENT, client, create_all, known_client, settings, with_server, world,
+    ACL, AUTH, JAVA_NN1, PARENT, authenticated_client, client, create_all, settings, with_server,
+    world,
 };
 use crate::zkfc::{Zkfc, output_of};
 
@@ -40,7 +41,7 @@ fn fc_009_fc_045_fc_046_format_as_java_does() {
 }
 
 #[test]
-fn fc_011_what_others_keep_in_zookeeper_stays() {
+fn fc_011_format_keeps_the_znodes_of_other_applications() {
     with_server("failover-format-others", async |server| {
         let zookeeper = client(server.address()).await?;
         let others = [
@@ -80,7 +81,7 @@ fn fc_010_the_acl_of_shared_ancestors_changes_only_on_demand() {
 }
 
 #[test]
-fn fc_010_as_java_the_acl_of_ancestors_is_set_where_asked_for() {
+fn fc_010_format_can_set_ancestor_acls_like_hadoop() {
     with_server("failover-format-acl-java", async |server| {
         let zookeeper = client(server.address()).await?;
         zookeeper.create("/hadoop-ha", b"", &world(), CreateMode::Persistent).await?;
@@ -90,7 +91,7 @@ fn fc_010_as_java_the_acl_of_ancestors_is_set_where_asked_for() {
             ("dfs.ha.zkfc.rs.format.set-ancestor-acls", "true"),
         ];
         Zkfc::of_nn1(server.address(), &keys)?.stderr(0, &["-formatZK"], "").await?;
-        let zookeeper = known_client(server.address(), AUTH).await?;
+        let zookeeper = authenticated_client(server.address(), AUTH).await?;
         let (acl, _) = zookeeper.get_acl("/hadoop-ha").await?;
         ensure!(acl.len() == 1 && acl[0].scheme == "digest", "{acl:?}");
         Ok(())
@@ -116,7 +117,7 @@ fn a_held_lock_is_cleared_only_when_forced_twice() {
 }
 
 #[test]
-fn fc_003_a_chroot_is_where_everything_goes_and_must_be_there() {
+fn fc_003_the_chroot_must_exist_and_contains_all_znodes() {
     with_server("failover-format-chroot", async |server| {
         let zookeeper = client(server.address()).await?;
         let controller = Zkfc::of_nn1(format!("{}/root", server.address()), &[])?;
@@ -134,7 +135,7 @@ fn fc_003_a_chroot_is_where_everything_goes_and_must_be_there() {
 }
 
 #[test]
-fn fc_044_an_unknown_argument_ends_with_1_after_zookeeper_was_reached() {
+fn fc_044_an_unknown_argument_exits_with_1_after_connecting_to_zookeeper() {
     with_server("failover-format-usage", async |server| {
         let controller = Zkfc::of_nn1(server.address(), &[])?;
         for arguments in [&["-format"][..], &["-formatZK", "-now"]] {
@@ -148,7 +149,7 @@ fn fc_044_an_unknown_argument_ends_with_1_after_zookeeper_was_reached() {
 }
 
 #[test]
-fn fc_050_what_is_wrong_first_decides_the_status() {
+fn fc_050_the_first_error_determines_the_exit_status() {
     let nobody = PortLease::take().unwrap();
     let status = |more: &[(&str, &str)], arguments: &[&str]| {
         let controller = Zkfc::of_nn1(nobody.address(), more).unwrap();
@@ -181,7 +182,7 @@ fn completions_are_a_script_and_manual_pages_are_files() {
 }
 
 #[test]
-fn fc_043_help_reads_nothing() {
+fn fc_043_help_needs_no_configuration() {
     let nowhere = "/does/not/exist";
     for (arguments, answer) in [
         (&["-h"][..], "-formatZK"),

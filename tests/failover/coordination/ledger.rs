@@ -11,7 +11,8 @@ use system_tests::zookeeper::ZooKeeperEnsemble;
 use tokio::time::timeout;
 
 use crate::fixture::{
-    AUTH, JAVA_NN1, PARENT, PATIENCE, formatted, known_client, protected, settings, with_server,
+    AUTH, EVENT_TIMEOUT, JAVA_NN1, PARENT, authenticated_client, formatted, protected, settings,
+    with_server,
 };
 
 pub(crate) fn failover(at_ms: u64) -> FailoverRecord {
@@ -42,7 +43,7 @@ async fn persist<T>(request: impl AsyncFn() -> Result<T, LedgerError>) -> Result
 }
 
 /// Returns a confirmation for the current breadcrumb.
-async fn word(session: &ZooKeeperSession) -> Result<Confirmation> {
+async fn current_confirmation(session: &ZooKeeperSession) -> Result<Confirmation> {
     let znodes = session.znodes();
     let breadcrumb = znodes.read(&znodes.paths().breadcrumb).await?.context("a breadcrumb")?;
     Ok(Confirmation {
@@ -74,7 +75,7 @@ fn the_history_is_bounded_and_the_latest_comes_first() {
 }
 
 #[test]
-fn controllers_that_record_at_a_time_lose_nothing() {
+fn concurrent_history_writes_lose_no_record() {
     with_server("failover-ledger-writers", async |server| {
         let lock = formatted(&settings(server.address())).await?;
         let (one, other) = (lock.open().await?, lock.open().await?);
@@ -100,7 +101,7 @@ pub(super) async fn a_pause_reaches_a_second_client_and_outlives_the_first(
     let tool = lock.open().await?;
     tool.ledger().pause(paused("disks")).await?;
     tool.close().await;
-    let standing = timeout(PATIENCE, waiting).await???;
+    let standing = timeout(EVENT_TIMEOUT, waiting).await???;
     ensure!(standing.paused == Some(paused("disks")), "{standing:?}");
     let leader = ensemble.leader()?;
     ensemble.server(leader).kill()?;
@@ -114,23 +115,23 @@ pub(super) async fn a_pause_reaches_a_second_client_and_outlives_the_first(
     let resume = async || tool.ledger().resume().await;
     ensure!(persist(resume).await? && !persist(resume).await?);
     let change = async || controller.ledger().changed(standing.clone()).await;
-    let seen = timeout(PATIENCE, persist(change)).await??;
+    let seen = timeout(EVENT_TIMEOUT, persist(change)).await??;
     ensure!(seen == Standing::default(), "{seen:?}");
     Ok(())
 }
 
 #[test]
-fn a_word_is_taken_by_one_winner_and_never_for_a_later_active() {
+fn a_confirmation_is_used_once_and_never_for_a_later_active() {
     with_server("failover-ledger-word", async |server| {
         let lock = formatted(&settings(server.address())).await?;
         let (tool, winner, loser) = (lock.session().await?, lock.open().await?, lock.open().await?);
         winner.write_breadcrumb(JAVA_NN1, None).await?;
-        tool.ledger().confirm_fenced(word(&tool).await?).await?;
+        tool.ledger().confirm_fenced(current_confirmation(&tool).await?).await?;
         let (a, b) = (winner.ledger(), loser.ledger());
         let (a, b) = tokio::join!(a.take_confirmation(0), b.take_confirmation(0));
         ensure!(a?.is_some() != b?.is_some(), "exactly one takes it");
 
-        let old = word(&tool).await?;
+        let old = current_confirmation(&tool).await?;
         tool.ledger().confirm_fenced(old.clone()).await?;
         winner.delete_breadcrumb(0).await?;
         winner.write_breadcrumb(JAVA_NN1, None).await?;
@@ -150,7 +151,7 @@ fn fc_012_the_ledger_has_the_acl_of_the_lock() {
         let stranger = crate::fixture::lock(&settings(server.address()))?.open().await?;
         ensure!(stranger.ledger().resume().await.is_err(), "a stranger cannot resume");
         ensure!(stranger.ledger().pause(paused("mine")).await.is_err());
-        let reader = known_client(server.address(), AUTH).await?;
+        let reader = authenticated_client(server.address(), AUTH).await?;
         for path in ["zkfc-rs", "zkfc-rs/paused"] {
             let (acl, _) = reader.get_acl(&format!("{PARENT}/{path}")).await?;
             ensure!(acl.len() == 1 && acl[0].scheme == "digest", "{path}: {acl:?}");

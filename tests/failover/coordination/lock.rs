@@ -10,7 +10,8 @@ use failover::types::ActiveNode;
 use system_tests::process::PortLease;
 
 use crate::fixture::{
-    JAVA_NN1, Listened, PARENT, TIMEOUT, block_on, client, formatted, settings, with_server, world,
+    JAVA_NN1, ObservedSession, PARENT, TIMEOUT, block_on, client, formatted, settings, with_server,
+    world,
 };
 
 #[test]
@@ -24,11 +25,11 @@ fn fc_018_a_first_connect_fails_within_the_session_timeout() {
 }
 
 #[test]
-fn fc_037_a_closed_session_gives_the_lock_to_the_waiting_one() {
+fn fc_037_closing_a_session_releases_the_lock_at_once() {
     with_server("failover-lock-close", async |server| {
         let lock = formatted(&settings(server.address())).await?;
-        let one = Listened::open(&lock).await?;
-        let mut two = Listened::open(&lock).await?;
+        let one = ObservedSession::open(&lock).await?;
+        let mut two = ObservedSession::open(&lock).await?;
         ensure!(one.session.timeout() == TIMEOUT);
         one.session.create_lock(JAVA_NN1).await?;
         ensure!(one.owns_lock().await?);
@@ -48,11 +49,11 @@ fn fc_037_a_closed_session_gives_the_lock_to_the_waiting_one() {
 }
 
 #[test]
-fn a_dropped_session_gives_the_lock_back_too() {
+fn a_dropped_session_releases_the_lock() {
     with_server("failover-lock-drop", async |server| {
         let lock = formatted(&settings(server.address())).await?;
         let one = lock.open().await?;
-        let mut two = Listened::open(&lock).await?;
+        let mut two = ObservedSession::open(&lock).await?;
         one.create_lock(JAVA_NN1).await?;
         two.session.stat_lock().await?;
         drop(one);
@@ -61,10 +62,10 @@ fn a_dropped_session_gives_the_lock_back_too() {
 }
 
 #[test]
-fn each_change_of_the_lock_is_reported_once_per_look() {
+fn a_lock_watch_reports_each_change_once() {
     with_server("failover-lock-watch", async |server| {
         let lock = formatted(&settings(server.address())).await?;
-        let mut watching = Listened::open(&lock).await?;
+        let mut watching = ObservedSession::open(&lock).await?;
         let path = format!("{PARENT}/ActiveStandbyElectorLock");
         let operator = client(server.address()).await?;
         // Several calls must set only a single watch.

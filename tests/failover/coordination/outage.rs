@@ -12,39 +12,38 @@ use system_tests::zookeeper::{Gate, ZooKeeperEnsemble, ZooKeeperServer};
 
 use super::ledger::a_pause_reaches_a_second_client_and_outlives_the_first;
 use crate::fixture::{
-    JAVA_NN1, Listened, PATIENCE, TIMEOUT, block_on, formatted, protected, settings, with_server,
+    EVENT_TIMEOUT, JAVA_NN1, ObservedSession, TIMEOUT, block_on, formatted, protected, settings,
+    with_server,
 };
 
 /// The session timeout. A starting server already counts it down before it accepts clients.
 const SESSION: Duration = Duration::from_secs(6);
 
 #[test]
-fn one_server_is_stopped_killed_and_gone() {
+fn sessions_handle_a_suspended_restarted_or_dead_server() {
     WorkDir::run("failover-outage", |root: &Path| {
         let mut server = ZooKeeperServer::new("zookeeper", root)?;
         server.start()?;
         block_on(async {
-            a_server_that_was_stopped_decides_when_it_continues(&mut server)
+            a_resumed_server_decides_whether_the_session_expired(&mut server)
                 .await
                 .context("stopped")?;
             fc_028_a_short_outage_is_reported_and_the_watch_survives_it(&mut server)
                 .await
                 .context("killed and back")?;
-            fc_021_a_server_that_is_back_after_many_timeouts_finds_the_lock_where_it_was(
-                &mut server,
-            )
-            .await
-            .context("back after many timeouts")?;
-            fc_037_closing_while_cut_off_does_not_hang(&mut server).await.context("gone")
+            fc_021_the_lock_survives_an_outage_of_several_session_timeouts(&mut server)
+                .await
+                .context("back after many timeouts")?;
+            fc_037_closing_while_disconnected_does_not_hang(&mut server).await.context("gone")
         })
     });
 }
 
-async fn a_server_that_was_stopped_decides_when_it_continues(
+async fn a_resumed_server_decides_whether_the_session_expired(
     server: &mut ZooKeeperServer,
 ) -> Result<()> {
     let lock = formatted(&settings(server.address())).await?;
-    let mut holder = Listened::open(&lock).await?;
+    let mut holder = ObservedSession::open(&lock).await?;
     holder.session.create_lock(JAVA_NN1).await?;
     server.pause()?;
     holder.expect(SessionEvent::Disconnected).await?;
@@ -66,8 +65,8 @@ async fn fc_028_a_short_outage_is_reported_and_the_watch_survives_it(
 ) -> Result<()> {
     let settings = ZooKeeperSettings { session_timeout: SESSION, ..settings(server.address()) };
     let lock = formatted(&settings).await?;
-    let mut holder = Listened::open(&lock).await?;
-    let mut waiting = Listened::open(&lock).await?;
+    let mut holder = ObservedSession::open(&lock).await?;
+    let mut waiting = ObservedSession::open(&lock).await?;
     holder.session.create_lock(JAVA_NN1).await?;
     waiting.session.stat_lock().await?;
     server.kill()?;
@@ -82,12 +81,12 @@ async fn fc_028_a_short_outage_is_reported_and_the_watch_survives_it(
     waiting.expect(SessionEvent::LockDeleted).await
 }
 
-async fn fc_021_a_server_that_is_back_after_many_timeouts_finds_the_lock_where_it_was(
+async fn fc_021_the_lock_survives_an_outage_of_several_session_timeouts(
     server: &mut ZooKeeperServer,
 ) -> Result<()> {
     let settings = ZooKeeperSettings { session_timeout: SESSION, ..settings(server.address()) };
     let lock = formatted(&settings).await?;
-    let mut holder = Listened::open(&lock).await?;
+    let mut holder = ObservedSession::open(&lock).await?;
     holder.session.create_lock(JAVA_NN1).await?;
     ensure!(holder.owns_lock().await?);
     server.kill()?;
@@ -106,9 +105,11 @@ async fn fc_021_a_server_that_is_back_after_many_timeouts_finds_the_lock_where_i
     Ok(())
 }
 
-async fn fc_037_closing_while_cut_off_does_not_hang(server: &mut ZooKeeperServer) -> Result<()> {
+async fn fc_037_closing_while_disconnected_does_not_hang(
+    server: &mut ZooKeeperServer,
+) -> Result<()> {
     let lock = formatted(&settings(server.address())).await?;
-    let mut holder = Listened::open(&lock).await?;
+    let mut holder = ObservedSession::open(&lock).await?;
     holder.session.create_lock(JAVA_NN1).await?;
     server.kill()?;
     holder.expect(SessionEvent::Disconnected).await?;
@@ -124,8 +125,8 @@ fn fc_030_a_session_that_the_server_expired_is_over() {
         let gate = Gate::before(server.address())?;
         let lock = formatted(&settings(server.address())).await?;
         let behind = crate::fixture::lock(&settings(gate.address()))?;
-        let mut cut_off = Listened::open(&behind).await?;
-        let mut waiting = Listened::open(&lock).await?;
+        let mut cut_off = ObservedSession::open(&behind).await?;
+        let mut waiting = ObservedSession::open(&lock).await?;
         cut_off.session.create_lock(JAVA_NN1).await?;
         waiting.session.stat_lock().await?;
         gate.shut();
@@ -143,11 +144,11 @@ fn fc_030_a_session_that_the_server_expired_is_over() {
 }
 
 #[test]
-fn a_short_cut_keeps_session_and_lock() {
+fn a_short_partition_keeps_the_session_and_the_lock() {
     with_server("failover-outage-cut", async |server| {
         let gate = Gate::before(server.address())?;
         let lock = formatted(&settings(gate.address())).await?;
-        let mut holder = Listened::open(&lock).await?;
+        let mut holder = ObservedSession::open(&lock).await?;
         holder.session.create_lock(JAVA_NN1).await?;
         for _ in 0..3 {
             gate.shut();
@@ -168,7 +169,7 @@ pub(super) async fn fc_021_a_lost_leader_and_a_lost_majority_cost_no_session(
     ensemble: &mut ZooKeeperEnsemble,
 ) -> Result<()> {
     let lock = formatted(&protected(ensemble.quorum())?).await?;
-    let mut holder = Listened::open(&lock).await?;
+    let mut holder = ObservedSession::open(&lock).await?;
     holder.session.create_lock(JAVA_NN1).await?;
     a_pause_reaches_a_second_client_and_outlives_the_first(ensemble, &lock).await?;
     settle(&mut holder).await?;
@@ -188,8 +189,8 @@ pub(super) async fn fc_021_a_lost_leader_and_a_lost_majority_cost_no_session(
 }
 
 /// Waits until the holder is connected to a quorum, and checks that it still holds the lock.
-async fn settle(holder: &mut Listened) -> Result<()> {
-    let deadline = tokio::time::Instant::now() + PATIENCE;
+async fn settle(holder: &mut ObservedSession) -> Result<()> {
+    let deadline = tokio::time::Instant::now() + EVENT_TIMEOUT;
     loop {
         match holder.session.stat_lock().await {
             Ok(owner) => {

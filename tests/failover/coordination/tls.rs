@@ -58,7 +58,7 @@ impl Secure {
 
 /// All TLS checks share a single server.
 #[test]
-fn fc_016_tls_to_a_server_that_knows_its_clients() {
+fn fc_016_mutual_tls_to_zookeeper_works() {
     WorkDir::run("failover-tls", |root| {
         let secure = Secure::start(root)?;
         let other = Authority::new(&root.join("other"), "other")?;

@@ -15,9 +15,9 @@ use system_tests::zookeeper::{Chroot, Gate, ZooKeeperEnsemble, ZooKeeperServer};
 use super::outage::fc_021_a_lost_leader_and_a_lost_majority_cost_no_session;
 use crate::fixture::block_on;
 use crate::namenode::{Controlled, SESSION};
-use crate::process::tools::see_and_steer;
+use crate::process::tools::check_operator_tools;
 
-const LIMIT: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// All checks that need several servers share a single ensemble.
 #[test]
@@ -28,7 +28,7 @@ fn a_lost_leader_and_a_lost_majority_cost_no_failover() {
         let mut controlled = Controlled::new(root, ensemble.quorum(), Rust, &Site::new())?;
         controlled.start()?;
         let session = controlled.znodes()?.lock_session()?;
-        block_on(see_and_steer(&mut ensemble)).context("tools")?;
+        block_on(check_operator_tools(&mut ensemble)).context("tools")?;
         let lost = fc_021_a_lost_leader_and_a_lost_majority_cost_no_session(&mut ensemble);
         block_on(lost).context("sessions")?;
         controlled.await_active(0)?;
@@ -48,7 +48,7 @@ fn freeze(ensemble: &mut ZooKeeperEnsemble, controlled: &Controlled) -> Result<(
     (0..3).try_for_each(|voter| ensemble.server(voter).resume())?;
     // For one session timeout, the standby leaves the lock to the active NameNode's controller.
     sleep(SESSION);
-    wait_until("the lock to be held", LIMIT, || {
+    wait_until("the lock to be held", WAIT_TIMEOUT, || {
         Ok(controlled.znodes()?.lock_session()?.is_some().then_some(()))
     })
 }
@@ -64,7 +64,7 @@ fn ensure_both_take_part(controlled: &mut Controlled, active: usize) -> Result<(
 
 // FC-019
 #[test]
-fn ours_waits_for_it_and_takes_part_again() {
+fn zkfc_rs_waits_for_zookeeper_and_rejoins_the_election() {
     WorkDir::run("failover.zookeeper_gone", |root| {
         let mut server = ZooKeeperServer::new("zookeeper", root)?;
         server.start()?;
@@ -73,17 +73,17 @@ fn ours_waits_for_it_and_takes_part_again() {
         server.kill()?;
         // The restart makes the controller leave the election and then try to rejoin.
         controlled.restart_namenode(0)?;
-        wait_until("a complaint", LIMIT, || {
+        wait_until("a complaint", WAIT_TIMEOUT, || {
             let log = controlled.controllers[0].logged()?;
             Ok(log.contains("cannot open a ZooKeeper session").then_some(()))
         })?;
         server.start()?;
         let one_active = || Ok((0..2).find(|index| controlled.is_active(*index)));
-        let active = wait_until("an active NameNode", LIMIT, one_active)?;
+        let active = wait_until("an active NameNode", WAIT_TIMEOUT, one_active)?;
         controlled.await_active(active)?;
 
         lose_data(root, &mut server)?;
-        wait_until("the active NameNode to be noticed", LIMIT, || {
+        wait_until("the active NameNode to be noticed", WAIT_TIMEOUT, || {
             let log = controlled.controllers[active].logged()?;
             Ok(log.contains("this NameNode is active: creating the znode").then_some(()))
         })?;
@@ -94,7 +94,7 @@ fn ours_waits_for_it_and_takes_part_again() {
 }
 
 #[test]
-fn javas_ends_and_leaves_its_namenode_alone() {
+fn hadoop_zkfc_exits_without_zookeeper_and_leaves_its_namenode_standby() {
     WorkDir::run("failover.zookeeper_gone_java", |root| {
         let server = Chroot::create()?;
         let gate = Gate::before(server.address())?;
@@ -106,7 +106,7 @@ fn javas_ends_and_leaves_its_namenode_alone() {
         controlled.await_active(0)?;
         gate.shut();
         controlled.restart_namenode(0)?;
-        let ended = controlled.controllers[0].daemon()?.await_exit(LIMIT)?;
+        let ended = controlled.controllers[0].daemon()?.await_exit(WAIT_TIMEOUT)?;
         ensure!(!ended.success(), "{ended}");
         ensure!(controlled.states(0) == [Standby], "{:?}", controlled.states(0));
         Ok(())

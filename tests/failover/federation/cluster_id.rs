@@ -7,14 +7,14 @@ use system_tests::hadoop::Site;
 use system_tests::process::{Daemon, wait_until};
 
 use super::ensure_contains;
-use super::fixture::{Federation, LIMIT, SHARED_EDITS, User};
+use super::fixture::{Federation, SHARED_EDITS, User, WAIT_TIMEOUT};
 
 /// Both nameservices were new, and were bootstrapped at the same time.
 pub(super) fn check_agreement(cluster: &Federation) -> Result<()> {
     let id = cluster.hosts[0].info("ClusterId")?;
     for host in &cluster.hosts {
         ensure!(host.info("ClusterId")? == id, "{} has another cluster ID", host.nameservice);
-        wait_until("the DataNode to register", LIMIT, || {
+        wait_until("the DataNode to register", WAIT_TIMEOUT, || {
             Ok((host.info("LiveNodes")? != "{}").then_some(()))
         })?;
     }
@@ -67,7 +67,7 @@ fn chosen_id(cluster: &Federation, user: &User, options: &str) -> Result<String>
     let log = tempfile::NamedTempFile::new_in(&cluster.root)?;
     let command = user.command(&format!("zkfc-rs bootstrap --hdfs echo {options}"))?;
     let bootstrap = Daemon::spawn("bootstrap", command, log.path())?;
-    let id = wait_until("the format", LIMIT, || {
+    let id = wait_until("the format", WAIT_TIMEOUT, || {
         let text = fs::read_to_string(log.path())?;
         let id = text.split_once("-format -clusterId ").and_then(|(_, rest)| rest.split_once(' '));
         Ok(id.map(|(id, _)| id.to_owned()))

@@ -17,7 +17,7 @@ use system_tests::zookeeper::ZooKeeperEnsemble;
 
 use crate::first_start::write_hdfs_command;
 
-pub(super) const LIMIT: Duration = Duration::from_secs(120);
+pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 pub(super) const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
 
 const DATANODE: &str = "org.apache.hadoop.hdfs.server.datanode.DataNode";
@@ -46,7 +46,7 @@ impl Host {
 
     pub(super) fn await_state(&self, state: &str) -> Result<()> {
         let what = format!("{}/{} to be {state}", self.nameservice, self.namenode.id());
-        wait_until(&what, LIMIT, || Ok((self.namenode.state()? == state).then_some(())))
+        wait_until(&what, WAIT_TIMEOUT, || Ok((self.namenode.state()? == state).then_some(())))
     }
 
     /// Returns an attribute of the bean `NameNodeInfo`.
@@ -161,14 +161,16 @@ impl Federation {
         }
         let address = self.router_port.address();
         let router = self.daemons.last_mut().context("no Router")?;
-        router.await_ready("serving", LIMIT, || Ok(Some(TcpStream::connect(address).map(drop)?)))
+        router.await_ready("serving", WAIT_TIMEOUT, || {
+            Ok(Some(TcpStream::connect(address).map(drop)?))
+        })
     }
 
     fn bootstrap_and_start(&mut self, hosts: [usize; 2]) -> Result<()> {
         let runs = hosts.map(|index| self.hosts[index].spawn_bootstrap());
         for (index, run) in hosts.into_iter().zip(runs) {
             let mut run = run?;
-            let status = run.await_exit(LIMIT)?;
+            let status = run.await_exit(WAIT_TIMEOUT)?;
             ensure!(status.success(), run.explain(anyhow::anyhow!("bootstrap: {status}")));
             self.hosts[index].namenode.spawn(&[])?;
         }

@@ -7,7 +7,7 @@ use std::fs;
 use std::net::SocketAddrV4;
 
 use anyhow::{Context, Result, ensure};
-use fixture::{Federation, LIMIT};
+use fixture::{Federation, WAIT_TIMEOUT};
 use serde_json::Value;
 use system_tests::hadoop::{HdfsClient, http_body};
 use system_tests::inspect::JournalDir;
@@ -44,14 +44,17 @@ fn two_nameservices_share_a_cluster_id_and_are_judged_separately() {
 
 fn check_status(cluster: &Federation) -> Result<()> {
     let alice = cluster.alice();
-    let text = wait_until("a healthy cluster", LIMIT, || alice.run(0, "zkfc-rs status").map(Some))?;
+    let text =
+        wait_until("a healthy cluster", WAIT_TIMEOUT, || alice.run(0, "zkfc-rs status").map(Some))?;
     ensure_contains(&text, &["ns1", "ns2", ROUTER_NOTE])?;
     ensure_no_false_alarm(&text)?;
     ensure_healthy(&alice.json(0, "zkfc-rs status --json")?)
 }
 
 fn check_observer(observer: SocketAddrV4) -> Result<()> {
-    wait_until("a healthy overview", LIMIT, || ensure_healthy(&overview(observer)?).map(Some))?;
+    wait_until("a healthy overview", WAIT_TIMEOUT, || {
+        ensure_healthy(&overview(observer)?).map(Some)
+    })?;
     let metrics = metrics(observer)?;
     ensure_contains(&metrics, &[&safe_mode_metric("ns1", 0), &safe_mode_metric("ns2", 0)])?;
     ensure!(!metrics.contains(r#"nameservice="routers""#), "the Router has metrics:\n{metrics}");
@@ -134,13 +137,15 @@ fn check_safe_mode(
     ensure_contains(&text, &["is active, but in safe mode.", "turned on manually"])?;
     ensure_ok(&alice.json(1, "zkfc-rs status --json")?, "ns2")?;
     for server in [observer, cluster.hosts[0].controller.http_address()?] {
-        wait_until("the metric of safe mode", LIMIT, || {
+        wait_until("the metric of safe mode", WAIT_TIMEOUT, || {
             ensure_contains(&metrics(server)?, &[&safe_mode_metric("ns1", 1)]).map(Some)
         })?;
     }
     ensure_contains(&metrics(observer)?, &[&safe_mode_metric("ns2", 0)])?;
     client.dfsadmin(&["-fs", &active, "-safemode", "leave"])?;
-    wait_until("a healthy cluster", LIMIT, || alice.run(0, "zkfc-rs status").map(|_| Some(())))
+    wait_until("a healthy cluster", WAIT_TIMEOUT, || {
+        alice.run(0, "zkfc-rs status").map(|_| Some(()))
+    })
 }
 
 /// Without its controller, the health of a NameNode is known only to the superuser.
@@ -186,7 +191,7 @@ fn check_lost_quorum(cluster: &mut Federation, client: &HdfsClient) -> Result<()
         JournalDir::await_in_sync(&journals)?;
     }
     let controller = cluster.hosts[3].controller.http_address()?;
-    wait_until("the controller of ns2 to report the lost quorum of ns1", LIMIT, || {
+    wait_until("the controller of ns2 to report the lost quorum of ns1", WAIT_TIMEOUT, || {
         let overview = overview(controller)?;
         let verdict = &nameservice(&overview, "ns1")?["verdict"];
         let is_lost = verdict["margins"]["journalnodes"]["working"].as_u64().is_some_and(|n| n < 2);

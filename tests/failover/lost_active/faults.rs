@@ -14,7 +14,7 @@ use system_tests::zookeeper::Gate;
 use crate::kinds::rust;
 use crate::process::health::Watch;
 
-const FENCED_LIMIT: Duration = Duration::from_secs(10);
+const FENCED_TIMEOUT: Duration = Duration::from_secs(10);
 
 const POLL_TOLERANCE: Duration = Duration::from_secs(1);
 
@@ -38,7 +38,7 @@ fn kill_active(root: &Path) -> Result<()> {
 }
 
 #[test]
-fn the_other_one_takes_over_after_each_fault() {
+fn the_standby_becomes_active_after_each_fault() {
     WorkDir::run("failover.faults", |root| {
         let mut cluster = HaCluster::builder(root, &rust()).build()?;
         let gate = Gate::before(cluster.coordination.quorum())?;
@@ -47,12 +47,12 @@ fn the_other_one_takes_over_after_each_fault() {
         cluster.controllers[0].configure(&behind)?;
         cluster.bring_up()?;
         let mut watch = Watch::start(&cluster.namenodes[1])?;
-        watch.see_it_frozen(&cluster.namenodes[1]).context("a frozen standby")?;
+        watch.freeze_and_await_report(&cluster.namenodes[1]).context("a frozen standby")?;
 
         let load = cluster.start_load("faults")?;
         take_over(&mut cluster, &load, 0, "session", |cluster| session(cluster, &gate))?;
         take_over(&mut cluster, &load, 1, "both", |cluster| both(cluster, &mut watch))?;
-        watch.see_it_back().context("a restarted standby")?;
+        watch.await_recovery().context("a restarted standby")?;
         take_over(&mut cluster, &load, 0, "stall", |cluster| stall(cluster, &load))?;
         take_over(&mut cluster, &load, 1, "controller_kill", controller_kill)?;
         frozen(&mut cluster).context("frozen")?;
@@ -96,7 +96,7 @@ fn session(cluster: &mut HaCluster, gate: &Gate) -> Result<()> {
 // FC-107
 fn both(cluster: &mut HaCluster, watch: &mut Watch) -> Result<()> {
     cluster.controllers[1].kill()?;
-    watch.see_it_killed(&mut cluster.namenodes[1])
+    watch.kill_and_await_report(&mut cluster.namenodes[1])
 }
 
 /// The active's controller is suspended for longer than its session timeout, and then resumed.
@@ -128,7 +128,7 @@ fn frozen(cluster: &mut HaCluster) -> Result<()> {
     cluster.namenodes[0].signal(Signal::STOP)?;
     cluster.await_active(1)?;
     // The NameNode could not be asked to step down, so sshfence must have killed it.
-    let ended = cluster.namenodes[0].daemon()?.await_exit(FENCED_LIMIT)?;
+    let ended = cluster.namenodes[0].daemon()?.await_exit(FENCED_TIMEOUT)?;
     ensure!(!ended.success(), "the frozen NameNode ended with {ended}");
     Ok(())
 }
@@ -145,7 +145,7 @@ pub(crate) fn refusing(root: &Path) -> String {
 pub(crate) fn fence_refused(
     root: &Path,
     cluster: &mut HaCluster,
-    look: impl FnOnce() -> Result<()>,
+    while_blocked: impl FnOnce() -> Result<()>,
 ) -> Result<()> {
     let load = cluster.start_load("refused")?;
     let breadcrumb = cluster.znodes()?.breadcrumb()?;
@@ -155,7 +155,7 @@ pub(crate) fn fence_refused(
     wait_until("three refusals", Duration::from_secs(60), || {
         Ok((fs::read_to_string(root.join("asked"))?.lines().count() >= 3).then_some(()))
     })?;
-    look()?;
+    while_blocked()?;
     ensure!(cluster.namenodes[1].state()? == "standby", "active without fencing");
     ensure!(cluster.znodes()?.breadcrumb()? == breadcrumb, "the breadcrumb was swept");
     let shortest = killed.elapsed();

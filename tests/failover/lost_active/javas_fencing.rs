@@ -20,7 +20,7 @@ const NOBODY_WITHOUT_NC: &str = "fuser() { /usr/bin/fuser \"$@\"; }; export -f f
     /bin/bash -c \"$SSH_ORIGINAL_COMMAND\"";
 
 /// Longer than all attempts of a run.
-const LIMIT: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs Hadoop's sshfence with each key, and returns the results in order.
 fn javas_sshfence(root: &Path, sshd: &Sshd, port: u16, keys: &[&KeyPair]) -> Result<Vec<String>> {
@@ -30,7 +30,7 @@ fn javas_sshfence(root: &Path, sshd: &Sshd, port: u16, keys: &[&KeyPair]) -> Res
         let mut command = java(&Launcher::here(), &conf, "SshFence")?;
         command.arg(format!("root:{}", sshd.port())).arg(port.to_string());
         command.args(keys.iter().map(|key| key.private()));
-        Daemon::spawn("sshfence", command, &log)?.await_exit(LIMIT)
+        Daemon::spawn("sshfence", command, &log)?.await_exit(WAIT_TIMEOUT)
     };
     // Hadoop's sshfence attaches to a command only after starting it, and hangs if a short command
     // has already exited. Retry once in that case.
@@ -90,7 +90,7 @@ fn java_fences_with_one_of_five_kinds_of_keys() {
 }
 
 #[test]
-fn java_believes_that_it_fenced_a_process_that_lives() {
+fn java_reports_success_although_the_process_survives() {
     WorkDir::run("failover-javas-false-fence", |root| {
         let key = KeyPair::generate(root, "key", KeyKind::EcdsaPem)?;
         let sshd = Sshd::forcing(root, &[&key], NOBODY_WITHOUT_NC)?;

@@ -19,11 +19,11 @@ use system_tests::ssh::KeyKind;
 use crate::kinds;
 
 const NAMESERVICE: &str = "hdfs://nsd1907";
-const LIMIT: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// The key that lets a silent host count as fenced.
 const SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
 /// With a long write timeout, the old active still tries to write its edits after the partition.
-const WRITE_LIMIT: &str = "dfs.qjournal.write-txns.timeout.ms";
+const WRITE_TIMEOUT_KEY: &str = "dfs.qjournal.write-txns.timeout.ms";
 /// The key that lets a controller suspend its NameNode when their host is partitioned.
 const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";
 /// The controller logs this when it kills a superseded NameNode.
@@ -32,10 +32,10 @@ const KILLED: &str = "killing the NameNode: the JournalNodes have promised";
 /// Uses Hadoop's JournalNodes, because `zkfc-rs` must be able to get evidence from them too.
 // FC-042, FC-103, FC-111
 #[test]
-fn a_lost_host_is_replaced_by_evidence_by_a_word_and_when_it_is_back() {
+fn lost_host_fails_over_on_evidence_confirmation_or_return() {
     WorkDir::run("failover.lost_host", |root| {
         let mut site = impatient();
-        site.set(SILENCE, "8s").set(WRITE_LIMIT, 120_000).set(SELF_FENCING, false);
+        site.set(SILENCE, "8s").set(WRITE_TIMEOUT_KEY, 120_000).set(SELF_FENCING, false);
         // A single DNS name resolves to all three JournalNodes, for NameNodes and controllers
         // alike.
         site.set("dfs.namenode.shared.edits.dir", format!("qjournal://{JOURNALS}:8485/nsd1907"))
@@ -46,19 +46,19 @@ fn a_lost_host_is_replaced_by_evidence_by_a_word_and_when_it_is_back() {
         let load = Load::start(hosts.client(), "hole", NAMESERVICE, &root.join("hole.acked"))?;
         load.await_more(50)?;
         ensure_javas_journalnodes_are_seen(&hosts).context("overview")?;
-        evidence_stands_in_for_a_person_with_javas_journalnodes(&mut hosts, &load)
+        evidence_from_hadoop_journalnodes_replaces_fencing(&mut hosts, &load)
             .context("evidence")?;
         // Processes that start from now on have neither of the two settings.
         let file = hosts.conf().join("hdfs-site.xml");
         let text = fs::read_to_string(&file)?;
-        fs::write(&file, text.replace(SILENCE, "unused").replace(WRITE_LIMIT, "unused"))?;
+        fs::write(&file, text.replace(SILENCE, "unused").replace(WRITE_TIMEOUT_KEY, "unused"))?;
         await_standby(&mut hosts, "nn01", "nn1")?;
         hosts.client().fail_over("nn2", "nn1")?;
-        a_person_may_vouch_for_a_lost_host(&mut hosts, &load).context("vouched")?;
+        confirm_fenced_unblocks_the_failover(&mut hosts, &load).context("vouched")?;
         await_standby(&mut hosts, "nn01", "nn1")?;
         a_lost_host_blocks_the_failover_until_it_is_back(&mut hosts).context("back")?;
         await_standby(&mut hosts, "nn02", "nn2")?;
-        a_dead_name_server_makes_no_second_active(&mut hosts).context("names")?;
+        a_dns_outage_causes_no_split_brain(&mut hosts).context("names")?;
         conclude(&hosts, &load, "nn02")
     });
 }
@@ -66,7 +66,7 @@ fn a_lost_host_is_replaced_by_evidence_by_a_word_and_when_it_is_back() {
 /// sshfence is the only fencing method, and it cannot reach the host. See
 /// `failover/src/self_fencing`.
 #[test]
-fn a_namenode_that_is_cut_off_is_stopped_by_its_controller() {
+fn a_partitioned_namenode_is_suspended_by_its_controller() {
     WorkDir::run("failover.self_fencing", |root| {
         let mut hosts = UserHosts::create(root, KeyKind::EcdsaPem, &impatient())?;
         let patient = ["-D", "ipc.client.rpc-timeout.ms=0"];
@@ -105,7 +105,7 @@ fn a_namenode_that_is_cut_off_is_stopped_by_its_controller() {
 /// joins the election briefly before it is killed.
 fn await_lease_after_the_kill(hosts: &UserHosts) -> Result<()> {
     let log = hosts.lab.host("nn01")?.log("zkfc");
-    wait_until("nn1 to rejoin the election, and nn2 to have a lease", LIMIT, || {
+    wait_until("nn1 to rejoin the election, and nn2 to have a lease", WAIT_TIMEOUT, || {
         let log = fs::read_to_string(&log)?;
         let has_rejoined = log.rfind("the NameNode is standby") > log.rfind(KILLED);
         Ok((has_rejoined && hosts.has_lease("nn02")?).then_some(()))
@@ -118,7 +118,7 @@ fn ensure_javas_journalnodes_are_seen(hosts: &UserHosts) -> Result<()> {
     hosts.client().dfsadmin(&["-fs", "hdfs://nn01:8020", "-rollEdits"])?;
     let page = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 8029);
     // A node may still be busy with the roll at the first poll.
-    wait_until("three nodes of Java's in step", LIMIT, || {
+    wait_until("three nodes of Java's in step", WAIT_TIMEOUT, || {
         let overview = hosts.lab.host("nn02")?.inside(|| http_body(page, "/overview.json"))?;
         let overview: Overview = serde_json::from_slice(&overview)?;
         let journal = &overview.nameservices[0].journal;
@@ -133,7 +133,7 @@ fn ensure_javas_journalnodes_are_seen(hosts: &UserHosts) -> Result<()> {
 
 /// No operator is needed. The old active survives behind the broken network, and aborts at the
 /// first edit that reaches its JournalNodes again.
-fn evidence_stands_in_for_a_person_with_javas_journalnodes(
+fn evidence_from_hadoop_journalnodes_replaces_fencing(
     hosts: &mut UserHosts,
     load: &Load,
 ) -> Result<()> {
@@ -147,7 +147,7 @@ fn evidence_stands_in_for_a_person_with_javas_journalnodes(
     hosts.await_namenode_end("nn01", "is less than the last promised epoch")
 }
 
-fn a_person_may_vouch_for_a_lost_host(hosts: &mut UserHosts, load: &Load) -> Result<()> {
+fn confirm_fenced_unblocks_the_failover(hosts: &mut UserHosts, load: &Load) -> Result<()> {
     cut_until_stuck(hosts, "nn01", "nn02", "nn2")?;
     hosts.tool("nn02", &["confirm-fenced", "nn1", "--yes", "--reason", "cut"])?;
     hosts.await_state("nn2", "active")?;
@@ -156,7 +156,7 @@ fn a_person_may_vouch_for_a_lost_host(hosts: &mut UserHosts, load: &Load) -> Res
     load.await_more(30)?;
     hosts.lab.heal("nn01")?;
     // The old active either learns that it was replaced, or aborts because its edits are rejected.
-    wait_until("nn1 not to be active", LIMIT, || {
+    wait_until("nn1 not to be active", WAIT_TIMEOUT, || {
         let output = hosts.client().haadmin(&["-getServiceState", "nn1"]);
         Ok((!output.is_ok_and(|state| state.contains("active"))).then_some(()))
     })
@@ -172,7 +172,7 @@ fn a_lost_host_blocks_the_failover_until_it_is_back(hosts: &mut UserHosts) -> Re
 
 /// The fencing method always reports success, so the old active must be asked to step down, however
 /// long the DNS lookup takes.
-fn a_dead_name_server_makes_no_second_active(hosts: &mut UserHosts) -> Result<()> {
+fn a_dns_outage_causes_no_split_brain(hosts: &mut UserHosts) -> Result<()> {
     let file = hosts.conf().join("hdfs-site.xml");
     let text = fs::read_to_string(&file)?;
     fs::write(&file, text.replace("<value>sshfence<", "<value>shell(/bin/true)<"))?;
@@ -203,7 +203,7 @@ fn cut_until_stuck(hosts: &mut UserHosts, lost: &str, other: &str, id: &str) -> 
 
 /// Waits until a NameNode is standby. Restarts the NameNode if it has exited.
 fn await_standby(hosts: &mut UserHosts, name: &str, id: &str) -> Result<()> {
-    wait_until(&format!("{id} to be standby"), LIMIT, || {
+    wait_until(&format!("{id} to be standby"), WAIT_TIMEOUT, || {
         if !hosts.is_running(name, UserProcess::NameNode)? {
             hosts.start_namenode(name)?;
         }

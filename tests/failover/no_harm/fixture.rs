@@ -5,7 +5,7 @@ use system_tests::compare::{Daemons, Outcome, Schedule, Testbed, TimedFault};
 use system_tests::hadoop::Site;
 use system_tests::process::WorkDir;
 
-pub(super) const LIMIT: Duration = Duration::from_secs(120);
+pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The controller logs this for every suspension.
 pub(super) const SUSPENDED: &str = "sent SIGSTOP to the NameNode";

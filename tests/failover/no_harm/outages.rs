@@ -10,7 +10,7 @@ use system_tests::hadoop::{FailoverControllerKind, Site};
 use system_tests::process::wait_until;
 
 use super::fixture::{
-    LIMIT, SUSPENDED, ensure_logged, ensure_unharmed, idle, on_testbed, run_unharmed,
+    SUSPENDED, WAIT_TIMEOUT, ensure_logged, ensure_unharmed, idle, on_testbed, run_unharmed,
 };
 
 /// Both services fail at once, and return at these seconds.
@@ -87,7 +87,7 @@ fn nothing_is_suspended_during_a_pause_or_next_to_hadoops_zkfc() {
         testbed.hosts.tool(standby, &["pause"])?;
         testbed.hosts.await_logged(active, "self-fencing: automatic failover is paused")?;
         ensure_never_suspended(testbed)?;
-        wait_until("the pause to end", LIMIT, || {
+        wait_until("the pause to end", WAIT_TIMEOUT, || {
             testbed.hosts.tool(standby, &["resume"]).map(Some)
         })?;
         testbed.recover()?;
@@ -95,7 +95,7 @@ fn nothing_is_suspended_during_a_pause_or_next_to_hadoops_zkfc() {
         testbed.hosts.end(standby, UserProcess::Controller)?;
         testbed.hosts.start_controller(standby, FailoverControllerKind::Java)?;
         testbed.hosts.await_logged(standby, "to standby state")?;
-        wait_until("the lease to end", LIMIT, || {
+        wait_until("the lease to end", WAIT_TIMEOUT, || {
             Ok((!testbed.hosts.has_lease(active)?).then_some(()))
         })?;
         ensure_never_suspended(testbed)

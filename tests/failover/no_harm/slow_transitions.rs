@@ -14,7 +14,7 @@ use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::Site;
 use system_tests::process::{WorkDir, wait_until};
 
-use super::fixture::{LIMIT, ensure_logged, ensure_unharmed, on_testbed, run_unharmed};
+use super::fixture::{WAIT_TIMEOUT, ensure_logged, ensure_unharmed, on_testbed, run_unharmed};
 
 fn slow(transition_seconds: u64, trigger: Fault) -> Schedule {
     Schedule { is_busy: true, transition_seconds, faults: vec![TimedFault(trigger, 1..2)] }
@@ -112,11 +112,11 @@ fn log_a_million_edits(testbed: &mut Testbed) -> Result<()> {
     testbed.recover()?;
     let request = testbed.hosts.lab.host(testbed.host(Active))?.var_hadoop().join("edits-to-log");
     fs::write(&request, "1000000")?;
-    wait_until("a million edits", LIMIT * 2, || Ok((!request.exists()).then_some(())))
+    wait_until("a million edits", WAIT_TIMEOUT * 2, || Ok((!request.exists()).then_some(())))
 }
 
 #[test]
-fn a_ready_standby_wins_against_one_in_safe_mode_which_wins_alone() {
+fn a_standby_in_safe_mode_only_wins_if_no_other_standby_is_ready() {
     WorkDir::run("failover.no_harm.safe_mode", |root| {
         let mut cluster = HaCluster::builder(root, &[Rust; 3]).build()?;
         cluster.bring_up()?;

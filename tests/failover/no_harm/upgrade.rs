@@ -13,7 +13,7 @@ use system_tests::ha::UserProcess;
 use system_tests::hadoop::Site;
 use system_tests::process::{built_binary, wait_until};
 
-use super::fixture::{LIMIT, ensure_logged, idle, on_testbed};
+use super::fixture::{WAIT_TIMEOUT, ensure_logged, idle, on_testbed};
 
 #[test]
 fn controllers_are_upgraded_and_downgraded_without_a_failover() {
@@ -43,7 +43,7 @@ fn controllers_are_upgraded_and_downgraded_without_a_failover() {
 fn reload(testbed: &mut Testbed, role: Role, binary: &Path) -> Result<()> {
     let (host, hosts) = (testbed.host(role), &mut testbed.hosts);
     hosts.signal(host, UserProcess::Controller, Signal::USR2)?;
-    wait_until("the controller to exit", LIMIT, || {
+    wait_until("the controller to exit", WAIT_TIMEOUT, || {
         Ok((!hosts.is_running(host, UserProcess::Controller)?).then_some(()))
     })?;
     let log = hosts.lab.host(host)?.log("zkfc");

@@ -18,19 +18,19 @@ use system_tests::process::{PortLease, wait_until};
 use system_tests::zookeeper::Chroot;
 use tempfile::TempDir;
 
-use crate::fixture::{PATIENCE, lock, settings, with_server};
+use crate::fixture::{EVENT_TIMEOUT, lock, settings, with_server};
 use crate::zkfc::Zkfc;
 
 /// Hadoop's stop scripts send SIGKILL after this time.
-const STOP_LIMIT: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The controller of a NameNode that does not run, with an RPC port of its own.
-struct Lonely {
+struct LoneController {
     controller: Zkfc,
     port: PortLease,
 }
 
-impl Lonely {
+impl LoneController {
     async fn formatted(server: &Chroot, methods: &str) -> Result<Self> {
         let lonely = Self::new(server, methods)?;
         lonely.controller.stderr(0, &["-formatZK"], "").await?;
@@ -56,7 +56,7 @@ impl Lonely {
         let child = command.stdin(Stdio::null()).stderr(log).spawn()?;
         let address = self.port.address();
         let running = Running(child);
-        wait_until("the RPC port is open", PATIENCE, || Ok(TcpStream::connect(address).ok()))?;
+        wait_until("the RPC port is open", EVENT_TIMEOUT, || Ok(TcpStream::connect(address).ok()))?;
         Ok(running)
     }
 }
@@ -84,10 +84,10 @@ impl Drop for Running {
 }
 
 #[test]
-fn fc_052_without_a_way_to_fence_it_ends_with_4() {
+fn fc_052_without_a_fencing_method_the_controller_exits_with_4() {
     with_server("failover-daemon-fencer", async |server| {
         for methods in ["", "# later", "sshfence()", "org.example.Fencer"] {
-            let lonely = Lonely::new(&server, methods)?;
+            let lonely = LoneController::new(&server, methods)?;
             lonely.controller.stderr(0, &["-formatZK", "-force"], "").await?;
             let text = lonely.controller.stderr(4, &[], "").await?;
             ensure!(text.contains("dfs.ha.fencing.methods"), "{text}");
@@ -98,9 +98,9 @@ fn fc_052_without_a_way_to_fence_it_ends_with_4() {
 
 /// Hadoop's ZKFC also logs in to Kerberos at this point.
 #[test]
-fn fc_088_a_controller_that_cannot_prove_its_identity_does_not_start() {
+fn fc_088_a_controller_that_cannot_log_in_to_kerberos_does_not_start() {
     with_server("failover-daemon-kerberos", async |server| {
-        let mut lonely = Lonely::formatted(&server, "shell(true)").await?;
+        let mut lonely = LoneController::formatted(&server, "shell(true)").await?;
         lonely.controller.set("dfs.namenode.kerberos.principal", "nn/_HOST@HADOOP.TEST")?;
         lonely.controller.set("dfs.namenode.keytab.file", "/no/such.keytab")?;
         for (value, says) in [("kerberos", "/no/such.keytab"), ("kerbros", "simple or kerberos")] {
@@ -117,7 +117,7 @@ fn fc_088_a_controller_that_cannot_prove_its_identity_does_not_start() {
 #[test]
 fn fc_053_a_second_controller_of_the_namenode_never_joins() {
     with_server("failover-daemon-port", async |server| {
-        let lonely = Lonely::formatted(&server, "shell(true)").await?;
+        let lonely = LoneController::formatted(&server, "shell(true)").await?;
         let _first = tokio::task::block_in_place(|| lonely.start())?;
         let text = lonely.controller.stderr(1, &[], "").await?;
         let line = text.lines().next().context("it says nothing")?;
@@ -131,14 +131,14 @@ fn fc_053_a_second_controller_of_the_namenode_never_joins() {
 }
 
 #[test]
-fn fc_055_signals_end_it_as_they_end_javas_and_in_time() {
+fn fc_055_signals_cause_a_prompt_exit_with_hadoops_status() {
     with_server("failover-daemon-signals", async |server| {
-        let lonely = Lonely::formatted(&server, "shell(true)").await?;
+        let lonely = LoneController::formatted(&server, "shell(true)").await?;
         for (signal, status) in [(Signal::TERM, 143), (Signal::INT, 130), (Signal::HUP, 129)] {
             let ended = tokio::task::block_in_place(|| lonely.start()?.stop(signal));
             let (code, took) = ended.context("start or stop")?;
             ensure!(code == Some(status), "{signal:?}: {code:?}");
-            ensure!(took < STOP_LIMIT / 2, "{signal:?}: {took:?}");
+            ensure!(took < STOP_TIMEOUT / 2, "{signal:?}: {took:?}");
         }
         Ok(())
     });
@@ -147,7 +147,7 @@ fn fc_055_signals_end_it_as_they_end_javas_and_in_time() {
 #[test]
 fn a_missing_run_directory_is_reported_at_start() {
     with_server("failover-daemon-run-dir", async |server| {
-        let mut lonely = Lonely::formatted(&server, "sshfence").await?;
+        let mut lonely = LoneController::formatted(&server, "sshfence").await?;
         lonely.controller.set("dfs.ha.zkfc.rs.run-dir", "/no/such/directory")?;
         let log = tempfile::NamedTempFile::new()?;
         let _running = tokio::task::block_in_place(|| lonely.start_into(log.reopen()?.into()))?;
@@ -162,7 +162,7 @@ fn a_missing_run_directory_is_reported_at_start() {
 #[test]
 fn fc_110_allowed_and_refused_callers_are_logged() {
     with_server("failover-daemon-audit", async |server| {
-        let mut lonely = Lonely::formatted(&server, "shell(true)").await?;
+        let mut lonely = LoneController::formatted(&server, "shell(true)").await?;
         lonely.controller.set("hadoop.security.authorization", true)?;
         lonely.controller.set("security.zkfc.protocol.acl", "ann,bob")?;
         lonely.controller.set("dfs.cluster.administrators", "ann")?;
@@ -172,7 +172,7 @@ fn fc_110_allowed_and_refused_callers_are_logged() {
         for user in ["ann", "bob", "eve"] {
             let target = Target::new(address.ip().to_string(), address.port());
             let peer = PeerController::new(target, &CallOptions::new(Some(user.to_owned())));
-            let answer = peer.cede_active(0, STOP_LIMIT).await;
+            let answer = peer.cede_active(0, STOP_TIMEOUT).await;
             ensure!(answer.is_ok() == (user == "ann"), "{user}: {answer:?}");
         }
         let text = std::fs::read_to_string(log.path())?;
@@ -194,18 +194,19 @@ fn fc_110_allowed_and_refused_callers_are_logged() {
 }
 
 #[test]
-fn fc_109_the_pages_are_served_where_asked_for() {
+fn fc_109_http_endpoints_are_served_at_the_configured_address() {
     with_server("failover-daemon-pages", async |server| {
-        let mut lonely = Lonely::formatted(&server, "shell(true)").await?;
+        let mut lonely = LoneController::formatted(&server, "shell(true)").await?;
         let web = PortLease::take()?;
         lonely.controller.set("dfs.ha.zkfc.rs.http-address", web.address())?;
         tokio::task::block_in_place(|| {
             let _running = lonely.start()?;
             // The HTTP port opens after the RPC port.
-            let live =
-                wait_until("the pages", PATIENCE, || Ok(http_body(web.address(), "/live").ok()))?;
+            let live = wait_until("the pages", EVENT_TIMEOUT, || {
+                Ok(http_body(web.address(), "/live").ok())
+            })?;
             ensure!(live == b"ok");
-            wait_until("a session", PATIENCE, || {
+            wait_until("a session", EVENT_TIMEOUT, || {
                 let metrics = String::from_utf8(http_body(web.address(), "/metrics")?)?;
                 Ok(metrics.contains("zkfc_session_connected 1\n").then_some(()))
             })?;
@@ -221,9 +222,9 @@ fn fc_109_the_pages_are_served_where_asked_for() {
 }
 
 #[test]
-fn a_daemon_logs_json_where_that_is_asked_for() {
+fn the_daemon_logs_json_if_configured() {
     with_server("failover-daemon-json", async |server| {
-        let lonely = Lonely::new(&server, "")?;
+        let lonely = LoneController::new(&server, "")?;
         let mut command: Command = lonely.controller.command(&[])?;
         command.env("ZKFC_RS_LOG_FORMAT", "json").stdin(Stdio::null());
         let output = tokio::task::block_in_place(|| command.output())?;
@@ -263,7 +264,7 @@ impl Supervised {
     }
 
     /// Returns the next message, if there is one in time.
-    fn heard_within(&self, limit: Duration) -> Result<Option<String>> {
+    fn receive_within(&self, limit: Duration) -> Result<Option<String>> {
         self.socket.set_read_timeout(Some(limit))?;
         let mut message = [0; 64];
         loop {
@@ -278,13 +279,13 @@ impl Supervised {
     }
 
     fn await_message(&self, expected: &str) -> Result<()> {
-        while self.heard_within(PATIENCE)?.context(expected.to_owned())? != expected {}
+        while self.receive_within(EVENT_TIMEOUT)?.context(expected.to_owned())? != expected {}
         Ok(())
     }
 
-    fn hear_pings(&self, count: usize) -> Result<()> {
+    fn expect_pings(&self, count: usize) -> Result<()> {
         for _ in 0..count {
-            let heard = self.heard_within(WATCHDOG)?;
+            let heard = self.receive_within(WATCHDOG)?;
             ensure!(heard.as_deref() == Some("WATCHDOG=1"), "{heard:?}");
         }
         Ok(())
@@ -292,16 +293,16 @@ impl Supervised {
 }
 
 #[test]
-fn it_pings_while_its_event_loop_turns_and_says_when_it_stops() {
+fn the_daemon_notifies_systemd_while_running_and_when_stopping() {
     with_server("failover-supervised", async |server| {
-        let lonely = Lonely::formatted(&server, "shell(true)").await?;
+        let lonely = LoneController::formatted(&server, "shell(true)").await?;
         tokio::task::block_in_place(|| {
             let supervised = Supervised::start(&lonely.controller)?;
-            supervised.hear_pings(8)?;
+            supervised.expect_pings(8)?;
             supervised.running.signal(Signal::STOP)?;
-            while supervised.heard_within(WATCHDOG)?.is_some() {}
+            while supervised.receive_within(WATCHDOG)?.is_some() {}
             supervised.running.signal(Signal::CONT)?;
-            supervised.hear_pings(2)?;
+            supervised.expect_pings(2)?;
             supervised.running.signal(Signal::TERM)?;
             supervised.await_message("STOPPING=1")
         })

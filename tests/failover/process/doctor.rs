@@ -109,7 +109,7 @@ async fn format(nodes: &[JournalNode]) -> Result<()> {
 }
 
 #[test]
-fn journalnodes_are_asked_and_their_majority_counted() {
+fn doctor_checks_each_journalnode_and_the_quorum() {
     WorkDir::run("failover-doctor-journalnodes", |root| {
         let mut nodes = Vec::new();
         for name in ["jn1", "jn2", "jn3"] {

@@ -17,7 +17,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 /// Time limit for a NameNode to start on a busy machine.
-const START_LIMIT: Duration = Duration::from_secs(120);
+const START_TIMEOUT: Duration = Duration::from_secs(120);
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A monitor and what it has reported.
@@ -57,7 +57,7 @@ impl Watch {
 
     /// Suspends the NameNode until the monitor notices.
     // FC-084, FC-085
-    pub(crate) fn see_it_frozen(&mut self, namenode: &NameNode) -> Result<()> {
+    pub(crate) fn freeze_and_await_report(&mut self, namenode: &NameNode) -> Result<()> {
         namenode.signal(Signal::STOP)?;
         let stopped = Instant::now();
         self.next_change(Health::NotResponding)?;
@@ -71,7 +71,7 @@ impl Watch {
     /// Kills the NameNode. The monitor must notice the closed connection before its next health
     /// check.
     // FC-083
-    pub(crate) fn see_it_killed(&mut self, namenode: &mut NameNode) -> Result<()> {
+    pub(crate) fn kill_and_await_report(&mut self, namenode: &mut NameNode) -> Result<()> {
         // On a busy machine, earlier reports may have shown the NameNode as not responding.
         while self.reports.try_recv().is_ok() {}
         while self.next()?.health != Health::Healthy {}
@@ -82,7 +82,7 @@ impl Watch {
     }
 
     /// Waits until the NameNode is back, and stops watching.
-    pub(crate) fn see_it_back(mut self) -> Result<()> {
+    pub(crate) fn await_recovery(mut self) -> Result<()> {
         let report = self.next_change(Health::Healthy)?;
         ensure!(report.state == Some(ServiceState::Standby), "restarted: {report:?}");
         self.reader.abort();
@@ -102,7 +102,7 @@ impl Watch {
     }
 
     fn next(&mut self) -> Result<HealthReport> {
-        let next = async { timeout(START_LIMIT, self.reports.recv()).await };
+        let next = async { timeout(START_TIMEOUT, self.reports.recv()).await };
         self.runtime.block_on(next).context("no report")?.context("the monitor ended")
     }
 }

@@ -23,7 +23,7 @@ fn roles(status: &Value) -> Vec<String> {
 }
 
 /// Checks that the tools can inspect and control an ensemble that is protected by ACLs.
-pub(crate) async fn see_and_steer(ensemble: &mut ZooKeeperEnsemble) -> Result<()> {
+pub(crate) async fn check_operator_tools(ensemble: &mut ZooKeeperEnsemble) -> Result<()> {
     let lock = formatted(&protected(ensemble.quorum())?).await?;
     let mut active = FakeNameNode::start(Active, 0).await?;
     let standby = FakeNameNode::start(Standby, 0).await?;
@@ -138,7 +138,7 @@ async fn recorded(tool: &Zkfc, winner: &dyn LockSession) -> Result<()> {
 }
 
 #[test]
-fn without_an_ensemble_nothing_can_be_known() {
+fn tools_exit_with_2_if_zookeeper_is_unreachable() {
     WorkDir::run("failover-tools-alone", |_| {
         block_on(async {
             let tool = Zkfc::tool("127.0.0.1:1", &[])?;

@@ -6,7 +6,7 @@ use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::process::{WorkDir, wait_until};
 
-use super::fixture::{Accident, LIMIT, URI};
+use super::fixture::{Accident, URI, WAIT_TIMEOUT};
 
 const DELETED: &str = "journalnode restore --from $PLACE --deleted";
 
@@ -111,7 +111,7 @@ fn await_snapshots(
     directory: &str,
     is_awaited: impl Fn(&[String]) -> bool,
 ) -> Result<Vec<String>> {
-    wait_until("the snapshots", LIMIT, || {
+    wait_until("the snapshots", WAIT_TIMEOUT, || {
         let listing = site.dfs(&format!("-ls {directory}/.snapshot"))?;
         let names = listing.lines().filter_map(|line| line.split_once("/.snapshot/"));
         let names: Vec<_> = names.map(|(_, name)| name.to_owned()).collect();

@@ -14,7 +14,7 @@ use system_tests::process::{Daemon, built_binary, wait_until};
 use system_tests::ssh::KeyKind;
 
 pub(super) const URI: &str = "hdfs://nsd1907";
-pub(super) const LIMIT: Duration = Duration::from_secs(120);
+pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 const DATANODE: &str = "node1";
 
 /// The number of lines in a test file. They are all different, and fill more than one packet.
@@ -91,7 +91,7 @@ impl Accident {
     }
 
     pub(super) fn await_output(&self, host: &str, line: &str, text: &str) -> Result<String> {
-        let output = wait_until(text, LIMIT, || {
+        let output = wait_until(text, WAIT_TIMEOUT, || {
             let (_, output) = self.try_run(host, line)?;
             ensure!(output.contains(text), "{line}: {output}");
             Ok(Some(output))
@@ -140,11 +140,9 @@ impl Accident {
     }
 
     pub(super) fn await_replica_deleted(&self, seed: u32) -> Result<()> {
-        wait_until(
-            "a replica to be deleted",
-            LIMIT,
-            || Ok((!self.has_replica(seed)?).then_some(())),
-        )
+        wait_until("a replica to be deleted", WAIT_TIMEOUT, || {
+            Ok((!self.has_replica(seed)?).then_some(()))
+        })
     }
 
     /// Makes the active NameNode keep its present state as a checkpoint.

@@ -5,7 +5,7 @@ use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Release, Site, Version};
 use system_tests::process::{WorkDir, wait_until};
 
-use super::fixture::{Accident, LIMIT};
+use super::fixture::{Accident, WAIT_TIMEOUT};
 
 const STARTED: [&str; 2] = ["-rollingUpgrade", "started"];
 const ARCHIVE: &str = "journalnode archive --to $PLACE --once";
@@ -19,7 +19,7 @@ fn a_point_inside_a_rolling_upgrade_from_hadoop_2_7_is_restored() {
         site.put("/before", 1)?;
         site.hosts.client().dfsadmin(&["-rollingUpgrade", "prepare"])?;
         let query = |site: &Accident| site.hosts.client().dfsadmin(&["-rollingUpgrade", "query"]);
-        wait_until("the rollback image", LIMIT, || {
+        wait_until("the rollback image", WAIT_TIMEOUT, || {
             Ok(query(&site)?.contains("Proceed").then_some(()))
         })?;
         site.expect("nn01", ARCHIVE, 0, "archived up to")?;
