@@ -1,4 +1,4 @@
-//! The cost of deciding about a batch and of taking it over, without disk and network:
+//! Measures the cost of validating a batch and applying it to the state, without disk or network:
 //! `cargo bench --package journalnode --bench acceptor`.
 
 use std::hint::black_box;
@@ -13,7 +13,7 @@ use journalnode::types::{Epoch, LayoutVersion, SegmentFile, StorageInfo, TxId};
 
 const EPOCH: Epoch = Epoch(7);
 const FIRST: TxId = TxId(1);
-/// Of the log before the open segment: what is decided must not depend on it.
+/// Numbers of finalized segments before the in-progress one. The cost must not depend on them.
 const FINISHED_SEGMENTS: [i64; 2] = [0, 100_000];
 
 fn main() {
@@ -53,7 +53,7 @@ fn decide_and_commit(state: &mut State, next: &mut impl FnMut(&State) -> Journal
     }
 }
 
-/// A journal with an open segment behind this many finalized ones.
+/// A journal with an in-progress segment after this many finalized segments.
 fn writing(segments: i64) -> State {
     let first = TxId(FIRST.0 + segments);
     let mut contents = Contents::default();

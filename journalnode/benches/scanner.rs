@@ -7,9 +7,9 @@ use criterion::{Criterion, Throughput};
 use journalnode::editlog::{encode_header, encode_op, scan};
 use journalnode::types::{LayoutVersion, TxId};
 
-/// Larger than most caches of a processor, as a segment is.
+/// Larger than most CPU caches, like a real segment.
 const SEGMENT_BYTES: usize = 64 << 20;
-/// Of an operation, without what frames it.
+/// Body sizes of an operation, excluding its framing.
 const BODY_BYTES: [usize; 3] = [100, 1_000, 10_000];
 const OP_CODE: u8 = 24;
 

@@ -13,7 +13,7 @@ use writer::{PLENTY_BYTES, RESERVE_BYTES, Writer, faulty, node};
 /// The operations of an append are one write and one sync.
 const SYNC_OF_NEXT_APPEND: u64 = 2;
 
-/// JN-075 and more: Java keeps writing to a file whose sync failed.
+/// Stricter than JN-075: Hadoop's JournalNode keeps writing to a file whose sync failed.
 #[tokio::test]
 async fn a_failed_sync_stops_the_segment_and_nothing_else() {
     let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
@@ -37,7 +37,7 @@ async fn a_failed_sync_stops_the_segment_and_nothing_else() {
     sick.write(2, 2).await.unwrap();
 }
 
-/// HDFS-17710: Java's cache serves a batch that its disk refused.
+/// HDFS-17710: the cache of Hadoop's JournalNode serves a batch whose disk write failed.
 #[tokio::test]
 async fn a_batch_that_is_not_durable_is_never_served() {
     let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
@@ -120,7 +120,7 @@ async fn a_directory_has_one_owner() {
     second.journal("j", None).await.unwrap();
 }
 
-/// A format that failed half-way leaves files that the memory knows nothing of.
+/// A format that failed half-way leaves files that the in-memory state does not include.
 #[tokio::test]
 async fn a_failed_format_is_followed_by_a_fresh_look_at_the_directory() {
     let (base, disk) = (tempfile::tempdir().unwrap(), faulty());

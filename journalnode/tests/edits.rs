@@ -25,7 +25,7 @@ struct Given {
 }
 
 impl Given {
-    /// Finished 1-4 and 5-9, open 10-12, and nothing in the cache.
+    /// Creates the finalized segments 1-4 and 5-9 and the in-progress segment 10-12, all uncached.
     async fn uncached() -> Self {
         Self::with(JournalOptions { cache_bytes: Some(0), ..options() }).await
     }
@@ -53,7 +53,7 @@ impl Given {
         Ok((edits.count, edits.edit_log.to_vec()))
     }
 
-    /// From the cache, from the files, missed.
+    /// Returns the numbers of cache hits, file reads and misses.
     fn counted(&self) -> [u64; 3] {
         let metrics = self.writer.journal.metrics();
         let [cache, disk] = metrics.edits_answers();
@@ -113,7 +113,7 @@ async fn a_batch_that_is_not_durable_is_never_read_from_the_file() {
     let mut given = Given::uncached().await;
     given.disk.fail_at(given.disk.operations() + 2);
     given.writer.write(10, 13).await.unwrap_err();
-    // The segment was closed: what it holds waits for a recovery.
+    // The segment was closed, so its transactions are not served before a recovery.
     assert!(is_miss(given.edits(12, 9).await));
     assert_eq!(given.edits(13, 9).await, Ok((0, Vec::new())));
     assert_eq!(given.edits(8, 9).await, Ok(log(8..=9)));
@@ -272,7 +272,7 @@ async fn a_reader_beside_a_writer_sees_every_transaction_once() {
                     assert_eq!((edits.count, edits.edit_log.to_vec()), log(next..=end - 1));
                     next = end;
                 }
-                // Its file was renamed just now.
+                // The segment's file was renamed just now.
                 Err(Failure::Refused(Refusal::CacheMiss { .. })) => {}
                 Err(other) => panic!("{other}"),
             }

@@ -1,5 +1,6 @@
-//! Directories that Hadoop wrote, read; and the same bytes written. A session between a Java client
-//! and Java's JournalNode, replayed: every answer and the resulting directory have the same bytes.
+//! Reads directories that Hadoop wrote, and checks that `journalnode` writes the same bytes. Also
+//! replays a session between a Java client and Hadoop's JournalNode: every response and the
+//! resulting directory must match byte for byte.
 
 use std::{collections::BTreeSet, fs, path::Path, sync::Arc};
 

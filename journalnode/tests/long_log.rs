@@ -1,5 +1,5 @@
-//! A directory with 10,000 finished segments: it is listed once when it is read, and never
-//! again by what a writer or a reader asks.
+//! A directory with 10,000 finalized segments is listed once when it is loaded. Requests from
+//! writers and readers do not list it again.
 
 use std::fs;
 use std::path::Path;
@@ -159,7 +159,7 @@ impl Log {
     }
 }
 
-/// In memory, where there is such a place: many small files take a disk minutes.
+/// Uses an in-memory file system if there is one: many small files take minutes on a disk.
 fn fast_directory() -> TempDir {
     tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap()
 }
@@ -178,7 +178,7 @@ async fn load(root: &Path, disk: Arc<dyn Disk>) -> Journal {
     Journal::load(id, root.to_owned(), disk, fetcher, &options, Arc::default()).await.unwrap()
 }
 
-/// One transaction each; only the last one has to be more than a name.
+/// Creates segments of one transaction each. Only the last file needs content.
 fn fill(current: &Path) {
     for txid in (1..=SEGMENTS).map(TxId) {
         let header = encode_header(LayoutVersion::CURRENT);

@@ -18,14 +18,14 @@ fn op(txid: i64) -> Vec<u8> {
     op_of(OP_CLOSE, txid)
 }
 
-/// With a wrong checksum.
+/// Returns an operation with a wrong checksum.
 fn bad(txid: i64) -> Vec<u8> {
     let mut op = op(txid);
     *op.last_mut().unwrap() ^= 0x55;
     op
 }
 
-/// Claims to be longer than it is.
+/// Returns an operation whose length field is too large.
 fn longer(txid: i64, by: usize) -> Vec<u8> {
     let mut op = op(txid);
     let length = (op.len() + by - 5) as u32;
@@ -99,7 +99,7 @@ fn jn_120_behind_a_terminator() {
 #[test]
 fn jn_120_the_highest_transaction_counts() {
     assert_eq!(last_of(&file(-67, &[&op(1), &op(7), &op(3)])), Some(7));
-    // "No transaction" ends a file, but not behind a damaged stretch.
+    // The invalid transaction ID ends a file, except after a damaged range.
     assert_eq!(last_with(&[&op(-12345), &op(4)]), Some(2));
     assert_eq!(last_with(&[&bad(3), &op(-12345), &op(5)]), Some(5));
 }
@@ -149,7 +149,7 @@ fn a_scan_stops_at_its_limit() {
     assert_eq!((two.transactions, two.valid_bytes as usize), (2, 8 + 2 * op(1).len()));
 }
 
-/// A log of one operation of the longest kind, and how much was asked for at once.
+/// A log with one operation of the maximum length, and the size of the largest read.
 struct Longest {
     content: Vec<u8>,
     most: std::cell::Cell<usize>,

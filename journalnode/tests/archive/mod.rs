@@ -1,4 +1,4 @@
-//! `journalnode archive` on bad days.
+//! Tests of `journalnode archive` under failures.
 
 mod restores;
 mod site;
@@ -15,7 +15,7 @@ use site::Site;
 use crate::support::quorum::ALL;
 use crate::support::{Ended, requests};
 
-/// With a finished segment of 1 to 3, and an open one of 4 and 5.
+/// Returns a site with the finalized segment 1-3 and transactions 4 and 5 in progress.
 fn written() -> Site {
     let mut site = Site::start();
     site.quorum.segment(&ALL, 1, 3);
@@ -146,7 +146,7 @@ fn nothing_is_written_in_the_place_of_a_disk_that_is_away() {
     fs::rename(&folder, &away).unwrap();
     archiver.await_logged("mount its disk");
     finalize(&mut site, 4, 5);
-    // An hour has as many.
+    // The log is rolled this many times in an hour.
     (0..30).for_each(|roll| site.quorum.segment(&ALL, 6 + 2 * roll, 7 + 2 * roll));
     assert!(!folder.exists());
     fs::rename(&away, &folder).unwrap();
@@ -179,7 +179,7 @@ fn edits_do_not_wait_for_an_image() {
     site.await_listed("0 to 6,");
 }
 
-/// Changes the journal while an archiver stands still, so that it sees no outage in between.
+/// Changes the journal while the archiver is suspended, so that the archiver sees no outage.
 fn unnoticed(site: &mut Site, change: impl FnOnce(&mut Site), logged: &str, listed: &str) {
     let archiver = site.service("one");
     archiver.await_metric("zkfc_backup");

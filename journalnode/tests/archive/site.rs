@@ -1,5 +1,5 @@
-//! Three JournalNodes, a directory for the archive, and a server that answers the two questions that an
-//! archiver has for a NameNode. Real NameNodes are in `tests/failover/restore`.
+//! Three JournalNodes, an archive directory, and a mock NameNode that serves the two requests that
+//! the archiver sends. Tests with real NameNodes are in `tests/failover/restore`.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -33,7 +33,7 @@ pub struct Site {
 
 pub struct NameNode {
     pub namespace: Mutex<NamespaceInfoProto>,
-    /// The transaction of its image; `None` if a request for that hangs.
+    /// The transaction ID of the NameNode's fsimage. `None` makes the request for it hang.
     pub image: Mutex<Option<u64>>,
 }
 

@@ -1,4 +1,4 @@
-//! Clients that leave their connections open, and few file descriptors.
+//! Clients leave their connections open while the node has few file descriptors.
 
 use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
@@ -8,10 +8,10 @@ use rustix::process::Signal;
 use super::support::{ConfigDir, Node, RawConnection, requests};
 
 const DESCRIPTORS: usize = 64;
-/// More than there are descriptors, and fewer than wait to be accepted.
+/// More than the descriptor limit, but few enough to fit into the accept backlog.
 const CONNECTIONS: usize = 96;
 
-/// The node, allowed this few descriptors.
+/// Returns a command that runs the node with a low file descriptor limit.
 fn limited(config: &ConfigDir) -> Command {
     let node = config.command();
     let mut command = Command::new("/bin/sh");

@@ -72,7 +72,7 @@ fn a_message_cut_anywhere_is_refused() {
     target.assert_nothing_else_happened();
 }
 
-/// Lengths that promise more than there is, and varints that never end.
+/// Covers lengths that exceed the remaining data, and unterminated varints.
 #[test]
 fn lengths_that_lie_allocate_nothing() {
     let mut target = Target::start();
@@ -118,13 +118,13 @@ const LONGEST_FRAME: u32 = 128 << 20;
 
 const CONNECTIONS: usize = 64;
 
-/// All that the server says before it hangs up.
+/// Returns everything that the server sends before it closes the connection.
 fn answer_to(target: &Target, bytes: &[u8]) -> Vec<u8> {
     let mut stream = TcpStream::connect(target.node.rpc).unwrap();
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     stream.write_all(bytes).unwrap();
     let mut answer = Vec::new();
-    // A reset is an end too: the server need not read what it refused.
+    // A reset also counts as a close: the server need not read the data that it refused.
     match stream.read_to_end(&mut answer) {
         Err(error) if error.kind() != std::io::ErrorKind::ConnectionReset => panic!("{error}"),
         _ => answer,
@@ -160,7 +160,7 @@ fn anything_but_hadoop_rpc_gets_an_error_or_is_disconnected() {
     target.assert_nothing_else_happened();
 }
 
-/// A promise of 128 MiB costs four bytes to make, so it must cost little to take.
+/// A client can announce 128 MiB with four bytes, so the announcement must cost the server little.
 #[test]
 fn frames_that_are_announced_and_never_sent_allocate_nothing() {
     let mut target = Target::start();

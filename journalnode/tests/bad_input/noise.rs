@@ -9,12 +9,12 @@ use std::{fs, thread};
 use super::support::{ConfigDir, Node, RawConnection, requests};
 use super::target::{Random, names};
 
-/// Set it to run a failed test again.
+/// Set this variable to the seed of a failed test to reproduce the failure.
 const SEED_VARIABLE: &str = "JOURNALNODE_TEST_SEED";
 const DEFAULT_SEED: u64 = 20_261_123;
 /// The number of connections with noise.
 const TIMES: usize = 500;
-/// The time to read what the server answers to it.
+/// How long to wait for the server's response to the noise.
 const ATTENTION: Duration = Duration::from_millis(2);
 const MAX_GROWTH_KIB: u64 = 96 << 10;
 
@@ -68,7 +68,7 @@ fn make_noise(random: &mut Random, address: SocketAddr, noise: impl Fn(&mut Rand
         let bytes = noise(random);
         let mut stream = TcpStream::connect(address).unwrap();
         stream.set_read_timeout(Some(ATTENTION)).unwrap();
-        // It may hang up at any time.
+        // The server may close the connection at any time.
         let _ = stream.write_all(&bytes);
         let _ = stream.read(&mut [0; 4096]);
     }

@@ -63,13 +63,13 @@ impl Target {
         self.connection = RawConnection::open(self.node.rpc);
     }
 
-    /// The same connection answers, the healthy journal is as it was.
+    /// Asserts that the same connection still works and that the healthy journal is unchanged.
     pub fn assert_unharmed(&mut self) {
         let answer = self.connection.call("isFormatted", &requests::is_formatted(HEALTHY));
         assert!(answer.ok::<hadoop_proto::qjournal::IsFormattedResponseProto>().is_formatted);
     }
 
-    /// At the end of a test.
+    /// Runs the final checks at the end of a test.
     pub fn assert_nothing_else_happened(mut self) {
         self.assert_unharmed();
         assert!(self.node.is_running());
@@ -172,7 +172,7 @@ pub const INTER_Q_JOURNAL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.Inte
 pub struct Method {
     pub protocol: &'static str,
     pub name: &'static str,
-    /// For a journal, and a serial number if it takes one; of epoch 1.
+    /// Builds a request in epoch 1 from a journal ID and a serial number, if the method takes one.
     pub request: fn(&str, u64) -> Vec<u8>,
     /// The paths of the messages nested in it, besides the message itself.
     pub nested: &'static [&'static [u32]],

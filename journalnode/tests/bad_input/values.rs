@@ -13,7 +13,7 @@ use super::{
 };
 
 const NO_TXID: u64 = -12345_i64 as u64;
-/// Prime, so that every number is left in some journal.
+/// A prime, so that every extreme number ends up in some journal that is kept on disk.
 const LEFT_EVERY: usize = 7;
 /// Each journal has a segment of a mebibyte.
 const JOURNALS_PER_RESTART: usize = 40;
@@ -80,7 +80,7 @@ fn a_formatted_journal_answers_every_number() {
             target.renew_victim();
             let reply = target.call(method, &body);
             assert_known(&reply, &what);
-            // Whatever was accepted, twice must not break it either.
+            // Repeating an accepted request must not break the node either.
             assert_known(&target.call(method, &body), &what);
         }
         target.assert_unharmed();
@@ -101,7 +101,7 @@ fn a_journal_that_is_not_formatted_answers_every_number() {
     target.assert_nothing_else_happened();
 }
 
-/// Journals that such numbers left on disk can be loaded again.
+/// Journals that were written with extreme numbers can be loaded again.
 #[test]
 fn a_restart_finds_the_journals_that_extreme_numbers_left() {
     let mut target = Target::start();
@@ -157,7 +157,7 @@ fn ids_that_would_leave_the_directory_are_refused_by_every_method() {
     target.assert_nothing_else_happened();
 }
 
-/// JN-042: asking creates nothing. `containment.rs` shows that names are forgotten.
+/// JN-042: a query creates nothing. `containment.rs` tests that the names are forgotten.
 #[test]
 fn unknown_ids_leave_no_trace() {
     let mut target = Target::start();
@@ -169,7 +169,7 @@ fn unknown_ids_leave_no_trace() {
     target.assert_nothing_else_happened();
 }
 
-/// Odd, but they are names.
+/// These IDs are unusual but valid.
 #[test]
 fn odd_ids_stay_in_their_directory_and_out_of_the_log_lines() {
     let mut target = Target::start();

@@ -8,7 +8,7 @@ use crate::support::served::*;
 
 const SMALL_FILES: [&str; 3] = ["VERSION", "last-promised-epoch", "last-writer-epoch"];
 
-/// One finished segment, and one with the transactions 4 and 5 that is being written.
+/// Returns a node with one finalized segment and transactions 4 and 5 in progress.
 async fn writing() -> Served {
     let served = Served::with_writer().await;
     served.segment(1, 3).await;

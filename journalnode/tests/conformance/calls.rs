@@ -18,7 +18,7 @@ async fn jn_051_a_journal_is_formatted_once_it_was() {
     assert!(!served.is_formatted().await);
     served.format().await;
     assert!(served.is_formatted().await);
-    // A NameNode before 3.2 says nothing of force, and means it.
+    // A NameNode before 3.2 sends no `force` field, and expects a forced format.
     served.new_epoch(5).await.unwrap();
     let format = FormatRequestProto { force: None, ..requests::format(J, false) };
     served.call::<FormatResponseProto>("format", &format).await.unwrap();

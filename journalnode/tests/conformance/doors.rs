@@ -78,7 +78,7 @@ async fn jn_040_no_other_protocol_is_served() {
     }
 }
 
-/// Hadoop 3.5.0's JournalNodes ask for it.
+/// The JournalNodes of Hadoop 3.5.0 request the storage info.
 #[tokio::test(flavor = "multi_thread")]
 async fn storage_info_is_returned_before_and_after_the_format() {
     let served = Served::start().await;

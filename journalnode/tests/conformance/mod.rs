@@ -1,6 +1,6 @@
-//! What a client sees of the whole daemon, over real sockets: one call of each method, who may call,
-//! HTTPS, and the behaviours that no smaller part has. The decisions are tested in `src/engine`, the
-//! files in `directory`.
+//! Tests the whole daemon from a client's point of view, over real sockets: one call of each
+//! method, authorization, HTTPS, and behaviour that only the whole daemon has. The decision logic
+//! is tested in `src/engine`, and the files in `directory`.
 
 mod calls;
 mod doors;

@@ -14,7 +14,7 @@ use super::served::*;
 
 const HTTP_FAILED: &str = "org.apache.hadoop.hdfs.server.common.HttpGetFailedException";
 
-/// Far below the patience of a fetch.
+/// Much shorter than the timeout of a segment download.
 const SOON: Duration = Duration::from_secs(10);
 
 /// Transactions 1 to 3 are written, and a new writer recovers them in epoch 2.
@@ -30,7 +30,7 @@ async fn recovering_with(settings: &[(&str, &str)]) -> Served {
     served
 }
 
-/// Nothing of a recovery that failed is left.
+/// Asserts that a failed recovery left nothing behind.
 async fn assert_unchanged(served: &Served) {
     assert_eq!(served.segments(), [in_progress(1)]);
     assert!(names(&served.file("paxos")).is_empty());
@@ -39,7 +39,7 @@ async fn assert_unchanged(served: &Served) {
     assert_eq!(prepared.accepted_in_epoch, None);
 }
 
-/// The reserve is kept for the writer, and a writer needs the recovery first.
+/// The free space is reserved for the writer, and the writer cannot start before the recovery.
 #[tokio::test(flavor = "multi_thread")]
 async fn jn_089_the_reserve_of_free_space_does_not_hold_up_a_recovery() {
     let reserve = ("dfs.journalnode.free-space.reserve.bytes", "1000000g");
@@ -65,7 +65,7 @@ async fn jn_090_a_peer_that_refuses_changes_nothing() {
     }
 }
 
-/// JN-091, and more: Java would take another segment.
+/// Stricter than JN-091: Hadoop's JournalNode would accept a different segment.
 #[tokio::test(flavor = "multi_thread")]
 async fn jn_091_a_body_that_is_not_the_segment_changes_nothing() {
     let body = segment(1, 5);

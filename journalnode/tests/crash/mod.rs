@@ -1,5 +1,5 @@
-//! Power cuts and failing disks, at every operation of every effect: what was acknowledged is
-//! there afterwards (JN-148).
+//! Injects a power cut or a disk failure at every operation of every effect, and checks that all
+//! acknowledged data survives (JN-148).
 
 mod model;
 mod run;
@@ -62,7 +62,7 @@ fn jn_148_writing_with_o_dsync_survives_a_power_cut_at_every_operation() {
     crash_everywhere(&writing(), true);
 }
 
-/// ZFS before 2.2, GlusterFS.
+/// ZFS before 2.2 and GlusterFS are such file systems.
 #[test]
 fn a_file_system_without_a_rename_that_never_replaces_loses_nothing_either() {
     let new = |seed| {

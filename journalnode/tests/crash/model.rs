@@ -12,9 +12,9 @@ pub(crate) struct Model {
     pub(crate) info: Option<StorageInfo>,
     pub(crate) promised: Epoch,
     pub(crate) writer: Epoch,
-    /// By first transaction of a segment, the last one that must be found in it.
+    /// Maps the first transaction of a segment to the last transaction that it must contain.
     pub(crate) durable: BTreeMap<TxId, TxId>,
-    /// By first transaction, the last one that was written, synced or not.
+    /// Maps the first transaction of a segment to the last transaction written, synced or not.
     written: BTreeMap<TxId, TxId>,
     open: Option<TxId>,
     pub(crate) finalized: BTreeSet<(TxId, TxId)>,
@@ -60,7 +60,7 @@ impl Model {
             }
             Effect::WritePaxos(record) => {
                 self.paxos.insert(record.segment.start, *record);
-                // The download that the record commits to takes the segment's place.
+                // The download that the recovery record refers to replaces the segment.
                 self.durable.insert(record.segment.start, record.segment.end);
                 self.written.insert(record.segment.start, record.segment.end);
             }
@@ -99,7 +99,7 @@ impl Model {
         }
     }
 
-    /// After a restart nothing is in doubt: what was found is what counts from now on.
+    /// Adopts the state found on disk after a restart, which resolves any step that was in doubt.
     pub(crate) fn adopt(
         &mut self,
         found: &Contents,

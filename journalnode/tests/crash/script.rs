@@ -5,7 +5,7 @@ use journalnode::types::{
     Epoch, LayoutVersion, PaxosRecord, SegmentFile, SegmentState, StorageInfo, TxId,
 };
 
-/// One thing that the shell asks of the storage.
+/// One request from the I/O layer to the storage.
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
     Apply(Effect),
@@ -36,7 +36,7 @@ pub(crate) fn info(c_time: i64) -> StorageInfo {
     }
 }
 
-/// Operations with bodies long enough to reach over sectors.
+/// Returns operations whose bodies are long enough to span sectors.
 pub(crate) fn records(first: i64, last: i64) -> Bytes {
     (first..=last).flat_map(|txid| encode_op(9, TxId(txid), &[txid as u8; 700])).collect()
 }
@@ -138,7 +138,7 @@ pub(crate) fn format_again() -> Vec<Step> {
 fn upgrade() -> Vec<Step> {
     let mut script = some_edits();
     script.push(Step::Apply(Effect::PreUpgrade));
-    // A writer that comes in the middle must not be forgotten either.
+    // The promise to a writer that arrives in the middle must survive too.
     script.push(Step::Apply(Effect::PromiseEpoch(Epoch(6))));
     script.push(Step::Apply(Effect::Upgrade(info(2))));
     script.extend(promise(7));
@@ -172,14 +172,14 @@ pub(crate) fn synced() -> Vec<Step> {
     script
 }
 
-/// A segment that is there already, once more.
+/// Installs a segment that already exists.
 pub(crate) fn installed_again() -> Vec<Step> {
     let (first, last) = (4, 8);
     let install = Effect::InstallSynced { first: TxId(first), last: TxId(last) };
     vec![Step::Synced { first, last }, Step::Apply(install)]
 }
 
-/// A damaged segment, replaced twice: the second time there is a bad file aside already.
+/// Replaces a damaged segment twice. The second time, a damaged file has already been set aside.
 pub(crate) fn replaced() -> Vec<Step> {
     let mut script = some_edits();
     for _ in 0..2 {

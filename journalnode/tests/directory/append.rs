@@ -61,7 +61,7 @@ fn jn_074_an_append_is_one_write_and_one_sync() {
     }
 }
 
-/// The amount that a start writes again depends on it.
+/// This bound determines how much data is rewritten at startup.
 #[test]
 fn no_more_than_eight_mebibytes_are_ever_unsynced() {
     const MIB: usize = 1024 * 1024;

@@ -18,7 +18,8 @@ fn jn_115_two_journals_of_one_process_exclude_each_other() {
         format!("Cannot lock storage {}. The directory is already locked", journal.root.display());
     assert!(text.starts_with(&expected) && text.contains('@'), "{text}");
     assert_eq!(error.java_class(), "java.io.IOException");
-    // By another way to the same directory too; and trying has not dropped the lock.
+    // The lock also covers another path to the directory, and the failed attempt did not release
+    // it.
     let link = journal.root.with_file_name("link");
     std::os::unix::fs::symlink(&journal.root, &link).unwrap();
     assert!(matches!(open(&link), Err(StorageError::Locked { .. })));
@@ -33,7 +34,7 @@ fn jn_116_the_lock_file_holds_pid_and_host_until_an_orderly_exit() {
     assert!(owner.starts_with(&format!("{}@", std::process::id())) && !owner.ends_with('\n'));
     journal.storage = None;
     assert!(!path.exists());
-    // A leftover is taken over, and overwritten without being cut.
+    // A stale lock file is taken over and overwritten without truncation.
     let longer = "1@a-host-with-a-name-that-is-longer-than-any-other-in-this-whole-universe";
     fs::write(&path, longer).unwrap();
     journal.restart().unwrap();
@@ -48,7 +49,7 @@ fn a_directory_that_does_not_exist_is_neither_created_nor_locked() {
     assert!(open(&journal.root).is_ok());
 }
 
-/// Not a test: the other process of the next one.
+/// Not a test: this is the child process of the next test.
 #[test]
 #[ignore = "run by jn_115_another_process_is_excluded"]
 fn hold_the_lock() {
@@ -70,7 +71,7 @@ fn jn_115_another_process_is_excluded() {
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    // Kept open: the child prints on.
+    // Keep the pipe open, because the child continues to print.
     let mut output = BufReader::new(child.stdout.take().unwrap());
     assert!(output.by_ref().lines().any(|line| line.unwrap() == "held"));
     let error = journal.restart().unwrap_err();

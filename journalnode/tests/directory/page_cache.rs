@@ -19,10 +19,11 @@ use super::fixture::{append, info, open_segment, records};
 const ROOT: &str = "/edits/j1";
 /// The number of ways to lose data that is not durable, tried for every operation.
 const SEEDS: u64 = 8;
-/// More than any effect here takes.
+/// More disk operations than any effect in these tests performs.
 const OPERATIONS: u64 = 6;
 
-/// All that a node answers from. A file in progress beside the finished one does not count.
+/// The state on which a node bases its responses. An in-progress file is ignored if its finalized
+/// version exists.
 #[derive(Debug, PartialEq, Eq)]
 struct Found {
     info: Option<StorageInfo>,
@@ -80,8 +81,8 @@ fn written(seed: u64) -> (FaultyDisk, JournalStorage) {
     (disk, storage)
 }
 
-/// Has each operation of `last` fail in turn, ends the process, and cuts the power only after
-/// the next one has read the directory.
+/// Fails each operation of `last` in turn and terminates the process. The power is cut only after
+/// the next process has read the directory.
 #[track_caller]
 fn what_is_found_stays(before: &[Effect], last: &Effect) {
     for (seed, operation) in (0..SEEDS).flat_map(|seed| (1..=OPERATIONS).map(move |at| (seed, at)))

@@ -39,7 +39,7 @@ fn jn_106_pre_upgrade_moves_current_aside_and_links_the_edits() {
     let inode =
         |directory: &str| fs::metadata(journal.path(directory).join(EDITS_1)).unwrap().ino();
     assert_eq!(inode("current"), inode("previous.tmp"));
-    // As in Java, the journal stays formatted and keeps its epochs.
+    // As in Hadoop's JournalNode, the journal stays formatted and keeps its epochs.
     assert_eq!(contents.info, Some(info(1)));
     assert_eq!((contents.last_promised_epoch, contents.last_writer_epoch), (Epoch(4), Epoch(3)));
     assert_eq!(contents.committed_txid, None);

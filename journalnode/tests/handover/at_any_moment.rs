@@ -1,5 +1,5 @@
-//! One of the two processes is killed at some moment of a hand-over under load. The moments are
-//! spread over what an undisturbed one takes.
+//! Kills the old or the new process during a hand-over under load. The kill times are spread over
+//! the duration of an undisturbed hand-over.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};

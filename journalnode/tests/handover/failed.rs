@@ -108,7 +108,7 @@ fn edits_in_another_place_are_reported_and_not_used() {
     upgraded.fails_with("is not where the configuration says");
 }
 
-/// A recovery that fetches from a peer that has fallen silent: it may take a minute.
+/// A recovery that downloads from an unresponsive peer may take a minute.
 #[test]
 fn a_call_that_does_not_end_keeps_the_process() {
     let upgraded = Upgraded::begin();

@@ -1,4 +1,5 @@
-//! The old process is played by the test: it can be killed between any two messages, or lie.
+//! The test simulates the old process, so that it can die between any two messages or send false
+//! data.
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, IoSlice, Read, Write};
@@ -159,7 +160,7 @@ fn a_process_killed_before_the_last_word_has_a_successor_all_the_same() {
     assert_eq!(played.hear(), json!("Ready"));
     played.tell(&played.journal());
     assert_eq!(played.hear(), json!("Verified"));
-    // Its descriptors go with it.
+    // The descriptors of a killed process are closed.
     let (gone, _) = UnixStream::pair().unwrap();
     drop(std::mem::replace(&mut played.channel, gone));
     played.lock = File::open("/dev/null").unwrap();
@@ -182,7 +183,7 @@ fn a_process_killed_before_it_sent_everything_has_no_successor() {
     played.writing.assert_all_there(&played.config);
 }
 
-/// Otherwise it would serve on its own, next to the process that a supervisor starts.
+/// Otherwise the new process would serve alongside the process that a supervisor starts.
 #[test]
 fn a_process_whose_parent_was_killed_before_it_looked_ends_without_serving() {
     let config = ConfigDir::new(&[]);

@@ -18,7 +18,7 @@ fn lock_owner(config: &ConfigDir) -> String {
     std::fs::read_to_string(config.edits().join(J).join("in_use.lock")).unwrap()
 }
 
-/// Over HTTP: the journal is in step.
+/// Asserts over HTTP that the journal is in sync.
 fn assert_ready(node: &Node) {
     let mut http = TcpStream::connect(node.http).unwrap();
     http.write_all(b"GET /ready HTTP/1.1\r\nHost: j\r\nConnection: close\r\n\r\n").unwrap();
@@ -189,7 +189,7 @@ fn a_process_hands_over_only_once_the_one_before_it_is_gone() {
     let mut node = Node::start(config.command());
     let mut writing = Writing::begin(&node);
     let first = node.pid();
-    // Half a request for HTTP holds up its end for a while.
+    // An incomplete HTTP request delays the exit of the old process.
     let mut slow = TcpStream::connect(node.http).unwrap();
     slow.write_all(b"GET /ready HT").unwrap();
     assert_ready(&node);

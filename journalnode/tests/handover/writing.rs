@@ -42,7 +42,7 @@ impl Writing {
         requests::journal(requests::info(J, 1, self.serial), 1, self.last, 1)
     }
 
-    /// Writes the next transaction; how long that took.
+    /// Writes the next transaction and returns how long the write took.
     pub fn write(&mut self) -> Duration {
         let request = self.next();
         let asked = Instant::now();
@@ -58,7 +58,7 @@ impl Writing {
         Ok(())
     }
 
-    /// Insists that the open segment holds all that was written, and padding.
+    /// Asserts that the in-progress segment contains everything that was written, plus padding.
     pub fn assert_all_there(&self, config: &ConfigDir) {
         let path = config.current(J).join("edits_inprogress_0000000000000000001");
         let bytes = std::fs::read(path).unwrap();

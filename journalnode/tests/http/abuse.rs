@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::daemon::{Daemon, get, request_with, send};
 
 const ROUNDS: usize = 200;
-/// Far more than anything here takes.
+/// Much longer than any operation in these tests takes.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread")]

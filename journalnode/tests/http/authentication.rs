@@ -13,10 +13,10 @@ use journalnode::http::{
 use super::daemon::{Answer, Daemon, request_with};
 
 const SEGMENT: &str = "/getJournal?jid=j1&segmentTxId=1";
-/// `user/principal` in base64, as this stand-in has it.
+/// `user/principal` in base64, which is the token format of the mock.
 const NAMENODE: &str = "Authorization: Negotiate bm4vbm5Ubm4x\r\n";
 
-/// Takes `user/principal` for a proof.
+/// A mock that accepts `user/principal` as a valid token.
 #[derive(Debug)]
 struct Trusting;
 
@@ -29,7 +29,7 @@ impl Negotiator for Trusting {
     }
 }
 
-/// A KDC that does, or does not.
+/// A mock KDC that is either available or unavailable.
 #[derive(Debug)]
 struct Answers(bool);
 
@@ -61,7 +61,7 @@ async fn get(daemon: &Daemon, path: &str, headers: &str) -> Answer {
     request_with(daemon.address, "GET", path, headers).await
 }
 
-/// The header that shows the cookie again.
+/// Returns the request header that sends the cookie back.
 fn cookie(answer: &Answer) -> String {
     let set = answer.header("Set-Cookie").unwrap();
     format!("Cookie: {}\r\n", set.split(';').next().unwrap())
@@ -79,7 +79,7 @@ async fn jn_129_a_caller_without_proof_is_asked_to_negotiate_on_every_route() {
             assert_eq!(answer.header("Set-Cookie"), Some("hadoop.auth=; Path=/; HttpOnly"));
         }
     }
-    // Java's clients ask this first.
+    // Hadoop's clients send this request first.
     let options = request_with(daemon.address, "OPTIONS", SEGMENT, "").await;
     assert_eq!(options.status, 401);
 }
@@ -112,7 +112,8 @@ async fn jn_129_segments_are_for_namenodes_and_journalnodes() {
     }
 }
 
-/// The default of a secure cluster: pages are open, and Java trusts the name in a segment request.
+/// By default, a secure cluster's pages are open, and Hadoop's JournalNode trusts the user name in
+/// a segment request.
 #[tokio::test(flavor = "multi_thread")]
 async fn segments_need_a_proof_even_where_a_name_is_enough_for_the_pages() {
     let simple = [("type", "simple"), ("simple.anonymous.allowed", "true")];
@@ -149,7 +150,7 @@ async fn a_caller_of_the_rpc_server_needs_no_ticket_while_there_is_none_to_be_ha
     }
 }
 
-/// A node without its own keys can only trust the caller, as Java does.
+/// A node without its own keys can only trust the caller, as Hadoop's JournalNode does.
 #[tokio::test(flavor = "multi_thread")]
 async fn jn_129_without_keys_a_name_must_do() {
     let daemon = start(filter(&[("simple.anonymous.allowed", "true")])).await;
@@ -176,7 +177,7 @@ async fn a_cookie_ends_and_one_that_is_shown_often_is_renewed() {
     let daemon = start(ends).await;
     let answer = get(&daemon, "/jmx", NAMENODE).await;
     assert_eq!(answer.status, 200);
-    // It ends within the millisecond.
+    // The cookie expires within a millisecond.
     while get(&daemon, "/jmx", &cookie(&answer)).await.status != 401 {}
 
     let renewed = filter(&[("type", "kerberos"), ("token.max-inactive-interval", "60")]);

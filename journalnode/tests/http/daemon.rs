@@ -119,7 +119,7 @@ impl<'a> Writer<'a> {
         Self { journal, segment: TxId(0), serial: 0 }
     }
 
-    /// Of a segment that is open already.
+    /// Returns a writer for a segment that is already in progress.
     pub(crate) fn resume(journal: &'a Journal, segment: i64, serial: i64) -> Self {
         Self { journal, segment: TxId(segment), serial }
     }
@@ -200,7 +200,7 @@ fn site(node: Arc<JournalNode>, settings: &[(&str, &str)]) -> Site {
     }
 }
 
-/// An answer as it came.
+/// An HTTP response as it was received.
 #[derive(Debug)]
 pub(crate) struct Answer {
     pub(crate) status: u16,

@@ -7,7 +7,7 @@ use super::daemon::{Answer, CLUSTER, Daemon, NAMESPACE, Writer, get};
 /// Answers of a real JournalNode: path, status line, headers, and the length of the body.
 const GOLDEN: &str = include_str!("../golden/jn-http.txt");
 
-/// Differ with every answer, or belong to files and chunks that are not the same here.
+/// These headers differ in every response, or depend on files and chunks that differ here.
 const NOT_COMPARED: [&str; 6] =
     ["Date", "Expires", "Content-Length", "Transfer-Encoding", "Last-Modified", "Accept-Ranges"];
 
@@ -63,7 +63,7 @@ async fn jn_123_jn_131_statuses_and_headers_are_those_that_java_sent() {
     writer.finalize(1, 7).await;
     let answers = recorded();
     assert_eq!(answers.len(), 12);
-    // Served here though Java does not by default.
+    // `journalnode` serves `/prom` by default, but Hadoop's JournalNode does not.
     for recorded in answers.iter().filter(|recorded| recorded.path != "/prom") {
         let answer = get(daemon.address, &recorded.path).await;
         assert_eq!(answer.status, recorded.status, "{}", recorded.path);

@@ -169,7 +169,7 @@ async fn jn_127_a_segment_closed_meanwhile_keeps_the_padding_that_was_promised()
     let mut writer = Writer::new(&journal);
     writer.start(1).await;
     writer.write(1, 1, &vec![0x11; BATCH]).await;
-    // This one has padding behind it; the large one has none.
+    // This batch is followed by padding, unlike the large batch.
     writer.write(2, 1, &[0x11; SMALL]).await;
     let stream = send(daemon.address, "GET", &path("j1", "1", ""), "").await;
     stream.peek(&mut [0]).await.unwrap();
@@ -182,7 +182,7 @@ async fn jn_127_a_segment_closed_meanwhile_keeps_the_padding_that_was_promised()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn jn_128_a_transfer_is_as_slow_as_its_bandwidth_says() {
-    // One period's share, so the transfer ends with that period: after half a second.
+    // The segment uses one throttling period's quota, so the transfer takes half a second.
     let bandwidth = Some(2 << 20);
     let daemon = Daemon::start_throttled(HttpOptions::default(), &[], bandwidth).await;
     daemon.filled("j1").await;
@@ -203,7 +203,7 @@ async fn a_client_that_leaves_does_not_keep_the_file() {
         let stream = send(daemon.address, "GET", &path("j1", "1", ""), "").await;
         stream.peek(&mut [0]).await.unwrap();
     }
-    // More than the transfers that may run at once have been left: their turns are free again.
+    // More transfers were abandoned than may run at once, so their slots must have been released.
     let answer = get(daemon.address, &path("j1", "1", "")).await;
     assert_eq!(answer.status, 200);
     let mut writer = Writer::resume(&journal, 1, 10);

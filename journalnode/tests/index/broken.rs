@@ -46,7 +46,7 @@ async fn a_rebuild_says_how_far_it_is_and_answers_meanwhile() {
     node.stop().await;
     fs::remove_dir_all(place.index()).unwrap();
 
-    // Half a second's share is one segment.
+    // At this bandwidth, one segment is read every half second.
     let node = FollowedNode::start_at(&place, Some(700));
     node.journal().await;
     until("it is in the middle of it", || {
@@ -68,7 +68,7 @@ async fn a_rebuild_says_how_far_it_is_and_answers_meanwhile() {
     node.stop().await;
 }
 
-/// Half a thousand events: the most a test can wait for.
+/// Uses 500 events, because a test cannot wait for more.
 #[tokio::test(flavor = "multi_thread")]
 async fn without_an_index_events_wait_and_then_are_dropped_and_counted() {
     let place = Place::new();

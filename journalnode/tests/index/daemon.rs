@@ -1,4 +1,4 @@
-//! The index of the real binary: what it logs, what `/metrics` shows, that it ends in time.
+//! Tests the index in the real binary: its log messages, its metrics and its timely shutdown.
 
 use std::fs;
 use std::io::{Read, Write};

@@ -87,7 +87,7 @@ impl FollowedNode {
         self.node.journal(J, None).await.unwrap()
     }
 
-    /// Formatted, and written to from now on.
+    /// Formats the journal and returns its writer.
     pub async fn writer(&self) -> Writer {
         let journal = self.journal().await;
         let format = engine::Format { namespace: namespace(), force: false };
@@ -112,7 +112,7 @@ impl FollowedNode {
         until("the index knows the segments", known).await;
     }
 
-    /// Waits until it was read up to a transaction.
+    /// Waits until the index has read the segment up to the transaction `last`.
     pub async fn until_read(&self, segment: i64, last: i64) {
         let read = || {
             let checkpoint = self.index().checkpoint(&id(), TxId(segment));
@@ -127,7 +127,7 @@ impl FollowedNode {
         events.into_iter().map(|event| event.what.to_string()).collect()
     }
 
-    /// A scrub that checks everything again and again, ended when the answer is dropped.
+    /// Starts a scrub that checks everything repeatedly until the returned value is dropped.
     pub fn scrub(&self) -> Scrub {
         self.scrub_every(POLL)
     }
@@ -158,14 +158,14 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Of a journal that was formatted by an earlier one.
+    /// Returns a writer for a journal that an earlier writer formatted.
     pub async fn again(journal: Arc<Journal>, epoch: i64) -> Self {
         let mut writer = Self { journal, epoch: Epoch(0), segment: TxId(0), serial: 0 };
         writer.elect(epoch).await;
         writer
     }
 
-    /// Of a journal whose promise was asked for already.
+    /// Returns a writer for a journal that has already promised the epoch.
     pub fn after(other: Self, epoch: i64) -> Self {
         Self { epoch: Epoch(epoch), segment: TxId(0), serial: 0, ..other }
     }
@@ -174,7 +174,7 @@ impl Writer {
         namespace()
     }
 
-    /// Accepts a recovery to what is here already.
+    /// Accepts a recovery that matches the local segment.
     pub async fn accept(&mut self, start: i64, end: i64) {
         let (start, end) = (TxId(start), TxId(end));
         let segment = SegmentState { start, end, in_progress: true };
@@ -243,7 +243,7 @@ pub fn finished(first: i64, last: i64) -> SegmentFile {
     SegmentFile::finalized(TxId(first), TxId(last))
 }
 
-/// Waits until something is so.
+/// Waits until the condition is true.
 pub async fn until(what: &str, mut so: impl FnMut() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !so() {

@@ -153,7 +153,7 @@ async fn a_bit_of_the_header_that_flipped_while_the_process_was_away_is_found() 
     node.stop().await;
     let file = place.segment(finished(1, 3));
     let mut content = fs::read(&file).unwrap();
-    // From layout -67 to -66, which is as good.
+    // Changes the layout version from -67 to -66, which is also valid.
     content[3] ^= 3;
     fs::write(&file, content).unwrap();
 
@@ -187,7 +187,7 @@ async fn what_was_checked_lately_is_not_read_again_after_a_restart() {
     let node = FollowedNode::start(&place);
     node.until_ready().await;
     let journal = node.journal().await;
-    // The second segment is new, and is checked behind the first.
+    // The second segment is new, and is checked after the first.
     Writer::again(journal.clone(), 2).await.segment(4, 6).await;
     node.until_indexed(2).await;
     let _scrub = node.scrub_every(Duration::from_secs(3600));

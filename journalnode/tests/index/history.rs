@@ -9,7 +9,8 @@ use journalnode::types::{Epoch, TxId};
 
 use super::followed_node::{FollowedNode, Place, Writer, finished, id, until};
 
-/// A segment, a second one that another writer recovers, and its own.
+/// The events of three segments: a normal one, one that a new writer recovers, and the new writer's
+/// own.
 const FAILOVER: [&str; 12] = [
     "formatted for cluster CID-test",
     "promised epoch 1",

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use super::support::{ConfigDir, Node, RawConnection, Reply, requests};
 
-/// Far above what anything here takes.
+/// Much longer than any operation in these tests takes.
 pub const PATIENCE: Duration = Duration::from_secs(20);
 pub const J: &str = "j";
 
@@ -23,7 +23,7 @@ pub struct InspectedNode {
 }
 
 impl InspectedNode {
-    /// With these settings, and no journal.
+    /// Starts a node with these settings and no journal.
     pub fn start(settings: &[(&str, &str)]) -> Self {
         let config = ConfigDir::new(settings);
         let node = Node::start(config.command());
@@ -31,7 +31,7 @@ impl InspectedNode {
         Self { config, node, writer, serial: 0 }
     }
 
-    /// With the journal `j` of epoch 1.
+    /// Starts a node with the journal `j` in epoch 1.
     pub fn formatted(settings: &[(&str, &str)]) -> Self {
         let mut started = Self::start(settings);
         started.send("format", &requests::format(J, false));
@@ -51,7 +51,7 @@ impl InspectedNode {
         self.client().await.status().await.unwrap()
     }
 
-    /// Its status of the journal `j`.
+    /// Returns the node's status of the journal `j`.
     pub async fn journal(&self) -> JournalStatus {
         let journals = self.status().await.journals;
         journals.into_iter().find(|journal| journal.journal == J).unwrap()
@@ -73,13 +73,13 @@ impl InspectedNode {
         self.send("journal", &JournalRequestProto { records, ..batch });
     }
 
-    /// Says what is committed, as an empty batch.
+    /// Reports the committed transaction in an empty batch.
     pub fn commit(&mut self, segment: u64, committed: u64) {
         let info = self.info(Some(committed));
         self.send("journal", &requests::journal(info, segment, committed + 1, 0));
     }
 
-    /// A finished segment.
+    /// Writes a finalized segment.
     pub fn segment(&mut self, first: u64, last: u64) {
         self.start_segment(first);
         self.write(first, first, (last - first + 1) as u32);

@@ -65,12 +65,12 @@ fn an_address_that_anybody_reaches_is_warned_of() {
 #[tokio::test]
 async fn silent_callers_take_no_place_from_the_others() {
     let inspected = InspectedNode::start(&[]);
-    // As many as may be connected at a time, and none of them says a word.
+    // Open the maximum number of connections, and send nothing on them.
     let silent: Vec<_> =
         (0..31).map(|_| TcpStream::connect(inspected.address()).unwrap()).collect();
     let mut client = soon(inspected.client()).await;
     client.status().await.unwrap();
-    // One too many is closed, and the place is free again when another goes.
+    // A connection above the limit is closed. A slot becomes free when another client disconnects.
     let extra: Vec<_> = (0..4).map(|_| TcpStream::connect(inspected.address()).unwrap()).collect();
     client.status().await.unwrap();
     drop((silent, extra));
@@ -118,7 +118,7 @@ const KEYS: [&str; 3] = [
     "dfs.journalnode.inspect.tls.client-ca",
 ];
 
-/// The same as files of the inspection service and its callers.
+/// Converts the files to the type that the inspection service and its clients use.
 fn files(Vouched { certificate, key, authority }: Vouched) -> TlsFiles {
     TlsFiles { certificate, key, client_ca: authority }
 }
@@ -153,7 +153,7 @@ async fn only_a_client_with_a_certificate_of_the_authority_is_admitted() {
 
     let other = Authority::new();
     let stranger = files(other.vouch_for("stranger"));
-    // It trusts the node, but has no certificate that the node trusts.
+    // This client trusts the node, but has no certificate that the node trusts.
     let stranger = TlsFiles { client_ca: operator.client_ca.clone(), ..stranger };
     let refused = status(&node, Some(&stranger)).await.unwrap_err();
     // The node's reason may come too late to be read.

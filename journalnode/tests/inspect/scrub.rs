@@ -69,7 +69,7 @@ async fn a_flipped_bit_is_found_and_shown_in_the_status() {
     let [found] = found[..] else { panic!("{events:?}") };
     assert_eq!((found.journal.as_str(), found.first_txid, found.last_txid), (J, 1, 3));
     assert_eq!(found.verdict(), Verdict::Damaged);
-    // It has no peers.
+    // The node has no peers.
     assert!(found.not_healed.as_ref().unwrap().contains("no other JournalNode"), "{found:?}");
     let Some(Event::Summary(summary)) = events.last() else { panic!("{events:?}") };
     assert_eq!((summary.segments, summary.damaged, summary.healed), (2, 1, 0));

@@ -92,7 +92,8 @@ async fn history(inspected: &InspectedNode, after_seq: Option<u64>) -> Vec<Histo
     inspected.client().await.history(request).await.unwrap().events
 }
 
-/// Events are written behind the journal's back; that the index was built is one too.
+/// Waits for an event, because events are recorded asynchronously. Building the index is an event
+/// too.
 async fn until_it_has(inspected: &InspectedNode, what: &str) -> Vec<HistoryEvent> {
     soon(async {
         loop {

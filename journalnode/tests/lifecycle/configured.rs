@@ -31,7 +31,7 @@ fn bind_hosts_replace_the_host_and_nothing_else() {
     assert!(node.rpc.port() != 0 && node.http.port() != 0);
 }
 
-/// JN-143: a host without a port is a host with any port.
+/// JN-143: an address without a port gets an ephemeral port.
 #[test]
 fn a_port_that_is_left_out_is_any_port() {
     let config = ConfigDir::new(&[
@@ -97,7 +97,7 @@ fn edits_in_a_temporary_directory_are_warned_about() {
     }
 }
 
-/// As Java's virtual machine does.
+/// The JVM does the same.
 #[test]
 fn the_soft_limit_of_open_files_is_raised_to_the_hard_one() {
     let config = ConfigDir::new(&[]);

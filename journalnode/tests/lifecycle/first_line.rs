@@ -181,7 +181,7 @@ fn the_owner_of_the_port_is_named() {
     }
 }
 
-/// Root may do everything; without two capabilities it is a user like others.
+/// Drops two capabilities, so that file permissions apply to root as to any other user.
 fn restricted(config: &ConfigDir) -> Command {
     let daemon = config.command();
     let mut command = Command::new("setpriv");

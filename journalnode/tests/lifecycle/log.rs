@@ -1,4 +1,4 @@
-//! The log: its form, and that it may fail.
+//! Tests the log format, and that the node tolerates failures to write the log.
 
 use std::fs::File;
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -23,7 +23,7 @@ fn the_log_can_be_json() {
     assert_eq!(line["level"], "ERROR");
 }
 
-/// The NameNode that sent it ends itself, and names no key.
+/// The NameNode that sent the request aborts without naming the configuration key.
 #[test]
 fn a_request_that_is_too_long_is_an_error_with_the_remedy() {
     let node = Node::start(ConfigDir::new(&[("ipc.maximum.data.length", "10000")]).command());
@@ -61,7 +61,7 @@ fn broken_pipe() -> Stdio {
     writer.into()
 }
 
-/// An address whose port no other test is given while the listener, on another address, is kept.
+/// Returns an address whose port is reserved while the listener, bound to another address, is kept.
 fn free_address() -> (TcpListener, SocketAddr) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();

@@ -14,10 +14,10 @@ use super::support::{ConfigDir, Node, RawConnection, requests};
 
 const PATIENCE: Duration = Duration::from_secs(20);
 const PEER: &str = "moving-peer";
-/// Sets up `/etc/hosts`, then becomes the command.
+/// Sets up `/etc/hosts`, then executes the command.
 const ENTER: &str = r#"mount --bind "$1" /etc/hosts && shift && exec "$@""#;
 
-/// An address where a peer may be, and a sign of each connection that came there.
+/// A possible address of a peer, with a notification for each connection to it.
 struct Place {
     address: SocketAddr,
     connected: Receiver<()>,
@@ -69,7 +69,7 @@ fn a_peer_without_an_address_is_retried_and_one_that_moved_is_found() {
     RawConnection::open(node.rpc).call("isFormatted", &requests::is_formatted("j"));
     node.line_with(&format!("{PEER} has no address"));
 
-    // In place: another file would not be the one that is mounted.
+    // Write in place, because a new file would not be the mounted one.
     let at = |place: &Place| fs::write(&hosts, format!("{} {PEER}\n", place.address.ip())).unwrap();
     at(&old);
     old.await_connection();

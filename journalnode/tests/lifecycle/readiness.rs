@@ -1,4 +1,4 @@
-//! `/ready`: true only while the node is in step with its writer, or honestly idle.
+//! `/ready` succeeds only while the node is in sync with its writer or is really idle.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -131,7 +131,7 @@ fn the_times_of_a_writer_are_distinguished() {
     assert!(stacks.contains("in-step\n  writer 127.0.0.1:"), "{stacks}");
 }
 
-/// A JournalNode of Hadoop 2 leaves it so when NameNodes upgrade to a later release.
+/// A JournalNode of Hadoop 2 loses the cluster ID when NameNodes upgrade to a later release.
 #[test]
 fn a_journal_without_a_cluster_id_is_reported_with_the_remedy_and_served_once_repaired() {
     let config = ConfigDir::new(&[]);

@@ -74,7 +74,7 @@ fn a_secure_node_without_a_principal_or_its_key_does_not_start() {
     let keytab = ("dfs.journalnode.keytab.file", "/no/such.keytab");
     let ended = end_of(&[secure, principal, keytab]);
     assert_refused(&ended, &["/no/such.keytab", "must belong to the user"]);
-    // JN-142: Java reads this key from files only, and starts without security.
+    // JN-142: Hadoop's JournalNode reads this key only from files, and starts without security.
     let config = ConfigDir::new(&[]);
     let mut command = config.command();
     command.args(["-D", "hadoop.security.authentication=kerberos"]);

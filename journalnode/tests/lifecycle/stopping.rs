@@ -77,7 +77,7 @@ fn idle_and_half_open_connections_do_not_delay_the_end() {
     assert!(begin.elapsed() < HADOOP_STOP_TIMEOUT, "took {:?}", begin.elapsed());
 }
 
-/// A peer that falls silent holds an `acceptRecovery` for a minute.
+/// An unresponsive peer blocks an `acceptRecovery` for a minute.
 #[test]
 fn a_download_that_hangs_does_not_delay_the_end() {
     let config = ConfigDir::new(&[]);
@@ -112,8 +112,7 @@ fn a_signal_right_after_the_start_is_a_stop_too() {
     }
 }
 
-/// Writes one transaction after the other until the connection breaks; the last one that was
-/// acknowledged.
+/// Writes transactions until the connection breaks, and returns the last acknowledged one.
 fn write_until_killed(mut connection: RawConnection, epoch: u64, first: u64) -> u64 {
     let body = |serial, txid| {
         let request = requests::journal(requests::info("j", epoch, serial), first, txid, 1);
@@ -124,7 +123,7 @@ fn write_until_killed(mut connection: RawConnection, epoch: u64, first: u64) -> 
         let sent = connection.send(super::support::Q_JOURNAL, "journal", &body(serial, txid));
         match sent.and_then(|()| connection.reply()) {
             Ok(Reply::Success(_)) => acknowledged = txid,
-            // It is shutting down.
+            // The node is shutting down.
             Ok(Reply::Exception { .. }) => break,
             Err(_) => break,
         }

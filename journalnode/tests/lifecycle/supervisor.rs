@@ -16,7 +16,7 @@ const LONGEST_MESSAGE_BYTES: usize = 512;
 const PATIENCE: Duration = Duration::from_secs(20);
 /// `WatchdogSec`. A ping is due every quarter of it.
 const WATCHDOG: Duration = Duration::from_millis(800);
-/// Time between two calls of a client, so that it leaves a processor to the other tests.
+/// The interval between a client's calls, which leaves CPU time for the other tests.
 const PACE: Duration = Duration::from_millis(5);
 const STUCK: &str = include_str!("data/stuck.c");
 
@@ -50,7 +50,7 @@ impl Supervisor {
         command
     }
 
-    /// One whose system calls get stuck where a file in `stuck` says so.
+    /// Returns the command for a node whose system calls hang as the files in `stuck` specify.
     fn watching_stuck(&self) -> Command {
         let (source, library) = (self.stuck("stuck.c"), self.stuck("stuck.so"));
         fs::create_dir_all(self.stuck("")).unwrap();
@@ -82,7 +82,7 @@ impl Supervisor {
         while self.heard_within(PATIENCE).expect(expected) != expected {}
     }
 
-    /// Pings that were under way are read; then systemd would have ended the process.
+    /// Drains pings in flight, then waits for a silence after which systemd would kill the process.
     fn await_silence(&self) {
         while self.heard_within(WATCHDOG).is_some() {}
     }
@@ -152,7 +152,7 @@ fn pings_stop_while_the_process_is_stopped() {
     supervisor.hear_pings(2);
 }
 
-/// Ending it would not make the disk faster.
+/// Killing the process would not make the disk faster.
 #[test]
 fn a_disk_that_hangs_does_not_end_the_process() {
     let supervisor = Supervisor::new();
@@ -165,7 +165,7 @@ fn a_disk_that_hangs_does_not_end_the_process() {
         connections.push((journal, writer));
     }
     fs::write(supervisor.stuck("sync"), "").unwrap();
-    // More of them than the machine has processors.
+    // There are more writers than the machine has CPUs.
     for (journal, writer) in &mut connections {
         let promise = prost::Message::encode_to_vec(&requests::new_epoch(journal, 1));
         writer.send(Q_JOURNAL, "newEpoch", &promise).unwrap();

@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 use super::support::{Q_JOURNAL, requests};
 
 pub const J: &str = "j";
-/// Far above what anything here takes.
+/// Much longer than any operation in these tests takes.
 pub const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Daemons in this process, each with a directory of its own, that keep the journal `j`.
@@ -42,7 +42,7 @@ impl Cluster {
         Self::formatted_with(&[]).await
     }
 
-    /// With these settings besides.
+    /// Like `formatted`, with these additional settings.
     pub async fn formatted_with(settings: &[(&str, &str)]) -> Self {
         let cluster = Self::start(settings).await;
         cluster.admin().format_all(false).await.unwrap();
@@ -126,7 +126,7 @@ impl Cluster {
         names
     }
 
-    /// Insists that a segment of a node holds these transactions, and padding at most.
+    /// Asserts that a node's segment contains these transactions, followed by nothing but padding.
     #[track_caller]
     pub fn assert_holds(&self, index: usize, segment: &str, first: i64, last: i64) {
         let path = self.edits(index).join(J).join("current").join(segment);
@@ -145,7 +145,7 @@ impl Cluster {
         std::fs::write(path, bytes).unwrap();
     }
 
-    /// A request past the quorum client, to one node.
+    /// Sends a request directly to one node, bypassing the quorum client.
     pub async fn call<R: Required>(
         &self,
         index: usize,
@@ -170,7 +170,7 @@ pub fn namespace() -> NamespaceInfo {
     })
 }
 
-/// A node that is down is down: nothing here comes back while a call waits for it.
+/// Options for these tests, in which a stopped node never returns while a call waits for it.
 pub fn options() -> QuorumOptions {
     QuorumOptions {
         identity: Some("hdfs".to_owned()).into(),

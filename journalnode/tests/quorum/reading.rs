@@ -55,7 +55,7 @@ async fn files_serve_what_no_cache_has() {
     settle(&mut writer).await;
     let reader = cluster.reader();
     assert_eq!(bytes(&reader.committed_edits(TxId(2)).await.unwrap()), records(2, 2));
-    // Nodes hear with the next request that the last batch is committed.
+    // Nodes learn from the next request that the last batch is committed.
     assert_eq!(read_all(&reader, 1).await, (1..=8).collect::<Vec<_>>());
     cluster.stop(0).await;
     assert_eq!(read_all(&reader, 5).await, (5..=8).collect::<Vec<_>>());

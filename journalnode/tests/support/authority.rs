@@ -13,7 +13,7 @@ pub struct Authority {
     directory: TempDir,
 }
 
-/// The PEM files of a certificate, its key and its authority.
+/// The PEM files of a certificate, its key and its CA.
 #[derive(Clone, Debug)]
 pub struct Vouched {
     pub certificate: PathBuf,
@@ -36,7 +36,7 @@ impl Authority {
         self.directory.path().join(name)
     }
 
-    /// A certificate for the loopback address, which a server and a caller may show.
+    /// Issues a certificate for the loopback address that both servers and clients can present.
     pub fn vouch_for(&self, name: &str) -> Vouched {
         self.vouch(name, "/CN=x", "subjectAltName=IP:127.0.0.1")
     }

@@ -13,8 +13,8 @@ pub struct ConfigDir {
 }
 
 impl ConfigDir {
-    /// An `hdfs-site.xml` with ephemeral ports on the loopback interface, an edits directory
-    /// of its own, and these settings, which win.
+    /// Writes an `hdfs-site.xml` with ephemeral loopback ports and a private edits directory. The
+    /// given settings override these defaults.
     pub fn new(settings: &[(&str, &str)]) -> Self {
         let config = Self { directory: fast_directory() };
         let edits = config.edits();
@@ -54,7 +54,7 @@ impl ConfigDir {
     }
 }
 
-/// In memory where there is such a place: these tests are not about disks.
+/// Uses an in-memory file system if there is one, because these tests are not about disks.
 fn fast_directory() -> TempDir {
     TempDir::new_in("/dev/shm").or_else(|_| TempDir::new()).unwrap()
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-/// Longest a start or an end may take on a busy machine.
+/// The longest time that startup or shutdown may take on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(5);
 
@@ -131,7 +131,7 @@ impl Node {
         self.child.try_wait().unwrap().is_none()
     }
 
-    /// Waits for a line that holds this; earlier lines are passed over.
+    /// Waits for a log line that contains `text`, skipping earlier lines.
     pub fn line_with(&self, text: &str) -> String {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -148,13 +148,13 @@ impl Node {
         kill_process(self.pid(), signal).unwrap();
     }
 
-    /// Sends a signal and waits for the end.
+    /// Sends a signal and waits for the process to exit.
     pub fn stop(mut self, signal: Signal) -> Ended {
         self.signal(signal);
         self.wait()
     }
 
-    /// Waits for the end.
+    /// Waits for the process to exit.
     pub fn wait(&mut self) -> Ended {
         let deadline = Instant::now() + PATIENCE;
         let status = loop {
@@ -195,7 +195,7 @@ pub fn is_running(pid: Pid) -> bool {
     std::fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|stat| !stat.contains(") Z "))
 }
 
-/// Runs a command that is expected to end by itself.
+/// Runs a command that is expected to exit by itself.
 pub fn run_to_the_end(mut command: Command) -> Ended {
     let mut child =
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -203,7 +203,7 @@ pub fn run_to_the_end(mut command: Command) -> Ended {
     while child.try_wait().unwrap().is_none() && Instant::now() < deadline {
         thread::sleep(POLL);
     }
-    // Ends it if it has not ended; else this does nothing.
+    // Kills the child if it is still running.
     let _ = child.kill();
     let Output { status, stdout, stderr } = child.wait_with_output().unwrap();
     let log = String::from_utf8_lossy(&[stdout, stderr].concat()).into_owned();

@@ -19,7 +19,7 @@ impl Quorum {
         Self { configs, nodes, writers, serial: 0 }
     }
 
-    /// With the journal formatted on all, and epoch 1.
+    /// Starts the nodes with the journal formatted and epoch 1 promised.
     pub fn formatted(settings: &[(&str, &str)]) -> Self {
         let mut quorum = Self::start(settings);
         quorum.send(&ALL, "format", &requests::format("j", false));
@@ -27,7 +27,7 @@ impl Quorum {
         quorum
     }
 
-    /// A finished segment on some of them, all of it committed.
+    /// Writes a finalized, fully committed segment to the given nodes.
     pub fn segment(&mut self, which: &[usize], first: u64, last: u64) {
         self.start_segment(which, first);
         self.write(which, first, first, (last - first + 1) as u32);
@@ -59,7 +59,7 @@ impl Quorum {
         }
     }
 
-    /// The serial number may have gaps, of a node that something was not sent to.
+    /// Returns the next request info. A node that missed requests sees gaps in the serial numbers.
     pub fn info(&mut self, committed: u64) -> hadoop_proto::qjournal::RequestInfoProto {
         self.serial += 1;
         let committed_tx_id = Some(committed).filter(|txid| *txid > 0);

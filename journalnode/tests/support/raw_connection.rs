@@ -16,7 +16,7 @@ const FINAL_PACKET: i32 = 0;
 const SUCCESS: i32 = 0;
 const PATIENCE: Duration = Duration::from_secs(10);
 const CLIENT_ID: &[u8; 16] = b"raw-test-client.";
-/// The only sizes a test asks for are small; a longer reply is a bug.
+/// The tests expect only small replies, so a longer reply is a bug.
 const MAX_REPLY_BYTES: usize = 8 << 20;
 
 /// A connection whose calls may hold any bytes; only the server parses them.
@@ -116,7 +116,7 @@ impl Reply {
         }
     }
 
-    /// Class and message of a call that did not.
+    /// Returns the exception class and message of a failed call.
     pub fn refused(self) -> (String, String) {
         match self {
             Self::Exception { class, message, .. } => (class, message),
@@ -154,7 +154,7 @@ fn framed(parts: &[u8]) -> Vec<u8> {
     [&(parts.len() as u32).to_be_bytes()[..], parts].concat()
 }
 
-/// Insists on a whole packet: header, then the message and nothing more.
+/// Parses a reply, and asserts that it consists of exactly a header and a message.
 fn parse(frame: Bytes) -> Reply {
     let mut rest = frame;
     let header = RpcResponseHeaderProto::decode_length_delimited(&mut rest).unwrap();

@@ -90,7 +90,7 @@ pub fn journal(
     }
 }
 
-/// As they are in a batch and in a file.
+/// Encodes transactions as they appear in a batch and in a file.
 pub fn records(first: u64, count: u32) -> Bytes {
     let ops = (first..first + u64::from(count))
         .map(|txid| encode_op(OP_CODE, TxId(txid as i64), format!("body of {txid}").as_bytes()));

@@ -17,7 +17,7 @@ use super::{Q_JOURNAL, requests};
 pub const J: &str = "j";
 pub const OUT_OF_SYNC: &str = "org.apache.hadoop.hdfs.qjournal.protocol.JournalOutOfSyncException";
 pub const IO: &str = "java.io.IOException";
-/// Of a segment in a file.
+/// The header of a segment file.
 pub const HEADER: [u8; 8] = [0xff, 0xff, 0xff, 0xbd, 0, 0, 0, 0];
 pub const TAILED: (&str, &str) = ("dfs.ha.tail-edits.in-progress", "true");
 
@@ -42,7 +42,7 @@ impl Served {
         Self::start_with(&[]).await
     }
 
-    /// With these settings besides.
+    /// Starts the daemon with these additional settings.
     pub async fn start_with(settings: &[(&str, &str)]) -> Self {
         let directory = TempDir::new_in("/dev/shm").or_else(|_| TempDir::new()).unwrap();
         let edits = directory.path().join("edits");
@@ -79,7 +79,7 @@ impl Served {
         self.call::<FormatResponseProto>("format", &requests::format(J, false)).await.map(drop)
     }
 
-    /// Stops the daemon in order and starts it on the same directory.
+    /// Shuts the daemon down cleanly and starts it on the same directory.
     pub async fn restart(&mut self) {
         let running = self.running.take().unwrap();
         running.stop.send(Exit::Terminated).unwrap();
@@ -145,7 +145,7 @@ impl Served {
         requests::info(J, self.epoch.get(), serial)
     }
 
-    /// The same, with the transaction that it knows to be committed.
+    /// Like `info`, with the transaction that the writer knows to be committed.
     pub fn info_committed(&self, txid: u64) -> RequestInfoProto {
         RequestInfoProto { committed_tx_id: Some(txid), ..self.info() }
     }
@@ -234,7 +234,7 @@ pub fn names(directory: &Path) -> Vec<String> {
     names
 }
 
-/// Insists on this class and this text.
+/// Asserts that the call failed with this exception class and text.
 #[track_caller]
 pub fn assert_refused<R: std::fmt::Debug>(answer: Result<R, ClientError>, class: &str, text: &str) {
     match answer {

@@ -141,7 +141,7 @@ impl Writer {
         prepared.segment.map(|segment| segment.end)
     }
 
-    /// Has the node take its copy of what another writer left for the recovered one.
+    /// Makes the node accept its own copy of a previous writer's segment as the recovered segment.
     pub(crate) async fn accept(&mut self, first: i64, last: i64) {
         let segment = SegmentState { start: TxId(first), end: TxId(last), in_progress: true };
         let url = "http://127.0.0.1:1/".to_owned();

@@ -29,8 +29,8 @@ static DESCRIPTOR: ProtocolDescriptor =
 
 struct Door {
     node: Client,
-    /// Whether it was killed within a segment that it fetched later. Java's refuses to list the
-    /// unfinished file and the whole one.
+    /// Whether the peer was killed within a segment that it fetched later. Hadoop's JournalNode
+    /// then refuses to list the in-progress file together with the finalized file.
     was_killed: bool,
 }
 
@@ -82,8 +82,8 @@ fn passed_on(error: ClientError) -> CallError {
     }
 }
 
-/// `hadoop.security.authorization`: a protocol that it has no class for is not let in. With
-/// Kerberos neither is a JournalNode.
+/// Simulates `hadoop.security.authorization`, under which Hadoop 2 rejects a protocol that it has
+/// no class for. With Kerberos, it also rejects other JournalNodes.
 #[derive(Clone, Copy)]
 enum ServiceLevel {
     Simple,
@@ -102,8 +102,8 @@ impl Authorize for ServiceLevel {
     }
 }
 
-/// Nodes a and b with the segments 1-3 and 4-6, of which b was killed in the second, and a blank one
-/// that knows their doors only.
+/// Returns the nodes a and b with the segments 1-3 and 4-6, and an empty node that knows only their
+/// proxies. Node b was killed during the second segment.
 async fn behind_doors(authorize: Option<Arc<dyn Authorize>>, rejoin: bool) -> [Member; 3] {
     let mut nodes = [(); 3].map(|()| Member::new());
     let mut uri = "qjournal://".to_owned();

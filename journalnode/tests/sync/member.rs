@@ -41,7 +41,7 @@ struct Running {
 }
 
 impl Member {
-    /// Takes an address; nothing runs.
+    /// Allocates an address without starting the daemon.
     pub fn new() -> Self {
         let (pid, node) = (std::process::id(), NODES.fetch_add(1, Relaxed));
         let host = format!("127.{}.{}.{node}", 64 + (pid >> 8) % 128, pid % 256);
@@ -179,7 +179,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 
 const POLL: Duration = Duration::from_millis(10);
 
-/// Three daemons that know of each other and look at each other often.
+/// Three daemons that are configured as peers and poll each other frequently.
 pub struct Quorum {
     pub nodes: [Member; 3],
 }
@@ -189,7 +189,7 @@ impl Quorum {
         Self::start_with(&[]).await
     }
 
-    /// With these settings besides, on every node.
+    /// Starts every node with these additional settings.
     pub async fn start_with(settings: &[&str]) -> Self {
         let mut nodes = [(); 3].map(|()| Member::new());
         let hosts = nodes.each_ref().map(|node| format!("{}:{PORT}", node.host));
@@ -220,7 +220,7 @@ impl Quorum {
     }
 }
 
-/// Waits until something is so.
+/// Waits until the condition is true.
 pub async fn until(what: &str, mut so: impl AsyncFnMut() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !so().await {
@@ -229,7 +229,7 @@ pub async fn until(what: &str, mut so: impl AsyncFnMut() -> bool) {
     }
 }
 
-/// Time for some rounds, in which something must not happen.
+/// Waits for a few sync rounds, so that a test can check that something did not happen.
 pub async fn some_rounds() {
     tokio::time::sleep(Duration::from_millis(300)).await;
 }

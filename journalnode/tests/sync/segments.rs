@@ -188,12 +188,12 @@ async fn damage_without_another_copy_stays_is_not_served_and_is_tried_again() {
     until("it is left out of the list", async || listed(a).await == [4]).await;
     some_rounds().await;
     assert_eq!(a.segment_file(FIRST), bad, "the only copy is where it was");
-    // The peers get what is good from it, and nothing of what is not.
+    // The peers fetch the node's intact segments, but not the damaged one.
     for peer in [&*b, &*c] {
         peer.heartbeat(1, Some(6)).await.unwrap();
         until("the good one is fetched", async || peer.edits() == [SECOND]).await;
     }
-    // An operator finds one in a backup.
+    // An operator finds an intact copy in a backup.
     b.stop().await;
     fs::write(path(b, FIRST), &good).unwrap();
     b.start().await;

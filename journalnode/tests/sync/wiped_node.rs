@@ -75,8 +75,8 @@ async fn the_key_turns_it_off() {
     assert!(!b.is_formatted().await && !b.root().exists());
 }
 
-/// Only the least time is judged: nothing but the limit makes the node wait, and a busy machine
-/// makes it longer.
+/// Only the minimum duration is checked: nothing but the bandwidth limit makes the node wait, and a
+/// busy machine adds to the time.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_back_fill_keeps_to_its_bandwidth() {
     const BYTES_PER_S: u64 = 100;

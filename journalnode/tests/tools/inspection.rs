@@ -8,7 +8,7 @@ fn history(quorum: &Quorum, options: &[&str]) -> Ran {
     tool(["history", "--config", &config, "--node", &node].iter().chain(options))
 }
 
-/// Events are written behind the journal's back.
+/// Waits for an event, because events are recorded asynchronously.
 fn until_it_has(quorum: &Quorum, what: &str, options: &[&str]) -> Ran {
     loop {
         let ran = history(quorum, options);

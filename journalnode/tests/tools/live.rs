@@ -114,7 +114,7 @@ impl Ran {
     }
 }
 
-/// A directory that a JournalNode of Hadoop wrote, to be spoiled.
+/// A copy of a directory that Hadoop's JournalNode wrote, which a test may corrupt.
 pub struct GoldenCopy {
     directory: TempDir,
 }
@@ -123,7 +123,7 @@ impl GoldenCopy {
     pub fn of(name: &str) -> Self {
         let directory = TempDir::new_in("/dev/shm").or_else(|_| TempDir::new()).unwrap();
         unpack(&golden(name), &directory.path().join("journal"));
-        // It holds the process id of then; only a lock on it would mean something.
+        // The file contains a stale PID. Only a lock on the file would be meaningful.
         let _ = fs::remove_file(directory.path().join("journal/in_use.lock"));
         Self { directory }
     }

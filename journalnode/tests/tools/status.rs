@@ -172,7 +172,8 @@ fn each_node_that_is_not_in_step_is_a_row_with_the_reason() {
     assert!(ran.out.contains("cannot connect: Connection refused"), "{}", ran.out);
 }
 
-/// So it is with Java's for some seconds after a restart, and for good where a file is too many.
+/// Hadoop's JournalNode is in this state for some seconds after a restart, and permanently if it
+/// has a surplus file.
 #[test]
 fn a_node_that_cannot_list_its_segments_is_shown_with_all_else_that_it_says() {
     let mut quorum = Quorum::start();
@@ -198,7 +199,7 @@ fn a_node_that_cannot_list_its_segments_is_shown_with_all_else_that_it_says() {
     assert!(refusal.contains("getEditLogManifest: ") && refusal.contains("overlaps"), "{refusal}");
     let ran = status(&quorum.uri(), &[]);
     assert!(ran.out.contains(refusal), "{refusal} is not in {}", ran.out);
-    // Java's NameNode ends itself if it loses one more before the next roll.
+    // The NameNode aborts if it loses one more JournalNode before the next roll.
     assert!(ran.out.contains("2 of 3 in sync, 2 needed: quorum"), "{}", ran.out);
     assert!(ran.out.contains("if it does not rejoin within seconds"), "{}", ran.out);
 }
@@ -234,7 +235,7 @@ fn watching_continues_until_interrupted() {
     };
     assert_eq!(committed(), Value::Null);
     (1..=3).for_each(|txid| quorum.write(&[0, 1, 2], txid));
-    // The look after this one began after the writes.
+    // The poll after this one began after the writes.
     committed();
     assert_eq!(committed(), 2);
     child.kill().unwrap();

@@ -8,7 +8,7 @@ fn txids(ran: &Ran) -> Vec<i64> {
     ran.json_lines().iter().map(|line| line["txid"].as_i64().unwrap()).collect()
 }
 
-/// The quorum, and a node of it.
+/// Returns the arguments for both ways to tail: from the quorum and from a single node.
 fn ways<'a>(config: &'a str, uri: &'a str, node: &'a str) -> [[&'a str; 5]; 2] {
     [["tail", "--config", config, "-D", uri], ["tail", "--config", config, "--node", node]]
 }

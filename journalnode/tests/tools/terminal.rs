@@ -26,10 +26,10 @@ fn on_terminal(mut command: Command, columns: u16, out: Option<File>) -> String 
         .unwrap();
     let out = out.map_or_else(|| end.try_clone().unwrap().into(), Stdio::from);
     let mut child = command.stdin(Stdio::null()).stdout(out).stderr(end).spawn().unwrap();
-    // It has the tool's end of the terminal, too.
+    // The command also holds the tool's side of the terminal open.
     drop(command);
     let mut shown = Vec::new();
-    // An error is the end: no process has the other end any more.
+    // A read error means end of output: no process has the other side open any more.
     let _ = terminal.read_to_end(&mut shown);
     assert!(child.wait().unwrap().code().is_some());
     String::from_utf8(shown).unwrap().replace("\r\n", "\n")

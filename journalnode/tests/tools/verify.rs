@@ -71,7 +71,7 @@ fn a_cluster_id_that_an_upgrade_lost_is_not_copied_from_another_node() {
     assert!(to_do.as_str().unwrap().contains("journalnode set-cluster-id"), "{to_do}");
 }
 
-/// In the process: tens of thousands of runs would take long.
+/// Runs in this process, because starting the tool tens of thousands of times would be slow.
 #[test]
 fn every_flipped_bit_of_every_segment_is_found() {
     let copy = GoldenCopy::of("accepted");

@@ -90,7 +90,7 @@ async fn calls_that_lead_nowhere_keep_the_connection() {
 
 #[tokio::test]
 async fn malformed_call_bodies_keep_the_connection() {
-    // JN-022; the method header case is stricter than Java, which never answers it.
+    // JN-022. The method header case is stricter than Hadoop's server, which never replies to it.
     let server = server().await;
     let mut stream = server.open().await;
     let head = delimited(header(4, CLIENT_ID, 0));

@@ -288,7 +288,7 @@ fn choice_outside_the_mask_and_foreign_authorization_id_fail() {
 
 #[test]
 fn packets_outside_the_wrapping_are_refused() {
-    // Stricter than Java: nothing can be injected into a protected connection.
+    // Stricter than Hadoop's server: nothing can be injected into a protected connection.
     let seen = after_handshake("privacy", 4, 4, &context(None), "");
     let class = "org.apache.hadoop.ipc.RpcServerException";
     assert_eq!(seen.replies, fatal((-3, b"", -1), (12, class, "Packet is not wrapped")));

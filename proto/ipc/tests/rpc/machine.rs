@@ -1,4 +1,4 @@
-//! The connection machine without a socket: any bytes in any chunks.
+//! Tests the connection state machine without a socket, with arbitrary bytes in arbitrary chunks.
 
 use std::net::SocketAddr;
 
@@ -10,7 +10,7 @@ use proptest::prelude::*;
 
 use super::{kerberos::factory, refusals::cases, wire::*};
 
-/// Everything a machine wanted done.
+/// All actions that a state machine requested.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Seen {
     pub actions: Vec<String>,
@@ -129,7 +129,7 @@ fn a_refused_user_is_notified_on_the_context() {
     assert!(seen.closed);
 }
 
-/// Streams that get somewhere: valid packets, broken ones, and junk.
+/// Generates streams that get past the first checks: valid packets, broken packets and junk.
 fn stream() -> impl Strategy<Value = Vec<u8>> {
     let piece = prop_oneof![
         Just(context(Some("hdfs"))),

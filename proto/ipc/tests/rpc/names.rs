@@ -1,6 +1,6 @@
-//! A client whose name servers are slow, then dead, and whose server has an address that drops
-//! packets, and a name that is deleted. Each test starts itself again in a network of its own, where it
-//! can be the name server.
+//! Tests a client with slow and dead DNS servers, a server address that drops packets, and a
+//! deleted name. Each test re-executes itself in its own network namespace, where it acts as the
+//! DNS server.
 
 use std::{
     env, fs, io,
@@ -24,17 +24,17 @@ use tokio::{
 
 use crate::server::{NAME, start};
 
-/// Set in the process that is in the network of its own.
+/// Set in the process that runs in the private network namespace.
 const INSIDE: &str = "HADOOP_IPC_TEST_OF_NAMES";
-/// Sets the network and the resolver's files up, then becomes the command.
+/// Sets up the network and the resolver's files, then executes the command.
 const ENTER: &str = r#"ip link set lo up && mount --bind "$1/resolv.conf" /etc/resolv.conf &&
     mount --bind "$1/nsswitch.conf" /etc/nsswitch.conf && shift && exec "$@""#;
 
 const SILENT: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 52);
 const ANSWERING: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 53);
-/// The time after which the system asks the next name server.
+/// The time after which the system resolver queries the next DNS server.
 const NEXT_SERVER: Duration = Duration::from_secs(2);
-/// The limit of a call, which is shorter.
+/// The timeout of a call, which is shorter than `NEXT_SERVER`.
 const LIMIT: Duration = Duration::from_millis(1500);
 
 /// The dead address of the server, and the live one.
@@ -57,7 +57,7 @@ fn answer_to(query: &[u8]) -> Vec<u8> {
     answer
 }
 
-/// Answers until this name is asked for, and is silent from then on.
+/// Replies to queries until the name `last` is queried, and then stops replying.
 fn serve_names(socket: UdpSocket, last: &'static str) {
     let mut query = [0; 512];
     while let Ok((length, client)) = socket.recv_from(&mut query) {
@@ -119,7 +119,7 @@ async fn a_call_does_not_wait_for_its_name_servers_or_a_dead_address() {
     assert!(call().await >= NEXT_SERVER);
     assert_eq!(client.peer().await, Some(server.address));
 
-    // The second name server dies too.
+    // The second DNS server fails too.
     let error = resolve("last.test", port).await.unwrap_err().to_string();
     assert!(error.starts_with("last.test has no address: "), "{error}");
     client.disconnect().await;

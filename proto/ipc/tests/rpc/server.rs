@@ -82,7 +82,7 @@ impl TestServer {
         stream
     }
 
-    /// Waits until a metric says so.
+    /// Waits until the metrics satisfy the condition.
     pub async fn wait_until(&self, reached: impl Fn(&RpcMetrics) -> bool) {
         let poll = async {
             while !reached(&self.metrics) {

@@ -1,4 +1,4 @@
-//! Clients that send one call after the other: the call threads serve them, unnoticed.
+//! Clients that send calls back to back are served directly by the call threads, transparently.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -17,8 +17,8 @@ use super::{
 
 const LONG: Duration = Duration::from_secs(20);
 
-/// Asks until two calls in a row are answered by the same task: by that of a thread. Returns the
-/// next call id.
+/// Sends calls until the same task, which belongs to a call thread, answers two in a row. Returns
+/// the next call ID.
 async fn until_steady(stream: &mut TcpStream) -> i32 {
     let mut before = Bytes::new();
     for id in 0..10_000 {

@@ -55,7 +55,7 @@ async fn a_session_parked_for_an_earlier_halt_does_not_count_for_the_next_one() 
         let connections = server.control.halt(LONG).await.unwrap();
         assert_eq!(connections.len(), 1);
         server.control.resume();
-        // Without a pause, so that sessions are late for either.
+        // There is no pause, so that sessions react late to either request.
         assert_eq!(server.control.halt(LONG).await.unwrap().len(), 1);
         server.control.resume();
     }
@@ -71,7 +71,7 @@ async fn what_is_sent_meanwhile_waits_for_the_next_process() {
     stream.write_all(&call(1, "empty", b"")).await.unwrap();
     server.control.leave();
     server.task.await.unwrap();
-    // The socket lives on, with what was sent.
+    // The socket stays open and keeps the data that was sent.
     let [passed] = <[_; 1]>::try_from(connections).ok().unwrap();
     let next = start_resuming(passed).await;
     assert_eq!(read_frame(&mut stream).await.unwrap(), success((1, CLIENT_ID, 0), b""));

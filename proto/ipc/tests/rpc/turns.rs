@@ -1,4 +1,4 @@
-//! Whether the loop that accepts connections turns.
+//! Tests the heartbeat that shows that the accept loop is running.
 
 use std::{
     net::SocketAddr,
@@ -54,7 +54,7 @@ async fn it_ticks_without_clients_and_while_calls_take_long() {
     stub.gate.add_permits(1);
 }
 
-/// Whatever task it is that never gives its thread back.
+/// This holds for any task that never yields its thread.
 #[tokio::test]
 async fn it_is_silent_while_the_runtime_is_stuck() {
     let (_, _, turns) = start().await;

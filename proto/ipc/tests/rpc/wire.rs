@@ -160,7 +160,7 @@ pub fn unhex(text: &str) -> Vec<u8> {
         .collect()
 }
 
-/// Longest a test waits for anything: a hang is a failure with a name.
+/// The longest time that a test waits, so that a hang becomes a named failure.
 pub const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Reads one frame, its length field included.
@@ -206,7 +206,7 @@ fn sent_by(side: &str) -> Vec<Vec<u8>> {
     lines.map(|hex| unhex(hex.trim())).collect()
 }
 
-/// Gives the answers Java gave, in order.
+/// Replays the replies of Hadoop's JournalNode in order.
 struct Replay {
     answers: Vec<Bytes>,
     next: AtomicUsize,
@@ -250,7 +250,7 @@ async fn java_session_gets_the_bytes_java_gave() {
     assert_eq!(methods[11], "prepareRecovery");
 }
 
-/// Java's behaviour here has no use: after a SASL client chose SIMPLE it accepts nothing more.
+/// Hadoop's behaviour here is useless: after a SASL client chose SIMPLE, it accepts nothing more.
 const DEVIATION: &str = "initiate SIMPLE switches too";
 
 #[test]
