@@ -79,7 +79,7 @@ async fn looking_a_journal_up_creates_nothing() {
 
 /// JN-042: more names than the node ever keeps.
 #[tokio::test]
-async fn journals_that_were_only_asked_for_are_forgotten() {
+async fn journals_that_were_only_queried_are_forgotten() {
     let base = tempfile::tempdir().unwrap();
     let node = node(base.path(), Arc::new(RealDisk));
     let mut writer = Writer::of(&node, "used").await;
@@ -122,7 +122,7 @@ async fn a_directory_has_one_owner() {
 
 /// A format that failed half-way leaves files that the in-memory state does not include.
 #[tokio::test]
-async fn a_failed_format_is_followed_by_a_fresh_look_at_the_directory() {
+async fn the_directory_is_read_again_after_a_failed_format() {
     let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
     let node = node(base.path(), Arc::new(disk.clone()));
     let writer = Writer::of(&node, "j").await;

@@ -75,7 +75,7 @@ fn is_miss<T: std::fmt::Debug>(answer: Result<T, Failure>) -> bool {
 }
 
 #[tokio::test]
-async fn any_transaction_on_disk_is_served_from_the_finished_segments_to_the_open_one() {
+async fn any_transaction_is_served_from_finalized_and_in_progress_segments() {
     let given = Given::uncached().await;
     for since in 1..=12 {
         for max in 1..=13 {
@@ -125,7 +125,7 @@ async fn a_batch_that_is_not_durable_is_never_read_from_the_file() {
 
 /// Transactions of another writer: whether they were committed is unknown.
 #[tokio::test]
-async fn what_a_dead_writer_left_is_not_served_until_it_is_finished() {
+async fn the_segment_of_a_dead_writer_is_not_served_until_it_is_finalized() {
     let mut given = Given::uncached().await;
     given.writer.new_epoch().await;
     assert!(is_miss(given.edits(10, 9).await));
@@ -169,7 +169,7 @@ async fn a_file_that_cannot_be_read_is_a_miss_and_no_fault() {
 }
 
 #[tokio::test]
-async fn a_file_that_fails_in_the_middle_gives_what_is_before() {
+async fn a_read_error_in_a_file_returns_the_transactions_before_it() {
     static BODY: [u8; 100_000] = [7; 100_000];
     let mut given = Given::uncached().await;
     for txid in 13..=30 {
@@ -201,7 +201,7 @@ async fn damage_is_never_served() {
 }
 
 #[tokio::test]
-async fn an_answer_has_a_bound_in_bytes() {
+async fn a_response_is_limited_in_bytes() {
     static BODY: [u8; 1 << 20] = [7; 1 << 20];
     let mut given = Given::uncached().await;
     for txid in 13..=24 {
@@ -215,7 +215,7 @@ async fn an_answer_has_a_bound_in_bytes() {
 }
 
 #[tokio::test]
-async fn a_standby_that_asks_once_a_minute_is_not_held_back() {
+async fn a_standby_that_polls_once_a_minute_is_not_held_back() {
     let minute = Duration::from_secs(60);
     let uncached = JournalOptions { cache_bytes: Some(0), tail_period: minute, ..options() };
     let given = Given::with(uncached).await;
@@ -250,7 +250,7 @@ async fn without_a_cache_the_key_is_named_and_committed_edits_are_served_all_the
 
 /// On a real disk, each in its own thread: the writer rolls while the reader reads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_reader_beside_a_writer_sees_every_transaction_once() {
+async fn a_concurrent_reader_sees_every_transaction_once() {
     const LAST: i64 = 400;
     let base = TempDir::new().unwrap();
     let in_place = JournalOptions {
@@ -312,7 +312,7 @@ fn offset(txid: i64) -> u64 {
 }
 
 #[tokio::test]
-async fn a_restart_scans_behind_the_checkpoint() {
+async fn a_restart_scans_only_after_the_checkpoint() {
     let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
     let first = node(base.path(), Arc::new(disk.clone()));
     let mut writer = Writer::of(&first, "j").await;
@@ -339,7 +339,7 @@ async fn a_restart_scans_behind_the_checkpoint() {
 }
 
 #[tokio::test]
-async fn reading_begins_where_the_hint_or_the_answer_before_says() {
+async fn a_read_starts_at_the_hint_or_where_the_previous_response_ended() {
     let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
     let uncached = JournalOptions { cache_bytes: Some(0), ..options() };
     let node = node_with(base.path(), Arc::new(disk.clone()), uncached);
@@ -378,7 +378,7 @@ fn progress(highest_written: i64, committed: impl Into<Option<i64>>) -> Progress
 }
 
 #[tokio::test]
-async fn a_listener_hears_of_durable_and_of_committed_transactions() {
+async fn a_listener_is_notified_of_durable_and_committed_transactions() {
     let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
     let node = node(base.path(), Arc::new(disk.clone()));
     let mut writer = Writer::of(&node, "j").await;
@@ -406,7 +406,7 @@ async fn a_listener_hears_of_durable_and_of_committed_transactions() {
 }
 
 #[tokio::test]
-async fn a_second_listener_starts_with_the_present() {
+async fn a_second_listener_starts_with_the_current_state() {
     let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
     let node = node(base.path(), Arc::new(disk));
     let mut writer = Writer::of(&node, "j").await;

@@ -91,7 +91,7 @@ fn a_directory_of_a_killed_node_is_read() {
 }
 
 #[test]
-fn jn_114_an_accepted_recovery_is_read_and_written_alike() {
+fn jn_114_an_accepted_recovery_is_read_and_written_in_hadoops_format() {
     let (directory, mut storage, contents) = opened("accepted");
     assert_eq!((contents.last_promised_epoch, contents.last_writer_epoch), (Epoch(2), Epoch(1)));
     let segment = SegmentState { start: TxId(4), end: TxId(6), in_progress: true };

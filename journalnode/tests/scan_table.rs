@@ -47,7 +47,7 @@ fn last_with(tail: &[&[u8]]) -> Option<i64> {
 }
 
 #[test]
-fn what_is_behind_a_damaged_stretch_counts_for_java_and_is_not_vouched_for() {
+fn operations_after_a_damaged_range_count_as_in_hadoop_but_are_not_validated() {
     let torn = scan(&file(-67, &[&op(1), &op(2), &bad(3), &op(4), &PADDING])[..], None).unwrap();
     assert_eq!((torn.last, torn.whole), (Some(TxId(4)), Some(TxId(2))));
     assert_eq!(torn.whole_tail().last, Some(TxId(2)));
@@ -90,7 +90,7 @@ fn jn_120_the_search_begins_where_the_failed_read_stopped() {
 }
 
 #[test]
-fn jn_120_behind_a_terminator() {
+fn jn_120_data_after_a_terminator() {
     assert_eq!(last_with(&[&PADDING, &op(3), &PADDING]), Some(3));
     assert_eq!(last_with(&[&PADDING, b"hello garbage text"]), Some(2));
     assert_eq!(last_with(&[&PADDING, &bad(3), &op(4), &PADDING, b"z", &op(5)]), Some(5));
@@ -173,7 +173,7 @@ fn jn_119_the_longest_operation_is_read_in_pieces() {
 }
 
 #[test]
-fn a_batch_is_cut_at_its_transactions() {
+fn a_batch_is_split_into_its_transactions() {
     let batch = [op(5), op(6), encode_op(23, TxId(7), b"")].concat();
     let frames: Vec<_> = split(&batch).map(Result::unwrap).collect();
     assert_eq!(frames.iter().map(|frame| frame.txid.0).collect::<Vec<_>>(), [5, 6, 7]);

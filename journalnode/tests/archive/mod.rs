@@ -62,7 +62,7 @@ fn assert_ended(ended: &Ended, status: i32, text: &str) {
 }
 
 #[test]
-fn only_what_a_majority_has_is_archived() {
+fn only_edits_on_a_majority_are_archived() {
     let mut site = written();
     site.quorum.write(&[0, 1], 4, 6, 1);
     site.quorum.write(&[0], 4, 7, 1);
@@ -111,7 +111,7 @@ fn without_namenodes_the_last_edits_keep_the_layout_of_their_hadoop() {
 }
 
 #[test]
-fn purged_edits_are_named_and_the_next_image_ends_the_gap() {
+fn purged_edits_are_reported_and_the_next_fsimage_ends_the_gap() {
     let mut site = written();
     site.archive_up_to(5);
     site.quorum.write(&ALL, 4, 6, 3);
@@ -127,7 +127,7 @@ fn purged_edits_are_named_and_the_next_image_ends_the_gap() {
 }
 
 #[test]
-fn half_an_object_is_named_and_what_it_held_is_archived_again() {
+fn a_truncated_object_is_reported_and_its_edits_are_archived_again() {
     let site = written();
     site.archive_up_to(5);
     let name = format!("CID-test.12345/timeline-1/open/{:020}-{:020}.zst", 4, 5);
@@ -138,7 +138,7 @@ fn half_an_object_is_named_and_what_it_held_is_archived_again() {
 }
 
 #[test]
-fn nothing_is_written_in_the_place_of_a_disk_that_is_away() {
+fn nothing_is_written_in_place_of_an_unmounted_disk() {
     let mut site = written();
     let archiver = site.service("one");
     archiver.await_metric("zkfc_backup_timestamp_seconds{nameservice=\"j\"} 1");
@@ -169,7 +169,7 @@ fn two_archivers_write_one_timeline() {
 }
 
 #[test]
-fn edits_do_not_wait_for_an_image() {
+fn archiving_edits_does_not_wait_for_an_fsimage() {
     let mut site = written();
     site.archive_up_to(5);
     *site.namenode.image.lock().unwrap() = None;
@@ -212,7 +212,7 @@ fn a_formatted_namespace_gets_a_folder_of_its_own() {
 }
 
 #[test]
-fn other_operations_with_the_same_ids_begin_a_timeline() {
+fn different_operations_with_the_same_txids_start_a_new_timeline() {
     let mut site = written();
     let change = |site: &mut Site| {
         format(site);

@@ -135,7 +135,7 @@ fn a_time_without_a_zone_gets_a_warning_on_a_host_in_another_zone() {
 }
 
 #[test]
-fn into_takes_the_directories_as_the_site_files_have_them() {
+fn into_accepts_directories_in_the_syntax_of_the_site_files() {
     let site = written();
     site.archive_up_to(5);
     let [one, two] = ["one", "two"].map(|name| site.config.path().join(name));

@@ -51,7 +51,7 @@ fn a_repair_that_cannot_copy_a_segment_fails() {
 }
 
 #[test]
-fn a_destination_that_takes_nothing_more_is_pruned() {
+fn a_destination_that_rejects_writes_is_still_pruned() {
     let mut site = written();
     site.archive_up_to(5);
     *site.namenode.image.lock().unwrap() = Some(3);

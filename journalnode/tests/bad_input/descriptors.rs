@@ -25,7 +25,7 @@ fn crowd(address: SocketAddr) -> Vec<TcpStream> {
 }
 
 #[test]
-fn connections_that_stay_open_take_no_descriptor_from_edits() {
+fn idle_connections_do_not_use_up_the_descriptors_needed_for_edits() {
     let config = ConfigDir::new(&[("dfs.journalnode.index.dir", "off")]);
     let mut node = Node::start(limited(&config));
     let mut writer = RawConnection::open(node.rpc);

@@ -60,7 +60,7 @@ fn a_field_of_another_wire_type_is_skipped() {
 }
 
 #[test]
-fn a_message_cut_anywhere_is_refused() {
+fn a_message_truncated_anywhere_is_refused() {
     let mut target = Target::start();
     for method in &METHODS {
         let body = (method.request)(VICTIM, 0);
@@ -74,7 +74,7 @@ fn a_message_cut_anywhere_is_refused() {
 
 /// Covers lengths that exceed the remaining data, and unterminated varints.
 #[test]
-fn lengths_that_lie_allocate_nothing() {
+fn false_lengths_allocate_nothing() {
     let mut target = Target::start();
     for method in &METHODS {
         for body in [
@@ -106,7 +106,7 @@ fn unknown_fields_are_skipped() {
     target.assert_nothing_else_happened();
 }
 
-const PATIENCE: Duration = Duration::from_secs(10);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 const PREAMBLE: &[u8] = b"hrpc\x09\x00\x00";
 
@@ -121,7 +121,7 @@ const CONNECTIONS: usize = 64;
 /// Returns everything that the server sends before it closes the connection.
 fn answer_to(target: &Target, bytes: &[u8]) -> Vec<u8> {
     let mut stream = TcpStream::connect(target.node.rpc).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     stream.write_all(bytes).unwrap();
     let mut answer = Vec::new();
     // A reset also counts as a close: the server need not read the data that it refused.

@@ -15,7 +15,7 @@ const DEFAULT_SEED: u64 = 20_261_123;
 /// The number of connections with noise.
 const TIMES: usize = 500;
 /// How long to wait for the server's response to the noise.
-const ATTENTION: Duration = Duration::from_millis(2);
+const NOISE_READ_TIMEOUT: Duration = Duration::from_millis(2);
 const MAX_GROWTH_KIB: u64 = 96 << 10;
 
 fn seed() -> u64 {
@@ -24,7 +24,7 @@ fn seed() -> u64 {
 
 /// Sends different noise each time while the journal `healthy` is written. Reports the seed on
 /// failure.
-fn unimpressed(port: fn(&Node) -> SocketAddr, noise: impl Fn(&mut Random) -> Vec<u8>) {
+fn assert_survives_noise(port: fn(&Node) -> SocketAddr, noise: impl Fn(&mut Random) -> Vec<u8>) {
     let seed = seed();
     let config = ConfigDir::new(&[]);
     let mut node = Node::start(config.command());
@@ -67,7 +67,7 @@ fn make_noise(random: &mut Random, address: SocketAddr, noise: impl Fn(&mut Rand
     for _ in 0..TIMES {
         let bytes = noise(random);
         let mut stream = TcpStream::connect(address).unwrap();
-        stream.set_read_timeout(Some(ATTENTION)).unwrap();
+        stream.set_read_timeout(Some(NOISE_READ_TIMEOUT)).unwrap();
         // The server may close the connection at any time.
         let _ = stream.write_all(&bytes);
         let _ = stream.read(&mut [0; 4096]);
@@ -89,7 +89,7 @@ fn unhex(hex: &str) -> Vec<u8> {
 #[test]
 fn mutated_packets_of_a_java_client() {
     let packets = golden();
-    unimpressed(
+    assert_survives_noise(
         |node| node.rpc,
         |random| {
             let mut session = packets.clone();
@@ -105,7 +105,7 @@ fn mutated_packets_of_a_java_client() {
 
 #[test]
 fn random_bytes_on_the_rpc_port() {
-    unimpressed(
+    assert_survives_noise(
         |node| node.rpc,
         |random| {
             let length = random.below(4096);
@@ -134,7 +134,7 @@ const PAGES: [&str; 7] = [
 
 #[test]
 fn random_bytes_and_mutated_requests_on_the_http_port() {
-    unimpressed(
+    assert_survives_noise(
         |node| node.http,
         |random| {
             let length = random.below(4096);

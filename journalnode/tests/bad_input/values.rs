@@ -73,7 +73,7 @@ fn assert_known(reply: &Reply, what: &str) {
 }
 
 #[test]
-fn a_formatted_journal_answers_every_number() {
+fn a_formatted_journal_replies_to_every_extreme_number() {
     let mut target = Target::start();
     for method in &METHODS {
         for (what, body) in variants(method, 2) {
@@ -90,7 +90,7 @@ fn a_formatted_journal_answers_every_number() {
 }
 
 #[test]
-fn a_journal_that_is_not_formatted_answers_every_number() {
+fn an_unformatted_journal_replies_to_every_extreme_number() {
     let mut target = Target::start();
     for method in METHODS.iter().filter(|method| method.name != "format") {
         for (what, body) in variants(method, 0) {

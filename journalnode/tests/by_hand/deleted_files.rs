@@ -53,7 +53,7 @@ async fn the_writer_continues_and_no_promise_is_forgotten() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_open_segment_comes_back_with_all_that_was_acknowledged() {
+async fn a_deleted_open_segment_is_restored_with_all_acknowledged_edits() {
     let mut served = writing().await;
     empty(&served.edits());
     served.write(4, 6, 1).await.unwrap();
@@ -64,7 +64,7 @@ async fn the_open_segment_comes_back_with_all_that_was_acknowledged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_accepted_recovery_comes_back() {
+async fn a_deleted_recovery_record_is_restored() {
     let served = writing().await;
     served.new_epoch(2).await.unwrap();
     served.accept((4, 5), "http://127.0.0.1:1/").await.unwrap();
@@ -75,7 +75,7 @@ async fn an_accepted_recovery_comes_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_directory_that_was_exchanged_gets_no_version() {
+async fn a_replaced_directory_gets_no_version_file() {
     let served = writing().await;
     let (current, aside) = (served.file(""), served.edits().join("aside"));
     fs::rename(&current, &aside).unwrap();
@@ -88,7 +88,7 @@ async fn a_directory_that_was_exchanged_gets_no_version() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_promise_holds_without_the_end_of_the_log() {
+async fn the_epoch_promise_holds_after_the_end_of_the_log_is_deleted() {
     let mut served = Served::with_writer().await;
     served.segment(1, 3).await;
     next_tick(&served.file(""));
@@ -115,7 +115,7 @@ fn wipe(served: &Served) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_journal_that_is_wiped_beside_a_writer_is_formatted_without_force() {
+async fn a_journal_wiped_while_it_has_a_writer_is_formatted_without_force() {
     for batches in [0, 2] {
         let served = writing().await;
         wipe(&served);

@@ -30,7 +30,7 @@ async fn listed(served: &Served) -> Vec<(u64, u64)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn files_that_come_and_go_are_listed_as_they_are_beside_a_writer() {
+async fn files_added_or_removed_during_writing_are_listed_correctly() {
     let served = Served::with_writer().await;
     served.segment(1, 3).await;
     served.segment(4, 6).await;

@@ -13,7 +13,7 @@ const CACHE_MISS: &str =
 const NO_TXID: u64 = -12345_i64 as u64;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_051_a_journal_is_formatted_once_it_was() {
+async fn jn_051_is_formatted_is_true_only_after_a_format() {
     let served = Served::start().await;
     assert!(!served.is_formatted().await);
     served.format().await;
@@ -136,7 +136,7 @@ async fn jn_072_a_gap_is_refused_and_the_segment_stays_open() {
 
 /// The size of the cache, and the interval that decides whether files may answer instead.
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_103_jn_104_edits_for_standbys_are_as_configured() {
+async fn jn_103_jn_104_edits_for_standbys_follow_the_cache_configuration() {
     let capacity = (requests::records(1, 2).len() * 2).to_string();
     let size = ("dfs.journalnode.edit-cache-size.bytes", capacity.as_str());
     for (period, is_answered) in [("60s", false), ("0", true)] {

@@ -48,7 +48,7 @@ async fn jn_037_a_protocol_without_a_rule_is_refused_where_there_are_rules() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_039_the_signatures_of_both_protocols_can_be_asked() {
+async fn jn_039_the_signatures_of_both_protocols_can_be_queried() {
     let served = Served::start().await;
     let meta = client(&served, META, "hdfs");
     let pb = "org.apache.hadoop.hdfs.qjournal.protocolPB";

@@ -37,7 +37,7 @@ async fn jn_130_peers_get_the_https_port_and_fetch_from_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_130_with_both_ports_peers_get_the_plain_one() {
+async fn jn_130_with_both_ports_peers_get_the_http_port() {
     let authority = Authority::new();
     let vouched = authority.vouch_for("one");
     let served = serving(&vouched, &[("dfs.http.policy", "HTTP_AND_HTTPS")]).await;
@@ -51,7 +51,7 @@ async fn jn_130_with_both_ports_peers_get_the_plain_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_peer_that_cannot_be_known_is_not_fetched_from() {
+async fn an_unverifiable_peer_is_not_fetched_from() {
     let (authority, other) = (Authority::new(), Authority::new());
     let target = serving(&authority.vouch_for("target"), &[]).await;
     for (stranger, text) in [
@@ -88,7 +88,7 @@ async fn callers_need_a_certificate_where_the_configuration_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_renewed_certificate_is_shown_without_a_restart() {
+async fn a_renewed_certificate_is_presented_without_a_restart() {
     let (authority, next) = (Authority::new(), Authority::new());
     let vouched = authority.vouch_for("one");
     let at_once = ("ssl.{0}.stores.reload.interval", "1");

@@ -41,7 +41,7 @@ async fn assert_unchanged(served: &Served) {
 
 /// The free space is reserved for the writer, and the writer cannot start before the recovery.
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_089_the_reserve_of_free_space_does_not_hold_up_a_recovery() {
+async fn jn_089_the_free_space_reserve_does_not_block_a_recovery() {
     let reserve = ("dfs.journalnode.free-space.reserve.bytes", "1000000g");
     let served = Served::with_writer_and(&[reserve]).await;
     let refused = served.start_segment(1).await;
@@ -97,7 +97,7 @@ async fn jn_091_a_body_that_is_not_the_segment_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_089_jn_091_a_longer_segment_is_fetched_and_takes_the_place() {
+async fn jn_089_jn_091_a_longer_segment_is_fetched_and_replaces_the_local_one() {
     let served = recovering().await;
     let body = segment(1, 5);
     let digest = Md5::digest(&body).iter().map(|byte| format!("{byte:02x}")).collect::<String>();
@@ -137,7 +137,7 @@ async fn jn_025_readers_do_not_wait_for_a_recovery_that_hangs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_peer_that_falls_silent_is_given_up() {
+async fn a_download_from_an_unresponsive_peer_times_out() {
     let served = recovering_with(&[("dfs.image.transfer.timeout", "100")]).await;
     let peer = Peer::hanging().await;
     let answer = served.accept((1, 5), &peer.url).await;

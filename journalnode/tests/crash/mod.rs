@@ -64,7 +64,7 @@ fn jn_148_writing_with_o_dsync_survives_a_power_cut_at_every_operation() {
 
 /// ZFS before 2.2 and GlusterFS are such file systems.
 #[test]
-fn a_file_system_without_a_rename_that_never_replaces_loses_nothing_either() {
+fn a_file_system_without_rename_noreplace_loses_nothing() {
     let new = |seed| {
         let journal = Journal::new(seed, false);
         journal.disk.refuse_no_replace();
@@ -115,7 +115,7 @@ fn a_damaged_segment_is_the_old_file_or_the_whole_copy_after_a_power_cut_at_ever
 }
 
 #[test]
-fn a_node_that_rejoins_is_a_member_with_its_promise_or_none_at_all() {
+fn a_rejoining_node_is_formatted_with_its_epoch_promise_or_not_at_all() {
     crash_everywhere(&rejoined(), false);
     fail_everywhere(&rejoined(), false);
 }

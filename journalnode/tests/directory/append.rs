@@ -80,7 +80,7 @@ fn no_more_than_eight_mebibytes_are_ever_unsynced() {
 }
 
 #[test]
-fn jn_075_a_short_write_is_cut_off_and_the_batch_may_come_again() {
+fn jn_075_a_short_write_is_truncated_and_the_batch_can_be_retried() {
     for seed in 0..20 {
         let (disk, mut storage) = written(seed, false);
         storage.apply(&unsynced(3, 3)).unwrap();
@@ -99,7 +99,7 @@ fn jn_075_a_short_write_is_cut_off_and_the_batch_may_come_again() {
 }
 
 #[test]
-fn jn_075_a_full_disk_takes_no_torn_batch() {
+fn jn_075_a_full_disk_leaves_no_torn_batch() {
     let (disk, mut storage) = written(0, false);
     disk.set_free_space_bytes(100);
     let records = Bytes::from(vec![1; 2 << 20]);
@@ -110,7 +110,7 @@ fn jn_075_a_full_disk_takes_no_torn_batch() {
 }
 
 #[test]
-fn jn_075_after_a_failed_sync_the_segment_is_closed_and_cut_to_what_is_durable() {
+fn jn_075_after_a_failed_sync_the_segment_is_closed_and_truncated_to_durable_data() {
     for seed in 0..20 {
         let (disk, mut storage) = written(seed, false);
         storage.apply(&unsynced(3, 3)).unwrap();
@@ -125,7 +125,7 @@ fn jn_075_after_a_failed_sync_the_segment_is_closed_and_cut_to_what_is_durable()
 }
 
 #[test]
-fn jn_075_a_tail_that_cannot_be_cut_is_reported() {
+fn jn_075_a_tail_that_cannot_be_truncated_is_reported() {
     let (disk, mut storage) = written(0, false);
     disk.crash_at(disk.operations() + 1);
     let fault = fault_of(&mut storage, &append(3, 3));
@@ -144,7 +144,7 @@ fn with_o_dsync_a_failed_write_counts_as_a_failed_sync() {
 }
 
 #[test]
-fn closing_syncs_what_was_not() {
+fn closing_syncs_unsynced_data() {
     for close in [Effect::CloseSegment, Effect::AbortSegment] {
         let (disk, mut storage) = written(0, false);
         storage.apply(&unsynced(3, 3)).unwrap();
@@ -155,7 +155,7 @@ fn closing_syncs_what_was_not() {
 }
 
 #[test]
-fn a_promise_in_doubt_is_settled_before_it_is_reported() {
+fn an_uncertain_epoch_promise_is_made_durable_before_it_is_reported() {
     for (seed, operation) in (0..8).flat_map(|seed| (1..=5).map(move |at| (seed, at))) {
         let (disk, mut storage) = written(seed, false);
         storage.apply(&Effect::PromiseEpoch(Epoch(5))).unwrap();

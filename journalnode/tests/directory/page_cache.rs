@@ -99,7 +99,7 @@ fn what_is_found_stays(before: &[Effect], last: &Effect) {
 }
 
 #[test]
-fn an_epoch_whose_sync_failed_is_written_again_before_the_next_process_goes_by_it() {
+fn an_epoch_whose_sync_failed_is_rewritten_before_the_next_process_relies_on_it() {
     let old = [Effect::PromiseEpoch(Epoch(5)), Effect::SetWriterEpoch(Epoch(5))];
     what_is_found_stays(&[], &Effect::PromiseEpoch(Epoch(5)));
     what_is_found_stays(&old, &Effect::PromiseEpoch(Epoch(6)));
@@ -118,7 +118,7 @@ fn an_accepted_recovery_whose_removal_was_lost_does_not_come_back() {
 }
 
 #[test]
-fn a_recovered_segment_stays_what_was_accepted() {
+fn a_recovered_segment_keeps_the_accepted_content() {
     let install = Effect::InstallDownload { first: TxId(1), epoch: Epoch(3) };
     what_is_found_stays(&[accepted(4, 3)], &install);
     let finalize = Effect::FinalizeSegment { first: TxId(1), last: TxId(4) };
@@ -141,7 +141,7 @@ fn a_namespace_whose_sync_failed_is_written_again() {
 }
 
 #[test]
-fn a_batch_that_a_failed_sync_forgot_is_written_again_before_it_is_vouched_for() {
+fn a_batch_dropped_by_a_failed_sync_is_rewritten_before_it_counts_as_durable() {
     for seed in 0..16 {
         let (disk, storage) = written(seed);
         drop(storage);

@@ -36,7 +36,7 @@ fn jn_065_a_segment_of_one_transaction_is_overwritten() {
 }
 
 #[test]
-fn jn_073_jn_077_padding_grows_by_whole_mebibytes_and_is_cut_when_closed() {
+fn jn_073_jn_077_padding_grows_by_whole_mebibytes_and_is_truncated_on_close() {
     let mut journal = Journal::formatted();
     journal.apply(open_segment(1));
     let one = records(1, 1).len();
@@ -58,7 +58,7 @@ fn jn_073_jn_077_padding_grows_by_whole_mebibytes_and_is_cut_when_closed() {
 }
 
 #[test]
-fn jn_073_a_large_batch_has_no_padding_behind_it() {
+fn jn_073_a_large_batch_is_not_followed_by_padding() {
     let mut journal = Journal::formatted();
     journal.apply(open_segment(1));
     let last = (3 * MIB / records(1, 1).len()) as i64;
@@ -89,7 +89,7 @@ fn left_with(behind: &[u8]) -> Journal {
 }
 
 #[test]
-fn what_a_power_cut_left_of_a_batch_is_cut_off_when_the_segment_is_finalized() {
+fn a_torn_batch_is_truncated_when_the_segment_is_finalized() {
     let torn = &records(3, 9)[..40];
     let with_a_hole = [&[0; 512][..], &records(4, 5)].concat();
     for behind in [torn, &with_a_hole, &[torn, &[0xFF; 700]].concat()] {
@@ -205,7 +205,7 @@ fn jn_083_jn_084_a_purge_deletes_and_marks() {
 }
 
 #[test]
-fn a_long_purge_answers_before_all_is_deleted() {
+fn a_long_purge_returns_before_all_files_are_deleted() {
     let mut journal = Journal::formatted();
     let file = |txid| SegmentFile::finalized(TxId(txid), TxId(txid));
     for txid in 1..=100 {
@@ -222,7 +222,7 @@ fn a_long_purge_answers_before_all_is_deleted() {
 }
 
 #[test]
-fn a_segment_that_a_peer_brings_back_takes_the_name_of_the_purged_one() {
+fn a_segment_fetched_from_a_peer_can_reuse_the_name_of_a_purged_one() {
     let mut journal = Journal::formatted();
     let file = |txid| SegmentFile::finalized(TxId(txid), TxId(txid));
     for txid in 1..=100 {

@@ -62,7 +62,7 @@ fn jn_106_upgrade_carries_the_small_files() {
 }
 
 #[test]
-fn jn_106_each_step_asks_for_the_one_before() {
+fn jn_106_each_upgrade_step_requires_the_previous_step() {
     let mut journal = used();
     assert_eq!(journal.java_class_of(Effect::Upgrade(info(2))), "IllegalStateException");
     journal.put("previous/");
@@ -84,7 +84,7 @@ fn jn_106_finalizing_deletes_previous() {
 }
 
 #[test]
-fn jn_106_rolling_back_brings_the_old_directory_but_keeps_the_promise() {
+fn jn_106_rollback_restores_the_old_directory_but_keeps_the_epoch_promise() {
     let mut journal = used();
     journal.apply(Effect::PreUpgrade);
     journal.apply(Effect::Upgrade(info(2)));
@@ -128,7 +128,7 @@ fn upgraded_by_hadoop_2() -> Journal {
 }
 
 #[test]
-fn a_cluster_id_that_an_upgrade_lost_comes_back_from_before_it() {
+fn a_cluster_id_lost_in_an_upgrade_is_restored_from_the_previous_directory() {
     let mut journal = upgraded_by_hadoop_2();
     assert_eq!(journal.restart().unwrap().info, Some(info(77)));
     journal.apply(Effect::FinalizeUpgrade);
@@ -136,7 +136,7 @@ fn a_cluster_id_that_an_upgrade_lost_comes_back_from_before_it() {
 }
 
 #[test]
-fn a_cluster_id_is_taken_from_the_same_namespace_alone() {
+fn a_cluster_id_is_restored_only_from_the_same_namespace() {
     let mut journal = upgraded_by_hadoop_2();
     fs::remove_dir_all(journal.path("previous")).unwrap();
     let error = journal.restart().unwrap_err();
@@ -181,7 +181,7 @@ fn jn_053_formatting_creates_version_paxos_and_lock() {
 }
 
 #[test]
-fn jn_054_something_in_current_is_not_formatted_over_and_the_lock_stays() {
+fn jn_054_a_non_empty_current_is_not_formatted_and_stays_locked() {
     let mut journal = Journal::formatted();
     journal.apply(Effect::PromiseEpoch(Epoch(4)));
     let error = journal.try_apply(format(2, false)).unwrap_err();
@@ -237,7 +237,7 @@ fn info_after(journal: &mut Journal) -> Option<StorageInfo> {
 }
 
 #[test]
-fn jn_117_an_upgrade_without_a_version_is_taken_back() {
+fn jn_117_an_upgrade_without_a_version_file_is_reverted() {
     let mut journal = closed();
     rename(&journal, "current", "previous.tmp");
     journal.put("current/edits_1-2");
@@ -248,7 +248,7 @@ fn jn_117_an_upgrade_without_a_version_is_taken_back() {
 }
 
 #[test]
-fn jn_117_an_upgrade_with_a_version_is_completed_with_the_promise_that_java_had_not_copied() {
+fn jn_117_an_upgrade_with_a_version_file_is_completed_with_the_uncopied_promise() {
     let mut journal = closed();
     fs::write(journal.path("current/last-promised-epoch"), "8\n").unwrap();
     rename(&journal, "current", "previous.tmp");
@@ -260,7 +260,7 @@ fn jn_117_an_upgrade_with_a_version_is_completed_with_the_promise_that_java_had_
 }
 
 #[test]
-fn jn_117_half_a_rollback_is_finished_or_taken_back() {
+fn jn_117_an_interrupted_rollback_is_completed_or_reverted() {
     let mut journal = closed();
     journal.put("removed.tmp/VERSION");
     assert_eq!(info_after(&mut journal), Some(info(1)));
@@ -273,7 +273,7 @@ fn jn_117_half_a_rollback_is_finished_or_taken_back() {
 }
 
 #[test]
-fn jn_117_half_a_finalization_is_finished() {
+fn jn_117_an_interrupted_finalization_is_completed() {
     let mut journal = closed();
     journal.put("finalized.tmp/VERSION");
     assert_eq!(info_after(&mut journal), Some(info(1)));
@@ -281,7 +281,7 @@ fn jn_117_half_a_finalization_is_finished() {
 }
 
 #[test]
-fn jn_117_a_checkpoint_is_finished_or_taken_back() {
+fn jn_117_an_interrupted_checkpoint_is_completed_or_reverted() {
     let mut journal = closed();
     journal.put("lastcheckpoint.tmp/x");
     assert_eq!(info_after(&mut journal), Some(info(1)));
@@ -292,7 +292,7 @@ fn jn_117_a_checkpoint_is_finished_or_taken_back() {
 }
 
 #[test]
-fn jn_117_contradictions_are_refused() {
+fn jn_117_contradictory_storage_directories_are_refused() {
     for extra in [
         &["previous.tmp/", "removed.tmp/"][..],
         &["previous/", "finalized.tmp/"],

@@ -14,7 +14,7 @@ use super::writing::{J, Writing};
 
 /// Number of moments of a hand-over that are tested.
 const MOMENTS: u32 = 16;
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 /// Number of answers that prove that a writer is served.
 const ANSWERS: u64 = 5;
 
@@ -52,7 +52,7 @@ impl Load {
     }
 
     /// Requests a hand-over and returns the new process.
-    fn ask(&mut self) -> Pid {
+    fn request_hand_over(&mut self) -> Pid {
         self.node.signal(Signal::USR2);
         let output = self.node.line_with("starting process ");
         let (_, pid) = output.split_once("process ").unwrap();
@@ -89,7 +89,7 @@ impl Load {
     }
 
     fn wait_until(&self, is_so: impl Fn() -> bool) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         while !is_so() {
             assert!(Instant::now() < deadline, "neither served nor ended:\n{}", self.node.log());
             thread::sleep(Duration::from_millis(1));
@@ -130,7 +130,7 @@ impl Load {
 /// The time from the start of the new process until the old one logs that it serves.
 fn usual() -> Duration {
     let mut load = Load::begin();
-    load.ask();
+    load.request_hand_over();
     let started = Instant::now();
     load.node.line_with("handed over to process ");
     started.elapsed()
@@ -142,7 +142,7 @@ fn a_new_process_that_is_killed_loses_nothing_and_the_old_one_continues_if_it_ma
     let mut went_on = 0;
     for moment in 0..MOMENTS {
         let mut load = Load::begin();
-        let new = load.ask();
+        let new = load.request_hand_over();
         load.await_moment(moment, usual);
         if load.outlives(new) {
             load.await_line("hand-over failed, this process continues to serve");
@@ -164,7 +164,7 @@ fn an_old_process_that_is_killed_loses_nothing_whether_or_not_the_new_one_contin
     for moment in 0..MOMENTS {
         let mut load = Load::begin();
         let old = load.node.pid();
-        let new = load.ask();
+        let new = load.request_hand_over();
         load.await_moment(moment, usual);
         if load.outlives(old) {
             assert!(is_running(new), "another process answers");

@@ -53,28 +53,28 @@ impl Upgraded {
 }
 
 #[test]
-fn a_binary_that_is_none_is_not_started() {
+fn an_invalid_binary_is_not_started() {
     let upgraded = Upgraded::begin();
     upgraded.install("junk\n");
     upgraded.fails_with("cannot be started");
 }
 
 #[test]
-fn a_binary_that_ends_at_once_hands_nothing_over() {
+fn a_binary_that_exits_at_once_does_not_take_over() {
     let upgraded = Upgraded::begin();
     upgraded.install("#!/bin/sh\nexit 3\n");
     upgraded.fails_with("did not get ready");
 }
 
 #[test]
-fn a_process_killed_before_it_is_ready_hands_nothing_over() {
+fn a_process_killed_before_it_is_ready_does_not_take_over() {
     let upgraded = Upgraded::begin();
     upgraded.install("#!/bin/sh\nkill -9 $$\n");
     upgraded.fails_with("did not get ready");
 }
 
 #[test]
-fn after_one_that_failed_the_next_one_works() {
+fn a_hand_over_succeeds_after_a_failed_one() {
     let mut upgraded = Upgraded::begin();
     let binary = upgraded.binary();
     upgraded.install("junk\n");
@@ -98,7 +98,7 @@ fn an_invalid_configuration_is_reported_and_not_applied() {
 }
 
 #[test]
-fn edits_in_another_place_are_reported_and_not_used() {
+fn a_changed_edits_directory_is_reported_and_not_used() {
     let upgraded = Upgraded::begin();
     let path = upgraded.config.path().join("hdfs-site.xml");
     let edits = upgraded.config.edits().display().to_string();
@@ -110,7 +110,7 @@ fn edits_in_another_place_are_reported_and_not_used() {
 
 /// A recovery that downloads from an unresponsive peer may take a minute.
 #[test]
-fn a_call_that_does_not_end_keeps_the_process() {
+fn a_hanging_call_cancels_the_hand_over() {
     let upgraded = Upgraded::begin();
     let peer = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/getJournal", peer.local_addr().unwrap());

@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use super::support::{ConfigDir, Node, RawConnection, requests};
 use super::writing::{J, Writing};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A directory with an open segment, as its process left it, and the new process.
 struct Played {
@@ -47,7 +47,7 @@ impl Played {
         writing.write();
         node.stop(Signal::KILL);
         let (channel, theirs) = UnixStream::pair().unwrap();
-        channel.set_read_timeout(Some(PATIENCE)).unwrap();
+        channel.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         let mut command = config.command();
         command.env("JOURNALNODE_PREDECESSOR", std::process::id().to_string());
         command.stdin(Stdio::from(OwnedFd::from(theirs))).stderr(Stdio::piped());
@@ -116,7 +116,7 @@ impl Played {
         (&self.channel).write_all(text.as_bytes()).unwrap();
     }
 
-    fn hear(&self) -> Value {
+    fn receive_message(&self) -> Value {
         let mut head = [0; 8];
         (&self.channel).read_exact(&mut head).unwrap();
         let mut text = vec![0; u32::from_be_bytes(*head.first_chunk().unwrap()) as usize];
@@ -126,7 +126,7 @@ impl Played {
 
     /// Waits for the end of the new process, which must not have taken anything.
     fn assert_refused(mut self, why: &str) {
-        let output = self.hear();
+        let output = self.receive_message();
         let output = output["Refused"].as_str().unwrap_or_else(|| panic!("{output}"));
         assert!(output.contains(why), "{output}");
         assert_eq!(self.successor.wait().unwrap().code(), Some(255));
@@ -154,12 +154,12 @@ fn lock(config: &ConfigDir) -> File {
 }
 
 #[test]
-fn a_process_killed_before_the_last_word_has_a_successor_all_the_same() {
+fn the_successor_takes_over_if_the_old_process_dies_before_its_last_message() {
     let mut played = Played::begin();
     played.greet(1);
-    assert_eq!(played.hear(), json!("Ready"));
+    assert_eq!(played.receive_message(), json!("Ready"));
     played.tell(&played.journal());
-    assert_eq!(played.hear(), json!("Verified"));
+    assert_eq!(played.receive_message(), json!("Verified"));
     // The descriptors of a killed process are closed.
     let (gone, _) = UnixStream::pair().unwrap();
     drop(std::mem::replace(&mut played.channel, gone));
@@ -175,7 +175,7 @@ fn a_process_killed_before_the_last_word_has_a_successor_all_the_same() {
 fn a_process_killed_before_it_sent_everything_has_no_successor() {
     let mut played = Played::begin();
     played.greet(1);
-    assert_eq!(played.hear(), json!("Ready"));
+    assert_eq!(played.receive_message(), json!("Ready"));
     played.say(&json!({"Journal": played.journal()}), &[played.lock.as_fd()]);
     let (gone, _) = UnixStream::pair().unwrap();
     drop(std::mem::replace(&mut played.channel, gone));
@@ -185,7 +185,7 @@ fn a_process_killed_before_it_sent_everything_has_no_successor() {
 
 /// Otherwise the new process would serve alongside the process that a supervisor starts.
 #[test]
-fn a_process_whose_parent_was_killed_before_it_looked_ends_without_serving() {
+fn a_successor_whose_parent_is_already_dead_exits_without_serving() {
     let config = ConfigDir::new(&[]);
     let (_, theirs) = UnixStream::pair().unwrap();
     let mut command = config.command();
@@ -193,7 +193,7 @@ fn a_process_whose_parent_was_killed_before_it_looked_ends_without_serving() {
     let mut orphan = command.spawn().unwrap();
     // Dropped with the command: the channel is closed.
     drop(command);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     while orphan.try_wait().unwrap().is_none() && Instant::now() < deadline {
         thread::sleep(Duration::from_millis(1));
     }
@@ -202,7 +202,7 @@ fn a_process_whose_parent_was_killed_before_it_looked_ends_without_serving() {
 }
 
 #[test]
-fn another_version_is_refused_with_the_way_out() {
+fn another_version_is_refused_with_the_remedy() {
     let played = Played::begin();
     played.greet(2);
     played.assert_refused("restart it normally");
@@ -223,7 +223,7 @@ fn a_journal_that_differs_from_its_description_is_refused() {
     for (why, lie) in lies {
         let played = Played::begin();
         played.greet(1);
-        assert_eq!(played.hear(), json!("Ready"));
+        assert_eq!(played.receive_message(), json!("Ready"));
         let mut journal = played.journal();
         lie(&mut journal);
         played.tell(&journal);
@@ -235,12 +235,12 @@ fn a_journal_that_differs_from_its_description_is_refused() {
 fn a_lock_that_is_not_held_is_not_taken() {
     let mut played = Played::begin();
     played.greet(1);
-    assert_eq!(played.hear(), json!("Ready"));
+    assert_eq!(played.receive_message(), json!("Ready"));
     let held = std::mem::replace(&mut played.lock, File::open("/dev/null").unwrap());
     let path = played.config.edits().join(J).join("in_use.lock");
     played.lock = OpenOptions::new().read(true).write(true).open(path).unwrap();
     played.tell(&played.journal());
-    let output = played.hear();
+    let output = played.receive_message();
     assert!(output["Refused"].as_str().unwrap().contains("already locked"), "{output}");
     drop(held);
 }

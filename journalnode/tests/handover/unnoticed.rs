@@ -88,7 +88,7 @@ fn the_port_with_tls_stays_open() {
 }
 
 #[test]
-fn half_a_call_is_completed_at_the_next_process() {
+fn a_partly_sent_call_is_completed_by_the_new_process() {
     let config = ConfigDir::new(&[]);
     let mut node = Node::start(config.command());
     let mut writing = Writing::begin(&node);
@@ -129,7 +129,7 @@ fn new_clients_find_the_new_process_and_no_other_gets_the_directory() {
 }
 
 #[test]
-fn a_changed_configuration_is_taken_with_the_next_process() {
+fn the_new_process_applies_a_changed_configuration() {
     let config = ConfigDir::new(&[]);
     let mut node = Node::start(config.command());
     let mut writing = Writing::begin(&node);
@@ -184,7 +184,7 @@ fn the_index_is_opened_again_once_the_old_process_is_gone() {
 
 /// The next process waits only for the end of the previous one.
 #[test]
-fn a_process_hands_over_only_once_the_one_before_it_is_gone() {
+fn a_process_hands_over_only_after_its_predecessor_has_exited() {
     let config = ConfigDir::new(&[]);
     let mut node = Node::start(config.command());
     let mut writing = Writing::begin(&node);
@@ -208,7 +208,7 @@ fn a_process_hands_over_only_once_the_one_before_it_is_gone() {
 
 /// Every child process inherits the environment.
 #[test]
-fn a_name_in_the_environment_alone_makes_no_successor() {
+fn the_environment_variable_alone_does_not_make_a_process_a_successor() {
     let config = ConfigDir::new(&[]);
     let mut command = config.command();
     command.env("JOURNALNODE_PREDECESSOR", "1");

@@ -70,7 +70,7 @@ impl Writing {
     }
 }
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_node_misses_a_batch_when_all_are_replaced_within_a_segment() {
@@ -98,9 +98,9 @@ async fn no_node_misses_a_batch_when_all_are_replaced_within_a_segment() {
     let (_nodes, output) = replacing.await.unwrap();
     println!("{last} batches, the longest took {longest:?}");
     output.iter().for_each(|line| println!("{line}"));
-    assert!(writer.settle(PATIENCE).await, "{:?}", writer.status());
+    assert!(writer.settle(WAIT_TIMEOUT).await, "{:?}", writer.status());
     writer.finalize(TxId(1), TxId(last)).await.unwrap();
-    assert!(writer.settle(PATIENCE).await, "{:?}", writer.status());
+    assert!(writer.settle(WAIT_TIMEOUT).await, "{:?}", writer.status());
     for config in &configs {
         let segment = config.current(J).join(format!("edits_{:019}-{last:019}", 1));
         assert!(segment.exists(), "a node missed a batch: no {}", segment.display());

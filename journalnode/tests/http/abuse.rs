@@ -12,7 +12,7 @@ use super::daemon::{Daemon, get, request_with, send};
 
 const ROUNDS: usize = 200;
 /// Much longer than any operation in these tests takes.
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn random_bytes_do_not_stop_the_server() {
@@ -28,13 +28,14 @@ async fn random_bytes_do_not_stop_the_server() {
         let mut stream = TcpStream::connect(daemon.address).await.unwrap();
         let _ = stream.write_all(&bytes).await;
         let _ = stream.shutdown().await;
-        let _ = timeout(PATIENCE, stream.read_to_end(&mut Vec::new())).await.expect("no answer");
+        let _ =
+            timeout(WAIT_TIMEOUT, stream.read_to_end(&mut Vec::new())).await.expect("no answer");
     }
     assert_eq!(get(daemon.address, "/live").await.status, 200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_head_that_is_too_long_is_refused() {
+async fn an_oversized_request_header_is_refused() {
     let daemon = Daemon::start().await;
     let header = format!("X-Long: {}\r\n", "x".repeat(70 << 10));
     let mut stream = send(daemon.address, "GET", "/live", &header).await;
@@ -47,13 +48,13 @@ async fn a_head_that_is_too_long_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_says_too_little_is_cut_off() {
+async fn a_client_with_an_incomplete_request_is_disconnected() {
     let options = HttpOptions { idle_timeout: Duration::from_millis(50), ..HttpOptions::default() };
     let daemon = Daemon::start_with(options, &[]).await;
     for beginning in [&b""[..], b"GET /live HTTP/1.1\r\nHost:"] {
         let mut stream = TcpStream::connect(daemon.address).await.unwrap();
         stream.write_all(beginning).await.unwrap();
-        let end = timeout(PATIENCE, stream.read_to_end(&mut Vec::new())).await;
+        let end = timeout(WAIT_TIMEOUT, stream.read_to_end(&mut Vec::new())).await;
         assert!(end.is_ok(), "the connection stayed open");
     }
 }
@@ -67,7 +68,7 @@ async fn connections_above_the_limit_wait_for_their_turn() {
     };
     let daemon = Daemon::start_with(options, &[]).await;
     let _silent = TcpStream::connect(daemon.address).await.unwrap();
-    let answer = timeout(PATIENCE, get(daemon.address, "/live")).await;
+    let answer = timeout(WAIT_TIMEOUT, get(daemon.address, "/live")).await;
     assert_eq!(answer.expect("never served").status, 200);
 }
 
@@ -76,7 +77,7 @@ async fn shutdown_does_not_wait_for_silent_clients() {
     let mut daemon = Daemon::start().await;
     let mut silent = TcpStream::connect(daemon.address).await.unwrap();
     assert_eq!(get(daemon.address, "/live").await.status, 200);
-    timeout(PATIENCE, daemon.stop()).await.expect("still running");
+    timeout(WAIT_TIMEOUT, daemon.stop()).await.expect("still running");
     let _ = silent.read_to_end(&mut Vec::new()).await;
     assert!(TcpStream::connect(daemon.address).await.is_err());
 }

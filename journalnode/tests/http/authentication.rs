@@ -68,7 +68,7 @@ fn cookie(answer: &Answer) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_129_a_caller_without_proof_is_asked_to_negotiate_on_every_route() {
+async fn jn_129_an_unauthenticated_caller_is_asked_to_negotiate_on_every_route() {
     let daemon = start(filter(&[("type", "kerberos")])).await;
     for path in ["/jmx", SEGMENT, "/", "/journalnode.html", "/no/such/page"] {
         for headers in ["", "Authorization: Basic eA==\r\n", "Cookie: hadoop.auth=\"u=x&s=y\"\r\n"]
@@ -85,7 +85,7 @@ async fn jn_129_a_caller_without_proof_is_asked_to_negotiate_on_every_route() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_129_a_proof_is_good_for_a_cookie_and_the_cookie_for_the_rest() {
+async fn jn_129_a_valid_token_yields_a_cookie_that_authenticates_later_requests() {
     let daemon = start(filter(&[("type", "kerberos")])).await;
     let answer = request_with(daemon.address, "OPTIONS", SEGMENT, NAMENODE).await;
     assert_eq!(answer.status, 200);
@@ -115,7 +115,7 @@ async fn jn_129_segments_are_for_namenodes_and_journalnodes() {
 /// By default, a secure cluster's pages are open, and Hadoop's JournalNode trusts the user name in
 /// a segment request.
 #[tokio::test(flavor = "multi_thread")]
-async fn segments_need_a_proof_even_where_a_name_is_enough_for_the_pages() {
+async fn segments_need_kerberos_even_where_a_user_name_is_enough_for_the_pages() {
     let simple = [("type", "simple"), ("simple.anonymous.allowed", "true")];
     let daemon = start(filter(&simple).guarding(&["/getJournal"])).await;
     assert_eq!(get(&daemon, "/jmx", "").await.status, 200);
@@ -131,7 +131,7 @@ async fn segments_need_a_proof_even_where_a_name_is_enough_for_the_pages() {
 
 /// A standby NameNode that cannot fetch segments terminates.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_caller_of_the_rpc_server_needs_no_ticket_while_there_is_none_to_be_had() {
+async fn an_rpc_caller_needs_no_ticket_while_the_kdc_is_unavailable() {
     for (is_away, status) in [(false, 401), (true, 200)] {
         let names = AuthToLocal::new("DEFAULT", Mechanism::Hadoop, "R").unwrap();
         let callers = Arc::new(KnownCallers::new(Arc::new(Answers(!is_away)), names));
@@ -152,7 +152,7 @@ async fn a_caller_of_the_rpc_server_needs_no_ticket_while_there_is_none_to_be_ha
 
 /// A node without its own keys can only trust the caller, as Hadoop's JournalNode does.
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_129_without_keys_a_name_must_do() {
+async fn jn_129_without_keys_a_user_name_is_accepted() {
     let daemon = start(filter(&[("simple.anonymous.allowed", "true")])).await;
     let nobody = get(&daemon, SEGMENT, "").await;
     assert_eq!(nobody.status, 500);
@@ -172,7 +172,7 @@ async fn a_client_that_needs_a_name_is_refused_with_the_reason() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cookie_ends_and_one_that_is_shown_often_is_renewed() {
+async fn a_cookie_expires_and_a_frequently_used_cookie_is_renewed() {
     let ends = filter(&[("type", "kerberos"), ("token.validity", "0")]);
     let daemon = start(ends).await;
     let answer = get(&daemon, "/jmx", NAMENODE).await;

@@ -54,7 +54,7 @@ fn assert_same_headers(recorded: &Recorded, answer: &Answer) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_123_jn_131_statuses_and_headers_are_those_that_java_sent() {
+async fn jn_123_jn_131_statuses_and_headers_match_hadoops() {
     let daemon = Daemon::start().await;
     let journal = daemon.formatted("nsd1907").await;
     let mut writer = Writer::new(&journal);
@@ -72,7 +72,7 @@ async fn jn_123_jn_131_statuses_and_headers_are_those_that_java_sent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_124_jn_125_error_pages_are_those_that_java_sent() {
+async fn jn_124_jn_125_error_pages_match_hadoops() {
     let daemon = Daemon::start().await;
     daemon.filled("nsd1907").await;
     let page = |start: &str| {
@@ -108,7 +108,7 @@ fn kind(value: &Value) -> &'static str {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_134_jn_135_jn_136_every_attribute_of_java_is_there_with_its_type() {
+async fn jn_134_jn_135_jn_136_every_hadoop_attribute_exists_with_the_same_type() {
     let daemon = Daemon::start().await;
     daemon.filled("nsd1907").await;
     let answer = get(daemon.address, "/jmx").await;
@@ -187,7 +187,7 @@ async fn jn_135_a_journal_shows_what_was_written() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_133_queries_that_match_nothing_or_mean_nothing() {
+async fn jn_133_unmatched_and_malformed_jmx_queries_are_handled() {
     let daemon = Daemon::start().await;
     let ask = async |query: &str| {
         let answer = get(daemon.address, &format!("/jmx?{query}")).await;

@@ -11,7 +11,7 @@ async fn json_conf(address: SocketAddr, path: &str) -> (u16, Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_131_the_start_page_is_a_redirect_away() {
+async fn jn_131_the_root_redirects_to_the_start_page() {
     let daemon = Daemon::start().await;
     let root = get(daemon.address, "/").await;
     assert_eq!((root.status, root.body.len()), (302, 0));
@@ -28,7 +28,7 @@ async fn jn_131_the_start_page_is_a_redirect_away() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_131_unknown_paths_and_methods_are_refused_in_jettys_shape() {
+async fn jn_131_unknown_paths_and_methods_are_refused_in_jettys_format() {
     let daemon = Daemon::start().await;
     let answer = get(daemon.address, "/isActive").await;
     assert_eq!(answer.status, 404);
@@ -74,7 +74,7 @@ async fn jn_131_conf_shows_all_or_one_as_xml_or_json() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_131_log_levels_can_be_asked_and_set() {
+async fn jn_131_log_levels_can_be_read_and_set() {
     let daemon = Daemon::start().await;
     let path = "/logLevel?log=org.apache.hadoop.hdfs.qjournal.server.Journal";
     let set = get(daemon.address, &format!("{path}&level=DEBUG")).await;
@@ -143,7 +143,7 @@ async fn the_overview_is_served_and_loads_nothing_from_elsewhere() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_132_prom_is_off_if_the_site_says_so() {
+async fn jn_132_prom_can_be_disabled_in_the_configuration() {
     let off = [("hadoop.prometheus.endpoint.enabled", "false")];
     let daemon = Daemon::start_with(HttpOptions::default(), &off).await;
     assert_eq!(get(daemon.address, "/prom").await.status, 404);
@@ -168,7 +168,7 @@ async fn a_node_is_ready_until_its_disk_is_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn headers_of_the_site_are_sent_with_every_answer() {
+async fn configured_headers_are_sent_with_every_response() {
     let options = HttpOptions {
         extra_headers: vec![("x-frame-options".parse().unwrap(), "DENY".parse().unwrap())],
         ..HttpOptions::default()

@@ -54,7 +54,7 @@ async fn jn_123_jn_126_a_segment_in_progress_comes_with_its_padding_if_allowed()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_rest_of_a_segment_comes_alone_and_other_ranges_are_ignored() {
+async fn a_range_to_the_end_of_a_segment_is_served_and_other_ranges_are_ignored() {
     let daemon = Daemon::start().await;
     daemon.filled("j1").await;
     for first in ["1", "4"] {
@@ -95,7 +95,7 @@ async fn jn_124_another_namespace_is_forbidden_before_the_txid_is_read() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_125_what_is_not_there_and_what_is_wrong() {
+async fn jn_125_missing_segments_and_invalid_requests_get_errors() {
     let daemon = Daemon::start().await;
     daemon.filled("j1").await;
     let absent = get(daemon.address, &path("j1", "99999999", "")).await;
@@ -132,7 +132,7 @@ async fn jn_125_head_sends_the_headers_only_and_post_is_not_allowed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_127_a_growing_segment_is_sent_as_long_as_it_was() {
+async fn jn_127_a_growing_segment_is_sent_at_its_initial_length() {
     // More than sockets hold: the rest is read after the file has changed.
     const BATCH: usize = 24 << 20;
     let daemon = Daemon::start().await;
@@ -160,7 +160,7 @@ async fn jn_127_a_growing_segment_is_sent_as_long_as_it_was() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_127_a_segment_closed_meanwhile_keeps_the_padding_that_was_promised() {
+async fn jn_127_a_segment_closed_during_a_transfer_keeps_the_announced_length() {
     const BATCH: usize = 24 << 20;
     const SMALL: usize = 100;
     const END: usize = 8 + BATCH + SMALL;
@@ -181,7 +181,7 @@ async fn jn_127_a_segment_closed_meanwhile_keeps_the_padding_that_was_promised()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_128_a_transfer_is_as_slow_as_its_bandwidth_says() {
+async fn jn_128_a_transfer_is_throttled_to_the_configured_bandwidth() {
     // The segment uses one throttling period's quota, so the transfer takes half a second.
     let bandwidth = Some(2 << 20);
     let daemon = Daemon::start_throttled(HttpOptions::default(), &[], bandwidth).await;
@@ -193,7 +193,7 @@ async fn jn_128_a_transfer_is_as_slow_as_its_bandwidth_says() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_leaves_does_not_keep_the_file() {
+async fn a_disconnected_client_does_not_keep_the_file_open() {
     let daemon = Daemon::start().await;
     let journal = daemon.formatted("j1").await;
     let mut writer = Writer::new(&journal);

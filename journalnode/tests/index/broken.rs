@@ -35,7 +35,7 @@ async fn an_index_that_is_removed_is_built_again_while_the_journal_is_written_to
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rebuild_says_how_far_it_is_and_answers_meanwhile() {
+async fn a_rebuild_reports_progress_and_serves_queries_meanwhile() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;
@@ -90,7 +90,7 @@ async fn without_an_index_events_wait_and_then_are_dropped_and_counted() {
 }
 
 #[test]
-fn inside_an_edits_directory_java_would_take_it_for_a_journal() {
+fn an_index_inside_an_edits_directory_is_refused() {
     let config = ConfigDir::new(&[]);
     let inside = config.edits().join("index");
     let mut command = config.command();

@@ -10,7 +10,7 @@ use rustix::process::Signal;
 
 use super::support::{ConfigDir, Node, RawConnection, requests};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(10);
 /// Hadoop's scripts kill a daemon that has not stopped after 5 seconds.
 const HADOOP_STOP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -60,7 +60,7 @@ fn metric(node: &Node, name: &str) -> Option<String> {
 }
 
 fn until_metric(node: &Node, name: &str, value: &str) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     while metric(node, name).as_deref() != Some(value) {
         assert!(Instant::now() < deadline, "{name} is {:?}, not {value}", metric(node, name));
         thread::sleep(POLL);
@@ -70,7 +70,7 @@ fn until_metric(node: &Node, name: &str, value: &str) {
 const READY: &str = "journalnode_index_state{state=\"ready\"}";
 
 #[test]
-fn it_is_beside_the_edits_and_on_metrics() {
+fn the_index_is_next_to_the_edits_directory_and_has_metrics() {
     let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
     let mut writer = Writer::format(&node);
@@ -98,7 +98,7 @@ fn an_index_deleted_under_load_disturbs_no_writer() {
     until_metric(&node, "journalnode_index_segments", "1");
     writer.start(4);
     fs::remove_dir_all(config.path().join("edits-index")).unwrap();
-    let (mut txid, deadline) = (4, Instant::now() + PATIENCE);
+    let (mut txid, deadline) = (4, Instant::now() + WAIT_TIMEOUT);
     while metric(&node, "journalnode_index_rebuilds_total").as_deref() != Some("2") {
         assert!(Instant::now() < deadline, "{}", node.log());
         writer.write(4, txid, 1);
@@ -113,7 +113,7 @@ fn an_index_deleted_under_load_disturbs_no_writer() {
 
 #[cfg(feature = "rocksdb")]
 #[test]
-fn one_that_is_corrupt_is_moved_aside_and_built_again() {
+fn a_corrupt_index_is_moved_aside_and_rebuilt() {
     let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
     Writer::format(&node);
@@ -149,7 +149,7 @@ fn a_directory_that_cannot_be_written_leaves_the_journals_alone() {
 }
 
 #[test]
-fn off_is_off() {
+fn the_index_can_be_disabled() {
     let config = ConfigDir::new(&[("dfs.journalnode.index.dir", "off")]);
     let node = Node::start(config.command());
     Writer::format(&node);

@@ -22,7 +22,7 @@ use super::support::directories::{golden, unpack};
 use super::support::requests;
 
 pub const J: &str = "j";
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(10);
 
 /// The journals of one node and their index, in this process.
@@ -245,7 +245,7 @@ pub fn finished(first: i64, last: i64) -> SegmentFile {
 
 /// Waits until the condition is true.
 pub async fn until(what: &str, mut so: impl FnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     while !so() {
         assert!(Instant::now() < deadline, "never: {what}");
         tokio::time::sleep(POLL).await;

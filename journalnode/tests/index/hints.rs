@@ -83,7 +83,7 @@ fn damage_second_operation(place: &Place) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_finished_or_purged_is_followed() {
+async fn the_index_tracks_finalized_and_purged_segments() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;
@@ -137,7 +137,7 @@ async fn a_segment_in_progress_that_was_replaced_is_read_again() {
 /// The header has no checksum: only the digest of the good segment reveals the change.
 #[cfg_attr(not(feature = "rocksdb"), ignore = "an index in memory is gone with the process")]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bit_of_the_header_that_flipped_while_the_process_was_away_is_found() {
+async fn a_header_bit_flipped_while_the_process_was_down_is_found() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     node.writer().await.segment(1, 3).await;
@@ -170,7 +170,7 @@ async fn a_bit_of_the_header_that_flipped_while_the_process_was_away_is_found() 
 
 #[cfg_attr(not(feature = "rocksdb"), ignore = "an index in memory is gone with the process")]
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_checked_lately_is_not_read_again_after_a_restart() {
+async fn recently_scrubbed_segments_are_not_read_again_after_a_restart() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     node.writer().await.segment(1, 3).await;

@@ -75,7 +75,7 @@ async fn the_history_of_the_first_release_is_kept() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn after_a_rebuild_it_begins_with_the_facts_in_the_files() {
+async fn after_a_rebuild_the_history_starts_with_the_facts_in_the_files() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;

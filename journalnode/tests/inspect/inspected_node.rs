@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::support::{ConfigDir, Node, RawConnection, Reply, requests};
 
 /// Much longer than any operation in these tests takes.
-pub const PATIENCE: Duration = Duration::from_secs(20);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 pub const J: &str = "j";
 
 /// A journalnode with a writer.
@@ -106,5 +106,5 @@ pub fn host_port(address: SocketAddr) -> HostPort {
 
 /// Returns the output of the future. Panics if it takes too long.
 pub async fn soon<T>(future: impl Future<Output = T>) -> T {
-    timeout(PATIENCE, future).await.expect("it does not come")
+    timeout(WAIT_TIMEOUT, future).await.expect("it does not come")
 }

@@ -23,7 +23,7 @@ fn metric(node: &Node) -> Option<String> {
 }
 
 #[test]
-fn it_listens_and_says_so() {
+fn the_service_listens_and_logs_its_address() {
     let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
     assert!(node.inspect.unwrap().ip().is_loopback());
@@ -32,7 +32,7 @@ fn it_listens_and_says_so() {
 }
 
 #[test]
-fn turned_off_it_is_not_missed() {
+fn the_node_works_with_the_service_disabled() {
     let config = ConfigDir::new(&[(ADDRESS, "off")]);
     let node = Node::start(config.command());
     assert_eq!((node.inspect, metric(&node)), (None, None));
@@ -41,7 +41,7 @@ fn turned_off_it_is_not_missed() {
 }
 
 #[test]
-fn a_taken_port_is_an_error_line_and_all_else_is_served() {
+fn a_port_in_use_is_logged_as_an_error_and_everything_else_is_served() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let config = ConfigDir::new(&[(ADDRESS, &taken.local_addr().unwrap().to_string())]);
     let node = Node::start(config.command());
@@ -54,7 +54,7 @@ fn a_taken_port_is_an_error_line_and_all_else_is_served() {
 }
 
 #[test]
-fn an_address_that_anybody_reaches_is_warned_of() {
+fn a_publicly_reachable_address_causes_a_warning() {
     let config = ConfigDir::new(&[(ADDRESS, "0.0.0.0:0")]);
     let node = Node::start(config.command());
     let log = node.log();
@@ -63,7 +63,7 @@ fn an_address_that_anybody_reaches_is_warned_of() {
 }
 
 #[tokio::test]
-async fn silent_callers_take_no_place_from_the_others() {
+async fn idle_callers_do_not_lock_out_other_callers() {
     let inspected = InspectedNode::start(&[]);
     // Open the maximum number of connections, and send nothing on them.
     let silent: Vec<_> =
@@ -142,7 +142,7 @@ async fn status(node: &InspectedNode, tls: Option<&TlsFiles>) -> Result<String, 
 }
 
 #[tokio::test]
-async fn only_a_client_with_a_certificate_of_the_authority_is_admitted() {
+async fn only_a_client_with_a_certificate_from_the_ca_is_admitted() {
     let authority = Authority::new();
     let node = node_with(&files(authority.vouch_for("node")));
     let operator = files(authority.vouch_for("operator"));
@@ -163,7 +163,7 @@ async fn only_a_client_with_a_certificate_of_the_authority_is_admitted() {
 }
 
 #[tokio::test]
-async fn a_caller_does_not_talk_to_a_node_that_it_does_not_know() {
+async fn a_caller_refuses_an_untrusted_node() {
     let (authority, other) = (Authority::new(), Authority::new());
     let node = node_with(&files(authority.vouch_for("node")));
     let operator = files(other.vouch_for("operator"));
@@ -176,7 +176,7 @@ async fn a_caller_does_not_talk_to_a_node_that_it_does_not_know() {
 }
 
 #[test]
-fn files_that_are_no_identity_leave_the_service_out_and_never_open() {
+fn invalid_tls_files_disable_the_service_instead_of_leaving_it_unprotected() {
     let authority = Authority::new();
     let good = files(authority.vouch_for("node"));
     let missing = TlsFiles { key: authority.path("no-such-file"), ..good.clone() };

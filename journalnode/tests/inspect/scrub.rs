@@ -81,7 +81,7 @@ async fn a_flipped_bit_is_found_and_shown_in_the_status() {
 const SLOW: (&str, &str) = ("dfs.journalnode.scrub.bandwidthPerSec", "1");
 
 #[tokio::test]
-async fn one_at_a_time_and_an_urgent_one_ignores_the_pace() {
+async fn scrubs_run_one_at_a_time_and_an_urgent_scrub_is_not_throttled() {
     let inspected = two_segments(&[NEVER, SLOW]);
     let (mut slow, mut fast) = (inspected.client().await, inspected.client().await);
     let mut paced = scrub(&mut slow, ScrubRequest::default()).await;
@@ -98,7 +98,7 @@ async fn one_at_a_time_and_an_urgent_one_ignores_the_pace() {
 }
 
 #[tokio::test]
-async fn a_slow_scrub_does_not_hold_up_the_end_of_the_node() {
+async fn a_slow_scrub_does_not_delay_shutdown() {
     let mut inspected = two_segments(&[NEVER, SLOW]);
     let mut client = inspected.client().await;
     let mut paced = scrub(&mut client, ScrubRequest::default()).await;

@@ -70,7 +70,7 @@ async fn a_watcher_cannot_ask_for_more_than_the_node_gives() {
 }
 
 #[tokio::test]
-async fn watchers_end_with_the_node_and_do_not_hold_it_up() {
+async fn watch_streams_end_on_shutdown_and_do_not_delay_it() {
     let mut inspected = InspectedNode::formatted(&[]);
     let mut client = inspected.client().await;
     let mut answers = client.watch(WatchRequest::default()).await.unwrap();

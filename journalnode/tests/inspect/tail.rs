@@ -31,7 +31,7 @@ fn txids(transactions: &[Transaction]) -> Vec<i64> {
 }
 
 #[tokio::test]
-async fn what_is_committed_is_pushed_and_what_is_not_is_not() {
+async fn only_committed_transactions_are_streamed() {
     for caching in ["true", "false"] {
         let mut inspected = InspectedNode::formatted(&[("dfs.ha.tail-edits.in-progress", caching)]);
         inspected.segment(1, 3);
@@ -49,7 +49,7 @@ async fn what_is_committed_is_pushed_and_what_is_not_is_not() {
 }
 
 #[tokio::test]
-async fn it_continues_from_one_segment_to_the_next() {
+async fn the_stream_continues_from_one_segment_to_the_next() {
     let mut inspected = InspectedNode::formatted(&[]);
     let mut answers = tail(&inspected, from(None)).await;
     inspected.segment(1, 3);
@@ -59,7 +59,7 @@ async fn it_continues_from_one_segment_to_the_next() {
 }
 
 #[tokio::test]
-async fn a_transaction_is_described_and_its_bytes_come_if_asked_for() {
+async fn a_transaction_is_described_and_its_bytes_are_sent_on_request() {
     let mut inspected = InspectedNode::formatted(&[]);
     inspected.segment(1, 3);
     let records = requests::records(1, 3);
@@ -78,7 +78,7 @@ async fn a_transaction_is_described_and_its_bytes_come_if_asked_for() {
 }
 
 #[tokio::test]
-async fn what_was_purged_is_not_found_or_left_out_as_asked_for() {
+async fn purged_transactions_are_an_error_or_skipped_as_requested() {
     let mut inspected = InspectedNode::formatted(&[]);
     inspected.segment(1, 3);
     inspected.segment(4, 6);
@@ -118,7 +118,7 @@ async fn a_reader_that_stops_reading_holds_up_no_writer() {
 }
 
 #[tokio::test]
-async fn a_bad_beginning_and_an_unknown_journal_are_refused() {
+async fn an_invalid_start_and_an_unknown_journal_are_refused() {
     let inspected = InspectedNode::formatted(&[]);
     let mut client = inspected.client().await;
     let refused = client.tail(from(Some(0))).await.unwrap_err().to_string();

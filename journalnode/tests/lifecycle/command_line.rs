@@ -48,7 +48,7 @@ fn mistyped_commands_start_nothing() {
 }
 
 #[test]
-fn d_beats_conf_and_conf_beats_the_directory() {
+fn option_d_overrides_conf_and_conf_overrides_the_directory() {
     let config = ConfigDir::new(&[]);
     let (by_file, by_option) = (config.path().join("by-file"), config.path().join("by-option"));
     let key = "dfs.journalnode.edits.dir";
@@ -108,7 +108,7 @@ fn help_and_version_are_answered_without_starting() {
 }
 
 #[test]
-fn questions_behind_a_directory_and_misspelled_tools_start_nothing() {
+fn help_after_a_directory_and_misspelled_tools_start_nothing() {
     for (arguments, status, text) in [
         (&["--config", "/no/such", "-h"][..], 0, "Usage: journalnode"),
         (&["--config", "/no/such", "--version"], 0, env!("CARGO_PKG_VERSION")),
@@ -133,7 +133,7 @@ fn ignored_arguments_are_reported_once() {
 }
 
 #[test]
-fn options_behind_a_leading_separator_count() {
+fn options_after_a_leading_separator_are_applied() {
     let config = ConfigDir::new(&[]);
     let mut command = bare_command();
     command.arg("--").args(config.command().get_args());

@@ -33,7 +33,7 @@ fn bind_hosts_replace_the_host_and_nothing_else() {
 
 /// JN-143: an address without a port gets an ephemeral port.
 #[test]
-fn a_port_that_is_left_out_is_any_port() {
+fn an_omitted_port_means_an_ephemeral_port() {
     let config = ConfigDir::new(&[
         ("dfs.journalnode.rpc-address", "127.0.0.1"),
         ("dfs.journalnode.http-address", "localhost"),

@@ -138,7 +138,7 @@ fn it_names_the_key_the_file_and_the_remedy() {
 }
 
 #[test]
-fn it_is_the_same_however_the_file_was_saved() {
+fn the_first_line_does_not_depend_on_how_the_file_was_saved() {
     for saved in WAYS {
         let config = ConfigDir::new(&[("dfs.http.policy", "HTTP")]);
         saved.apply(&config);
@@ -225,7 +225,7 @@ fn the_keystore_is_looked_for_where_its_own_file_says() {
 }
 
 #[test]
-fn a_misspelled_key_is_a_warning_and_others_are_none() {
+fn only_a_misspelled_key_causes_a_warning() {
     let config = ConfigDir::new(&[
         ("dfs.nameservices", "ns1"),
         ("dfs.journalnode.handler.cout", "7"),

@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::support::{ConfigDir, Node, RawConnection, requests, run_to_the_end};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(5);
 
 #[test]
@@ -69,7 +69,7 @@ fn free_address() -> (TcpListener, SocketAddr) {
 }
 
 fn wait_until_listening(child: &mut Child, address: SocketAddr) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     while TcpStream::connect(address).is_err() {
         assert_eq!(child.try_wait().unwrap(), None, "it ended");
         assert!(Instant::now() < deadline);

@@ -12,7 +12,7 @@ use rustix::process::geteuid;
 
 use super::support::{ConfigDir, Node, RawConnection, requests};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 const PEER: &str = "moving-peer";
 /// Sets up `/etc/hosts`, then executes the command.
 const ENTER: &str = r#"mount --bind "$1" /etc/hosts && shift && exec "$@""#;
@@ -36,7 +36,7 @@ impl Place {
     }
 
     fn await_connection(&self) {
-        self.connected.recv_timeout(PATIENCE).expect("a connection");
+        self.connected.recv_timeout(WAIT_TIMEOUT).expect("a connection");
     }
 }
 

@@ -13,7 +13,7 @@ use rustix::process::Signal;
 
 use super::support::{ConfigDir, Node, RawConnection, bare_command, requests};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(10);
 
 /// One page of the node: its first line, and all of it.
@@ -94,7 +94,7 @@ fn a_node_without_requests_is_idle_after_a_while() {
     writer.call("newEpoch", &requests::new_epoch("j", 1)).ok::<NewEpochResponseProto>();
     let start = requests::start_segment(requests::info("j", 1, 0), 1);
     writer.call("startLogSegment", &start).ok::<()>();
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     while !page(&node, "/ready").1.contains("\"idle\":[\"j\"]") {
         assert!(Instant::now() < deadline, "it is never idle");
         thread::sleep(POLL);
@@ -105,7 +105,7 @@ fn a_node_without_requests_is_idle_after_a_while() {
 }
 
 #[test]
-fn the_times_of_a_writer_are_distinguished() {
+fn the_timings_of_a_writer_are_measured_separately() {
     let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
     let mut writer = begin(&node);

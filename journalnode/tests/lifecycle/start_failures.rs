@@ -84,7 +84,7 @@ fn a_secure_node_without_a_principal_or_its_key_does_not_start() {
 }
 
 #[test]
-fn an_http_policy_that_is_none() {
+fn an_invalid_http_policy() {
     assert_refused(&end_of(&[("dfs.http.policy", "HTTP")]), &["dfs.http.policy", "HTTP_ONLY"]);
 }
 

@@ -33,7 +33,7 @@ fn write_something(node: &Node, journal: &str) {
 }
 
 #[test]
-fn a_signal_leaves_the_segment_in_progress_and_gives_the_directory_back() {
+fn a_signal_leaves_the_segment_in_progress_and_unlocks_the_directory() {
     for (signal, status) in [(Signal::TERM, 143), (Signal::INT, 130)] {
         let config = ConfigDir::new(&[]);
         let node = Node::start(config.command());
@@ -53,7 +53,7 @@ fn a_signal_leaves_the_segment_in_progress_and_gives_the_directory_back() {
 
 /// A journal that has its `edits.sync` or other files keeps them.
 #[test]
-fn what_is_not_ours_to_remove_stays() {
+fn shutdown_keeps_files_that_it_does_not_own() {
     let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
     write_something(&node, "j");
@@ -65,7 +65,7 @@ fn what_is_not_ours_to_remove_stays() {
 }
 
 #[test]
-fn idle_and_half_open_connections_do_not_delay_the_end() {
+fn idle_and_half_open_connections_do_not_delay_shutdown() {
     let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
     let mut idle = RawConnection::open(node.rpc);
@@ -79,7 +79,7 @@ fn idle_and_half_open_connections_do_not_delay_the_end() {
 
 /// An unresponsive peer blocks an `acceptRecovery` for a minute.
 #[test]
-fn a_download_that_hangs_does_not_delay_the_end() {
+fn a_hanging_download_does_not_delay_shutdown() {
     let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
     write_something(&node, "j");
@@ -105,7 +105,7 @@ fn a_download_that_hangs_does_not_delay_the_end() {
 }
 
 #[test]
-fn a_signal_right_after_the_start_is_a_stop_too() {
+fn a_signal_right_after_startup_causes_a_clean_shutdown() {
     for _ in 0..5 {
         let config = ConfigDir::new(&[]);
         assert_eq!(Node::start(config.command()).stop(Signal::TERM).status, Some(143));
@@ -139,7 +139,7 @@ fn start_writing(node: &Node, epoch: u64, first: u64) -> RawConnection {
 }
 
 #[test]
-fn every_acknowledged_transaction_outlives_any_end() {
+fn every_acknowledged_transaction_survives_any_kind_of_exit() {
     let config = ConfigDir::new(&[]);
     let mut node = Node::start(config.command());
     let mut connection = RawConnection::open(node.rpc);

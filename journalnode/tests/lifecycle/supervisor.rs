@@ -13,7 +13,7 @@ use rustix::process::Signal;
 use super::support::{ConfigDir, Node, Q_JOURNAL, RawConnection, Reply, requests};
 
 const LONGEST_MESSAGE_BYTES: usize = 512;
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 /// `WatchdogSec`. A ping is due every quarter of it.
 const WATCHDOG: Duration = Duration::from_millis(800);
 /// The interval between a client's calls, which leaves CPU time for the other tests.
@@ -30,7 +30,7 @@ impl Supervisor {
     fn new() -> Self {
         let config = ConfigDir::new(&[]);
         let socket = UnixDatagram::bind(config.path().join("notify")).unwrap();
-        socket.set_read_timeout(Some(PATIENCE)).unwrap();
+        socket.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         Self { config, socket }
     }
 
@@ -68,7 +68,7 @@ impl Supervisor {
     }
 
     /// The next message, if there is one in time.
-    fn heard_within(&self, limit: Duration) -> Option<String> {
+    fn receive_within(&self, limit: Duration) -> Option<String> {
         self.socket.set_read_timeout(Some(limit)).unwrap();
         let mut message = [0; LONGEST_MESSAGE_BYTES];
         match self.socket.recv(&mut message) {
@@ -79,40 +79,40 @@ impl Supervisor {
     }
 
     fn await_message(&self, expected: &str) {
-        while self.heard_within(PATIENCE).expect(expected) != expected {}
+        while self.receive_within(WAIT_TIMEOUT).expect(expected) != expected {}
     }
 
     /// Drains pings in flight, then waits for a silence after which systemd would kill the process.
     fn await_silence(&self) {
-        while self.heard_within(WATCHDOG).is_some() {}
+        while self.receive_within(WATCHDOG).is_some() {}
     }
 
-    fn hear_pings(&self, count: usize) {
+    fn expect_pings(&self, count: usize) {
         for _ in 0..count {
-            assert_eq!(self.heard_within(WATCHDOG).as_deref(), Some("WATCHDOG=1"));
+            assert_eq!(self.receive_within(WATCHDOG).as_deref(), Some("WATCHDOG=1"));
         }
     }
 }
 
 #[test]
-fn it_is_ready_when_it_answers_and_says_when_it_stops() {
+fn the_node_notifies_systemd_when_it_is_ready_and_when_it_stops() {
     let supervisor = Supervisor::new();
     let node = Node::start(supervisor.command());
 
-    assert_eq!(supervisor.heard_within(PATIENCE).as_deref(), Some("READY=1"));
+    assert_eq!(supervisor.receive_within(WAIT_TIMEOUT).as_deref(), Some("READY=1"));
     RawConnection::open(node.rpc).call("isFormatted", &requests::is_formatted("j")).ok::<()>();
     TcpStream::connect(node.http).unwrap();
     // After this message the supervisor may stop the process. It did not request pings.
     assert_eq!(node.stop(Signal::TERM).status, Some(143));
-    assert_eq!(supervisor.heard_within(PATIENCE).as_deref(), Some("STOPPING=1"));
+    assert_eq!(supervisor.receive_within(WAIT_TIMEOUT).as_deref(), Some("STOPPING=1"));
 }
 
 #[test]
-fn a_watchdog_hears_of_it_all_the_while() {
+fn the_watchdog_is_pinged_continuously() {
     let supervisor = Supervisor::new();
     let node = Node::start(supervisor.watching());
     supervisor.await_message("READY=1");
-    supervisor.hear_pings(8);
+    supervisor.expect_pings(8);
     node.signal(Signal::TERM);
     supervisor.await_message("STOPPING=1");
 }
@@ -124,7 +124,7 @@ fn a_watchdog_for_another_process_gets_no_pings() {
     command.env("WATCHDOG_PID", "1");
     let _node = Node::start(command);
     supervisor.await_message("READY=1");
-    assert_eq!(supervisor.heard_within(WATCHDOG), None);
+    assert_eq!(supervisor.receive_within(WATCHDOG), None);
 }
 
 /// One thread hangs in `accept4` while the others continue.
@@ -133,28 +133,28 @@ fn pings_stop_while_no_client_is_admitted() {
     let supervisor = Supervisor::new();
     let node = Node::start(supervisor.watching_stuck());
     supervisor.await_message("READY=1");
-    supervisor.hear_pings(2);
+    supervisor.expect_pings(2);
     fs::write(supervisor.stuck("accept4"), "").unwrap();
     let _waiting = TcpStream::connect(node.rpc).unwrap();
     supervisor.await_silence();
     fs::remove_file(supervisor.stuck("accept4")).unwrap();
-    supervisor.hear_pings(2);
+    supervisor.expect_pings(2);
 }
 
 #[test]
-fn pings_stop_while_the_process_is_stopped() {
+fn pings_stop_while_the_process_is_suspended() {
     let supervisor = Supervisor::new();
     let node = Node::start(supervisor.watching());
     supervisor.await_message("READY=1");
     node.signal(Signal::STOP);
     supervisor.await_silence();
     node.signal(Signal::CONT);
-    supervisor.hear_pings(2);
+    supervisor.expect_pings(2);
 }
 
 /// Killing the process would not make the disk faster.
 #[test]
-fn a_disk_that_hangs_does_not_end_the_process() {
+fn a_hanging_disk_does_not_stop_the_watchdog_pings() {
     let supervisor = Supervisor::new();
     let node = Node::start(supervisor.watching_stuck());
     supervisor.await_message("READY=1");
@@ -172,8 +172,8 @@ fn a_disk_that_hangs_does_not_end_the_process() {
     }
     node.line_with("and is not done");
     // Discards earlier messages.
-    while supervisor.heard_within(Duration::from_millis(1)).is_some() {}
-    supervisor.hear_pings(8);
+    while supervisor.receive_within(Duration::from_millis(1)).is_some() {}
+    supervisor.expect_pings(8);
     RawConnection::open(node.rpc).call("isFormatted", &requests::is_formatted("g")).ok::<()>();
     fs::remove_file(supervisor.stuck("sync")).unwrap();
     for (_, writer) in &mut connections {

@@ -17,7 +17,7 @@ use super::support::{Q_JOURNAL, requests};
 
 pub const J: &str = "j";
 /// Much longer than any operation in these tests takes.
-pub const PATIENCE: Duration = Duration::from_secs(20);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Daemons in this process, each with a directory of its own, that keep the journal `j`.
 pub struct Cluster {
@@ -197,7 +197,7 @@ pub async fn segment(writer: &mut QuorumWriter, first: i64, last: i64) {
 }
 
 pub async fn settle(writer: &mut QuorumWriter) {
-    assert!(writer.settle(PATIENCE).await, "a node does not answer: {:?}", writer.status());
+    assert!(writer.settle(WAIT_TIMEOUT).await, "a node does not answer: {:?}", writer.status());
 }
 
 /// The bytes of a segment file.

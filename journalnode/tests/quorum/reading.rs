@@ -74,7 +74,7 @@ async fn a_read_ends_at_its_limits() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_purged_is_gone() {
+async fn purged_transactions_cannot_be_read() {
     let cluster = Cluster::formatted().await;
     let mut writer = cluster.writer().await;
     segment(&mut writer, 1, 3).await;
@@ -86,7 +86,7 @@ async fn what_was_purged_is_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_damaged_copy_is_passed_over() {
+async fn a_damaged_copy_is_skipped() {
     let cluster = Cluster::formatted().await;
     let mut writer = cluster.writer().await;
     segment(&mut writer, 1, 5).await;
@@ -117,7 +117,7 @@ async fn the_manifest_lists_each_nodes_segments() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_copy_that_missed_a_recovery_is_not_believed() {
+async fn a_copy_that_missed_a_recovery_is_not_trusted() {
     let mut cluster = Cluster::formatted().await;
     let mut writer = cluster.writer().await;
     writer.start_segment(TxId(1)).await.unwrap();

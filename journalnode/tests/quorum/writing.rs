@@ -50,7 +50,7 @@ async fn two_of_three_are_enough_and_one_is_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn purged_segments_go_from_every_node() {
+async fn purged_segments_are_deleted_on_every_node() {
     let cluster = Cluster::formatted().await;
     let mut writer = cluster.writer().await;
     segment(&mut writer, 1, 3).await;
@@ -63,7 +63,7 @@ async fn purged_segments_go_from_every_node() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn mistakes_of_the_owner_end_nothing() {
+async fn caller_errors_do_not_terminate_the_writer() {
     let cluster = Cluster::formatted().await;
     let mut writer = cluster.writer().await;
     assert!(matches!(write(&mut writer, 1, 1).await, Err(QuorumError::Phase { .. })));
@@ -79,7 +79,7 @@ async fn mistakes_of_the_owner_end_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn all_nodes_are_formatted_or_none_counts() {
+async fn a_format_must_succeed_on_all_nodes() {
     let mut cluster = Cluster::start(&[]).await;
     assert!(!cluster.admin().is_formatted_all().await.unwrap());
     cluster.admin().format_all(false).await.unwrap();
@@ -146,7 +146,7 @@ async fn a_node_that_was_away_joins_at_the_next_segment() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_silent_node_is_dropped_when_too_much_waits_for_it() {
+async fn an_unresponsive_node_is_excluded_when_its_queue_is_full() {
     let mut cluster = Cluster::formatted().await;
     let limit = records(1, 50).len();
     // It waits for the connection as long as this test runs.
@@ -184,7 +184,7 @@ async fn dead_writer(extra: [u32; 3]) -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn diverging_tails_become_the_longest() {
+async fn recovery_chooses_the_longest_of_diverging_tails() {
     let cluster = dead_writer([0, 1, 3]).await;
     let mut writer = cluster.writer().await;
     settle(&mut writer).await;
@@ -238,7 +238,7 @@ async fn an_interrupted_recovery_is_finished_by_the_next_writer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_segment_without_transactions_is_as_if_it_never_was() {
+async fn a_segment_without_transactions_is_ignored_by_recovery() {
     let cluster = Cluster::formatted().await;
     let mut writer = cluster.writer().await;
     segment(&mut writer, 1, 3).await;

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process};
 
 /// The longest time that startup or shutdown may take on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(5);
 
 /// A running journalnode process; killed when dropped.
@@ -104,7 +104,7 @@ impl Node {
     }
 
     fn await_end(&self, pid: Pid) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         while is_running(pid) {
             assert!(Instant::now() < deadline, "it does not end:\n{}", self.log());
             thread::sleep(POLL);
@@ -113,7 +113,7 @@ impl Node {
 
     /// The status of the process that was started, once it has ended.
     pub fn exited(&mut self) -> Option<ExitStatus> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         while Instant::now() < deadline {
             if let Some(status) = self.child.try_wait().unwrap() {
                 return Some(status);
@@ -133,7 +133,7 @@ impl Node {
 
     /// Waits for a log line that contains `text`, skipping earlier lines.
     pub fn line_with(&self, text: &str) -> String {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             match self.lines.recv_timeout(left) {
@@ -156,7 +156,7 @@ impl Node {
 
     /// Waits for the process to exit.
     pub fn wait(&mut self) -> Ended {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         let status = loop {
             if let Some(status) = self.child.try_wait().unwrap() {
                 break status;
@@ -164,7 +164,7 @@ impl Node {
             assert!(Instant::now() < deadline, "it does not end:\n{}", self.log());
             thread::sleep(POLL);
         };
-        while self.lines.recv_timeout(PATIENCE).is_ok() {}
+        while self.lines.recv_timeout(WAIT_TIMEOUT).is_ok() {}
         ended(status, self.log())
     }
 
@@ -199,7 +199,7 @@ pub fn is_running(pid: Pid) -> bool {
 pub fn run_to_the_end(mut command: Command) -> Ended {
     let mut child =
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     while child.try_wait().unwrap().is_none() && Instant::now() < deadline {
         thread::sleep(POLL);
     }

@@ -14,7 +14,7 @@ const PREAMBLE: [u8; 7] = [b'h', b'r', b'p', b'c', 9, 0, 0];
 const PROTOBUF_KIND: i32 = 2;
 const FINAL_PACKET: i32 = 0;
 const SUCCESS: i32 = 0;
-const PATIENCE: Duration = Duration::from_secs(10);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 const CLIENT_ID: &[u8; 16] = b"raw-test-client.";
 /// The tests expect only small replies, so a longer reply is a bug.
 const MAX_REPLY_BYTES: usize = 8 << 20;
@@ -40,7 +40,7 @@ impl RawConnection {
 
     pub fn open_for(address: SocketAddr, protocol: &str) -> Self {
         let stream = TcpStream::connect(address).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         stream.set_nodelay(true).unwrap();
         let context = IpcConnectionContextProto {
             user_info: Some(UserInformationProto {

@@ -3,7 +3,7 @@ use std::fs;
 use super::member::{Quorum, until};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_came_back_fetches_what_it_misses_from_then_on() {
+async fn a_rejoined_node_fetches_segments_that_it_misses_later() {
     let mut quorum = Quorum::formatted_with(&[]).await;
     for node in &quorum.nodes {
         node.write_segment(1, 1, 3).await;

@@ -104,7 +104,7 @@ impl Authorize for ServiceLevel {
 
 /// Returns the nodes a and b with the segments 1-3 and 4-6, and an empty node that knows only their
 /// proxies. Node b was killed during the second segment.
-async fn behind_doors(authorize: Option<Arc<dyn Authorize>>, rejoin: bool) -> [Member; 3] {
+async fn behind_proxies(authorize: Option<Arc<dyn Authorize>>, rejoin: bool) -> [Member; 3] {
     let mut nodes = [(); 3].map(|()| Member::new());
     let mut uri = "qjournal://".to_owned();
     for (node, was_killed) in nodes[..2].iter_mut().zip([false, true]) {
@@ -145,7 +145,7 @@ async fn open_door(
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_missed_segments_gets_them_from_hadoop_2() {
     for authorize in [None, Some(Arc::new(ServiceLevel::Simple) as Arc<dyn Authorize>)] {
-        let nodes = behind_doors(authorize, false).await;
+        let nodes = behind_proxies(authorize, false).await;
         let [a, _, c] = &nodes;
         c.format().await;
         c.new_epoch(1).await.unwrap();
@@ -157,7 +157,7 @@ async fn a_node_that_missed_segments_gets_them_from_hadoop_2() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_blank_node_rejoins_nodes_of_hadoop_2() {
-    let nodes = behind_doors(Some(Arc::new(ServiceLevel::Simple)), true).await;
+    let nodes = behind_proxies(Some(Arc::new(ServiceLevel::Simple)), true).await;
     let [_, _, c] = &nodes;
     until("it is a member again", async || c.is_formatted().await).await;
     assert_eq!(c.edits(), [FIRST, SECOND]);
@@ -165,7 +165,7 @@ async fn a_blank_node_rejoins_nodes_of_hadoop_2() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn where_hadoop_2_answers_namenodes_alone_that_is_said() {
+async fn a_hadoop_2_peer_that_admits_only_namenodes_is_reported() {
     let door = open_door("127.0.0.1", false, Some(Arc::new(ServiceLevel::Kerberos))).await;
     let node = Target::new(door.ip().to_string(), door.port());
     let (journal, identity) = (JournalId::new(J).unwrap(), Identity::Claimed(None));

@@ -175,7 +175,7 @@ impl Member {
     }
 }
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 const POLL: Duration = Duration::from_millis(10);
 
@@ -222,7 +222,7 @@ impl Quorum {
 
 /// Waits until the condition is true.
 pub async fn until(what: &str, mut so: impl AsyncFnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     while !so().await {
         assert!(Instant::now() < deadline, "never: {what}");
         tokio::time::sleep(POLL).await;

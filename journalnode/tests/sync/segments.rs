@@ -38,7 +38,7 @@ async fn jn_139_nothing_is_installed_before_it_is_known_to_be_committed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_damaged_segment_is_not_spread_and_taken_once_it_is_whole() {
+async fn a_damaged_segment_is_not_copied_until_it_is_intact() {
     let quorum = Quorum::formatted_with(&[]).await;
     let [a, b, _] = &quorum.nodes;
     a.write_segment(1, 1, 3).await;
@@ -55,7 +55,7 @@ async fn a_damaged_segment_is_not_spread_and_taken_once_it_is_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_140_the_directory_for_downloads_comes_with_the_format_and_goes_with_the_process() {
+async fn jn_140_the_download_directory_is_created_by_format_and_removed_on_exit() {
     let mut quorum = Quorum::start().await;
     let node = &mut quorum.nodes[0];
     assert!(!node.is_formatted().await);
@@ -69,7 +69,7 @@ async fn jn_140_the_directory_for_downloads_comes_with_the_format_and_goes_with_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jn_140_the_key_turns_it_off() {
+async fn jn_140_syncing_can_be_disabled() {
     let quorum = Quorum::formatted_with(&["dfs.journalnode.enable.sync=false"]).await;
     let [a, _, c] = &quorum.nodes;
     a.write_segment(1, 1, 3).await;
@@ -202,7 +202,7 @@ async fn damage_without_another_copy_stays_is_not_served_and_is_tried_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn zero_turns_it_off() {
+async fn zero_disables_the_scrub() {
     let quorum = written(&["dfs.journalnode.scrub.interval=0"]).await;
     let a = &quorum.nodes[0];
     let bad = rot(a, |content| content[20] ^= 1);

@@ -53,7 +53,7 @@ async fn a_wiped_node_does_not_help_an_old_writer_to_a_quorum() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn with_one_other_node_alone_it_stays_out() {
+async fn a_wiped_node_does_not_rejoin_with_only_one_peer() {
     let mut quorum = with_b_wiped(&[]).await;
     quorum.nodes[0].stop().await;
     let [_, b, c] = &quorum.nodes;
@@ -65,7 +65,7 @@ async fn with_one_other_node_alone_it_stays_out() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_key_turns_it_off() {
+async fn rejoining_can_be_disabled() {
     let quorum = with_b_wiped(&["dfs.journalnode.enable.sync.format=false"]).await;
     let [_, b, c] = &quorum.nodes;
     c.finalize(2, 4, 6).await.unwrap();
@@ -78,7 +78,7 @@ async fn the_key_turns_it_off() {
 /// Only the minimum duration is checked: nothing but the bandwidth limit makes the node wait, and a
 /// busy machine adds to the time.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_back_fill_keeps_to_its_bandwidth() {
+async fn a_back_fill_respects_its_bandwidth_limit() {
     const BYTES_PER_S: u64 = 100;
     const BURST: Duration = Duration::from_millis(500);
     let limit = format!("dfs.edit.log.transfer.bandwidthPerSec={BYTES_PER_S}");
@@ -102,7 +102,7 @@ async fn a_back_fill_keeps_to_its_bandwidth() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_does_not_race_with_the_format_of_a_new_cluster() {
+async fn rejoining_does_not_race_with_the_format_of_a_new_cluster() {
     let quorum = Quorum::start().await;
     let [a, b, c] = &quorum.nodes;
     a.format().await;
@@ -114,7 +114,7 @@ async fn it_does_not_race_with_the_format_of_a_new_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_crash_while_rejoining_starts_again() {
+async fn rejoining_starts_again_after_a_crash() {
     let mut quorum = with_b_wiped(&[]).await;
     let first = quorum.nodes[1].root().join("edits.sync").join(FIRST);
     assert!(!quorum.nodes[1].is_formatted().await);

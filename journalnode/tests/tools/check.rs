@@ -26,7 +26,7 @@ fn without_tmp(mut report: Value) -> Value {
 }
 
 #[test]
-fn a_good_configuration_changes_nothing_and_is_good() {
+fn a_valid_configuration_passes_and_nothing_is_changed() {
     let config = ConfigDir::new(&[]);
     let ran = check(&config, &["--json"]);
     assert_eq!((ran.status, ran.err.as_str()), (0, ""), "{ran:?}");
@@ -40,7 +40,7 @@ fn a_good_configuration_changes_nothing_and_is_good() {
 }
 
 #[test]
-fn beside_the_running_daemon_all_is_well_and_it_is_said() {
+fn the_check_passes_and_reports_a_running_daemon() {
     let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
     RawConnection::open(node.rpc).call("format", &requests::format("j", false)).ok::<()>();
@@ -118,7 +118,7 @@ fn two_servers_on_one_port_are_found() {
 }
 
 #[test]
-fn what_cannot_be_read_is_a_finding_and_a_wrong_option_is_2() {
+fn unreadable_input_is_a_finding_and_a_wrong_option_exits_with_2() {
     let config = ConfigDir::new(&[]);
     config.write("core-site.xml", "<configuration>\n<property>\n</configuration>\n");
     let ran = check(&config, &["--json"]);

@@ -94,7 +94,7 @@ fn damage_is_found_and_the_status_shows_it_too() {
 }
 
 #[test]
-fn a_node_that_is_not_there_or_has_it_off_is_said_to_be_so() {
+fn an_unreachable_node_or_a_disabled_service_is_reported() {
     for (arguments, text) in [
         (vec!["--node", "127.0.0.1:1"], "nothing listens at 127.0.0.1:1"),
         (vec!["-D", "dfs.journalnode.inspect-address=off"], "--node HOST:PORT"),

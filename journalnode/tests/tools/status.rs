@@ -13,7 +13,7 @@ use super::support::directories::{golden, unpack};
 use super::support::{ConfigDir, Node, RawConnection, Reply, bare_command, requests};
 
 /// Longest wait for a node on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Three JournalNodes of the journal `j`, and their writer.
 struct Quorum {
@@ -73,7 +73,7 @@ fn states(ran: &Ran) -> Vec<Value> {
 }
 
 #[test]
-fn nodes_in_step_are_a_table_of_figures() {
+fn nodes_in_sync_are_shown_as_a_table_of_metrics() {
     let mut quorum = Quorum::start();
     quorum.format(&[0, 1, 2]);
     (1..=5).for_each(|txid| quorum.write(&[0, 1, 2], txid));
@@ -129,7 +129,7 @@ fn the_state_of_the_index_is_shown_of_nodes_that_have_one() {
 }
 
 #[test]
-fn a_first_index_says_how_far_it_is() {
+fn the_first_index_build_reports_its_progress() {
     // So slow that it is never complete.
     let config = ConfigDir::new(&[("dfs.journalnode.index.bandwidthPerSec", "1")]);
     unpack(&golden("live"), &config.edits().join("j"));
@@ -137,7 +137,7 @@ fn a_first_index_says_how_far_it_is() {
     let node = Node::start(config.command());
     let uri = format!("dfs.namenode.shared.edits.dir=qjournal://{}/j", node.rpc);
     let remark = format!("  {}: 0 % of its index is built\n", node.rpc);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         let ran = status(&uri, &[]);
         if ran.out.contains(&remark) {
@@ -148,7 +148,7 @@ fn a_first_index_says_how_far_it_is() {
 }
 
 #[test]
-fn each_node_that_is_not_in_step_is_a_row_with_the_reason() {
+fn each_node_that_is_out_of_sync_gets_a_row_with_the_reason() {
     let mut quorum = Quorum::start();
     let uri = quorum.uri();
     quorum.format(&[0, 1]);
@@ -175,7 +175,7 @@ fn each_node_that_is_not_in_step_is_a_row_with_the_reason() {
 /// Hadoop's JournalNode is in this state for some seconds after a restart, and permanently if it
 /// has a surplus file.
 #[test]
-fn a_node_that_cannot_list_its_segments_is_shown_with_all_else_that_it_says() {
+fn a_node_that_cannot_list_its_segments_is_shown_with_its_other_data() {
     let mut quorum = Quorum::start();
     quorum.format(&[0, 1, 2]);
     (1..=5).for_each(|txid| quorum.write(&[0, 1, 2], txid));

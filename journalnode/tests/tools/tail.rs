@@ -14,7 +14,7 @@ fn ways<'a>(config: &'a str, uri: &'a str, node: &'a str) -> [[&'a str; 5]; 2] {
 }
 
 #[test]
-fn what_there_is_is_printed_from_where_it_is_asked_for() {
+fn existing_transactions_are_printed_from_the_requested_txid() {
     let mut quorum = Quorum::formatted(&[]);
     quorum.segment(&ALL, 1, 3);
     quorum.segment(&ALL, 4, 6);
@@ -36,7 +36,7 @@ fn what_there_is_is_printed_from_where_it_is_asked_for() {
 }
 
 #[test]
-fn what_becomes_committed_is_followed_until_interrupted() {
+fn newly_committed_transactions_are_followed_until_interrupted() {
     let mut quorum = Quorum::formatted(&[]);
     quorum.segment(&ALL, 1, 3);
     quorum.start_segment(&ALL, 4);
@@ -59,7 +59,7 @@ fn what_becomes_committed_is_followed_until_interrupted() {
 }
 
 #[test]
-fn a_reader_that_goes_away_ends_it() {
+fn tail_exits_when_its_output_is_closed() {
     let mut quorum = Quorum::formatted(&[]);
     quorum.segment(&ALL, 1, 3);
     quorum.start_segment(&ALL, 4);
@@ -110,7 +110,7 @@ fn a_quorum_that_is_lost_is_waited_for() {
 }
 
 #[test]
-fn what_is_purged_is_left_out_and_that_is_said() {
+fn purged_transactions_are_skipped_with_a_notice() {
     let mut quorum = Quorum::formatted(&[]);
     quorum.segment(&ALL, 1, 3);
     quorum.segment(&ALL, 4, 6);
@@ -128,7 +128,7 @@ fn what_is_purged_is_left_out_and_that_is_said() {
 }
 
 #[test]
-fn what_cannot_be_followed_is_said_to_be_so() {
+fn a_source_that_cannot_be_followed_is_reported() {
     let quorum = Quorum::formatted(&[]);
     let node = quorum.inspect(0);
     let uri = "dfs.namenode.shared.edits.dir=qjournal://127.0.0.1:1/j";
@@ -150,7 +150,7 @@ fn what_cannot_be_followed_is_said_to_be_so() {
 }
 
 #[test]
-fn lines_are_objects_of_these_keys() {
+fn each_json_line_has_the_expected_keys() {
     let mut quorum = Quorum::formatted(&[]);
     quorum.segment(&ALL, 1, 1);
     let ran = tool(["tail", "-D", &quorum.uri(), "--from-start", "--count", "1"]);

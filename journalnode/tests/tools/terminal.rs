@@ -81,7 +81,7 @@ fn dump_shows_its_progress_while_the_list_goes_into_a_file() {
 }
 
 #[test]
-fn scrub_shows_how_far_the_node_is() {
+fn scrub_shows_the_progress_of_the_node() {
     let mut quorum = Quorum::formatted(&[("dfs.journalnode.scrub.interval", "0")]);
     quorum.segment(&ALL, 1, 3);
     quorum.segment(&ALL, 4, 6);

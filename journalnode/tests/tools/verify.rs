@@ -93,7 +93,7 @@ fn every_flipped_bit_of_every_segment_is_found() {
 }
 
 #[test]
-fn every_spoiled_file_is_found_by_its_own_name() {
+fn every_corrupt_file_is_reported_by_name() {
     type Spoil = fn(&GoldenCopy);
     let cases: &[(&str, Spoil)] = &[
         ("epoch-file", |c| c.change("last-promised-epoch", |f| f[1] = b'x')),
@@ -135,7 +135,7 @@ fn every_spoiled_file_is_found_by_its_own_name() {
 
 /// Ordinary restarts leave these.
 #[test]
-fn what_asks_for_nothing_is_a_note() {
+fn a_finding_that_needs_no_action_is_a_note() {
     type Spoil = fn(&GoldenCopy);
     let next = |c: &GoldenCopy| {
         fs::copy(c.file(OPEN), c.file("edits_0000000000000000004-0000000000000000006")).unwrap();
@@ -157,7 +157,7 @@ fn what_asks_for_nothing_is_a_note() {
 }
 
 #[test]
-fn what_was_put_aside_is_a_note() {
+fn files_that_were_set_aside_are_a_note() {
     let copy = GoldenCopy::of("accepted");
     fs::write(copy.file("edits_inprogress_0000000000000000009.empty"), "").unwrap();
     fs::create_dir(copy.root().join("previous")).unwrap();

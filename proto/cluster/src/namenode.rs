@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_without_the_figure_is_no_figure() {
+    fn a_page_without_the_metric_yields_no_value() {
         let page = r#"{"beans":[{"name":"x","LastCheckpointTime":7}]}"#;
         assert_eq!(attribute_in(page.as_bytes(), LAST_CHECKPOINT), Some(Value::from(7)));
         for page in ["", "7", "{}", r#"{"beans":[]}"#, r#"{"beans":{}}"#, r#"{"beans":[{}]}"#] {

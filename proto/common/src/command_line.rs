@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn words_of_other_programs_lead_to_their_commands() {
+    fn command_names_of_other_programs_suggest_the_matching_command() {
         let command = |word| other_command(word, "journalnode");
         assert_eq!(command("restart").as_deref(), Some("systemctl restart journalnode"));
         assert_eq!(command("version").as_deref(), Some("journalnode --version"));

@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn json_is_asked_for_by_name() {
+    fn json_logging_is_selected_by_name() {
         assert_eq!(LogFormat::named(Some("JSON")), LogFormat::Json);
         assert_eq!(LogFormat::named(Some("xml")), LogFormat::Text);
         assert_eq!(LogFormat::named(None), LogFormat::Text);

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn samples_stand_together_under_their_family() {
+    fn samples_are_grouped_under_their_metric_family() {
         let mut exposition = Exposition::default();
         exposition.add(("b", "_total"), ("counter", "Bs."), &[("j", "x\"\\")], 1.0);
         exposition.add(("a", ""), ("gauge", "As."), &[], 0.5);

@@ -123,7 +123,7 @@ mod tests {
         include_bytes!("../../../../journalnode/tests/golden/jn-jmx-hadoop-beans.json");
 
     #[test]
-    fn the_beans_of_javas_journalnode_are_read() {
+    fn the_beans_of_hadoops_journalnode_are_read() {
         let beans = JournalBeans::in_page(JAVA, "nsd1907").unwrap();
         let node = beans.to_info();
         assert_eq!((node.last_txid, node.sync_p99_micros), (Some(11822), Some(19573)));
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_known_yet_is_nothing() {
+    fn values_that_are_not_known_yet_are_none() {
         let page = br#"{"beans":[{"name":"Hadoop:service=JournalNode,name=Journal-j",
             "Syncs60sNumOps":0,"Syncs60s99thPercentileLatencyMicros":0,"LastWriterEpoch":-1,
             "LastWriter":"","LastJournalTimestamp":0,"OutOfService":true}]}"#;

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_journalnodes_that_stand_still_below_the_namenode_are_a_stall() {
+    fn only_journalnodes_stuck_below_the_namenodes_txid_are_a_stall() {
         let confirmed = |polls: [Option<(u64, u64)>; 3]| {
             let mut watch = UnsyncedEditsWatch::default();
             let stalls = (0..)

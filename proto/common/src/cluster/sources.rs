@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_source_is_silent_since_its_first_failure_and_until_it_answers() {
+    fn a_source_is_unresponsive_from_its_first_failure_until_it_replies() {
         let sources = Sources::default();
         let note = |answer: Result<(), &str>| sources.note("JournalNode jn1".to_owned(), &answer);
         note(Err("refused"));

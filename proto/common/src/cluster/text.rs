@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_controls_a_terminal_or_the_direction_is_replaced() {
+    fn terminal_and_bidi_control_characters_are_replaced() {
         let shown = |text: &str| Text::from(text).to_string();
         assert_eq!(shown("nn\u{202e}1\u{1b}[2J\u{0}"), "nn\u{fffd}1\u{fffd}[2J\u{fffd}");
         assert_eq!(shown("two\nlines\u{2028}and a\ttab\r\n"), "two lines and a tab");
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn long_text_is_cut_once() {
+    fn long_text_is_truncated_once() {
         let cut = Text::from("é".repeat(10_000));
         assert_eq!(cut.chars().count(), Text::MAX_CHARS);
         assert!(cut.ends_with("é…"));

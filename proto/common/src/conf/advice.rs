@@ -314,7 +314,7 @@ mod tests {
 
     /// In most fonts a full-width comma looks like a comma and a space.
     #[test]
-    fn a_character_that_is_not_what_it_seems_is_named() {
+    fn a_look_alike_character_is_named() {
         let mut conf = Configuration::empty(Environment::empty());
         conf.set("dfs.a", "node1:8020，node2:8020", "hdfs-site.xml");
         let bad = conf.socket_address("dfs.a", 0).unwrap_err();

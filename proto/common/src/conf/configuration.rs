@@ -336,7 +336,7 @@ mod tests {
 
     /// JN-141, JN-142.
     #[test]
-    fn final_holds_against_later_resources_and_not_against_set() {
+    fn a_final_key_overrides_later_resources_but_not_set() {
         let marked = "<property name='k' value='1' final='true'/>";
         let mut conf = load(&[marked, "<property name='k' value='2'/>"]);
         assert_eq!(text(&conf, "k"), Some("1".to_owned()));
@@ -349,7 +349,7 @@ mod tests {
 
     /// JN-142.
     #[test]
-    fn an_empty_element_leaves_what_was_there() {
+    fn an_empty_element_keeps_the_earlier_value() {
         let set = "<property><name>k</name><value>1</value></property>";
         let empty = "<property><name>k</name><value/></property><property><name>u</name><value></value></property>";
         let conf = load(&[set, empty]);

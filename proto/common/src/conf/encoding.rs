@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn utf_16_is_known_by_its_mark_and_by_its_first_character() {
+    fn utf_16_is_detected_by_its_bom_and_by_its_first_character() {
         let text = file("UTF-16");
         let little: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_says_how_to_save_it() {
+    fn the_error_for_an_unreadable_encoding_says_how_to_save_the_file() {
         let refused = |bytes: &[u8]| decode(bytes.to_owned(), Path::new("t.xml")).unwrap_err();
         let undeclared = refused(b"<configuration>\xd6\xd0</configuration>");
         assert!(matches!(undeclared, ConfError::NotUtf8 { offset: 15, .. }), "{undeclared}");

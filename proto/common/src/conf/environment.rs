@@ -265,7 +265,7 @@ mod tests {
 
     /// JN-141: the limit, and a loop through two keys, which only the limit ends.
     #[test]
-    fn twenty_rounds_are_too_many() {
+    fn variable_expansion_fails_at_twenty_rounds() {
         assert_eq!(evaluate("${d0}"), Err(TooDeep));
         assert_eq!(evaluate("${x}"), Err(TooDeep));
     }

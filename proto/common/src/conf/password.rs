@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_provider_that_cannot_be_asked_matters_only_without_a_value() {
+    fn an_unusable_provider_matters_only_without_a_value() {
         for (address, words) in [
             ("jceks://hdfs@nn1:8020/x.jceks", "only local providers"),
             ("bcfks://file/x.bcfks", "only local providers"),

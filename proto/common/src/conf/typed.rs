@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn a_boolean_that_is_neither_takes_the_default() {
+    fn an_invalid_boolean_takes_the_default() {
         for default in [true, false] {
             assert_eq!(conf("k", "yes").boolean_or("k", default).unwrap(), default);
             assert_eq!(conf("k", "").boolean_or("k", default).unwrap(), default);

@@ -295,7 +295,7 @@ mod tests {
 
     /// JN-141.
     #[test]
-    fn includes_are_found_beside_the_file_that_asks() {
+    fn includes_are_resolved_relative_to_the_including_file() {
         let dir = TempDir::new().unwrap();
         let site = write(&dir, "core-site.xml", "<xi:include href='sub/a.xml'/>");
         write(&dir, "sub/a.xml", "<xi:include href='b.xml'/><property name='a' value='1'/>");
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entity_may_stand_in_a_file_of_its_own() {
+    fn an_entity_may_be_defined_in_a_separate_file() {
         let dir = TempDir::new().unwrap();
         let path = dir.path().join("core-site.xml");
         let doctype = "<!DOCTYPE configuration [<!ENTITY common SYSTEM 'common.ent'>]>";

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_without_a_request_ends_for_the_next_one() {
+    async fn a_connection_without_a_request_is_closed_to_admit_the_next() {
         assert!(is_second_served(Overflow::Wait).await);
     }
 

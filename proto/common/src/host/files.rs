@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn another_users_directory_is_given_away_or_used_as_that_user() {
+    fn the_remedy_for_another_users_directory_is_chown_or_running_as_that_user() {
         let user = user_name(geteuid().as_raw());
         for (denial, command) in [
             (Denial::Use, format!("`chown -R {user} /data`, or")),

@@ -225,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_address_of_all_interfaces_overlaps_with_each() {
+    fn the_wildcard_address_overlaps_with_every_address() {
         let both = |one: &str, other: &str| overlap(one.parse().unwrap(), other.parse().unwrap());
         assert!(both("127.0.0.1:8485", "0.0.0.0:8485") && both("[::]:8480", "127.0.0.2:8480"));
         assert!(both("[::ffff:127.0.0.1]:80", "127.0.0.1:80"));

@@ -276,7 +276,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_that_claims_no_rounds_does_not_open() {
+    fn a_key_with_zero_iterations_cannot_be_decrypted() {
         let protection = Protection { salt: OctetString::new([1; 8]).unwrap(), rounds: 0 };
         assert!(protection.open(&[0; 8], "password").is_err());
     }

@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_truststore_says_whom_to_trust_whatever_its_format() {
+    fn trusted_certificates_are_read_from_any_truststore_format() {
         let owner = KeyStore::parse(PKCS12, &Passwords::one("storepass")).unwrap();
         let certificate = &only(&owner).chain[0];
         for store in [TRUST_JKS, TRUST_PKCS12] {

@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_behind_or_left_out_by_comparison_with_the_others() {
+    fn lagging_and_excluded_nodes_are_found_by_comparison_with_the_others() {
         use JournalNodeState::{Behind, NotFormatted, Ok, OutOfStep, Unreachable};
         let (journal, _) = compare(vec![report(9, "in-step"), report(7, "in-step")]);
         assert_eq!((journal.needed, journal.committed_txid), (Some(2), Some(9)));
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_disk_is_named_before_what_follows_from_it() {
+    fn a_full_disk_is_reported_before_its_consequences() {
         let mut full = report(7, "out-of-step");
         (full.node.free_bytes, full.node.reserve_bytes) = (Some(3 << 20), Some(100 << 20));
         let (journal, _) = compare(vec![report(9, "in-step"), full]);
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn samples_of_one_moment_stand_in_one_column() {
+    fn samples_with_the_same_time_share_a_column() {
         let sampled = |slot: u64, txns: &[f64]| {
             let some = |value: &f64| Some(*value as u64);
             let hours = Hours {

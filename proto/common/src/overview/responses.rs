@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn data_is_judged_and_never_kept_by_a_cache() {
+    fn data_includes_the_verdict_and_is_never_cached() {
         let data = Response::data(Overview {
             nameservices: vec![Default::default()],
             ..Default::default()

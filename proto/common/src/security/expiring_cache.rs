@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_is_kept_until_it_expires() {
+    fn an_entry_is_cached_until_it_expires() {
         let cache = ExpiringCache::new(8);
         let start = Instant::now();
         let ask = |at: u64, answer: i32| {
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn it_never_holds_more_than_its_limit() {
+    fn the_cache_never_exceeds_its_limit() {
         let cache = ExpiringCache::new(4);
         for i in 0..100 {
             cache.find_or_ask(&i, Instant::now(), |_| (i, Duration::from_secs(60)));

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn the_system_knows_root_and_no_stranger() {
+    fn the_system_lookup_finds_root_but_not_an_unknown_user() {
         assert!(SystemGroups.groups("root").contains(&"root".to_owned()));
         assert!(SystemGroups.groups("no-such-user-here").is_empty());
         assert!(SystemGroups.groups("--help").is_empty());
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn the_system_is_asked_once_and_never_for_fixed_users() {
+    fn the_system_is_queried_once_and_never_for_statically_mapped_users() {
         let mut conf = Configuration::empty(Environment::empty());
         conf.set("hadoop.user.group.static.mapping.overrides", "dr.who=;al = x, y ;", "test");
         let source = Arc::new(Counting::default());

@@ -237,7 +237,7 @@ mod tests {
     use crate::{conf::Environment, security::hosts::tests::Names};
 
     #[test]
-    fn principals_come_apart_and_together() {
+    fn principals_are_parsed_and_formatted() {
         for text in ["nn/h@R", "u@R", "nn/h", "u"] {
             assert_eq!(KerberosName::parse(text).unwrap().to_string(), text);
         }
@@ -256,7 +256,7 @@ mod tests {
 
     /// Rows printed by Hadoop 3.4.3's SecurityUtil.
     #[test]
-    fn the_host_is_put_in_as_java_puts_it() {
+    fn the_host_is_substituted_as_in_hadoop() {
         let rows = [
             ("nn/_HOST@R", "nn/host.ex@R"),
             ("nn/_HOST", "nn/_HOST"),
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_asked_for_its_name() {
+    fn an_address_is_resolved_to_its_host_name() {
         let address = "10.0.0.1".parse().unwrap();
         let names = Names([("NN01.ex".to_owned(), address)].into());
         assert_eq!(PrincipalPattern::new("nn/_HOST@R").at_address(address, &names), "nn/nn01.ex@R");

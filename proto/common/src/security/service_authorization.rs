@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn groups_are_asked_for_only_when_they_matter() {
+    fn groups_are_looked_up_only_when_they_matter() {
         assert!(AccessControlList::parse("u g").admits("u", &Panicking));
         assert!(!AccessControlList::parse("u").admits("v", &Panicking));
         assert!(AccessControlList::parse("*").admits("v", &Panicking));

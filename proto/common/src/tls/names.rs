@@ -198,7 +198,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wildcard_is_for_one_component() {
+    fn a_wildcard_matches_one_name_component() {
         for (name, host) in [
             ("JN1.example.com", "jn1.example.com"),
             ("*.example.com", "jn1.Example.com"),

@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn remedies_stand_below_the_table() {
+    fn remedies_are_printed_below_the_table() {
         let findings = [
             Finding::good("names", "nn01", "10.0.0.1"),
             Finding::bad("names", "nn02", "no address", "add it to DNS"),

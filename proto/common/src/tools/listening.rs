@@ -38,7 +38,7 @@ mod tests {
     use crate::{conf::Environment, host::ports::JOURNALNODE, tools::finding::Verdict};
 
     #[test]
-    fn a_port_that_something_else_has_is_bad() {
+    fn a_port_used_by_another_process_is_an_error() {
         let conf = Configuration::empty(Environment::empty());
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();

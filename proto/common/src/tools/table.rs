@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_longer_than_the_terminal_is_cut_into_lines() {
+    fn text_wider_than_the_terminal_is_wrapped() {
         let rows = [row(["shell(/usr/local/sbin/power-off)", "x", "ok", ""])];
         let text = fitted(20, &rows);
         assert!(text.contains("  shell(/usr/local/s\n  bin/power-off)\n"), "{text}");
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn states_have_colours_that_take_no_room() {
+    fn colour_codes_do_not_count_towards_the_width() {
         let rows = [["x".into(), Cell::state("BAD", Tone::Bad), "y".into()]];
         let style = OutputStyle { width: Some(80), colours: true };
         let text = render(0, ["A", "STATE", "B"], &rows, style);

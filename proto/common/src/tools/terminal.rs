@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn only_states_are_painted_and_only_in_colour() {
+    fn only_states_are_coloured_and_only_if_colour_is_enabled() {
         let colours = OutputStyle { width: None, colours: true };
         assert_eq!(colours.paint(Some(Tone::Bad), "BAD"), "\x1b[31mBAD\x1b[0m");
         assert_eq!(colours.paint(None, "nn1"), "nn1");

@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn spans_have_two_units() {
+    fn durations_are_shown_with_two_units() {
         let shown = |seconds| span(Duration::from_secs(seconds));
         assert_eq!([5, 65, 3700, 90_000].map(shown), ["5 s", "1 min 5 s", "1 h 1 min", "1 d 1 h"]);
     }

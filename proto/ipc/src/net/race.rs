@@ -88,7 +88,7 @@ mod tests {
 
     use super::*;
 
-    const LIMIT: Duration = Duration::from_secs(5);
+    const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
     /// The addresses `10.0.0.1` and so on.
     fn addresses(count: u8) -> Vec<SocketAddr> {
@@ -103,7 +103,7 @@ mod tests {
     ) -> (Race<usize>, Duration, Vec<u128>) {
         let addresses = addresses(hosts.len().try_into().unwrap());
         let (begun, starts) = (Instant::now(), Mutex::new(Vec::new()));
-        let race = race(&addresses, served, LIMIT, |address| {
+        let race = race(&addresses, served, CONNECT_TIMEOUT, |address| {
             starts.lock().unwrap().push(begun.elapsed().as_millis());
             let index = addresses.iter().position(|other| *other == address).unwrap();
             async move {
@@ -144,20 +144,20 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn all_together_have_one_limit() {
+    async fn all_attempts_share_one_timeout() {
         let (race, took, _) = run(&[None, None], None).await;
-        assert_eq!(took, LIMIT);
+        assert_eq!(took, CONNECT_TIMEOUT);
         assert!(race.failures.iter().all(|(_, error)| error.kind() == ErrorKind::TimedOut));
         assert_eq!(race.failures.len(), 2);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_refusal_where_the_server_was_before_is_an_answer() {
+    async fn a_refusal_at_the_last_working_address_ends_the_race() {
         let hosts = [Some(Err(ErrorKind::ConnectionRefused)), None];
         let (_, took, _) = run(&hosts, Some(addresses(1)[0])).await;
         assert_eq!(took, DELAY);
         // Without a known address, the server may be at the other address.
-        assert_eq!(run(&hosts, None).await.1, LIMIT);
+        assert_eq!(run(&hosts, None).await.1, CONNECT_TIMEOUT);
     }
 
     #[test]

@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_first_lookup_is_waited_for_and_later_ones_only_shortly() {
+    async fn the_first_lookup_is_awaited_and_later_lookups_only_briefly() {
         let found = Arc::new(Mutex::new(Ok(1)));
         let resolver = delayed(Duration::from_secs(5), &found);
         let begun = Instant::now();
@@ -406,7 +406,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn lookups_of_one_name_at_the_same_time_are_one() {
+    async fn concurrent_lookups_of_one_name_are_coalesced() {
         let (resolver, lookups) = scripted();
         let ask = || resolver.resolve("nn1", 1);
         let (one, other, ()) = tokio::join!(ask(), ask(), async {
@@ -418,7 +418,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_address_that_last_took_a_connection_comes_first() {
+    async fn the_last_working_address_comes_first() {
         let resolver = Resolver::new(Box::new(|answer| answer.give(Ok([at(1), at(2)].concat()))));
         resolver.resolve("nn1", 1).await.unwrap();
         let second = SocketAddr::from(([10, 0, 0, 2], 1));
@@ -429,7 +429,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_remembers_a_bounded_number_of_names() {
+    async fn the_resolver_caches_a_bounded_number_of_names() {
         let resolver = Resolver::new(Box::new(|answer| answer.give(Ok(at(1)))));
         for no in 0..MAX_NAMES + 10 {
             resolver.resolve(&format!("host{no}"), 1).await.unwrap();

@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn sockets_send_at_once_and_notice_dead_peers() {
+    async fn sockets_have_nodelay_and_keepalive() {
         let listener = listen(SocketAddr::from(([127, 0, 0, 1], 0)), 1, true).unwrap();
         let address = listener.local_addr().unwrap();
         let (accepted, stream) = tokio::join!(listener.accept(), TcpStream::connect(address));

@@ -8,7 +8,7 @@ use tokio::time::timeout;
 
 use super::*;
 
-const LIMIT: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 fn free_listener(host: [u8; 4]) -> (TcpListener, SocketAddr) {
     let listener = listen((host, 0).into(), 8, true).unwrap();
@@ -35,7 +35,7 @@ async fn a_name_without_an_address_is_not_found() {
 }
 
 #[tokio::test]
-async fn a_connection_leaves_from_the_address_of_its_principals_host() {
+async fn a_connection_binds_to_the_address_of_its_principals_host() {
     let (listener, address) = free_listener([127, 0, 0, 1]);
     // The last two are not addresses of this host.
     let rows = [
@@ -57,9 +57,9 @@ async fn a_dead_address_does_not_hide_a_live_one() {
     let _queued = fill(dead).await;
     let (_listener, live) = free_listener([127, 0, 0, 1]);
     let begun = Instant::now();
-    let race = connect_any(&[dead, live], LIMIT).await;
+    let race = connect_any(&[dead, live], CONNECT_TIMEOUT).await;
     assert_eq!(race.winner.unwrap().1.peer_addr().unwrap(), live);
-    assert!(begun.elapsed() < LIMIT / 4, "{:?}", begun.elapsed());
+    assert!(begun.elapsed() < CONNECT_TIMEOUT / 4, "{:?}", begun.elapsed());
     let limit = Duration::from_millis(300);
     let failures = connect_any(&[dead], limit).await.failures;
     assert_eq!((failures[0].0, failures[0].1.kind()), (dead, ErrorKind::TimedOut));

@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_never_sent_anything_makes_room_first() {
+    fn a_client_that_never_sent_anything_is_evicted_first() {
         let silent = |id, seconds| Usage {
             has_spoken: false,
             unused: Duration::from_secs(seconds),

@@ -39,7 +39,7 @@ fn options() -> ServerOptions {
 }
 
 #[tokio::test]
-async fn the_verdict_is_asked_once_per_connection() {
+async fn authorization_is_checked_once_per_connection() {
     // JN-035 to JN-037: only the reply; the policy decides which users are refused.
     let server = start(options()).await;
     let mut stream = server.open().await;

@@ -15,7 +15,7 @@ async fn server() -> TestServer {
     start(ServerOptions::default()).await
 }
 
-async fn ask(stream: &mut TcpStream, request: &[u8]) -> Vec<u8> {
+async fn round_trip(stream: &mut TcpStream, request: &[u8]) -> Vec<u8> {
     stream.write_all(request).await.unwrap();
     read_frame(stream).await.unwrap()
 }
@@ -26,7 +26,7 @@ async fn pipelined_preamble_context_and_call_are_answered() {
     let server = server().await;
     let mut stream = server.connect().await;
     let input = [NONE.to_vec(), context(None), call(0, "empty", b"")].concat();
-    assert_eq!(ask(&mut stream, &input).await, success((0, CLIENT_ID, 0), b""));
+    assert_eq!(round_trip(&mut stream, &input).await, success((0, CLIENT_ID, 0), b""));
     assert_eq!(server.stub.calls.lock().unwrap()[0].caller.user, None);
 }
 
@@ -42,12 +42,12 @@ async fn ids_are_echoed_whatever_they_are() {
             &delimited(b"body"),
         ]);
         let expected = success((id, client, retry), b"body");
-        assert_eq!(ask(&mut stream, &request).await, expected);
+        assert_eq!(round_trip(&mut stream, &request).await, expected);
     }
 }
 
 #[tokio::test]
-async fn calls_that_lead_nowhere_keep_the_connection() {
+async fn calls_to_unknown_targets_keep_the_connection_open() {
     // JN-021, JN-040
     let server = server().await;
     let mut stream = server.open().await;
@@ -80,9 +80,12 @@ async fn calls_that_lead_nowhere_keep_the_connection() {
     ];
     for (to, code, class, message) in cases {
         let expected = error((1, CLIENT_ID, 0), (code, class, message));
-        assert_eq!(ask(&mut stream, &call_to(1, to, b"")).await, expected);
+        assert_eq!(round_trip(&mut stream, &call_to(1, to, b"")).await, expected);
     }
-    assert_eq!(ask(&mut stream, &call(2, "echo", b"x")).await, success((2, CLIENT_ID, 0), b"x"));
+    assert_eq!(
+        round_trip(&mut stream, &call(2, "echo", b"x")).await,
+        success((2, CLIENT_ID, 0), b"x")
+    );
     let detailed = server.metrics.snapshot().detailed;
     assert!(detailed.contains_key("RpcNoSuchMethodException"));
     assert!(!detailed.contains_key("nope"), "clients must not choose metric names");
@@ -104,7 +107,7 @@ async fn malformed_call_bodies_keep_the_connection() {
         &[&head, &method, &[0]],
     ];
     for parts in broken {
-        let reply = ask(&mut stream, &framed(parts)).await;
+        let reply = round_trip(&mut stream, &framed(parts)).await;
         let text = String::from_utf8_lossy(&reply).into_owned();
         assert!(text.contains(PROTOBUF), "{text}");
         // callId 4, ERROR, version 9 … errorDetail 1.
@@ -112,7 +115,7 @@ async fn malformed_call_bodies_keep_the_connection() {
         assert!(super::wire::parts(&reply)[0].windows(2).any(|pair| pair == [0x30, 1]));
     }
     let fine = call(5, "strict", &bytes(1, "p"));
-    assert_eq!(ask(&mut stream, &fine).await, success((5, CLIENT_ID, 0), b"p"));
+    assert_eq!(round_trip(&mut stream, &fine).await, success((5, CLIENT_ID, 0), b"p"));
 }
 
 #[tokio::test]
@@ -120,7 +123,7 @@ async fn error_message_has_no_class_prefix() {
     // JN-023
     let server = server().await;
     let mut stream = server.open().await;
-    let reply = ask(&mut stream, &call(0, "fail", b"")).await;
+    let reply = round_trip(&mut stream, &call(0, "fail", b"")).await;
     let first_line = error((0, CLIENT_ID, 0), (1, "java.io.IOException", "disk on fire"));
     assert_eq!(reply, first_line);
 }
@@ -135,7 +138,7 @@ async fn replies_leave_in_completion_order() {
     assert_eq!(server.metrics.snapshot().calls_in_flight, 1);
     for id in 1..4 {
         let expected = success((id, CLIENT_ID, 0), b"now");
-        assert_eq!(ask(&mut stream, &call(id, "echo", b"now")).await, expected);
+        assert_eq!(round_trip(&mut stream, &call(id, "echo", b"now")).await, expected);
     }
     server.stub.gate.add_permits(1);
     assert_eq!(read_frame(&mut stream).await.unwrap(), success((0, CLIENT_ID, 0), b"late"));
@@ -160,7 +163,7 @@ async fn large_requests_and_replies_pass_whole() {
     let server = server().await;
     let mut stream = server.open().await;
     let large: Vec<u8> = (0..3_000_000_u32).map(|n| n as u8).collect();
-    let reply = ask(&mut stream, &call(0, "echo", &large)).await;
+    let reply = round_trip(&mut stream, &call(0, "echo", &large)).await;
     assert_eq!(reply, success((0, CLIENT_ID, 0), &large));
 }
 
@@ -170,9 +173,9 @@ async fn simple_server_sends_sasl_clients_back_to_simple() {
     let server = server().await;
     let mut stream = server.connect().await;
     let negotiate = [SASL.to_vec(), sasl(&number(2, 1))].concat();
-    assert_eq!(ask(&mut stream, &negotiate).await, success((-33, b"", -1), &[0x10, 0]));
+    assert_eq!(round_trip(&mut stream, &negotiate).await, success((-33, b"", -1), &[0x10, 0]));
     let input = [context(Some("hdfs")), call(0, "echo", b"x")].concat();
-    assert_eq!(ask(&mut stream, &input).await, success((0, CLIENT_ID, 0), b"x"));
+    assert_eq!(round_trip(&mut stream, &input).await, success((0, CLIENT_ID, 0), b"x"));
 }
 
 #[tokio::test]
@@ -182,7 +185,7 @@ async fn meta_info_answers_for_every_protocol() {
     let mut stream = server.open().await;
     let signature = |pb_class: &str, kind: &str| [bytes(1, pb_class), bytes(2, kind)].concat();
     let mut meta = async |method, request: &[u8]| {
-        ask(&mut stream, &call_to(0, (method, META.0, META.1), request)).await
+        round_trip(&mut stream, &call_to(0, (method, META.0, META.1), request)).await
     };
     let hashes = [number(1, 1), number(2, 7), number(2, 3_000_000_000)].concat();
     let expected = success((0, CLIENT_ID, 0), &bytes(1, hashes));

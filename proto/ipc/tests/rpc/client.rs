@@ -201,7 +201,7 @@ async fn an_unused_connection_is_closed_and_opened_again() {
 }
 
 #[tokio::test]
-async fn a_call_given_up_does_not_hurt_the_others() {
+async fn an_abandoned_call_does_not_affect_other_calls() {
     let server = start(ServerOptions::default()).await;
     let client = client(server.address, options());
     let asked = request("x");

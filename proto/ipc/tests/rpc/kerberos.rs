@@ -324,7 +324,7 @@ fn a_wrap_inside_a_wrap_is_refused() {
 }
 
 #[test]
-fn wrapping_begins_after_the_last_answer() {
+fn wrapping_begins_after_the_last_negotiation_reply() {
     // JN-031
     let seen = after_handshake("integrity", 2, 2, b"", "");
     let last: Vec<&str> = seen.actions.iter().rev().take(3).map(String::as_str).collect();
@@ -374,7 +374,7 @@ fn both_ends_agree_and_understand_each_other() {
 }
 
 #[test]
-fn without_a_common_protection_the_client_says_why() {
+fn without_a_common_qop_the_client_reports_the_reason() {
     // JN-033
     let error = agree("authentication", "privacy").err().unwrap();
     assert!(error.to_string().contains("hadoop.rpc.protection must be the same"), "{error}");

@@ -55,7 +55,7 @@ async fn clients_that_hang_half_way_delay_no_other() {
 }
 
 #[tokio::test]
-async fn a_client_that_never_reads_is_hung_up_on() {
+async fn a_client_that_never_reads_is_disconnected() {
     let purge_interval = Duration::from_millis(50);
     let server = start(ServerOptions { purge_interval, ..Default::default() }).await;
     let mut lazy = server.open().await;

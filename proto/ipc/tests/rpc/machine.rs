@@ -102,7 +102,7 @@ fn a_frame_of_exactly_the_limit_is_accepted() {
 }
 
 #[test]
-fn nothing_happens_while_the_verdict_is_out() {
+fn nothing_is_processed_while_authorization_is_pending() {
     let mut machine = connection(ConnectionSettings { authorize: true, ..settings(false) });
     machine.push(&[NONE.to_vec(), context(Some("hdfs")), call(0, "echo", b"")].concat());
     let Some(Action::Authorize(caller)) = machine.next_action() else { panic!("not asked") };

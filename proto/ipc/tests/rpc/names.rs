@@ -35,7 +35,7 @@ const ANSWERING: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 53);
 /// The time after which the system resolver queries the next DNS server.
 const NEXT_SERVER: Duration = Duration::from_secs(2);
 /// The timeout of a call, which is shorter than `NEXT_SERVER`.
-const LIMIT: Duration = Duration::from_millis(1500);
+const CALL_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// The dead address of the server, and the live one.
 const ADDRESSES: [[u8; 4]; 2] = [[127, 0, 0, 2], [127, 0, 0, 1]];
@@ -111,7 +111,7 @@ async fn a_call_does_not_wait_for_its_name_servers_or_a_dead_address() {
     let call = async || {
         let request = GetProtocolVersionsRequestProto { protocol: "hello".into() };
         let begun = Instant::now();
-        let answer = client.call_within(LIMIT, "echo", &request).await;
+        let answer = client.call_within(CALL_TIMEOUT, "echo", &request).await;
         let answer: GetProtocolVersionsRequestProto = answer.unwrap();
         assert_eq!(answer.protocol, "hello");
         begun.elapsed()
@@ -124,7 +124,7 @@ async fn a_call_does_not_wait_for_its_name_servers_or_a_dead_address() {
     assert!(error.starts_with("last.test has no address: "), "{error}");
     client.disconnect().await;
     assert!(call().await < NEXT_SERVER);
-    assert!(connect_within(LIMIT, "server.test", port).await.is_ok());
+    assert!(connect_within(CALL_TIMEOUT, "server.test", port).await.is_ok());
 }
 
 /// The response codes of DNS.

@@ -21,7 +21,7 @@ use tokio::{
     task::JoinHandle,
 };
 
-use crate::wire::{NONE, PATIENCE, context};
+use crate::wire::{NONE, WAIT_TIMEOUT, context};
 
 pub struct TestServer {
     pub address: SocketAddr,
@@ -89,7 +89,7 @@ impl TestServer {
                 tokio::task::yield_now().await;
             }
         };
-        tokio::time::timeout(PATIENCE, poll).await.expect("never reached");
+        tokio::time::timeout(WAIT_TIMEOUT, poll).await.expect("never reached");
     }
 }
 

@@ -83,7 +83,7 @@ async fn calls_that_hang_hold_up_no_other_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn large_and_refused_calls_are_answered_as_ever() {
+async fn large_and_refused_calls_are_answered_normally() {
     let (_server, mut stream, next) = steady(ServerOptions::default()).await;
     for (id, length) in (next..).zip([0, 1, 16_000, 16_384, 70_000, 3_000_000, 5]) {
         let body = vec![id as u8; length];
@@ -111,7 +111,7 @@ async fn large_and_refused_calls_are_answered_as_ever() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_takes_its_reply_late_gets_all_of_it() {
+async fn a_client_that_reads_its_reply_late_gets_all_of_it() {
     let (server, mut stream, next) = steady(ServerOptions::default()).await;
     stream.write_all(&call(next, "big", b"")).await.unwrap();
     server.wait_until(|metrics| metrics.snapshot().calls_in_flight == 1).await;
@@ -120,7 +120,7 @@ async fn a_client_that_takes_its_reply_late_gets_all_of_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_never_reads_is_hung_up_on() {
+async fn a_client_that_never_reads_is_disconnected() {
     let purge_interval = Duration::from_millis(50);
     let options = ServerOptions { purge_interval, ..Default::default() };
     let (server, mut lazy, next) = steady(options).await;
@@ -130,7 +130,7 @@ async fn a_client_that_never_reads_is_hung_up_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn its_connection_changes_hands_at_any_moment() {
+async fn a_busy_connection_can_be_handed_over_at_any_time() {
     let (server, mut stream, mut next) = steady(ServerOptions::default()).await;
     for _ in 0..20 {
         let (control, calls) = (server.control.clone(), 50);
@@ -156,7 +156,7 @@ async fn its_connection_changes_hands_at_any_moment() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stop_is_heard_and_so_is_the_end_of_the_client() {
+async fn server_shutdown_and_client_disconnect_are_both_noticed() {
     let (server, stream, _) = steady(ServerOptions::default()).await;
     drop(stream);
     server.wait_until(|metrics| metrics.snapshot().open_connections == 0).await;

@@ -16,7 +16,7 @@ use crate::{
 const LONG: Duration = Duration::from_secs(20);
 
 #[tokio::test]
-async fn a_call_in_flight_is_answered_before_its_connection_changes_hands() {
+async fn a_call_in_flight_is_answered_before_its_connection_is_handed_over() {
     let server = start(ServerOptions::default()).await;
     let mut stream = server.open().await;
     stream.write_all(&call(0, "slow", b"x")).await.unwrap();
@@ -31,7 +31,7 @@ async fn a_call_in_flight_is_answered_before_its_connection_changes_hands() {
 }
 
 #[tokio::test]
-async fn a_call_that_does_not_end_keeps_the_server() {
+async fn a_hanging_call_cancels_the_halt_and_the_server_continues() {
     let server = start(ServerOptions::default()).await;
     let mut stream = server.open().await;
     stream.write_all(&call(0, "slow", b"x")).await.unwrap();
@@ -96,7 +96,7 @@ async fn a_client_that_does_not_read_its_replies_is_closed_and_delays_no_other()
 }
 
 #[tokio::test]
-async fn calls_in_flight_are_answered_before_the_end() {
+async fn calls_in_flight_are_answered_before_shutdown() {
     let server = start(ServerOptions::default()).await;
     let mut stream = server.open().await;
     let mut idle = server.open().await;
@@ -113,7 +113,7 @@ async fn calls_in_flight_are_answered_before_the_end() {
 }
 
 #[tokio::test]
-async fn a_call_that_does_not_end_is_left_behind() {
+async fn a_hanging_call_is_abandoned_on_shutdown() {
     let shutdown_grace = Duration::from_millis(20);
     let server = start(ServerOptions { shutdown_grace, ..Default::default() }).await;
     let mut stream = server.open().await;

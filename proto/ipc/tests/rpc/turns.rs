@@ -39,11 +39,11 @@ async fn await_more(turns: &AtomicU64) {
             tokio::time::sleep(EVERY).await;
         }
     };
-    tokio::time::timeout(PATIENCE, more).await.expect("it does not turn");
+    tokio::time::timeout(WAIT_TIMEOUT, more).await.expect("it does not turn");
 }
 
 #[tokio::test]
-async fn it_ticks_without_clients_and_while_calls_take_long() {
+async fn the_heartbeat_ticks_without_clients_and_during_slow_calls() {
     let (address, stub, turns) = start().await;
     await_more(&turns).await;
     let mut stream = TcpStream::connect(address).await.unwrap();
@@ -56,7 +56,7 @@ async fn it_ticks_without_clients_and_while_calls_take_long() {
 
 /// This holds for any task that never yields its thread.
 #[tokio::test]
-async fn it_is_silent_while_the_runtime_is_stuck() {
+async fn the_heartbeat_stops_while_the_runtime_is_stuck() {
     let (_, _, turns) = start().await;
     await_more(&turns).await;
     let watched = Arc::clone(&turns);

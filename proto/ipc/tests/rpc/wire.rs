@@ -161,11 +161,11 @@ pub fn unhex(text: &str) -> Vec<u8> {
 }
 
 /// The longest time that a test waits, so that a hang becomes a named failure.
-pub const PATIENCE: Duration = Duration::from_secs(20);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Reads one frame, its length field included.
 pub async fn read_frame(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
-    timeout(PATIENCE, read_whole_frame(stream)).await.expect("no reply")
+    timeout(WAIT_TIMEOUT, read_whole_frame(stream)).await.expect("no reply")
 }
 
 async fn read_whole_frame(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
@@ -181,7 +181,7 @@ async fn read_whole_frame(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
 pub async fn exchange(stream: &mut TcpStream, input: &[u8]) -> Vec<u8> {
     stream.write_all(input).await.unwrap();
     let mut output = Vec::new();
-    timeout(PATIENCE, stream.read_to_end(&mut output)).await.expect("still open").unwrap();
+    timeout(WAIT_TIMEOUT, stream.read_to_end(&mut output)).await.expect("still open").unwrap();
     output
 }
 
@@ -233,7 +233,7 @@ impl Protocol for Replay {
 }
 
 #[tokio::test]
-async fn java_session_gets_the_bytes_java_gave() {
+async fn a_java_session_gets_the_same_bytes_as_from_hadoop() {
     // JN-001, JN-019
     let (requests, replies) = (sent_by("C "), sent_by("S "));
     assert_eq!((requests.len(), replies.len()), (12, 12));
@@ -254,7 +254,7 @@ async fn java_session_gets_the_bytes_java_gave() {
 const DEVIATION: &str = "initiate SIMPLE switches too";
 
 #[test]
-fn refusals_are_the_bytes_java_gave() {
+fn refusals_match_hadoops_byte_for_byte() {
     // JN-002 to JN-018, JN-027, JN-028
     let lines: Vec<&str> = include_str!("../golden/refusals.txt").lines().skip(3).collect();
     assert_eq!(lines.len(), 3 * 35);

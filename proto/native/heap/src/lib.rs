@@ -44,7 +44,7 @@ mod tests {
     }
 
     #[test]
-    fn what_many_threads_have_freed_is_not_kept_for_each() {
+    fn freed_memory_is_not_retained_per_thread() {
         limit_malloc_arenas();
         // SAFETY: as above. The tests of other crates run with a threshold that keeps all memory.
         let _ = unsafe { libc::mallopt(libc::M_TRIM_THRESHOLD, 128 << 10) };

@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hosts_are_as_short_as_they_can_be_told_apart() {
+    fn host_names_are_shortened_while_they_stay_distinct() {
         let named = |addresses: &[&str]| {
             let addresses: Vec<_> = addresses.iter().map(|address| Text::from(*address)).collect();
             distinct(addresses.iter())

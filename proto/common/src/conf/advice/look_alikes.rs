@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn plain_text_is_as_it_seems() {
+    fn plain_text_has_no_look_alike_characters() {
         for value in ["", "node1:8485,node2:848S", "\"node1:8485\"", "/数据/é"] {
             assert_eq!(look_alike(value), None, "{value}");
         }

@@ -101,7 +101,7 @@ fn properties_are_read_as_java_reads_them() {
 }
 
 #[test]
-fn an_include_of_nothing_is_fatal_without_fallback() {
+fn a_missing_include_is_fatal_without_fallback() {
     assert!(matches!(
         parse("<xi:include href='nope.xml'/>"),
         Err(ConfError::IncludeMissing { .. })
@@ -109,7 +109,7 @@ fn an_include_of_nothing_is_fatal_without_fallback() {
 }
 
 #[test]
-fn a_mistake_is_reported_with_its_place() {
+fn a_syntax_error_is_reported_with_its_position() {
     let text = "<configuration>\n  <property>\n    <name>k</nam>\n</configuration>";
     let error = parse_properties(text, Path::new("hdfs-site.xml"), &mut OneFile).unwrap_err();
     assert!(error.to_string().starts_with("hdfs-site.xml:3:"), "{error}");
@@ -117,7 +117,7 @@ fn a_mistake_is_reported_with_its_place() {
 
 /// Compared with Hadoop 3.4.3's own parser.
 #[test]
-fn entities_stand_for_their_text() {
+fn entities_expand_to_their_text() {
     let rows = [
         (
             "<!ENTITY h 'nn1.example.com'>",

@@ -24,7 +24,7 @@ macro_rules! states {
         })*
 
         #[test]
-        fn every_state_comes_back_from_json_as_it_was() {
+        fn every_state_survives_a_json_round_trip() {
             for json in [$(include_str!(concat!("../testdata/", $file))),*] {
                 let overview = state(json);
                 let written = serde_json::to_string(&overview).unwrap();

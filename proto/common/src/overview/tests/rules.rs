@@ -98,7 +98,7 @@ fn an_unreported_fact_about_a_standby_is_not_assumed_good() {
 }
 
 #[test]
-fn a_fencing_test_counts_for_an_hour_and_for_who_made_it() {
+fn a_fencing_test_is_valid_for_an_hour_and_only_for_the_node_that_ran_it() {
     type Change = fn(&mut NameNode);
     let changes: [(&str, Change); 5] = [
         ("nn2 has not tested that it can fence nn1", |active| active.fencing.clear()),
@@ -141,7 +141,7 @@ fn each_standby_that_can_fence_is_one_more_margin() {
 }
 
 #[test]
-fn the_active_one_may_have_troubles_of_its_own() {
+fn the_active_namenode_may_have_problems_of_its_own() {
     let unwell = changed(ALL_WELL, |state| {
         namenode(state, 0).healthy = Some(false);
         namenode(state, 0).health_error = Some("no disk is left.".into());
@@ -167,7 +167,7 @@ fn during_a_pause_a_free_lock_threatens_no_failover() {
 }
 
 #[test]
-fn self_fencing_stands_in_for_methods_that_fail_but_does_not_hide_them() {
+fn self_fencing_substitutes_for_failing_methods_but_does_not_hide_them() {
     let guarded = |works: Option<bool>, is_java: bool| {
         changed(ALL_WELL, |state| {
             namenode(state, 0).self_fencing = Some(true);
@@ -186,7 +186,7 @@ fn self_fencing_stands_in_for_methods_that_fail_but_does_not_hide_them() {
 }
 
 #[test]
-fn too_few_journalnodes_end_the_service() {
+fn too_few_journalnodes_cause_an_outage() {
     let out_of_service = |state: &mut Overview, nodes: &[usize]| {
         for at in nodes {
             journalnode(state, *at).state = Some(JournalNodeState::OutOfService);
@@ -233,7 +233,7 @@ fn a_journalnode_that_reports_its_exclusion_is_not_in_sync() {
 }
 
 #[test]
-fn a_disk_is_named_before_it_fails() {
+fn a_disk_is_reported_before_it_fails() {
     let verdict = changed(ALL_WELL, |state| {
         journalnode(state, 0).free_bytes = Some(700 << 20);
         journalnode(state, 1).sync_p99_micros = Some(2_500_000);
@@ -433,7 +433,7 @@ fn a_host_that_refuses_the_login_is_not_to_be_switched_off() {
 }
 
 #[test]
-fn a_full_disk_asks_for_room_and_not_for_a_roll() {
+fn the_remedy_for_a_full_disk_is_free_space_and_not_a_roll() {
     let verdict = changed(ALL_WELL, |state| {
         let node = journalnode(state, 1);
         (node.state, node.standing) =
