@@ -85,7 +85,8 @@ impl Finding {
         remedy: Option<String>,
     ) -> Self {
         // The text comes from files and remote hosts, so escape it for the terminal.
-        let plain = |text: String| printable(&text).into_owned();
+        let plain =
+            |text: String| printable(&crate::logging::without_error_codes(&text)).into_owned();
         let (subject, found) = (plain(subject.to_string()), plain(found.to_string()));
         Self { area, subject, verdict, found, remedy: remedy.map(plain) }
     }
