@@ -41,7 +41,8 @@ pub fn generic_options() -> [Arg; 3] {
     ]
 }
 
-/// Returns the name that is closest to a misspelled word, if at most a third of the name differs.
+/// Returns the name that is closest to a misspelled word, provided that at most a third of the name
+/// differs.
 pub fn similar_name<'a>(word: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let distances = names.into_iter().map(|name| (strsim::osa_distance(word, name), name));
     let similar = distances.filter(|(distance, name)| *distance <= name.len() / 3);
@@ -149,7 +150,7 @@ fn positional_values(command: &Command) -> String {
     lines
 }
 
-/// The manual pages of the binary and its tools, each with the name of its file.
+/// Returns the manual pages of the binary and its tools, each with its file name.
 pub fn manual_pages(command: Command) -> io::Result<Vec<(String, Vec<u8>)>> {
     let mut command = command.disable_help_subcommand(true).subcommand_help_heading("TOOLS");
     command.build();

@@ -1,33 +1,33 @@
-//! The election in ZooKeeper, and failovers.
+//! The state of the ZooKeeper election, fencing tests and failover records.
 
 use serde::{Deserialize, Serialize};
 
 use super::text::Text;
 
-/// An election in ZooKeeper, as it was read.
+/// A snapshot of an election in ZooKeeper.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Election {
     /// Whether `zkfc-rs -formatZK` has created the election's znode.
     pub formatted: Option<bool>,
     /// The lock; `None` if it is free.
     pub lock: Option<Lock>,
-    /// An operator's pause of automatic failover.
+    /// Set while an operator has paused automatic failover.
     pub paused: Option<Pause>,
 }
 
-/// The lock of an election, while it is held.
+/// An election lock that is currently held.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lock {
-    /// `nameservice/namenode` of its holder.
+    /// The lock holder, as `nameservice/namenode`.
     pub namenode: Option<Text>,
     /// The time at which the lock was acquired.
     pub written_ms: u64,
 }
 
-/// An operator's pause of automatic failover.
+/// Records who paused automatic failover, when and why.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pause {
-    /// The operator that paused it, as `user@host`.
+    /// The operator who paused automatic failover, as `user@host`.
     pub by: Text,
     /// The time at which the pause began.
     pub at_ms: u64,
@@ -42,39 +42,40 @@ pub struct FencingTest {
     pub by: Text,
     /// Whether fencing would have worked; `None` if the test was inconclusive.
     pub ok: Option<bool>,
-    /// The method that would work.
+    /// The fencing method that would work.
     pub method: Option<Text>,
     /// The time of the test.
     pub tested_ms: Option<u64>,
-    /// The obstacle that was found.
+    /// The problem that the test found.
     pub found: Option<Text>,
-    /// The remedy for the obstacle.
+    /// The suggested fix for that problem.
     pub remedy: Option<Text>,
 }
 
 /// A failover that is under way.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OngoingFailover {
-    /// `nameservice/namenode` of the old active.
+    /// The old active NameNode, as `nameservice/namenode`.
     pub from: Option<Text>,
-    /// `nameservice/namenode` of the NameNode that is taking over.
+    /// The NameNode that is taking over, as `nameservice/namenode`.
     pub to: Text,
     /// The reason why the controller took the lock.
     pub why: Text,
-    /// The failure of the old active.
+    /// How the old active NameNode failed.
     pub cause: Option<Text>,
-    /// When the old active stopped serving, as far as is known.
+    /// When the old active NameNode stopped serving, as far as is known.
     pub began_ms: u64,
     /// The durations of the phases that have completed.
     pub phases: Phases,
     /// The number of attempts.
     pub attempts: Option<u64>,
-    /// The reason why the last attempt failed; `None` if none did.
+    /// Why the last attempt failed; `None` if no attempt has failed.
     pub reason: Option<Text>,
 }
 
 impl OngoingFailover {
-    /// Returns the time at which `transitionToActive` was sent, if the failover has come that far.
+    /// Returns the time at which `transitionToActive` was sent, or `None` if it has not been sent
+    /// yet.
     pub(crate) fn transition_began_ms(&self) -> Option<u64> {
         let Phases { lock_ms, fence_ms, breadcrumb_ms, .. } = self.phases;
         Some(
@@ -90,22 +91,22 @@ impl OngoingFailover {
 pub struct Failover {
     /// The time at which the failover ended.
     pub at_ms: u64,
-    /// `nameservice/namenode` of the old active; `None` if there was none.
+    /// The old active NameNode, as `nameservice/namenode`; `None` if there was none.
     pub from: Option<Text>,
-    /// `nameservice/namenode` of the NameNode that was to take over.
+    /// The target of the failover, as `nameservice/namenode`.
     pub to: Text,
     /// The reason why the controller took the lock.
     pub why: Text,
-    /// Its outcome.
+    /// Whether the failover succeeded.
     pub outcome: Outcome,
-    /// The host that recorded it.
+    /// The host that recorded the failover.
     pub by: Text,
-    /// Its duration, phase by phase.
+    /// The duration of each phase.
     pub phases: Phases,
-    /// The failure of the old active.
+    /// How the old active NameNode failed.
     pub cause: Option<Text>,
-    /// The fencing of the old active, or the reason why there was none; `None` if there was nothing
-    /// to fence.
+    /// How the old active NameNode was fenced, or why it was not; `None` if there was nothing to
+    /// fence.
     pub fencing: Option<Text>,
 }
 
@@ -115,22 +116,22 @@ pub struct Failover {
 pub enum Outcome {
     /// The NameNode became active.
     Activated,
-    /// The NameNode did not become active, for this reason.
+    /// The NameNode did not become active. Contains the reason.
     Failed(Text),
 }
 
-/// The duration of each phase of a failover, in their order.
+/// The duration of each phase of a failover, in chronological order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Phases {
     /// The time until the controller of the old active NameNode detected the failure.
     pub noticed_ms: Option<u64>,
     /// The time from that detection until the lock was acquired.
     pub lock_ms: Option<u64>,
-    /// Fencing.
+    /// The time spent on fencing.
     pub fence_ms: Option<u64>,
-    /// Writing the breadcrumb.
+    /// The time spent writing the breadcrumb.
     pub breadcrumb_ms: Option<u64>,
-    /// The NameNode's transition.
+    /// The time that the NameNode took to transition to active.
     pub transition_ms: Option<u64>,
     /// The total of all phases except `noticed_ms`.
     pub total_ms: Option<u64>,

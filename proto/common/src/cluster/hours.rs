@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::text::Text;
 
-/// Samples of the last hours, the oldest first. A sample that is missing is `None`.
+/// Samples from the last few hours, oldest first. A missing sample is `None`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Hours {
     /// When the first sample was taken.
@@ -29,7 +29,7 @@ pub struct JournalNodeHours {
 }
 
 impl Hours {
-    /// Samples that are kept: three hours.
+    /// The number of samples to keep, which covers three hours.
     pub const SAMPLES: usize = 90;
 
     /// The sampling interval. Samples are taken when the clock is at a multiple of the interval, so

@@ -1,4 +1,4 @@
-//! The JournalNodes of one journal, and their comparison with each other.
+//! The JournalNodes of one journal, and how their states are compared.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,15 +14,15 @@ const WRITER_TIMEOUT_MS: u64 = 240_000;
 /// The JournalNodes of a nameservice.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct JournalInfo {
-    /// The number of nodes that a writer needs.
+    /// The number of nodes required for a write quorum.
     pub needed: Option<u64>,
     /// The highest transaction that is known to be committed.
     pub committed_txid: Option<u64>,
-    /// The nodes, in the order of the configuration.
+    /// The nodes, in configuration order.
     pub nodes: Vec<JournalNodeInfo>,
-    /// The reason why the site files do not show which nodes these are.
+    /// Why the list of nodes could not be determined from the site files.
     pub configuration_error: Option<Text>,
-    /// The latest report of an archiver.
+    /// The latest report from an archiver.
     pub archive: Option<Archive>,
     /// The samples of all nodes.
     pub hours: Option<Hours>,
@@ -31,7 +31,7 @@ pub struct JournalInfo {
 /// The backup of a namespace, as `journalnode archive` reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Archive {
-    /// The last time at which the backup was up to date, by the clock of the archiver's host.
+    /// When the backup was last up to date, according to the archiver's clock.
     pub at_ms: u64,
     /// The last transaction in the backup.
     pub last_txid: Option<u64>,
@@ -46,7 +46,7 @@ pub struct Archive {
 pub struct JournalNodeInfo {
     /// `host:port` of the RPC server.
     pub address: Text,
-    /// The node's state. Only [`JournalInfo::compare`] finds that a node lags or is excluded.
+    /// The node's state. The lagging and excluded states are set only by [`JournalInfo::compare`].
     pub state: Polled<SyncState>,
     /// The reason why the state is not [`SyncState::InSync`].
     pub reason: Option<Text>,
@@ -54,12 +54,12 @@ pub struct JournalNodeInfo {
     pub standing: Option<Standing>,
     /// Whether the node has a segment open and would accept the next batch.
     pub accepts_edits: Option<bool>,
-    /// The node's program.
+    /// The implementation that the node runs.
     pub implementation: Option<Implementation>,
     /// The node's last transaction.
     pub last_txid: Option<u64>,
-    /// Whether `last_txid` comes from Hadoop's metrics, which are cached for ten seconds, and is known to
-    /// advance. Such a value is not compared with those of other nodes.
+    /// Whether `last_txid` is known to be advancing but comes from Hadoop's metrics, which are
+    /// cached for ten seconds. A cached value is not compared with the values of other nodes.
     pub is_txid_cached: bool,
     /// The highest transaction that the node knows to be committed.
     pub committed_txid: Option<u64>,
@@ -71,15 +71,15 @@ pub struct JournalNodeInfo {
     pub sync_p99_micros: Option<u64>,
     /// The free space on the node's disk.
     pub free_bytes: Option<u64>,
-    /// The free space below which the node starts no segment.
+    /// The node refuses to start a segment if its free space is below this threshold.
     pub reserve_bytes: Option<u64>,
-    /// The time of the last batch since the node started.
+    /// When the node last wrote a batch; `None` if it has written none since it started.
     pub last_write_ms: Option<u64>,
-    /// The time of these values, if the node has stopped responding since.
+    /// When these values were read. Set only if the node has since stopped responding.
     pub as_of_ms: Option<u64>,
     /// The promised epoch.
     pub promised_epoch: Option<u64>,
-    /// `http://host:port` of the web server, or `https`.
+    /// The URL of the web server: `http://host:port` or `https://host:port`.
     pub web_address: Option<Text>,
     /// The node's own samples.
     pub hours: Option<Hours>,
@@ -89,10 +89,11 @@ pub struct JournalNodeInfo {
     pub details: Option<JournalNodeDetails>,
 }
 
-/// The state of a JournalNode that responds.
+/// The state of a responsive JournalNode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SyncState {
-    /// The node has every committed transaction, and nothing shows that it is excluded.
+    /// The node has every committed transaction, and there is no sign that the writer has excluded
+    /// it.
     InSync,
     /// The node lacks committed transactions, but the writer may still be sending to it.
     Lagging,
@@ -107,36 +108,37 @@ pub enum SyncState {
 /// A JournalNode's own view of its writer. The names are part of the JSON and of the metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum Standing {
-    /// The node has a segment open, and its writer has called recently.
+    /// The node has an in-progress segment, and has recently received a request from its writer.
     #[display("in-step")]
     InSync,
-    /// No writer has called for a long time.
+    /// The node has not received a request from any writer for a long time.
     #[display("idle")]
     Idle,
-    /// No segment has been started since the node's start or since a new epoch.
+    /// No segment has been started since the node started or since the epoch changed.
     #[display("awaiting-writer")]
     AwaitingWriter,
-    /// The writer has shown that it continues without the node.
+    /// The node has evidence that the writer has excluded it.
     #[display("out-of-step")]
     Excluded,
 }
 
 impl Standing {
-    /// Reads the name in a report or a bean.
+    /// Parses the name that is used in reports and JMX beans.
     pub fn from_name(name: &str) -> Option<Self> {
         let all = [Self::InSync, Self::Idle, Self::AwaitingWriter, Self::Excluded];
         all.into_iter().find(|standing| standing.to_string() == name)
     }
 }
 
-/// The values of a JournalNode from its manifest and its beans. Hadoop's node lacks most of them.
+/// Details from a JournalNode's manifest and JMX beans. Hadoop's JournalNode does not provide most
+/// of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JournalNodeDetails {
     /// The first transaction of the newest segment.
     pub segment: Option<u64>,
     /// The calls that the node has refused, each with its error.
     pub refusals: Vec<String>,
-    /// The reason why the beans are missing.
+    /// Why the JMX beans could not be read.
     pub beans_error: Option<Text>,
     /// The version and revision of the program.
     pub version: Option<Text>,
@@ -144,17 +146,17 @@ pub struct JournalNodeDetails {
     pub writer_epoch: Option<u64>,
     /// The address and epoch of the last writer.
     pub last_writer: Option<Text>,
-    /// The bean `LastWrittenTxId`.
+    /// The JMX attribute `LastWrittenTxId`.
     pub last_written_txid: Option<u64>,
-    /// The bean `CurrentLagTxns`: the node's lag at its last write.
+    /// The JMX attribute `CurrentLagTxns`: the node's lag at its last write.
     pub current_lag_txns: Option<u64>,
     /// Whether the journal rejects changes.
     pub is_out_of_service: Option<bool>,
-    /// The number of segments that a disk failure has closed.
+    /// The number of segments that were closed because of a disk failure.
     pub failed_segments: Option<u64>,
     /// The number of corrupt finalized segments.
     pub damaged_segments: Option<u64>,
-    /// The time for which a disk operation has been running.
+    /// How long the current disk operation has been running.
     pub stalled_ms: Option<u64>,
     /// The index, which all journals of the node share.
     pub index: Option<IndexProgress>,
@@ -163,11 +165,11 @@ pub struct JournalNodeDetails {
 /// The state of a JournalNode's index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct IndexProgress {
-    /// `off`, `opening`, `rebuilding` or `ready`. It is only shown.
+    /// `off`, `opening`, `rebuilding` or `ready`. Used for display only.
     pub state: Text,
     /// The number of finalized segments that a rebuild has read.
     pub rebuilt: u64,
-    /// The number of segments that the rebuild has to read; 0 without a rebuild.
+    /// The number of segments that the rebuild has to read; 0 if no rebuild is running.
     pub needed: u64,
     /// The estimated time until the rebuild ends.
     pub seconds_left: Option<u64>,
@@ -225,7 +227,7 @@ impl JournalNodeInfo {
         full_disk(self.free_bytes, self.reserve_bytes)
     }
 
-    /// Whether the node itself shows that a NameNode writes to it.
+    /// Whether the node's own state indicates that a NameNode is writing to it.
     fn has_writer(&self, now_ms: u64) -> bool {
         match self.standing {
             Some(standing) => standing == Standing::InSync,
@@ -248,7 +250,8 @@ impl JournalNodeInfo {
         };
         let is_excluded = self.standing == Some(Standing::Excluded) || has_no_segment && has_writer;
         let (state, reason) = match (self.full_disk(), self.lag_txns) {
-            // A full disk comes first, because no roll brings the node back.
+            // A full disk takes precedence, because rolling the edit log would not bring the node
+            // back.
             (Some(full), _) => (SyncState::OutOfService, full.into()),
             _ if is_excluded => (SyncState::Excluded, "its writer continues without it".into()),
             (_, Some(1..)) => (SyncState::Lagging, "it lacks committed transactions".into()),
@@ -260,7 +263,8 @@ impl JournalNodeInfo {
 
 impl JournalInfo {
     /// Compares the nodes with each other, and with a transaction that was committed before they
-    /// responded. On a quiet cluster, only `has_active_namenode` shows that there is a writer.
+    /// responded. On an idle cluster, `has_active_namenode` is the only evidence that a writer
+    /// exists.
     pub fn compare(
         mut nodes: Vec<JournalNodeInfo>,
         committed_txid: Option<u64>,
@@ -286,7 +290,7 @@ impl JournalInfo {
         self.nodes.iter().filter(|node| node.is(SyncState::InSync)).count()
     }
 
-    /// Returns the highest transaction that a majority of the nodes has now.
+    /// Returns the highest transaction that is currently stored on a majority of the nodes.
     pub fn majority_txid(&self) -> Option<u64> {
         majority_txid(&self.nodes)
     }
@@ -297,8 +301,8 @@ impl JournalInfo {
     }
 }
 
-/// A transaction that a majority has is committed, although the nodes only learn that from the next
-/// batch.
+/// A transaction that is stored on a majority of the nodes is committed, although the nodes do not
+/// learn this until the next batch.
 fn majority_txid(nodes: &[JournalNodeInfo]) -> Option<u64> {
     let current = |node: &JournalNodeInfo| node.last_txid.filter(|_| node.as_of_ms.is_none());
     let mut last_txids: Vec<_> = nodes.iter().map(current).collect();
@@ -314,25 +318,27 @@ pub struct ExpectedTxids {
 }
 
 impl ExpectedTxids {
-    /// Reads the expectation from the first responses.
+    /// Derives the expected transaction IDs from the first round of responses.
     pub fn of(nodes: &[JournalNodeInfo]) -> Self {
         let held_by_majority = majority_txid(nodes);
         let reported = nodes.iter().filter_map(|node| node.committed_txid).max();
         Self { committed: reported.or(held_by_majority), held_by_majority }
     }
 
-    /// Returns the highest transaction that a node reports as committed, or else that a majority has.
+    /// Returns the highest transaction that any node reports as committed. If no node reports one,
+    /// returns the highest transaction that is stored on a majority.
     pub fn reported(self) -> Option<u64> {
         self.committed
     }
 
-    /// Returns the transaction below which a node has to be polled again.
+    /// Returns the transaction ID that every node should have reached. A node with a lower ID must
+    /// be polled again.
     pub fn highest(self) -> Option<u64> {
         self.committed.max(self.held_by_majority)
     }
 
-    /// Returns the committed transaction to show after that second poll. It is the one that the nodes
-    /// report, unless that would hide a node which has missed only the last batch.
+    /// Returns the committed transaction ID to display after the second poll. This is the ID that
+    /// the nodes report, unless using it would hide a node that has missed only the last batch.
     pub fn committed(self, nodes: &[JournalNodeInfo]) -> Option<u64> {
         let hidden = self.committed.unwrap_or(0)..self.highest().unwrap_or(0);
         let mut last_txids = nodes.iter().filter_map(|node| node.last_txid);

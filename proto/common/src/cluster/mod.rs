@@ -1,7 +1,9 @@
-//! The cluster model: everything that a poll finds out about a cluster, and the rules that judge it.
+//! The cluster model: everything that a poll finds out about a cluster, and the rules that assess
+//! it.
 //!
-//! The overview page, the metrics, `zkfc-rs status`, `zkfc-rs doctor` and `journalnode status` all read
-//! this model, so they cannot disagree. `hadoop-cluster` fills it. Nothing here does I/O.
+//! The overview page, the metrics, `zkfc-rs status`, `zkfc-rs doctor` and `journalnode status` all
+//! read this model, so they cannot disagree. `hadoop-cluster` populates the model. This module does
+//! no I/O.
 //!
 //! Times named `at_ms` or `since_ms` are milliseconds since 1970; other `…_ms` values are durations.
 

@@ -12,9 +12,9 @@ use super::text::Text;
 pub struct NameNodeInfo {
     /// The NameNode's ID within its nameservice.
     pub id: Text,
-    /// `host:port` of its service RPC server.
+    /// `host:port` of the NameNode's service RPC server.
     pub address: Text,
-    /// Its HA state.
+    /// The NameNode's HA state.
     pub role: Polled<NameNodeState>,
     /// The result of `monitorHealth`.
     pub health: Polled<Health>,
@@ -24,15 +24,15 @@ pub struct NameNodeInfo {
     pub safe_mode: Polled<Option<SafeMode>>,
     /// Whether an active NameNode responds to clients.
     pub service_check: Polled<ServiceCheck>,
-    /// The time for which edits of an active NameNode have not reached the JournalNodes.
+    /// How long the edits of an active NameNode have been failing to reach the JournalNodes.
     pub unsynced_edits: Option<Stall>,
-    /// The known reason why the NameNode does not respond.
+    /// Why the NameNode does not respond, if the reason is known.
     pub condition: Option<Condition>,
     /// The values from the NameNode's web server.
     pub progress: Polled<NameNodeProgress>,
     /// The NameNode's controller.
     pub controller: ControllerInfo,
-    /// The other controllers' latest tests of fencing this NameNode.
+    /// The latest result of each other controller's fencing test against this NameNode.
     pub fencing: Vec<FencingTest>,
 }
 
@@ -65,17 +65,18 @@ impl NameNodeInfo {
         self.is(NameNodeState::Active)
     }
 
-    /// Whether the NameNode certainly does not run.
+    /// Whether the NameNode is known not to be running.
     pub fn is_stopped(&self) -> bool {
         error_kind(&self.role) == Some(PollErrorKind::Refused)
     }
 
-    /// Whether the NameNode has sent nothing before the timeout.
+    /// Whether the poll timed out without any response from the NameNode.
     pub fn is_silent(&self) -> bool {
         error_kind(&self.role) == Some(PollErrorKind::Silent)
     }
 
-    /// Records why the NameNode is silent, in place of the timeouts. Has no effect if it responds.
+    /// Replaces the timeout errors with the known reason why the NameNode is unresponsive. Has no
+    /// effect if the NameNode responds.
     pub fn explain_silence(&mut self, condition: Condition) {
         if !self.is_silent() {
             return;
@@ -92,7 +93,8 @@ impl NameNodeInfo {
         self.safe_mode.as_ref().ok()?.as_ref()
     }
 
-    /// Returns the values from the web server, which are all `None` if it did not respond.
+    /// Returns the values from the web server. All of them are `None` if the server did not
+    /// respond.
     pub fn known_progress(&self) -> NameNodeProgress {
         self.progress.clone().unwrap_or_default()
     }
@@ -117,13 +119,13 @@ impl NameNodeInfo {
 #[display(rename_all = "lowercase")]
 #[serde(rename_all = "lowercase")]
 pub enum NameNodeState {
-    /// Serves writers.
+    /// Serves reads and writes.
     Active,
-    /// Follows the log, and may become active.
+    /// Tails the edit log, and may become active.
     Standby,
-    /// Follows the log and serves readers.
+    /// Tails the edit log and serves reads.
     Observer,
-    /// Starting or stopping, or something newer than this program.
+    /// Starting, stopping, or in a state that this release does not know.
     #[serde(other)]
     Initializing,
 }
@@ -134,16 +136,16 @@ pub enum NameNodeState {
 pub enum Health {
     /// The check has passed.
     Healthy,
-    /// The check has failed, with the NameNode's reason.
+    /// The check has failed. Contains the reason that the NameNode gave.
     Unhealthy(Text),
 }
 
 /// Whether a standby could become active now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Readiness {
-    /// The standby would serve writes at once.
+    /// The standby could serve writes immediately.
     Ready,
-    /// The standby would not, with its reason.
+    /// The standby is not ready. Contains the reason that the standby gave.
     NotReady(Text),
 }
 
@@ -159,18 +161,19 @@ pub struct SafeMode {
 /// The reasons for safe mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SafeModeCause {
-    /// An operator has entered it.
+    /// An operator has put the NameNode into safe mode.
     Manual,
-    /// A disk of the NameNode is nearly full.
+    /// One of the NameNode's disks is nearly full.
     LowDiskSpace,
-    /// The NameNode waits for DataNodes and their blocks.
+    /// The NameNode is waiting for DataNodes to report their blocks.
     MissingBlocks,
     /// The NameNode gave no explanation.
     Unknown,
 }
 
 impl SafeMode {
-    /// Reads the explanation in the `Safemode` bean or in a response to `getServiceStatus`.
+    /// Determines the cause from the explanation in the `Safemode` bean or in a `getServiceStatus`
+    /// response.
     pub fn from_explanation(text: &str) -> Self {
         let prefixes = ["Safe mode is ON.", "The NameNode is in safemode."];
         let explanation = prefixes.iter().find_map(|prefix| text.strip_prefix(prefix));
@@ -198,15 +201,15 @@ pub enum ServiceCheck {
     },
 }
 
-/// A sign that an active NameNode serves nobody. It is never a reason for a failover, because a large
-/// delete looks the same.
+/// A sign that an active NameNode is not serving any clients. A stall never triggers a failover,
+/// because a large delete causes the same symptoms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stall {
     /// What was observed.
     pub sign: StallSign,
-    /// The time for which the sign has lasted.
+    /// How long the sign has been observed.
     pub duration_ms: u64,
-    /// The duration from which the sign is reported.
+    /// The minimum duration before the sign is reported.
     pub threshold_ms: u64,
 }
 
@@ -215,12 +218,12 @@ pub struct Stall {
 pub enum StallSign {
     /// `getFileInfo("/")` gets no reply.
     NoReply,
-    /// The NameNode's transaction ID is ahead of the JournalNodes', and theirs does not advance.
+    /// The NameNode's transaction ID is ahead of the JournalNodes, which are making no progress.
     UnsyncedEdits,
 }
 
 impl Stall {
-    /// Hadoop itself warns about a lock that is held for five seconds.
+    /// Matches Hadoop, which warns about a lock that is held for five seconds.
     const NO_REPLY_THRESHOLD_MS: u64 = 5000;
 
     fn no_reply(duration_ms: u64) -> Self {
@@ -236,10 +239,10 @@ impl Stall {
 /// A known reason why a NameNode does not respond.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum Condition {
-    /// The process is in the stopped state.
+    /// The process is suspended.
     #[display("{_0}")]
     Suspended(Suspension),
-    /// The NameNode runs `transitionToActive`, which blocks its other HA calls.
+    /// The NameNode is executing `transitionToActive`, which blocks its other HA calls.
     #[display("becoming active ({seconds} s so far)")]
     BecomingActive {
         /// The duration of the transition so far.
@@ -264,7 +267,7 @@ pub struct NameNodeProgress {
     pub cluster_id: Option<Text>,
 }
 
-/// The program behind a JournalNode or a controller.
+/// The implementation of a JournalNode or a controller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Implementation {
     /// Hadoop's JournalNode or ZKFC.
@@ -278,7 +281,7 @@ pub enum Implementation {
 pub struct ControllerInfo {
     /// Whether the controller accepts connections.
     pub listens: Polled<()>,
-    /// The controller's program, or the reason why its report is missing.
+    /// The controller's implementation, or the reason why its report is missing.
     pub implementation: Polled<Implementation>,
     /// Whether the controller suspends its NameNode in a network partition.
     pub self_fencing: Option<SelfFencing>,
@@ -322,7 +325,7 @@ impl ControllerInfo {
 pub enum SelfFencing {
     /// The controller would suspend its NameNode.
     On,
-    /// The controller would not, with the reason.
+    /// The controller would not suspend its NameNode. Contains the reason, if known.
     Off(Option<Text>),
 }
 

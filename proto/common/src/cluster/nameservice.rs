@@ -17,17 +17,17 @@ use super::zookeeper::EnsembleInfo;
 pub struct ClusterInfo {
     /// The time of the poll.
     pub at_ms: u64,
-    /// The host that has polled.
+    /// The host that ran the poll.
     pub by: Text,
     /// The servers that did not respond.
     pub silent: Vec<SilentSource>,
     /// The ensemble that all nameservices share.
     pub zookeeper: EnsembleInfo,
-    /// The nameservices of this cluster, in the order of the configuration.
+    /// The nameservices of this cluster, in configuration order.
     pub nameservices: Vec<NameserviceInfo>,
     /// The entries of `dfs.nameservices` that do not belong to this cluster.
     pub foreign: Vec<ForeignNameservice>,
-    /// The lead of other servers' clocks over this host's, by server.
+    /// How far each server's clock is ahead of the local clock.
     pub clocks_ahead_ms: BTreeMap<Text, i64>,
 }
 
@@ -36,25 +36,26 @@ pub struct ClusterInfo {
 pub struct NameserviceInfo {
     /// The nameservice's name.
     pub name: Text,
-    /// Whether `dfs.internal.nameservices` lists it, which settles that it belongs to this cluster.
+    /// Whether `dfs.internal.nameservices` lists the nameservice, which proves that it belongs to
+    /// this cluster.
     pub is_declared_internal: bool,
     /// The election in ZooKeeper.
     pub election: Polled<Election>,
-    /// `nameservice/namenode` of an old active NameNode that must be fenced before a takeover.
+    /// An old active NameNode that must be fenced before a takeover, as `nameservice/namenode`.
     pub to_be_fenced: Option<Text>,
-    /// The NameNodes, in the order of the configuration.
+    /// The NameNodes, in configuration order.
     pub namenodes: Vec<NameNodeInfo>,
     /// The timeout of the controllers' health checks.
     pub health_timeout_ms: Option<u64>,
     /// The failover that is in progress.
     pub failover: Option<OngoingFailover>,
-    /// Past failovers, the latest first.
+    /// Past failovers, most recent first.
     pub failovers: Vec<Failover>,
     /// The JournalNodes.
     pub journal: JournalInfo,
-    /// Whether the namespace has the hold files of a restore.
+    /// Whether the namespace contains the hold files that mark an unfinished restore.
     pub has_unfinished_restore: bool,
-    /// The earliest time since which no NameNode is known to have served writes.
+    /// The earliest known start of the current period in which no NameNode has served writes.
     pub down_since_ms: Option<u64>,
     /// The verdict, which [`ClusterInfo::judge`] fills in.
     pub verdict: Verdict,
@@ -98,7 +99,7 @@ impl NameserviceInfo {
 pub struct ForeignNameservice {
     /// The nameservice's name.
     pub name: Text,
-    /// What it stands for.
+    /// What the entry refers to.
     pub kind: ForeignKind,
 }
 
@@ -126,7 +127,7 @@ impl fmt::Display for ForeignNameservice {
     }
 }
 
-/// The verdicts, for a terminal.
+/// Formats the verdicts for a terminal.
 impl fmt::Display for ClusterInfo {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for nameservice in &self.nameservices {

@@ -10,24 +10,24 @@ pub type Polled<T> = Result<T, PollError>;
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 #[display("{message}")]
 pub struct PollError {
-    /// The class of the failure.
+    /// The kind of failure.
     pub kind: PollErrorKind,
-    /// The message of the server or of the system.
+    /// The error message from the server or the operating system.
     pub message: Text,
 }
 
-/// The classes of [`PollError`].
+/// The kinds of [`PollError`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PollErrorKind {
-    /// Nobody has polled for the fact.
+    /// The fact has not been polled.
     NotPolled,
-    /// The host refuses connections, so the server does not run.
+    /// The host refuses connections, so the server is not running.
     Refused,
     /// The server sent nothing before the timeout, or its host is unreachable.
     Silent,
     /// The server responded with an error, or the connection broke.
     Failed,
-    /// The server does not implement the protocol, as a Router does not.
+    /// The server does not implement the protocol, for example because it is a Router.
     UnknownProtocol,
     /// The server does not allow this user to make the call.
     Denied,
@@ -43,13 +43,13 @@ impl PollError {
         Self { kind, message: without_error_codes(message.as_ref()).into() }
     }
 
-    /// Returns the error for a fact that nobody has polled for.
+    /// Returns the error for a fact that has not been polled.
     pub fn not_polled() -> Self {
         Self::new(PollErrorKind::NotPolled, "not polled")
     }
 
-    /// Whether the poller is limited, as opposed to the server being at fault. A restriction is listed
-    /// as not checked, and never raises an alarm.
+    /// Whether the error is caused by a restriction on the poller rather than by a server fault. A
+    /// restriction is listed as not checked, and never raises an alarm.
     pub fn is_restriction(&self) -> bool {
         use PollErrorKind::{Denied, NotLoggedIn, Unavailable};
         matches!(self.kind, Denied | NotLoggedIn | Unavailable)
@@ -66,7 +66,7 @@ pub(super) fn is_restricted<T>(polled: &Polled<T>) -> bool {
     polled.as_ref().is_err_and(PollError::is_restriction)
 }
 
-/// Returns the class of the error, if the fact is missing.
+/// Returns the kind of error, if the fact is missing.
 pub(super) fn error_kind<T>(polled: &Polled<T>) -> Option<PollErrorKind> {
     polled.as_ref().err().map(|error| error.kind)
 }

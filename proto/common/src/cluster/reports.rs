@@ -10,14 +10,14 @@ use super::namenode::{Health, ServiceCheck};
 use super::suspension::Suspension;
 use super::text::Text;
 
-/// The facts that only a controller has.
+/// The information that only a controller can provide.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ControllerReport {
     /// The time of the report.
     pub at_ms: u64,
-    /// The failover to its NameNode that is under way.
+    /// The ongoing failover to the controller's NameNode, if any.
     pub failover: Option<OngoingFailover>,
-    /// Its last fencing test of each other NameNode, by the name of that NameNode.
+    /// The controller's latest fencing test against each other NameNode, keyed by NameNode name.
     pub fencing: BTreeMap<Text, FencingTest>,
     /// Whether the controller suspends its active NameNode in a network partition.
     #[serde(default)]
@@ -31,27 +31,29 @@ impl ControllerReport {
     /// The method of `ZKFCProtocol` that returns the report. Hadoop's ZKFC does not have it.
     pub const METHOD: &'static str = "getControllerReport";
 
-    /// The request for a report after a new test of fencing. Earlier releases ignore it.
+    /// Asks the controller to run a new fencing test before it reports. Earlier releases ignore
+    /// this request.
     pub const TEST_FENCING: &'static str = "test-fencing";
 }
 
-/// The report of a controller as it is sent. The released [`ControllerReport`] cannot get new fields,
-/// and earlier releases neither send nor read the others.
+/// The wire format of a controller's report. Fields cannot be added to the released
+/// [`ControllerReport`], so newer fields are declared in this type. Earlier releases neither send
+/// nor read the newer fields.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct FullControllerReport {
     /// The fields that every release sends.
     #[serde(flatten)]
     pub report: ControllerReport,
-    /// The suspension of the controller's NameNode.
+    /// Set while the controller's NameNode is suspended.
     #[serde(default)]
     pub suspension: Option<Suspension>,
-    /// The result of the controller's last health check, for users who may not check the health.
+    /// The result of the controller's last health check, for users who are not allowed to run one.
     #[serde(default)]
     pub health: Option<Health>,
     /// Whether the NameNode serves clients, if it is active.
     #[serde(default)]
     pub service_check: Option<ServiceCheck>,
-    /// The time since which the controller has known of no active NameNode.
+    /// The start of the current period in which the controller has seen no active NameNode.
     #[serde(default)]
     pub no_active_for_ms: Option<u64>,
 }

@@ -11,16 +11,16 @@ use crate::tools::time::now_ms;
 /// A server that was polled and did not respond. The overview shows its last known values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SilentSource {
-    /// Its kind, name and address, such as `JournalNode jn2:8485`.
+    /// The server's kind, name and address, such as `JournalNode jn2:8485`.
     pub source: Text,
     /// The time of the first failed poll.
     pub since_ms: u64,
-    /// The error of the latest poll.
+    /// The error from the latest poll.
     pub error: Text,
 }
 
-/// Tracks the servers that do not respond, each with the time of its first failure, and the clock
-/// offsets of the others.
+/// Tracks when each unresponsive server first failed, and the clock offset of each responsive
+/// server.
 #[derive(Debug, Default)]
 pub struct Sources {
     silent: Mutex<BTreeMap<String, SilentSource>>,
@@ -50,7 +50,7 @@ impl Sources {
         lock(&self.clocks_ahead_ms).insert(server.into(), ahead_ms);
     }
 
-    /// The lead of each server's clock over this host's, in milliseconds.
+    /// Returns how far each server's clock is ahead of the local clock, in milliseconds.
     pub fn clocks_ahead_ms(&self) -> BTreeMap<Text, i64> {
         lock(&self.clocks_ahead_ms).clone()
     }
@@ -61,7 +61,7 @@ impl Sources {
     }
 }
 
-/// Records the result of a poll. A server that denies access has responded.
+/// Records the result of a poll. A server that denies access counts as responsive.
 pub fn record_poll<T>(sources: &Sources, source: String, result: &Polled<T>) {
     let failure = result.as_ref().err().filter(|error| !error.is_restriction());
     sources.note(source, &failure.map_or(Ok(()), Err));

@@ -4,12 +4,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::tools::time::utc;
 
-/// A NameNode process that is in the stopped state. Its text says who stopped it and how to resume it.
+/// Describes a suspended NameNode process. The displayed text says who suspended the process and
+/// how to resume it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Suspension {
     pid: i32,
     by: SuspendedBy,
-    /// When it began, in milliseconds since 1970, if that is known.
+    /// When the suspension began, in milliseconds since 1970, if known.
     since_ms: Option<u64>,
 }
 
@@ -23,7 +24,7 @@ enum SuspendedBy {
 }
 
 impl Suspension {
-    /// Describes a suspension by self-fencing.
+    /// Describes a suspension caused by self-fencing.
     pub fn by_controller(pid: i32, since_ms: u64) -> Self {
         Self { pid, by: SuspendedBy::Controller, since_ms: Some(since_ms) }
     }
@@ -33,7 +34,7 @@ impl Suspension {
         Self { pid, by: SuspendedBy::OtherProgram, since_ms: None }
     }
 
-    /// Describes a suspension while the controller does not respond.
+    /// Describes a suspended NameNode whose controller does not respond.
     pub fn without_controller(pid: i32) -> Self {
         Self { pid, by: SuspendedBy::Unknown, since_ms: None }
     }
@@ -56,7 +57,7 @@ impl Suspension {
         }
     }
 
-    /// Returns the way to resume the NameNode.
+    /// Returns instructions for resuming the NameNode.
     pub fn remedy(&self) -> String {
         let by_hand = format!("run `kill -CONT {}` on its host", self.pid);
         let if_alone = "if you are sure that no other NameNode is active";

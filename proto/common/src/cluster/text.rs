@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 pub struct Text(String);
 
 impl Text {
-    /// The length at which a text is truncated. It exceeds the length of any host name.
+    /// The length at which text is truncated. Any host name fits within this limit.
     pub const MAX_CHARS: usize = 500;
 }
 

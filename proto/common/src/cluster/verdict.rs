@@ -5,14 +5,15 @@ use serde::{Deserialize, Serialize};
 use super::text::Text;
 use crate::tools::time::utc;
 
-/// The assessment of a nameservice's state. The page, the tools and the alerts share its text.
+/// The assessment of a nameservice's state. The overview page, the tools and the alerts all use the
+/// same text.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
     /// The urgency; `None` if too little is known to decide it.
     pub level: Option<Level>,
-    /// The active NameNode, or its absence, in a sentence.
+    /// One sentence that names the active NameNode, or states that there is none.
     pub headline: Text,
-    /// The number of failures that the service survives, or the reason why it does not serve.
+    /// How many failures the service can tolerate, or why it is unavailable.
     pub sentence: Text,
     /// The time since which no NameNode has been active.
     pub since_ms: Option<u64>,
@@ -39,7 +40,7 @@ pub struct Verdict {
 #[display(rename_all = "lowercase")]
 #[serde(rename_all = "lowercase")]
 pub enum Level {
-    /// The service survives one more failure of any kind, and there is nothing to do.
+    /// The service can tolerate one more failure of any kind, and no action is needed.
     Ok,
     /// The service is available, but needs attention.
     Warning,
@@ -50,11 +51,11 @@ pub enum Level {
 /// The number of servers of each kind that may still fail.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Margins {
-    /// NameNodes that could take over.
+    /// The margin of NameNodes that could take over.
     pub namenodes: Margin,
-    /// JournalNodes.
+    /// The margin of JournalNodes.
     pub journalnodes: Margin,
-    /// Voting ZooKeeper servers.
+    /// The margin of voting ZooKeeper servers.
     pub zookeeper: Margin,
 }
 
@@ -62,7 +63,7 @@ pub struct Margins {
 /// working.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Margin {
-    /// The number that may still fail; if negative, the number that is missing. `None` if that is not known.
+    /// How many servers may still fail or, if negative, how many are missing. `None` if unknown.
     pub spare: Option<i64>,
     /// The number of servers that count toward the margin.
     pub total: u64,
@@ -72,9 +73,9 @@ pub struct Margin {
     pub silent: u64,
     /// The number of servers that must work.
     pub needed: u64,
-    /// `spare` in words.
+    /// A human-readable form of `spare`.
     pub summary: Text,
-    /// The counts in words.
+    /// A human-readable form of the counts.
     pub detail: Text,
 }
 

@@ -2,14 +2,14 @@
 
 use super::text::Text;
 
-/// The servers of ZooKeeper. The list is empty if the poller does not contact ZooKeeper.
+/// The ZooKeeper ensemble. The list of servers is empty if the poller does not contact ZooKeeper.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct EnsembleInfo {
     /// The number of voting servers.
     pub voters: Option<u64>,
     /// The number of servers that report a voting role.
     pub voters_up: Option<u64>,
-    /// The number of voters in a majority.
+    /// The number of voters required for a majority.
     pub majority: Option<u64>,
     /// The servers, in the order of `ha.zookeeper.quorum`.
     pub servers: Vec<ZooKeeperServerInfo>,
@@ -22,24 +22,24 @@ pub struct ZooKeeperServerInfo {
     pub address: Text,
     /// The server's role.
     pub role: ZooKeeperRole,
-    /// The reason why the server has no working role.
+    /// Why the server is not known to be serving clients.
     pub error: Option<Text>,
     /// The average latency of requests.
     pub latency_avg_ms: Option<f64>,
-    /// The highest latency of a request.
+    /// The maximum request latency.
     pub latency_max_ms: Option<u64>,
 }
 
 /// The role of a ZooKeeper server, as the overview shows it.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum ZooKeeperRole {
-    /// The server serves clients, in the mode that it names, such as `leader`.
+    /// The server is serving clients. Contains the mode that it reports, such as `leader`.
     #[display("{_0}")]
     Serving(Text),
     /// The server does not respond.
     #[display("unreachable")]
     Unreachable,
-    /// The server runs, but is not part of a quorum.
+    /// The server is running, but is not part of a quorum.
     #[display("not serving")]
     NotServing,
     /// This user cannot query the role.

@@ -132,7 +132,7 @@ fn implementation(is_java: bool) -> Implementation {
 impl From<JournalReport> for JournalNodeInfo {
     fn from(report: JournalReport) -> Self {
         let JournalReport { committed_txid, node, hours, archive, .. } = report;
-        // The comparison with the other nodes finds out whether the node is excluded.
+        // Whether the node is excluded is determined later, by comparing it with the other nodes.
         let state = reported_state(&node);
         Self { state, committed_txid, hours, archive, ..journalnode(node) }
     }

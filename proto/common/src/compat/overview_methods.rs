@@ -10,7 +10,7 @@ use crate::poll_cache::{POLL_TTL, PollCache};
 use crate::tools::time::now_ms;
 
 impl Overview {
-    /// Gives each nameservice its verdict, in place of any that it has.
+    /// Computes the verdict of each nameservice, replacing any existing verdict.
     #[must_use]
     pub fn judge(self) -> Self {
         self.judge_with_model().0
@@ -34,7 +34,7 @@ impl Overview {
 }
 
 impl Response {
-    /// Returns the data of the page, with a verdict for each nameservice.
+    /// Returns the data for the overview page, with a verdict for each nameservice.
     pub fn data(overview: Overview) -> Self {
         let (overview, cluster) = overview.judge_with_model();
         json_response(extended_json(&overview, &cluster))
@@ -42,7 +42,8 @@ impl Response {
 }
 
 impl JournalReport {
-    /// Returns the highest transaction that a node reports as committed, or else that a majority has.
+    /// Returns the highest transaction that any node reports as committed. If no node reports one,
+    /// returns the highest transaction that is stored on a majority.
     pub fn committed(reports: &[Self]) -> Option<u64> {
         let nodes: Vec<_> = reports.iter().cloned().map(JournalNodeInfo::from).collect();
         ExpectedTxids::of(&nodes).reported()
@@ -62,15 +63,15 @@ impl Journal {
     }
 }
 
-/// The latest overview of a daemon. It is collected only when it is read, once for all readers.
+/// A daemon's latest overview. The overview is collected on demand and shared by all readers.
 #[derive(Debug, Default)]
 pub struct SharedOverview(PollCache<(Arc<Overview>, Response)>);
 
 impl SharedOverview {
-    /// The age at which a reader collects the overview again. Pages reload their data every 2 s.
+    /// The TTL of the cached overview. The page reloads its data every 2 s.
     pub const LIFETIME: Duration = POLL_TTL;
 
-    /// Returns the latest data, from `collect` if it is too old.
+    /// Returns the cached data, after refreshing it with `collect` if it has expired.
     pub async fn read(&self, collect: impl Future<Output = Overview>) -> Response {
         let judged = async {
             let overview = collect.await.judge();

@@ -43,7 +43,7 @@ fn is_restricted<T>(fact: &Polled<T>) -> bool {
     fact.as_ref().is_err_and(PollError::is_restriction)
 }
 
-/// Returns the error of a fact that was polled for.
+/// Returns the error text for a fact that was polled without success.
 fn error_text<T>(fact: &Polled<T>) -> Option<Text> {
     let error = fact.as_ref().err().filter(|error| error.kind != PollErrorKind::NotPolled)?;
     Some(error.message.clone())

@@ -9,12 +9,13 @@ use itertools::Itertools;
 use super::advice::look_alike;
 use super::values::java_trim;
 
-/// A host as it is written, not resolved, and a port. An IPv6 address is kept without brackets.
+/// An unresolved host and a port. An IPv6 address is stored without brackets.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HostPort {
     /// Host name or address.
     pub host: String,
-    /// Port; 0 where the caller's default is 0, which binds to any free port.
+    /// The port. It is 0, which binds to any free port, if it was omitted and the caller's default
+    /// is 0.
     pub port: u16,
 }
 
@@ -24,7 +25,7 @@ pub struct HostPort {
 pub struct HostPortError {
     /// The text that was read.
     pub text: String,
-    /// The reason why it was refused.
+    /// Why the text was rejected.
     pub reason: &'static str,
 }
 
@@ -102,8 +103,9 @@ fn split_port(address: &str) -> Result<(&str, &str), &'static str> {
     }
 }
 
-/// RFC 2396's `host`, which is what `java.net.URI` reads: labels neither begin nor end with
-/// `-`, and the last of several begins with a letter unless the whole is an IPv4 address.
+/// Whether the text is a `host` as defined by RFC 2396, which `java.net.URI` implements. Labels
+/// must not begin or end with `-`. If there are several labels, the last must begin with a letter,
+/// unless the host is an IPv4 address.
 fn is_host(host: &str) -> bool {
     if Ipv4Addr::from_str(host).is_ok() {
         return true;
@@ -125,7 +127,7 @@ fn parse_port(digits: &str) -> Option<u16> {
     digits.bytes().all(|b| b.is_ascii_digit()).then(|| digits.parse().ok()).flatten()
 }
 
-/// Port of a JournalNode in a `qjournal://` address that names none.
+/// The default JournalNode port in a `qjournal://` address.
 const DEFAULT_PORT: u16 = 8485;
 
 /// An address of a shared edit log: `qjournal://node1:8485;node2:8485;node3:8485/journal`. Names
@@ -135,11 +137,11 @@ const DEFAULT_PORT: u16 = 8485;
 pub struct QuorumJournalUri {
     /// The JournalNodes, in the order written. Hadoop only warns if their number is even.
     pub journal_nodes: Vec<HostPort>,
-    /// The journal: by convention the nameservice.
+    /// The journal ID, which by convention is the name of the nameservice.
     pub journal_id: String,
 }
 
-/// The reason why a text is not a `qjournal://` address.
+/// The reason why a string is not a valid `qjournal://` address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QuorumJournalUriError {
     /// The scheme is missing or is not `qjournal`.
@@ -148,7 +150,7 @@ pub enum QuorumJournalUriError {
         /// The text that was read.
         text: String,
     },
-    /// No JournalNode between `//` and `/`.
+    /// There is no JournalNode between `//` and `/`.
     #[error(
         "{text:?} names no JournalNode: expected qjournal://host1:8485;host2:8485;host3:8485/journal"
     )]
@@ -164,13 +166,13 @@ pub enum QuorumJournalUriError {
         /// The address and what is wrong with it.
         source: HostPortError,
     },
-    /// No journal after the addresses.
+    /// There is no journal ID after the addresses.
     #[error("{text:?} names no journal: expected qjournal://…/journal")]
     NoJournalId {
         /// The text that was read.
         text: String,
     },
-    /// A journal id no JournalNode accepts.
+    /// The journal ID is one that JournalNodes reject.
     #[error(
         "bad journal id {journal_id:?} in {text:?}: it must not contain '/' or '%' or begin with \
          '.'"
@@ -178,7 +180,7 @@ pub enum QuorumJournalUriError {
     BadJournalId {
         /// The text that was read.
         text: String,
-        /// The part that is wrong.
+        /// The invalid journal ID.
         journal_id: String,
     },
 }

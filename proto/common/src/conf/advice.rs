@@ -11,7 +11,7 @@ use super::configuration::{Configuration, Noted, StoredValue};
 use super::generic_options::{BY_DEFAULT, COMMAND_LINE};
 use super::values::{java_trim, trimmed_strings};
 
-/// A key that nothing reads, and the one that was probably meant.
+/// An unused key, together with the key that was probably intended.
 #[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
 // Escape the key, because the extra character may be invisible.
 #[display(
@@ -21,7 +21,8 @@ use super::values::{java_trim, trimmed_strings};
 pub struct Misspelling {
     /// The key as it is written.
     pub found: String,
-    /// The intended key, which the daemon reads, is not set, and differs by one letter.
+    /// The intended key. The daemon reads this key, but it is not set, and it differs from `found`
+    /// by one letter.
     pub meant: String,
     /// The file or option that sets the misspelled key.
     pub place: String,
@@ -51,7 +52,8 @@ impl Configuration {
         Some(Misspelling { place: self.place(&found), found, meant: key.to_owned() })
     }
 
-    /// Logs the warnings and misspellings that neither this configuration nor a copy has logged.
+    /// Logs the warnings and misspellings that have not yet been logged by this configuration or
+    /// any copy of it.
     pub fn log_warnings(&self) {
         let warnings = self.warnings().iter().map(ToString::to_string);
         let misspellings = self.misspellings();
@@ -73,7 +75,7 @@ impl Configuration {
         self.noted.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The keys that an operator has set and nothing has read.
+    /// Returns the keys that an operator has set but that have not been read.
     fn unread_keys(&self) -> Vec<String> {
         let noted = self.noted();
         let is_operators = |value: &StoredValue| {
@@ -83,7 +85,7 @@ impl Configuration {
         operators.map(|(key, _)| key).filter(|key| !noted.read.contains(*key)).cloned().collect()
     }
 
-    /// The ids of nameservices and NameNodes.
+    /// Returns the IDs of all nameservices and NameNodes.
     fn ids(&self) -> BTreeSet<String> {
         let has_ids = |key: &str| {
             matches!(key, "dfs.nameservices" | "dfs.internal.nameservices")
@@ -132,8 +134,8 @@ const SIMILAR_HADOOP_KEYS: [&str; 10] = [
 
 /// Advice that tells an operator which file to correct.
 impl Configuration {
-    /// Returns where a key is set: `-D`, or the full path of a file, since several copies may
-    /// exist.
+    /// Returns where a key is set: `-D`, or the full path of a file. The full path is given because
+    /// several copies of the file may exist.
     pub fn place(&self, key: &str) -> String {
         let Some(value) = self.stored(key) else {
             return "nothing".to_owned();

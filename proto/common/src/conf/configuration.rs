@@ -10,11 +10,12 @@ use super::error::{ConfError, Warning};
 use super::values::java_trim;
 use super::xml::{ParsedProperty, ResourceReader};
 
-/// Key and value pairs, each with the place it came from.
+/// A set of key-value pairs, each with its origin.
 ///
-/// Resources are added in order and the last wins, except over keys an earlier one marked
-/// `<final>`. Values set by [`Configuration::set`] (`-D`) win over every resource, final or not,
-/// whatever the order. Old names of keys are stored and looked up under their new ones.
+/// Resources are added in order, and a later resource overrides an earlier one, except for keys
+/// that the earlier resource marked `<final>`. Values set by [`Configuration::set`] (`-D`) override
+/// every resource, final or not, regardless of order. Deprecated keys are stored and looked up
+/// under their new names.
 ///
 /// Java: `org.apache.hadoop.conf.Configuration`.
 #[derive(Debug, Clone, Default)]
@@ -48,14 +49,14 @@ pub struct Property {
     pub key: String,
     /// The value after variable substitution, or as written if substitution fails.
     pub value: String,
-    /// Whether a file marked it `<final>`.
+    /// Whether a file marked the key `<final>`.
     pub is_final: bool,
-    /// The file or option that set it.
+    /// The file or option that set the key.
     pub resource: String,
 }
 
 impl Configuration {
-    /// A configuration without even the built-in defaults.
+    /// Creates an empty configuration, without the built-in defaults.
     pub fn empty(environment: Environment) -> Configuration {
         Configuration { environment, ..Configuration::default() }
     }
@@ -71,7 +72,8 @@ impl Configuration {
         self.base.as_deref().unwrap_or(self)
     }
 
-    /// Names the directory in which [`Configuration::add_resource`] and includes are looked for.
+    /// Sets the directory that is searched by [`Configuration::add_resource`] and for included
+    /// files.
     pub fn set_conf_dir(&mut self, directory: &Path) {
         self.conf_dir = Some(directory.to_owned());
     }
@@ -93,8 +95,8 @@ impl Configuration {
         }
     }
 
-    /// Adds a file of the configuration directory. Returns `false` if it does not exist, which is
-    /// fine.
+    /// Adds a file from the configuration directory. Returns `false` if the file does not exist,
+    /// which is not an error.
     pub fn add_resource(&mut self, name: &str) -> Result<bool, ConfError> {
         match self.conf_dir.as_ref().map(|directory| directory.join(name)) {
             Some(path) => self.add_named(&path, name),
@@ -117,7 +119,8 @@ impl Configuration {
         Ok(true)
     }
 
-    /// Java: `Configuration.loadProperty`. A property without a value still makes its key final.
+    /// Java: `Configuration.loadProperty`. A final property makes its key final even if it has no
+    /// value.
     fn load(&mut self, property: ParsedProperty, resource: &str) {
         let key = self.current_key(&property.key, resource);
         if java_trim(&key) != key {
@@ -147,8 +150,8 @@ impl Configuration {
         }
     }
 
-    /// Sets a value over all resources, those marked final and those added later included.
-    /// `source` is what `/conf` will show. Java: `Configuration.set`.
+    /// Sets a value that overrides all resources, including final values and resources that are
+    /// added later. `source` is the origin that `/conf` shows. Java: `Configuration.set`.
     pub fn set(&mut self, key: &str, value: &str, source: &str) {
         let key = self.current_key(java_trim(key), source);
         let sources = vec![source.to_owned()];
@@ -219,13 +222,15 @@ impl Configuration {
         self.finals.contains(current_name(java_trim(key)))
     }
 
-    /// The origin of a key's value, for messages: a file's name, `from command line`, ….
+    /// Returns the origin of a key's value for use in messages, such as a file name or `from
+    /// command line`.
     pub fn origin(&self, key: &str) -> String {
         let source = self.stored(key).and_then(|value| value.sources.first());
         source.map_or("nothing", String::as_str).to_owned()
     }
 
-    /// Whether no file and no option sets the key: it has its built-in value, or none.
+    /// Whether the key is not set by any file or option, so that it has its built-in default or no
+    /// value.
     pub fn is_default(&self, key: &str) -> bool {
         let built_in = |source: &String| [CORE.resource, HDFS.resource].contains(&source.as_str());
         self.stored(key).is_none_or(|value| value.sources.iter().all(built_in))
@@ -236,7 +241,7 @@ impl Configuration {
         self.values.iter().map(|(key, value)| (key.as_str(), value.raw.as_str()))
     }
 
-    /// Every key that is set, in order of its name.
+    /// Returns every key that is set, sorted by name.
     pub fn properties(&self) -> impl Iterator<Item = Property> + '_ {
         self.values.iter().map(|(key, stored)| Property {
             key: key.clone(),
@@ -247,8 +252,8 @@ impl Configuration {
     }
 }
 
-/// Old names of the keys our daemons read, with the names that replaced them.
-/// Java: `Configuration.defaultDeprecations`, `HdfsConfiguration.addDeprecatedKeys`.
+/// The deprecated names of the keys that our daemons read, with their replacements. Java:
+/// `Configuration.defaultDeprecations`, `HdfsConfiguration.addDeprecatedKeys`.
 const DEPRECATED: [(&str, &str); 15] = [
     ("dfs.backup.address", "dfs.namenode.backup.address"),
     ("dfs.backup.http.address", "dfs.namenode.backup.http-address"),
@@ -267,7 +272,7 @@ const DEPRECATED: [(&str, &str); 15] = [
     ("session.id", "dfs.metrics.session-id"),
 ];
 
-/// The name that replaced `key`, or nothing if `key` is current.
+/// Returns the name that replaced `key`, or `None` if `key` is not deprecated.
 fn replacement(key: &str) -> Option<&'static str> {
     DEPRECATED.iter().find(|(old, _)| *old == key).map(|(_, new)| *new)
 }
@@ -357,7 +362,7 @@ mod tests {
         assert_eq!(text(&conf, "u"), None);
     }
 
-    /// Java: a final key without a value can never be set by a file.
+    /// As in Hadoop, a final key without a value cannot be set by a later file.
     #[test]
     fn final_without_a_value_keeps_the_key_unset() {
         let conf = load(&[
@@ -367,7 +372,7 @@ mod tests {
         assert_eq!(text(&conf, "k"), None);
     }
 
-    /// Java: the policy file is added to a copy of a configuration that already has its `-D` values.
+    /// Hadoop adds the policy file to a copy of a configuration that already has its `-D` values.
     #[test]
     fn a_set_value_outlives_resources_added_later() {
         let dir = TempDir::new().unwrap();

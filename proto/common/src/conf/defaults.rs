@@ -1,11 +1,12 @@
 /// The built-in defaults of one of Hadoop's files, core-default.xml or hdfs-default.xml.
 ///
-/// Only the keys our daemons read. A key without a value in Hadoop's file is left out: it must not
-/// hide one set in core-site.xml, which is loaded before hdfs-default.xml.
+/// Only the keys that our daemons read are included. A key that has no value in Hadoop's file is
+/// omitted, so that it cannot hide a value from core-site.xml, which is loaded before
+/// hdfs-default.xml.
 pub(super) struct Defaults {
     /// The name `/conf` shows.
     pub(super) resource: &'static str,
-    /// Keys in order.
+    /// The keys and their values, in order.
     pub(super) values: &'static [(&'static str, &'static str)],
 }
 

@@ -5,8 +5,8 @@ use regex::Regex;
 
 use super::error::{ConfError, MAX_FILE_BYTES};
 
-/// Decodes an XML file in the encoding that its first bytes indicate. Invalid bytes in a declared
-/// encoding become U+FFFD, as in Java: they are usually in comments.
+/// Decodes an XML file in the encoding that its first bytes indicate. As in Java, bytes that are
+/// invalid in a declared encoding become U+FFFD. Such bytes are usually in comments.
 pub(super) fn decode(bytes: Vec<u8>, path: &Path) -> Result<String, ConfError> {
     let (encoding, mark) = match Encoding::for_bom(&bytes) {
         Some(found) => found,
@@ -85,7 +85,7 @@ impl Entities {
                     Some(text) => found.external.entry(value.to_owned()).or_insert(text).clone(),
                 },
             };
-            // The first declaration of a name counts.
+            // If a name is declared twice, the first declaration wins.
             found.by_name.entry(declaration[1].to_owned()).or_insert(value);
         }
         Ok(found)

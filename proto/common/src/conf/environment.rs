@@ -32,7 +32,7 @@ impl Environment {
         Environment::default()
     }
 
-    /// The environment of this process. Variables that are not UTF-8 are left out.
+    /// Returns the environment of this process. Variables that are not valid UTF-8 are omitted.
     pub fn of_process() -> Environment {
         let variables: BTreeMap<String, String> = std::env::vars_os()
             .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
@@ -80,12 +80,12 @@ impl Environment {
         self
     }
 
-    /// An environment variable.
+    /// Returns the value of an environment variable.
     pub fn variable(&self, name: &str) -> Option<&str> {
         self.variables.get(name).map(String::as_str)
     }
 
-    /// A property, by Java's name for it.
+    /// Returns the value of a Java system property.
     pub fn property(&self, name: &str) -> Option<&str> {
         self.properties.get(name).map(String::as_str)
     }
@@ -95,7 +95,7 @@ impl Environment {
     }
 }
 
-/// The value contains variables that refer to each other endlessly.
+/// The value contains variables that refer to each other in a cycle.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct TooDeep;
 
@@ -125,8 +125,8 @@ pub(super) fn substitute(
     Err(TooDeep)
 }
 
-/// Bounds of the name in the leftmost `${name}`: at least one character, none of them `}`, `$`
-/// or a space. Java: `Configuration.findSubVariable`.
+/// Returns the range of the name in the leftmost `${name}`. A name has at least one character, and
+/// contains no `}`, `$` or space. Java: `Configuration.findSubVariable`.
 fn find_variable(text: &str) -> Option<Range<usize>> {
     let bytes = text.as_bytes();
     let mut from = 0;
@@ -149,7 +149,8 @@ fn outside_value(variable: &str, environment: &Environment) -> Option<String> {
     }
 }
 
-/// `X`, `X-default` (when unset), `X:-default` (when unset or empty), as in a shell.
+/// Evaluates `X`, `X-default` (default if unset) or `X:-default` (default if unset or empty), as a
+/// shell does.
 fn env_value(name: &str, environment: &Environment) -> Option<String> {
     let Some((name, default)) = name.split_once('-') else { return environment.owned(name) };
     let value = match name.strip_suffix(':') {
@@ -263,7 +264,7 @@ mod tests {
         }
     }
 
-    /// JN-141: the limit, and a loop through two keys, which only the limit ends.
+    /// JN-141: the substitution limit, and a cycle of two keys that only the limit stops.
     #[test]
     fn variable_expansion_fails_at_twenty_rounds() {
         assert_eq!(evaluate("${d0}"), Err(TooDeep));

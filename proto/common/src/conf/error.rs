@@ -2,17 +2,18 @@ use std::{io, path::PathBuf};
 
 use crate::keystore::KeyStoreError;
 
-/// Largest configuration file read, in bytes. Hadoop's own hdfs-default.xml has 0.25 MB.
+/// The maximum size of a configuration file, in bytes. Hadoop's own hdfs-default.xml is 0.25 MB.
 pub const MAX_FILE_BYTES: u64 = 16 << 20;
 
 /// The maximum depth of nested `xi:include` elements.
 pub const MAX_INCLUDE_DEPTH: usize = 16;
 
-/// The maximum number of `xi:include` elements that one site file may lead to.
+/// The maximum number of `xi:include` elements that are processed for one site file.
 pub const MAX_INCLUDES: usize = 256;
 
-/// Rounds of substitution; a value that still holds a variable after them is an error.
-/// Java: `Configuration.MAX_SUBST`. The last round counts: 19 steps pass, 20 do not.
+/// The maximum number of substitution rounds. A value that still contains a variable afterwards is
+/// an error. The final check counts as a round, so 19 substitutions succeed and 20 fail. Java:
+/// `Configuration.MAX_SUBST`.
 pub const MAX_SUBSTITUTIONS: usize = 20;
 
 /// The sources of a credential provider's keystore password: an environment variable, a password
@@ -47,50 +48,50 @@ pub enum ProviderProblem {
     KeyStore(#[from] KeyStoreError),
 }
 
-/// An invalid configuration. Each message names the place and the remedy.
+/// An invalid configuration. Each message says where the problem is and how to fix it.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfError {
-    /// A required setting that is missing.
+    /// A required setting is missing.
     #[error("{key} is not set and has no default: add it to the site files, or pass it with -D")]
     Missing {
-        /// The key asked for.
+        /// The requested key.
         key: String,
     },
-    /// A value that is not of the type its reader wants.
+    /// A value does not have the expected type.
     #[error("{key} = {value:?}, set by {origin}, is not valid: expected {expected}")]
     BadValue {
-        /// The key asked for.
+        /// The requested key.
         key: String,
-        /// Its value after substitution.
+        /// The value after substitution.
         value: String,
-        /// The file or option that set it.
+        /// The file or option that set the key.
         origin: String,
         /// The form the value should have.
         expected: String,
     },
-    /// A password that may be in a credential provider that cannot be read.
+    /// A password was not found, and a credential provider that may contain it cannot be read.
     #[error(
         "{key} has no value, and the credential provider {provider} cannot provide it: {problem}"
     )]
     Provider {
-        /// The key asked for.
+        /// The requested key.
         key: String,
         /// The provider's address.
         provider: String,
-        /// The reason why it cannot be read.
+        /// Why the provider cannot be read.
         problem: Box<ProviderProblem>,
     },
-    /// Variables refer to each other endlessly, as when `${a}` expands to `${b}` and back.
+    /// Variables refer to each other in a cycle, as when `${a}` expands to `${b}` and back.
     #[error(
         "{key} = {value:?}, set by {origin}: still contains variables after {MAX_SUBSTITUTIONS} \
          substitutions; check for variables that refer to each other"
     )]
     SubstitutionTooDeep {
-        /// The key asked for.
+        /// The requested key.
         key: String,
-        /// Its value before substitution.
+        /// The value before substitution.
         value: String,
-        /// The file or option that set it.
+        /// The file or option that set the key.
         origin: String,
     },
     /// The file is not well-formed XML.
@@ -99,14 +100,14 @@ pub enum ConfError {
     Malformed {
         /// The file.
         path: PathBuf,
-        /// Line, from 1.
+        /// The line number, starting at 1.
         line: u32,
-        /// Column, from 1.
+        /// The column number, starting at 1.
         column: u32,
         /// The XML parser's message.
         problem: String,
     },
-    /// The file exists and cannot be read.
+    /// The file exists but cannot be read.
     #[error("cannot read configuration file {}: {source}", path.display())]
     Unreadable {
         /// The file.
@@ -114,14 +115,14 @@ pub enum ConfError {
         /// The I/O error.
         source: io::Error,
     },
-    /// Larger than [`MAX_FILE_BYTES`].
+    /// The file is larger than [`MAX_FILE_BYTES`].
     #[error("configuration file {} is larger than {MAX_FILE_BYTES} bytes; check that it is the right \
          file", path.display())]
     TooLarge {
         /// The file.
         path: PathBuf,
     },
-    /// Not UTF-8, and no other encoding is declared.
+    /// The file is not valid UTF-8, and declares no other encoding.
     #[error("configuration file {} is not UTF-8 from byte {offset} on: save it as UTF-8, or name its encoding in its first line, as in <?xml version=\"1.0\" encoding=\"GBK\"?>", path.display())]
     NotUtf8 {
         /// The file.
@@ -129,7 +130,7 @@ pub enum ConfError {
         /// Offset of the first bad byte.
         offset: usize,
     },
-    /// Declared in an encoding that is not known.
+    /// The file declares an unknown encoding.
     #[error("configuration file {} declares the encoding {name:?}, which is not supported: save it as \
          UTF-8 and declare that in its first line", path.display())]
     UnknownEncoding {
@@ -138,14 +139,14 @@ pub enum ConfError {
         /// The declared name.
         name: String,
     },
-    /// Entities that expand to more than [`MAX_FILE_BYTES`].
+    /// The file's entities expand to more than [`MAX_FILE_BYTES`].
     #[error("the entities (<!ENTITY>) of configuration file {} expand to more than {MAX_FILE_BYTES} \
          bytes; check that it is the right file", path.display())]
     EntitiesRefused {
         /// The file.
         path: PathBuf,
     },
-    /// `xi:include` of something that is not there, without `xi:fallback`.
+    /// The target of an `xi:include` does not exist, and there is no `xi:fallback`.
     #[error("{}: xi:include of {href:?} found nothing and has no <xi:fallback>", path.display())]
     IncludeMissing {
         /// The including file.
@@ -153,7 +154,7 @@ pub enum ConfError {
         /// The value of `href`.
         href: String,
     },
-    /// A file that includes itself, directly or through others.
+    /// A file includes itself, directly or indirectly.
     #[error("{}: xi:include of {href:?} forms an include cycle", path.display())]
     IncludeLoop {
         /// The including file.
@@ -167,7 +168,7 @@ pub enum ConfError {
         /// The including file.
         path: PathBuf,
     },
-    /// `--config` or `HADOOP_CONF_DIR` names no directory.
+    /// The directory given by `--config` or `HADOOP_CONF_DIR` does not exist.
     #[error("configuration directory {} (from {origin}) does not exist or is not a directory; correct {origin}", path.display())]
     NoSuchDirectory {
         /// The directory.
@@ -175,13 +176,13 @@ pub enum ConfError {
         /// The option or variable that names it.
         origin: &'static str,
     },
-    /// `-conf` names no file.
+    /// The file given by `-conf` does not exist.
     #[error("configuration file {} (from -conf) does not exist", path.display())]
     NoSuchFile {
         /// The file.
         path: PathBuf,
     },
-    /// A generic option at the end of the line, its argument missing.
+    /// A generic option at the end of the command line is missing its argument.
     #[error("option {option} needs an argument")]
     OptionWithoutArgument {
         /// The option as it was written.
@@ -190,7 +191,7 @@ pub enum ConfError {
 }
 
 impl ConfError {
-    /// The key that is to be corrected, if the fault is in a value.
+    /// Returns the key that needs correcting, if the error is about a value.
     pub fn key(&self) -> Option<&str> {
         match self {
             ConfError::Missing { key }
@@ -202,7 +203,8 @@ impl ConfError {
     }
 }
 
-/// Something an operator should know about a configuration that was nevertheless loaded.
+/// A problem that did not prevent the configuration from loading, but that an operator should know
+/// about.
 #[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
 pub enum Warning {
     /// A key that has a newer name; reported once per key.
@@ -235,7 +237,7 @@ pub enum Warning {
         /// The file.
         origin: String,
     },
-    /// The configuration directory is missing: built-in defaults only.
+    /// The configuration directory is missing, so only the built-in defaults apply.
     #[display(
         "no configuration directory (HADOOP_CONF_DIR, $HADOOP_HOME/etc/hadoop, /etc/hadoop/conf): \
          running on built-in defaults"
@@ -247,7 +249,7 @@ pub enum Warning {
         /// The directory.
         directory: PathBuf,
     },
-    /// A generic option that means nothing to a daemon.
+    /// A generic option that has no effect on a daemon.
     #[display("option {option} is ignored")]
     OptionIgnored {
         /// The option as it was written.

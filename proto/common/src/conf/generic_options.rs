@@ -8,11 +8,12 @@ use super::{
     error::{ConfError, Warning},
 };
 
-/// The generic options, which every Hadoop command accepts before its own.
+/// The generic options, which every Hadoop command accepts before its own options.
 ///
-/// Parsing stops at the first other argument; that one and all after it are `remaining`. Java:
-/// `GenericOptionsParser` (with commons-cli's `GnuParser`, hence `--D k=v` and `-conf=FILE`);
-/// `--config` is the start script's.
+/// Parsing stops at the first argument that is not a generic option. That argument and all later
+/// ones go into `remaining`. Java: `GenericOptionsParser`, which uses commons-cli's `GnuParser` and
+/// therefore accepts `--D k=v` and `-conf=FILE`. In Hadoop, `--config` is handled by the start
+/// script.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct GenericOptions {
     /// `-D key=value`, in order.
@@ -29,7 +30,8 @@ pub struct GenericOptions {
 /// The source that `/conf` shows for a `-D` value. The text is the same as in Hadoop.
 pub(super) const COMMAND_LINE: &str = "from command line";
 
-/// Options for MapReduce jobs: taken with their argument, and without effect on a daemon.
+/// Options for MapReduce jobs. They are consumed with their argument, and have no effect on a
+/// daemon.
 const IGNORED: [&str; 6] = ["fs", "jt", "files", "libjars", "archives", "tokenCacheFile"];
 
 impl GenericOptions {
@@ -54,8 +56,8 @@ impl GenericOptions {
         Ok(options)
     }
 
-    /// Separates the generic options, with their values, from a tool's own arguments: Hadoop's
-    /// parser stops at the first argument that it does not know, but operators mix them.
+    /// Separates the generic options and their values from a tool's own arguments. Hadoop's parser
+    /// stops at the first unknown argument, but operators often mix the two kinds.
     pub fn split<A: AsRef<OsStr>>(args: impl IntoIterator<Item = A>) -> (Vec<A>, Vec<A>) {
         let (mut generic, mut own) = (Vec::new(), Vec::new());
         let mut args = args.into_iter();
@@ -83,11 +85,12 @@ impl GenericOptions {
         }
     }
 
-    /// Loads the configuration a daemon runs on, in Java's order: core-default, core-site,
-    /// hdfs-default, hdfs-site, hdfs-rbf-site, the `-conf` files, and over all of them `-D`.
-    /// Each warning is logged once, here, and stays readable in [`Configuration::warnings`].
+    /// Loads a daemon's configuration in the same order as Hadoop: core-default, core-site,
+    /// hdfs-default, hdfs-site, hdfs-rbf-site, the `-conf` files, and finally `-D`, which overrides
+    /// them all. This function logs each warning once. The warnings remain available from
+    /// [`Configuration::warnings`].
     ///
-    /// Unlike Java, a `-conf` file that does not exist is an error.
+    /// Unlike in Hadoop, a `-conf` file that does not exist is an error.
     pub fn load(&self, environment: Environment) -> Result<Configuration, ConfError> {
         let conf = self.read(environment)?;
         conf.log_warnings();
@@ -132,7 +135,7 @@ fn load_site_files(conf: &mut Configuration) -> Result<bool, ConfError> {
     Ok(core || hdfs)
 }
 
-/// The name and, if it is in the same argument, the value of a generic option.
+/// Returns the name of a generic option, and its value if that is part of the same argument.
 fn split_option(arg: &str) -> Option<(&'static str, Option<&str>)> {
     let bare = arg.strip_prefix("--").or_else(|| arg.strip_prefix('-'))?;
     let (name, value) = bare.split_once('=').map_or((bare, None), |(n, v)| (n, Some(v)));
@@ -302,7 +305,7 @@ mod tests {
         assert!(matches!(absent, Err(ConfError::NoSuchDirectory { .. })));
     }
 
-    /// The files of a real cluster, with its administrator's notes between the elements.
+    /// The files come from a real cluster, and have an administrator's notes between the elements.
     #[test]
     fn a_real_clusters_files_are_read_key_by_key() {
         let dir = TempDir::new().unwrap();

@@ -1,12 +1,12 @@
-//! Hadoop's `Configuration`: the XML files an HDFS cluster already has, read as Java reads them.
+//! Hadoop's `Configuration`: reads the existing XML files of an HDFS cluster the way Hadoop does.
 //!
-//! [`GenericOptions`] turns a command line and an [`Environment`] into a [`Configuration`];
-//! typed readers (`string`, `int`, `boolean`, `duration`, `socket_address`, …) are methods of it.
-//! [`nameservices`] holds the rules by which HDFS spreads one setting over nameservices and
-//! NameNodes, [`QuorumJournalUri`] the `qjournal://` address of a set of JournalNodes.
+//! [`GenericOptions`] turns a command line and an [`Environment`] into a [`Configuration`], which
+//! has typed getters such as `string`, `int`, `boolean`, `duration` and `socket_address`.
+//! [`nameservices`] implements the rules by which HDFS resolves a setting per nameservice and
+//! NameNode. [`QuorumJournalUri`] is the `qjournal://` address of a set of JournalNodes.
 //!
-//! Java's classes: `org.apache.hadoop.conf.Configuration`, `HdfsConfiguration`,
-//! `GenericOptionsParser`, `DFSUtil`, `NetUtils.createSocketAddr`.
+//! The corresponding Hadoop classes are `org.apache.hadoop.conf.Configuration`,
+//! `HdfsConfiguration`, `GenericOptionsParser`, `DFSUtil` and `NetUtils` (`createSocketAddr`).
 
 mod address;
 mod advice;

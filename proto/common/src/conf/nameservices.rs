@@ -15,24 +15,24 @@ pub(crate) const SHARED_EDITS_DIR: &str = "dfs.namenode.shared.edits.dir";
 pub(crate) const GROUP_NAMES: &str = "dfs.namenode.edits.qjournals.resolution-enabled";
 const NAMENODE_RPC_ADDRESS: &str = "dfs.namenode.rpc-address";
 
-/// Port of a NameNode's RPC address that names none. Java: `DFS_NAMENODE_RPC_PORT_DEFAULT`.
+/// The default RPC port of a NameNode. Java: `DFS_NAMENODE_RPC_PORT_DEFAULT`.
 pub const NAMENODE_RPC_PORT: u16 = 8020;
 
 /// One NameNode of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NameNodeAddress {
-    /// Its nameservice; none in a cluster without nameservices.
+    /// The NameNode's nameservice; `None` in a cluster without nameservices.
     pub nameservice: Option<String>,
-    /// Its id within the nameservice; none without high availability.
+    /// The NameNode's ID within the nameservice; `None` without high availability.
     pub namenode: Option<String>,
-    /// The address of its RPC server; not resolved.
+    /// The unresolved address of the NameNode's RPC server.
     pub address: HostPort,
 }
 
 /// An invalid setting for the shared edits of a nameservice.
 #[derive(Debug, thiserror::Error)]
 pub enum SharedEditsError {
-    /// A value that cannot be read at all.
+    /// A value cannot be read.
     #[error(transparent)]
     Conf(#[from] ConfError),
     /// The NameNodes of one nameservice have different values.
@@ -42,7 +42,7 @@ pub enum SharedEditsError {
     Differing {
         /// The nameservice.
         nameservice: String,
-        /// The values found, one per NameNode; none where a NameNode has no value.
+        /// The values found, one per NameNode; `None` for a NameNode that has no value.
         found: Vec<Option<String>>,
     },
     /// The value is not a `qjournal://` address.
@@ -55,18 +55,20 @@ pub fn nameservices(conf: &Configuration) -> Result<Vec<String>, ConfError> {
     conf.strings(NAMESERVICES)
 }
 
-/// The nameservices this cluster itself serves: `dfs.internal.nameservices`, else all.
+/// Returns the nameservices that this cluster runs: `dfs.internal.nameservices` if set, and
+/// otherwise all nameservices.
 pub fn internal_nameservices(conf: &Configuration) -> Result<Vec<String>, ConfError> {
     let internal = conf.strings(INTERNAL_NAMESERVICES)?;
     if internal.is_empty() { nameservices(conf) } else { Ok(internal) }
 }
 
-/// The ids of the NameNodes of a nameservice; empty without high availability.
+/// Returns the NameNode IDs of a nameservice. The list is empty without high availability.
 pub fn namenode_ids(conf: &Configuration, nameservice: &str) -> Result<Vec<String>, ConfError> {
     conf.strings(&suffixed_key("dfs.ha.namenodes", Some(nameservice), None))
 }
 
-/// `key.NS.NN`, `key.NS`, `key.NN` or `key`: a missing or empty suffix leaves no dot.
+/// Builds `key.NS.NN`, `key.NS`, `key.NN` or `key`. A missing or empty suffix is omitted together
+/// with its dot.
 pub fn suffixed_key(key: &str, nameservice: Option<&str>, namenode: Option<&str>) -> String {
     let suffixes =
         [nameservice, namenode].into_iter().flatten().filter(|suffix| !suffix.is_empty());
@@ -87,8 +89,8 @@ pub fn effective_key(
     set.unwrap_or_else(|| key.to_owned())
 }
 
-/// The RPC address of every NameNode that has one, in the order of the files.
-/// Java: `DFSUtilClient.getAddresses`.
+/// Returns the RPC address of every NameNode that has one, in configuration order. Java:
+/// `DFSUtilClient.getAddresses`.
 pub fn namenode_rpc_addresses(conf: &Configuration) -> Result<Vec<NameNodeAddress>, ConfError> {
     let mut found = Vec::new();
     for nameservice in or_none(nameservices(conf)?) {
@@ -104,7 +106,8 @@ pub fn namenode_rpc_addresses(conf: &Configuration) -> Result<Vec<NameNodeAddres
     Ok(found)
 }
 
-/// The ids, or a single "none" where there are none. Java: `emptyAsSingletonNull`.
+/// Wraps each ID in `Some`, or returns a single `None` if there are no IDs. Java:
+/// `emptyAsSingletonNull`.
 fn or_none(ids: Vec<String>) -> Vec<Option<String>> {
     if ids.is_empty() { vec![None] } else { ids.into_iter().map(Some).collect() }
 }
@@ -132,9 +135,9 @@ pub fn namenode_web_servers(
     })
 }
 
-/// The directory of a nameservice's shared edits, as its NameNodes find it:
-/// `dfs.namenode.shared.edits.dir.NS.NN`, else the key with `.NS`, else the plain key. If the NameNodes'
-/// own values differ, the more general key counts. `None` if there is none.
+/// Returns the shared edits directory of a nameservice, as its NameNodes resolve it:
+/// `dfs.namenode.shared.edits.dir.NS.NN`, then the key with `.NS`, then the plain key. If the
+/// per-NameNode values differ, the more general key is used. Returns `None` if no key is set.
 pub fn shared_edits_dir(
     conf: &Configuration,
     nameservice: Option<&str>,
@@ -168,7 +171,7 @@ pub(super) fn suffixed_shared_edits_dir(
     general.map(Some).ok_or_else(differing)
 }
 
-/// Reads a key as a NameNode of the nameservice does, which has set `dfs.nameservice.id` by then.
+/// Reads a key the way a NameNode of the nameservice does, that is, with `dfs.nameservice.id` set.
 pub(super) fn shared_edits_value(
     conf: &Configuration,
     key: &str,
@@ -186,8 +189,9 @@ fn non_empty(conf: &Configuration, key: &str) -> Result<Option<String>, ConfErro
     Ok(conf.trimmed(key)?.filter(|value| !value.is_empty()))
 }
 
-/// [`shared_edits_dir`] read as a `qjournal://` address. To reach the JournalNodes or to count them,
-/// use [`SharedJournal`](crate::journal_nodes::SharedJournal): one name may stand for all.
+/// Parses [`shared_edits_dir`] as a `qjournal://` address. To contact or count the JournalNodes,
+/// use [`SharedJournal`](crate::journal_nodes::SharedJournal), because one DNS name may resolve to
+/// all of them.
 pub fn shared_journal(
     conf: &Configuration,
     nameservice: Option<&str>,

@@ -1,8 +1,8 @@
 //! Finds the journal that belongs to a nameservice.
 //!
-//! `dfs.namenode.shared.edits.dir` without a suffix applies to every nameservice that has no key of its
-//! own, but only one nameservice can write a journal. The others have site files with another value on
-//! their own hosts, or belong to another cluster.
+//! `dfs.namenode.shared.edits.dir` without a suffix applies to every nameservice that has no key of
+//! its own, but only one nameservice can write to a journal. The other nameservices either use a
+//! different value in the site files on their own hosts, or belong to another cluster.
 
 use super::address::QuorumJournalUri;
 use super::configuration::Configuration;
@@ -17,7 +17,7 @@ pub enum JournalLookupError {
     /// No key applies to the nameservice.
     #[error("{SHARED_EDITS_DIR}.{0} is not set in the site files of this host")]
     NotSet(String),
-    /// The plain key may or does belong to another nameservice.
+    /// The key without a suffix belongs, or may belong, to another nameservice.
     #[error(
         "{SHARED_EDITS_DIR} has no suffix and cannot be the journal of several nameservices; set \
          {SHARED_EDITS_DIR}.{0}"
@@ -28,7 +28,7 @@ pub enum JournalLookupError {
     Invalid(#[from] SharedEditsError),
 }
 
-/// Returns the journal that the NameNodes of a nameservice write.
+/// Returns the journal to which the NameNodes of a nameservice write.
 pub fn own_journal(
     conf: &Configuration,
     nameservice: &str,

@@ -13,12 +13,12 @@ const PROVIDERS: &str = "hadoop.security.credential.provider.path";
 const CLEAR_TEXT: &str = "hadoop.security.credential.clear-text-fallback";
 
 impl Configuration {
-    /// A password: what a credential provider has under this key, else the value of the key
-    /// (`Configuration.getPassword`).
+    /// Returns the password that a credential provider stores under this key, falling back to the
+    /// key's value in the configuration (`Configuration.getPassword`).
     ///
-    /// A provider that is missing, is not on this host or cannot be read is skipped. If the password is
-    /// then found nowhere, [`ConfError::Provider`] names a skipped provider, which may be the reason. A
-    /// caller for which the password is optional treats that error as `None`.
+    /// A provider that is missing, remote or unreadable is skipped. If the password is not found
+    /// anywhere else, [`ConfError::Provider`] names a skipped provider as the possible cause. If
+    /// the password is optional, the caller should treat that error as `None`.
     pub fn password(&self, key: &str) -> Result<Option<String>, ConfError> {
         let is_allowed = self.boolean_or(CLEAR_TEXT, true)?;
         let value = if is_allowed { self.string(key)? } else { None };
@@ -55,8 +55,8 @@ impl Configuration {
         Ok(text.map_err(|problem| KeyStoreError { path, problem })?)
     }
 
-    /// `ProviderUtils.locatePassword`: Java looks for the file on its class path, where the
-    /// configuration directory is.
+    /// Returns the keystore password, like `ProviderUtils.locatePassword`. Hadoop looks for the
+    /// password file on its class path, which includes the configuration directory.
     fn store_password(&self, file: Option<&str>) -> Result<String, ProviderProblem> {
         if let Some(password) = self.environment().variable(STORE_PASSWORD_VARIABLE) {
             return Ok(password.to_owned());
@@ -102,7 +102,7 @@ mod tests {
     const PROVIDERS: &str = "hadoop.security.credential.provider.path";
     const AUTH: &str = "ha.zookeeper.auth";
 
-    /// The keystore that `hadoop credential create` of 3.4.3 wrote.
+    /// Returns a provider for a keystore that Hadoop 3.4.3 wrote with `hadoop credential create`.
     fn provider() -> String {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/keystore/testdata");
         format!("localjceks://file{}/credentials.jceks", folder.display())

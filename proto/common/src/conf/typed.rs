@@ -10,10 +10,11 @@ use super::{
     },
 };
 
-/// Typed reading. A key without a value is [`ConfError::Missing`] unless it has a built-in
-/// default; the `_or` forms take the default with them, as Java's getters do.
+/// Typed getters. A key that has neither a value nor a built-in default results in
+/// [`ConfError::Missing`]. The `_or` variants take the default as an argument, like Hadoop's
+/// getters.
 impl Configuration {
-    /// The value trimmed; `None` if the key is not set. It may be empty.
+    /// Returns the trimmed value, which may be empty, or `None` if the key is not set.
     pub fn trimmed(&self, key: &str) -> Result<Option<String>, ConfError> {
         Ok(self.string(key)?.map(|value| java_trim(&value).to_owned()))
     }
@@ -23,22 +24,22 @@ impl Configuration {
         self.trimmed(key)?.ok_or_else(|| ConfError::Missing { key: key.to_owned() })
     }
 
-    /// A 32-bit integer; `0x` hex allowed, no wrapping.
+    /// Reads a 32-bit integer, in decimal or `0x` hexadecimal. Overflow is an error.
     pub fn int(&self, key: &str) -> Result<i32, ConfError> {
         self.parsed(key, "a whole number from -2147483648 to 2147483647", parse_int)
     }
 
-    /// As [`Configuration::int`].
+    /// Like [`Configuration::int`], with a default.
     pub fn int_or(&self, key: &str, default: i32) -> Result<i32, ConfError> {
         self.unless_unset(key, default, Self::int)
     }
 
-    /// A 64-bit integer; `0x` hex allowed, no wrapping.
+    /// Reads a 64-bit integer, in decimal or `0x` hexadecimal. Overflow is an error.
     pub fn long(&self, key: &str) -> Result<i64, ConfError> {
         self.parsed(key, "a whole number of at most 64 bits", parse_long)
     }
 
-    /// As [`Configuration::long`].
+    /// Like [`Configuration::long`], with a default.
     pub fn long_or(&self, key: &str, default: i64) -> Result<i64, ConfError> {
         self.unless_unset(key, default, Self::long)
     }
@@ -49,17 +50,18 @@ impl Configuration {
         self.parsed(key, form, parse_long_bytes)
     }
 
-    /// As [`Configuration::long_bytes`].
+    /// Like [`Configuration::long_bytes`], with a default.
     pub fn long_bytes_or(&self, key: &str, default: i64) -> Result<i64, ConfError> {
         self.unless_unset(key, default, Self::long_bytes)
     }
 
-    /// A decimal fraction.
+    /// Reads a floating-point number.
     pub fn float(&self, key: &str) -> Result<f64, ConfError> {
         self.parsed(key, "a decimal number", parse_float)
     }
 
-    /// `true` or `false` in any case. Anything else, and no value, is `default`: Java's rule.
+    /// Reads `true` or `false`, ignoring case. As in Hadoop, a missing or unrecognized value yields
+    /// `default`.
     pub fn boolean_or(&self, key: &str, default: bool) -> Result<bool, ConfError> {
         let value = self.trimmed(key)?.filter(|value| !value.is_empty());
         let Some(value) = value else { return Ok(default) };
@@ -72,14 +74,15 @@ impl Configuration {
         }))
     }
 
-    /// As [`Configuration::boolean_or`], with the built-in default of the key, else `false`.
+    /// Like [`Configuration::boolean_or`], using the key's built-in default, or `false` if it has
+    /// none.
     pub fn boolean(&self, key: &str) -> Result<bool, ConfError> {
         let default = super::defaults::value(key).and_then(parse_boolean).unwrap_or(false);
         self.boolean_or(key, default)
     }
 
-    /// A duration: a whole number with ns, us, ms, s, m, h or d; without one it counts
-    /// `default_unit`. Negative durations are refused: see [`Configuration::duration_in`].
+    /// Reads a duration: an integer followed by ns, us, ms, s, m, h or d. A number without a suffix
+    /// is in `default_unit`. Negative durations are rejected; see [`Configuration::duration_in`].
     pub fn duration(&self, key: &str, default_unit: TimeUnit) -> Result<Duration, ConfError> {
         let read = |text: &str| {
             let nanos = parse_duration(text, default_unit, TimeUnit::Nanoseconds)?;
@@ -93,7 +96,7 @@ impl Configuration {
         self.parsed(key, "a duration such as 500ms, 30s or 5m, not negative", read)
     }
 
-    /// As [`Configuration::duration`].
+    /// Like [`Configuration::duration`], with a default.
     pub fn duration_or(
         &self,
         key: &str,
@@ -103,7 +106,8 @@ impl Configuration {
         self.unless_unset(key, default, |conf, key| conf.duration(key, default_unit))
     }
 
-    /// A duration as a count of `unit`, which is also its unit if it names none; may be negative.
+    /// Reads a duration as a number of `unit`s, which may be negative. A value without a suffix is
+    /// taken to be in `unit`.
     pub fn duration_in(&self, key: &str, unit: TimeUnit) -> Result<i64, ConfError> {
         self.parsed(key, "a duration such as 500ms, 30s or 5m", |text| {
             parse_duration(text, unit, unit)
@@ -115,12 +119,12 @@ impl Configuration {
         Ok(self.string(key)?.map(|value| trimmed_strings(&value)).unwrap_or_default())
     }
 
-    /// An address, not resolved. Without a port it has `default_port`.
+    /// Reads an address without resolving it. The port defaults to `default_port`.
     pub fn socket_address(&self, key: &str, default_port: u16) -> Result<HostPort, ConfError> {
         self.parse_address(key, default_port, &self.required(key)?)
     }
 
-    /// As [`Configuration::socket_address`]; `None` if the key is not set or empty.
+    /// Like [`Configuration::socket_address`], but returns `None` if the key is unset or empty.
     pub fn optional_address(
         &self,
         key: &str,
@@ -130,8 +134,9 @@ impl Configuration {
         text.map(|text| self.parse_address(key, default_port, &text)).transpose()
     }
 
-    /// The address to listen on: that of `address_key` with its host replaced by the value of
-    /// `bind_host_key`, if that is set. Java: `Configuration.getSocketAddr` of four arguments.
+    /// Returns the address to listen on: the value of `address_key`, with the host replaced by the
+    /// value of `bind_host_key` if that key is set. Java: the four-argument
+    /// `Configuration.getSocketAddr`.
     pub fn bind_address(
         &self,
         bind_host_key: &str,
@@ -172,7 +177,7 @@ impl Configuration {
         parse(&value).ok_or_else(|| self.bad_value(key, &value, expected))
     }
 
-    /// Returns the error for a value that is not what its reader wants.
+    /// Returns the error for a value that does not have the expected form.
     pub fn bad_value(&self, key: &str, value: &str, expected: &str) -> ConfError {
         ConfError::BadValue {
             key: key.to_owned(),
@@ -219,7 +224,7 @@ mod tests {
         assert_eq!(conf.duration_or("absent", TimeUnit::Seconds, default).unwrap(), default);
     }
 
-    /// Java throws for these too: an empty value is not an unset one.
+    /// Hadoop also throws for these values, because an empty value is not the same as an unset key.
     #[test]
     fn an_empty_value_is_not_a_number() {
         assert!(matches!(conf("k", "").int_or("k", 7), Err(ConfError::BadValue { .. })));

@@ -1,11 +1,12 @@
 use itertools::Itertools;
 
-/// Java's `Configuration.getInt`: trimmed, `0x` hex after an optional `-`, no wrapping.
+/// Parses like Hadoop's `Configuration.getInt`: the text is trimmed, `0x` hexadecimal may follow an
+/// optional `-`, and overflow is rejected.
 pub(super) fn parse_int(text: &str) -> Option<i32> {
     parse_long(text)?.try_into().ok()
 }
 
-/// Java's `Configuration.getLong`.
+/// Parses like Hadoop's `Configuration.getLong`.
 pub(super) fn parse_long(text: &str) -> Option<i64> {
     let text = java_trim(text);
     match hex_digits(text) {
@@ -20,7 +21,8 @@ fn hex_digits(text: &str) -> Option<String> {
     Some(format!("{sign}{digits}"))
 }
 
-/// Java's `getLongBytes`: a decimal number, or one with k, m, g, t, p, e (powers of 1024).
+/// Parses like Hadoop's `getLongBytes`: a decimal number with an optional suffix k, m, g, t, p or e
+/// (powers of 1024).
 pub(super) fn parse_long_bytes(text: &str) -> Option<i64> {
     let text = java_trim(text);
     let last = text.chars().next_back()?;
@@ -37,8 +39,8 @@ pub(super) fn parse_long_bytes(text: &str) -> Option<i64> {
     number.checked_mul(1 << shift)
 }
 
-/// Java's `getTimeDuration`: a decimal number, directly followed by an optional case-insensitive
-/// unit that defaults to `default_unit`. The result is in `answer_unit`.
+/// Parses like Hadoop's `getTimeDuration`: a decimal number, directly followed by an optional
+/// case-insensitive unit that defaults to `default_unit`. The result is in `answer_unit`.
 pub(super) fn parse_duration(
     text: &str,
     default_unit: TimeUnit,
@@ -50,19 +52,21 @@ pub(super) fn parse_duration(
     Some(answer_unit.convert(number.parse().ok()?, unit))
 }
 
-/// Java's `getBoolean`. Returns `None` for any other text, for which Hadoop uses the default.
+/// Parses like Hadoop's `getBoolean`. Returns `None` for unrecognized text, for which Hadoop uses
+/// the default.
 pub(super) fn parse_boolean(text: &str) -> Option<bool> {
     java_trim(text).to_ascii_lowercase().parse().ok()
 }
 
-/// Java's `Float.parseFloat`, which takes a trailing `f` or `d`: hdfs-default.xml has `0.5f`.
+/// Parses like Java's `Float.parseFloat`, which accepts a trailing `f` or `d`. For example,
+/// hdfs-default.xml contains `0.5f`.
 pub(super) fn parse_float(text: &str) -> Option<f64> {
     let text = java_trim(text);
     text.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(text).parse().ok()
 }
 
-/// The unit of a duration, by the suffix Hadoop's configuration files write.
-/// Java: `Configuration.ParsedTimeDuration` and `TimeUnit`.
+/// The unit of a duration, identified by its suffix in Hadoop's configuration files. Java:
+/// `Configuration.ParsedTimeDuration` and `TimeUnit`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TimeUnit {
     /// `ns`
@@ -81,7 +85,7 @@ pub enum TimeUnit {
     Days,
 }
 
-/// In Java's order of matching: `s` comes after the three suffixes that end in it.
+/// The suffixes in the order in which Hadoop matches them. `s` must come after `ns`, `us` and `ms`.
 const BY_SUFFIX: [(&str, TimeUnit); 7] = [
     ("ns", TimeUnit::Nanoseconds),
     ("us", TimeUnit::Microseconds),
@@ -93,7 +97,7 @@ const BY_SUFFIX: [(&str, TimeUnit); 7] = [
 ];
 
 impl TimeUnit {
-    /// Nanoseconds in one of this unit.
+    /// Returns the length of this unit in nanoseconds.
     pub fn nanos(self) -> i128 {
         match self {
             TimeUnit::Nanoseconds => 1,

@@ -11,7 +11,8 @@ use super::error::{ConfError, MAX_FILE_BYTES, MAX_INCLUDE_DEPTH, MAX_INCLUDES};
 use super::values::java_trim;
 use crate::host::files;
 
-/// One `<property>`, in the order of the file. No value: the property only carries `is_final`.
+/// One `<property>` element. Properties are kept in file order. A property without a value only
+/// carries `is_final`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct ParsedProperty {
     pub(super) key: String,
@@ -170,7 +171,7 @@ impl PropertyParser {
     }
 
     fn close_property(&mut self) {
-        // A fallback counts only where its include found nothing.
+        // A fallback applies only if the target of its include was not found.
         if self.fallback_entered && !self.fallback_allowed {
             return;
         }
@@ -182,12 +183,12 @@ impl PropertyParser {
     }
 }
 
-/// Reads one site file and all it includes.
+/// Reads one site file and all the files that it includes.
 ///
-/// An include is looked for as Java does, in the configuration directory (Java: the class path),
-/// then beside the site file; and last beside the file that includes it, so that a tree of
-/// includes may live in a sub-directory. URLs other than `file:` are never fetched: they count
-/// as missing. Java: `Configuration.Parser.handleInclude`.
+/// As in Hadoop, an included file is looked up first in the configuration directory (Hadoop uses
+/// the class path), and then next to the site file. Finally, it is looked up next to the including
+/// file, so that a tree of includes can live in a subdirectory. URLs other than `file:` are never
+/// fetched, and are treated as missing. Java: `Configuration.Parser.handleInclude`.
 pub(super) struct ResourceReader<'a> {
     conf_dir: Option<&'a Path>,
     /// Files being read, outermost first.

@@ -91,8 +91,8 @@ fn health(active: &NameNodeInfo, findings: &mut Findings) {
     }
 }
 
-/// Checks that the active NameNode holds the lock. If the election could not be read, the obstacles
-/// of the standbys already report that.
+/// Checks that the active NameNode holds the lock. An unreadable election is not reported by this
+/// check, because it is already listed as an obstacle for the standbys.
 fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Findings) {
     let Some(election) = situation.election() else { return };
     match situation.holder() {
@@ -110,7 +110,7 @@ fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Finding
     }
 }
 
-/// Warns about fencing methods that fail, if self-fencing makes a slower failover possible anyway.
+/// Warns about failing fencing methods in cases where self-fencing still allows a slower failover.
 fn slow_fencing(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Findings) {
     let waiting = situation.ns.namenodes.iter().filter(|other| {
         other.is(NameNodeState::Standby) && takeover::waits_for_self_fencing(active, other)
@@ -146,7 +146,7 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
     }
 }
 
-/// Checks the ZooKeeper margin. A lost quorum is already reported by the obstacles of the standbys.
+/// Checks the ZooKeeper margin. A lost quorum is already listed as an obstacle for the standbys.
 fn zookeeper(situation: &Situation<'_>, findings: &mut Findings) {
     let Margin { spare, silent, total, .. } = situation.zookeeper;
     let servers = &situation.cluster.zookeeper.servers;

@@ -4,7 +4,7 @@ use crate::cluster::nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, 
 use crate::cluster::poll_error::{PollErrorKind, error_kind};
 use crate::cluster::text::Text;
 
-/// Moves Routers and remote clusters from the nameservices to the foreign ones.
+/// Moves Routers and remote clusters from `nameservices` to `foreign`.
 pub(super) fn set_aside(cluster: &mut ClusterInfo) {
     let kinds: Vec<_> = cluster.nameservices.iter().map(|ns| kind(cluster, ns)).collect();
     for (ns, kind) in std::mem::take(&mut cluster.nameservices).into_iter().zip(kinds) {

@@ -7,14 +7,14 @@ use crate::cluster::poll_error::is_restricted;
 use crate::cluster::verdict::Margin;
 use crate::cluster::zookeeper::{EnsembleInfo, ZooKeeperRole};
 
-/// Whether a NameNode is active, or may be although it does not report its role.
+/// Whether a NameNode is active, or might be active but does not report its role.
 fn may_have_writer(ns: &NameserviceInfo) -> bool {
     let may_write =
         |node: &NameNodeInfo| node.is_active() || node.role.is_err() && !node.is_stopped();
     ns.namenodes.is_empty() || ns.namenodes.iter().any(may_write)
 }
 
-/// Returns the word for the JournalNodes that count as working.
+/// Returns the label for JournalNodes that count as working: "in sync" or "available".
 pub(super) fn working_state(ns: &NameserviceInfo) -> &'static str {
     if may_have_writer(ns) { "in sync" } else { "available" }
 }
@@ -44,7 +44,7 @@ pub(super) fn of_journalnodes(ns: &NameserviceInfo) -> Margin {
     complete(margin, detail)
 }
 
-/// Describes servers whose state this user may not read.
+/// Marks a margin as unknown because this user is not allowed to read the state of every server.
 fn unchecked(margin: Margin) -> Margin {
     let (summary, detail) =
         (summary(None).into(), "this user is not allowed to check all servers".into());

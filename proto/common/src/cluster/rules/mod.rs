@@ -1,5 +1,5 @@
-//! The rules of the verdict. A server that does not respond is never assumed to work. A fact that the
-//! poller may not read raises no alarm, and is listed as not checked.
+//! The rules that produce the verdict. An unresponsive server is never assumed to be working. A
+//! fact that the poller is not allowed to read raises no alarm, and is listed as not checked.
 
 mod active;
 mod foreign;
@@ -30,7 +30,7 @@ impl ClusterInfo {
         self.judge_all()
     }
 
-    /// Judges every nameservice, whatever cluster it belongs to.
+    /// Judges every nameservice, regardless of which cluster it belongs to.
     pub(crate) fn judge_all(mut self) -> Self {
         let verdicts: Vec<_> = self.nameservices.iter().map(|ns| judge(&self, ns)).collect();
         for (nameservice, judged) in self.nameservices.iter_mut().zip(verdicts) {
@@ -55,7 +55,7 @@ fn judge(cluster: &ClusterInfo, ns: &NameserviceInfo) -> (Verdict, Vec<Text>) {
     (opinion.verdict(situation), unchecked)
 }
 
-/// The input of the rules.
+/// The input to the rules.
 struct Situation<'a> {
     cluster: &'a ClusterInfo,
     ns: &'a NameserviceInfo,
@@ -120,7 +120,7 @@ impl<'a> Situation<'a> {
     }
 }
 
-/// The result of the rules, without the margins that they all share.
+/// The result of the rules, excluding the margins that are common to all rules.
 #[derive(Default)]
 struct Opinion {
     level: Option<Level>,
@@ -151,7 +151,8 @@ impl Opinion {
     }
 }
 
-/// Judges a split-brain. Only one NameNode can write, because the JournalNodes reject the others.
+/// Produces the opinion for a split-brain. Only one NameNode can write, because the JournalNodes
+/// reject the others.
 fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinion {
     let names: Vec<_> = active.iter().map(|node| brief(&node.id)).collect();
     let holder = situation.holder().filter(|holder| active.iter().any(|node| *node.id == **holder));

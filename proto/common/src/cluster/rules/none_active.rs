@@ -11,7 +11,7 @@ use crate::cluster::verdict::{Level, Margin, Step};
 /// A failover that takes longer than this needs an operator's attention.
 const FAILOVER_TIMEOUT_MS: u64 = 60_000;
 
-/// The verdict shows the duration of a transition to active that has taken this long.
+/// Once a transition to active has taken this long, the verdict shows its duration.
 const SLOW_TRANSITION_MS: u64 = 3000;
 
 pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
@@ -60,7 +60,8 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     down(situation, &silent, None)
 }
 
-/// The NameNodes run, but do not tell this user which one is active.
+/// Handles the case where the NameNodes are running, but this user is not allowed to read their HA
+/// states.
 fn roles_unchecked(situation: &Situation<'_>) -> Opinion {
     let holder = situation.holder().map(|holder| format!(" {} holds the lock.", brief(holder)));
     let mut steps = vec![step("Run this as the HDFS superuser:", "zkfc-rs status", None)];
@@ -78,7 +79,7 @@ fn roles_unchecked(situation: &Situation<'_>) -> Opinion {
     }
 }
 
-/// A standby is taking over, and nothing went wrong so far.
+/// Handles the case where a standby is taking over and nothing has gone wrong so far.
 fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
     let next = brief(namenode(&run.to));
     let sentence = match &run.from {
@@ -130,7 +131,7 @@ fn seconds(ms: u64) -> String {
     format!("{}.{} s", tenths / 10, tenths % 10)
 }
 
-/// Describes what will happen if the holder of the lock stays unresponsive.
+/// Describes what will happen if the lock holder stays unresponsive.
 fn outlook(situation: &Situation<'_>, holder: &str) -> String {
     let Some(holder) = situation.ns.namenode(holder) else { return String::new() };
     if holder.health == Ok(Health::Healthy) {
@@ -166,7 +167,7 @@ fn maybe(situation: &Situation<'_>, who: String, why: String) -> Opinion {
     }
 }
 
-/// Returns an opinion without a level, for a poll that found too little to judge.
+/// Returns an opinion without a level, for a poll that returned too little information.
 fn unknown(situation: &Situation<'_>, headline: &str, sentence: String) -> Opinion {
     Opinion {
         headline: headline.to_owned(),
@@ -231,7 +232,7 @@ fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String
     if target.is_none_or(|target| target.role.is_err()) {
         let host = situation.host_of(old).map_or_else(|| format!("the host of {name}"), brief);
         if run.reason.as_deref().is_some_and(is_login_refused) {
-            // A host that refuses a login is running.
+            // The host refused the SSH login, so it must be up.
             if steps.is_empty() {
                 let text =
                     format!("{host} refuses the SSH login from {}. Find the cause:", brief(next));
@@ -259,7 +260,7 @@ fn is_login_refused(reason: &str) -> bool {
     refusals.iter().any(|refusal| reason.contains(refusal))
 }
 
-/// Whether some NameNodes respond, and all of those fail their health checks.
+/// Whether at least one NameNode responds, and every responding NameNode fails its health check.
 fn is_none_healthy(situation: &Situation<'_>) -> bool {
     let mut candidates = not_serving::candidates(situation).peekable();
     candidates.peek().is_some()

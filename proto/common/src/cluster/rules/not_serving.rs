@@ -1,4 +1,4 @@
-//! The rules for NameNodes that run, but do not serve writes.
+//! The rules for NameNodes that are running but not serving writes.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::cluster::namenode::{NameNodeInfo, NameNodeState, SafeMode, Stall, Sta
 use crate::cluster::verdict::{Level, Step};
 use crate::tools::time::span;
 
-/// Replaces the opinion about a nameservice if its active NameNode does not serve writes.
+/// Overrides the opinion on a nameservice if its active NameNode is not serving writes.
 pub(super) fn overrule(
     situation: &Situation<'_>,
     active: &NameNodeInfo,
@@ -18,7 +18,8 @@ pub(super) fn overrule(
     if situation.ns.has_unfinished_restore {
         return unfinished_restore(situation, active, usual);
     }
-    // A NameNode without a quorum of JournalNodes stalls too, and the usual opinion says why.
+    // A NameNode also stalls if it loses its JournalNode quorum. `usual` already explains that
+    // case.
     if usual.level == Some(Level::Trouble) {
         return usual;
     }
@@ -36,7 +37,7 @@ fn in_safe_mode(
     usual: Opinion,
 ) -> Opinion {
     let mut steps = vec![leave_safe_mode(situation, active, safe_mode)];
-    // One command reaches all NameNodes.
+    // The command applies to all NameNodes, so list it only once.
     let first_command = steps[0].command.clone();
     steps.extend(usual.steps.into_iter().filter(|step| step.command != first_command));
     Opinion {
@@ -87,8 +88,8 @@ fn stalled(
     }
 }
 
-/// The usual step for a stopped NameNode is to start it, but one that has not joined the restore cannot
-/// load its namespace.
+/// Handles an unfinished restore. The usual advice for a stopped NameNode is to start it, but a
+/// NameNode that has not joined the restore cannot load its namespace.
 fn unfinished_restore(situation: &Situation<'_>, active: &NameNodeInfo, usual: Opinion) -> Opinion {
     let restored_txid = active.known_progress().last_txid;
     let namenodes = situation.ns.namenodes.iter();

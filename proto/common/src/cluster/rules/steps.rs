@@ -31,7 +31,7 @@ pub(super) fn step(
     }
 }
 
-/// Returns a server's reason without its final period, for use inside a sentence.
+/// Strips the trailing period from a server's reason, for use inside a sentence.
 pub(super) fn stated_reason(reason: &str) -> &str {
     if reason.is_empty() { "no reason was given" } else { reason.trim_end_matches('.') }
 }
@@ -43,8 +43,8 @@ pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<S
     steps
 }
 
-/// Returns the steps that repair a nameservice without an active NameNode. Starting an old active does
-/// not replace its fencing, so `skips_old_active` leaves that NameNode out.
+/// Returns the steps that repair a nameservice without an active NameNode. Starting the old active
+/// NameNode is no substitute for fencing it, so `skips_old_active` omits that NameNode.
 pub(super) fn repairs_without_active(
     situation: &Situation<'_>,
     skips_old_active: bool,
@@ -261,7 +261,8 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
         return Some(step(text, "df -h", at));
     }
     if node.controller.is_down() {
-        // If the controller has never responded, it is probably of the same kind as the others.
+        // If the controller has never responded, assume the same implementation as the other
+        // controllers.
         let others = situation.ns.namenodes.iter();
         let mut controllers = [node].into_iter().chain(others).map(|node| &node.controller);
         let known = controllers.find(|controller| controller.implementation.is_ok());
@@ -286,7 +287,8 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     }
 }
 
-/// Returns the way out of safe mode. Forcing it would lose blocks that have not been reported yet.
+/// Returns the step for leaving safe mode. A forced exit would lose blocks that have not been
+/// reported yet.
 pub(super) fn leave_safe_mode(
     situation: &Situation<'_>,
     node: &NameNodeInfo,
@@ -347,7 +349,7 @@ pub(super) fn fencing_tests(situation: &Situation<'_>, active: &NameNodeInfo) ->
     steps.collect()
 }
 
-/// The remedy for a fencing test that failed, if it reported one.
+/// Returns the remedy that a failed fencing test reported, if any.
 pub(super) fn remedy(situation: &Situation<'_>, test: &FencingTest) -> Option<Step> {
     let remedy = test.remedy.as_deref().filter(|_| test.ok == Some(false))?;
     let mut letters = remedy.trim_end_matches('.').chars();

@@ -7,8 +7,7 @@ use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, S
 use crate::cluster::poll_error::{Polled, is_restricted};
 use crate::cluster::verdict::Margin;
 
-/// The time for which the result of a fencing test is trusted. Controllers repeat the test every
-/// few minutes.
+/// How long the result of a fencing test is trusted. Controllers repeat the test every few minutes.
 const FENCING_TEST_TTL_MS: u64 = 3_600_000;
 
 /// The reason why a NameNode cannot take over.
@@ -28,8 +27,8 @@ impl Obstacle {
     }
 }
 
-/// Returns how many NameNodes can fail, including the active NameNode, and the obstacles that keep
-/// the other standbys from counting.
+/// Returns how many NameNodes can fail, including the active NameNode, and the obstacles that
+/// exclude the remaining standbys from that count.
 pub(super) fn of_namenodes(
     situation: &Situation<'_>,
     active: &NameNodeInfo,
@@ -70,7 +69,7 @@ fn may_stand_by(other: &NameNodeInfo, active: &NameNodeInfo) -> bool {
     !std::ptr::eq(other, active) && !other.is(NameNodeState::Observer)
 }
 
-/// The obstacle that keeps every NameNode from taking over.
+/// Returns an obstacle that prevents all NameNodes from taking over.
 fn nameservice_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
     if situation.zookeeper.spare.is_some_and(|spare| spare < 0) {
         return Some(Obstacle::known("too few ZooKeeper servers respond"));
@@ -95,8 +94,8 @@ fn obstacle(
     readiness(other).or_else(|| fencing(situation, active, other).filter(|_| !can_wait))
 }
 
-/// Whether `other` takes over even if every fencing method fails, by waiting some seconds for
-/// `active` to fence itself. Hadoop's ZKFC does not do that.
+/// Whether `other` can take over even if every fencing method fails, by waiting a few seconds for
+/// `active` to fence itself. Hadoop's ZKFC does not support this.
 pub(super) fn waits_for_self_fencing(active: &NameNodeInfo, other: &NameNodeInfo) -> bool {
     active.controller.self_fencing == Some(SelfFencing::On) && !other.controller.is_hadoop()
 }
@@ -137,7 +136,8 @@ pub(super) fn readiness(node: &NameNodeInfo) -> Option<Obstacle> {
     health.or(readiness).or(controller)
 }
 
-/// Returns the first text if a fact is bad, and the second if nobody has polled for it.
+/// Returns an obstacle with the text `bad` if the fact is not `good` or the server is at fault, or
+/// with the text `missing` if the fact was not polled.
 fn check<T: PartialEq>(
     fact: &Polled<T>,
     good: &T,
@@ -151,8 +151,8 @@ fn check<T: PartialEq>(
     }
 }
 
-/// Whether no fencing test of this NameNode's controller can be read: Hadoop's ZKFC makes none, and
-/// another controller may deny its report.
+/// Whether the fencing tests of this NameNode's controller are unavailable. Hadoop's ZKFC runs no
+/// such tests, and `zkfc-rs` may deny access to its report.
 pub(super) fn is_fencing_unchecked(node: &NameNodeInfo) -> bool {
     node.controller.is_hadoop() || is_restricted(&node.controller.implementation)
 }

@@ -1,5 +1,5 @@
-//! The rules for facts that the released overview types cannot hold. The other rules are tested through
-//! those types, in `overview::tests`.
+//! Tests the rules for facts that the released overview types cannot represent. The other rules are
+//! tested through those types, in `overview::tests`.
 
 use crate::cluster::PollErrorKind::{
     Denied, NotLoggedIn, Refused, Silent, Unavailable, UnknownProtocol,
