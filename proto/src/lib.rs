@@ -1,8 +1,8 @@
 //! Hadoop's wire messages.
 //!
 //! The `.proto` files under `hadoop/` are written from Hadoop's field tables, one file per Hadoop
-//! protocol. They keep Hadoop's `required` labels. prost does not enforce those, so [`decode`]
-//! checks them first, as Java does. [`inspect`] is specific to this project.
+//! protocol. They keep Hadoop's `required` labels. prost does not enforce those labels, so
+//! [`decode`] checks them first, as Hadoop does. [`inspect`] is specific to this project.
 
 mod client_protocol;
 mod required;
@@ -39,8 +39,8 @@ pub mod inspect {
     }
 }
 
-/// What other crates of this workspace need beyond the public API. Unsupported: it may change in any
-/// release.
+/// Items that other crates in this workspace need beyond the public API. They are unsupported, and
+/// may change in any release.
 #[doc(hidden)]
 pub mod internal {
     use super::{Message, Required, Schema};

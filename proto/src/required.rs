@@ -3,15 +3,15 @@ use prost::Message;
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
 use thiserror::Error;
 
-/// Nesting beyond this is refused. No Hadoop message nests deeper than four.
+/// The maximum nesting depth. No Hadoop message is nested more than four levels deep.
 const MAX_DEPTH: usize = 16;
 
 /// The required fields of a message, generated from its `.proto` file.
 #[derive(Debug)]
 pub struct Schema {
-    /// Full protobuf name, for error texts.
+    /// The full protobuf name, for error messages.
     pub name: &'static str,
-    /// Number and name of every required field, 63 at most.
+    /// The number and name of each required field. At most 63 fields are supported.
     pub required: &'static [(u32, &'static str)],
     /// Number and schema of every field that is itself a message.
     pub nested: &'static [(u32, &'static Schema)],
@@ -23,8 +23,7 @@ pub trait Required: Message + Default {
     const SCHEMA: &'static Schema;
 }
 
-/// A message that cannot be decoded. Java answers either case with
-/// `InvalidProtocolBufferException`.
+/// A message that cannot be decoded. Hadoop throws `InvalidProtocolBufferException` in both cases.
 #[derive(Debug, Error)]
 pub enum DecodeError {
     /// The bytes are not protobuf, or a field has the wrong wire type.
@@ -32,10 +31,10 @@ pub enum DecodeError {
     Malformed {
         /// Full name of the message.
         message: &'static str,
-        /// The error of prost.
+        /// The error from prost.
         source: prost::DecodeError,
     },
-    /// Java refuses a message without its required fields.
+    /// A required field is missing. Hadoop rejects such messages too.
     #[error("Message missing required fields: {field} in {message}")]
     MissingRequired {
         /// Full name of the message that lacks the field.
@@ -53,7 +52,7 @@ pub fn decode<M: Required>(packet: Bytes) -> Result<M, DecodeError> {
     M::decode(packet).map_err(|source| DecodeError::Malformed { message: M::SCHEMA.name, source })
 }
 
-/// Walks the fields of one message. `Bytes` slices are handed down, never copied.
+/// Walks the fields of one message. Nested messages are passed as `Bytes` slices, without copying.
 fn check(schema: &Schema, mut packet: Bytes, depth: usize) -> Result<(), DecodeError> {
     let malformed = |source| DecodeError::Malformed { message: schema.name, source };
     if depth == 0 {
@@ -84,8 +83,8 @@ fn check(schema: &Schema, mut packet: Bytes, depth: usize) -> Result<(), DecodeE
     }
 }
 
-/// Returns a decode error. prost has no public constructor for it, so this provokes one with a
-/// truncated length.
+/// Returns a decode error. prost has no public constructor for the error, so this function triggers
+/// one by decoding a truncated length.
 fn truncated() -> prost::DecodeError {
     match prost::decode_length_delimiter(&[][..]) {
         Err(error) => error,
@@ -132,7 +131,7 @@ mod tests {
 
     #[test]
     fn absent_required_field_is_named() {
-        // callId alone, clientId missing.
+        // callId is present, but clientId is missing.
         let error = decode::<RpcRequestHeaderProto>(Bytes::from_static(&[0x18, 0x02])).unwrap_err();
         assert_eq!(
             error.to_string(),

@@ -1,5 +1,5 @@
-//! What other crates of this workspace need beyond the public API. Unsupported: it may change in any
-//! release.
+//! Items that other crates in this workspace need beyond the public API. They are unsupported, and
+//! may change in any release.
 
 use serde::{Deserialize, Serialize};
 
@@ -29,7 +29,8 @@ pub struct KeepJournalRequest {
     pub journal: String,
     /// The journal's nameservice.
     pub nameservice: Option<String>,
-    /// The start of the restore, which names the copy. A repeated request keeps the first copy.
+    /// The start time of the restore, which is used to name the copy. A repeated request keeps the
+    /// first copy.
     pub restore_ms: u64,
 }
 
@@ -45,7 +46,7 @@ pub fn compact_utc(at_ms: u64) -> String {
     utc(at_ms).replace(['-', ':'], "").replace(' ', "T")
 }
 
-/// Returns the time at which `transitionToActive` was sent, if the failover has come that far.
+/// Returns the time at which `transitionToActive` was sent, or `None` if it has not been sent yet.
 pub fn transition_began_ms(failover: &OngoingFailover) -> Option<u64> {
     failover.transition_began_ms()
 }

@@ -22,11 +22,11 @@ use crate::security::{HostNames, SystemHostNames};
 pub struct SharedJournal {
     /// The address in the configuration.
     pub written: QuorumJournalUri,
-    /// Whether each name may stand for several JournalNodes.
+    /// Whether each name may resolve to several JournalNodes.
     pub has_group_names: bool,
 }
 
-/// A name that stands for all JournalNodes and cannot be resolved.
+/// The DNS name that represents all JournalNodes cannot be resolved.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "{0} has no address, but it must resolve to all JournalNodes ({GROUP_NAMES}); check DNS and \
@@ -116,7 +116,7 @@ struct Known(BTreeMap<String, Group>);
 #[derive(Debug, Default)]
 struct Group {
     nodes: Vec<HostPort>,
-    /// The number of nodes in the last lookup, to log a change once.
+    /// The number of nodes in the last lookup, kept so that each change is logged only once.
     found: usize,
 }
 

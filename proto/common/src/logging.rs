@@ -41,7 +41,7 @@ pub struct OneLine<W> {
 }
 
 impl<W> OneLine<W> {
-    /// Creates a writer to `to` that either keeps or escapes the escape sequences for colours.
+    /// Wraps `to` in a writer that either passes through or escapes colour escape sequences.
     pub fn new(to: W, escape_sequences: bool) -> Self {
         Self { to, escape_sequences }
     }

@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Mutex;
 
-/// The age at which a result is replaced. Pages reload their data every 2 s.
+/// The TTL of a cached result. The page reloads its data every 2 s.
 pub(crate) const POLL_TTL: Duration = Duration::from_millis(1500);
 
-/// The result of the latest poll. A poll runs only when somebody reads.
+/// The cached result of the latest poll. A poll runs only when the result is read.
 #[derive(Debug)]
 pub struct PollCache<T> {
     /// Held by the reader that polls, while the others wait.

@@ -11,11 +11,12 @@ pub(crate) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval at which a running command is checked.
 const POLL: Duration = Duration::from_millis(2);
 
-/// Most output read from a command, in bytes.
+/// The maximum amount of output that is read from a command, in bytes.
 const MAX_OUTPUT_BYTES: u64 = 64 << 10;
 
 /// Returns the output of a short command if it succeeds within `limit`. A command that takes longer
-/// is killed. The output must fit into a pipe (64 KiB); the commands used here print far less.
+/// is killed. The output must fit into a pipe buffer (64 KiB). The commands that this crate runs
+/// print far less.
 pub(crate) fn run_with_timeout(program: &str, args: &[&str], limit: Duration) -> Option<String> {
     let mut command = Command::new(program);
     command.args(args).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());

@@ -50,8 +50,8 @@ impl Supervisor {
         self.notify(&format!("MAINPID={pid}"));
     }
 
-    /// Sends a watchdog ping. Returns whether the socket had room for it: a supervisor that does
-    /// not read must not block the main loop.
+    /// Sends a watchdog ping without blocking, so that a supervisor that has stopped reading cannot
+    /// stall the main loop. Returns whether the socket had room for the ping.
     fn ping(&self) -> bool {
         let sent = self.send("WATCHDOG=1", true);
         !matches!(sent, Err(error) if error.kind() == io::ErrorKind::WouldBlock)
@@ -86,7 +86,7 @@ fn address(name: &OsStr) -> Option<SocketAddr> {
 /// each may be late by one iteration.
 const TICKS_PER_TIMEOUT: u32 = 4;
 
-/// A watchdog that reports to the supervisor that the main loop runs, if `WatchdogSec` is set.
+/// A watchdog that tells the supervisor that the main loop is running, if `WatchdogSec` is set.
 ///
 /// It has no thread and no timer: only the loop that calls [`tick`](Self::tick) can keep the
 /// process alive.

@@ -73,7 +73,7 @@ pub struct JournalNodeInfo {
     pub free_bytes: Option<u64>,
     /// The node refuses to start a segment if its free space is below this threshold.
     pub reserve_bytes: Option<u64>,
-    /// When the node last wrote a batch; `None` if it has written none since it started.
+    /// When the node last wrote a batch, if it has written one since it started.
     pub last_write_ms: Option<u64>,
     /// When these values were read. Set only if the node has since stopped responding.
     pub as_of_ms: Option<u64>,

@@ -1,5 +1,5 @@
-//! An accept loop with a connection limit. All ports use it except those of Hadoop RPC, which close
-//! connections by Hadoop's rules.
+//! An accept loop with a connection limit. It is used for all ports except the Hadoop RPC ports,
+//! which follow Hadoop's rules for closing connections.
 
 use std::io;
 use std::net::SocketAddr;
@@ -14,7 +14,7 @@ use tracing::debug;
 
 use super::descriptors::{AcceptFailures, OTHER_PART, connections_in};
 
-/// The time between two requests to the open connections to free a slot.
+/// The interval at which open connections are asked to free a slot.
 const REQUEST_INTERVAL: Duration = Duration::from_millis(100);
 
 /// What happens to a new connection when all slots are taken.
@@ -51,7 +51,8 @@ impl Acceptor {
         Self { free, wanted: Arc::default(), overflow, failures: AcceptFailures::new(server) }
     }
 
-    /// Serves each connection in a task, until `stop`. Returns the tasks that still run.
+    /// Serves each connection in its own task until `stop` completes. Returns the tasks that are
+    /// still running.
     pub async fn run<S, A, T>(
         mut self,
         accept: impl Fn() -> A,
@@ -112,7 +113,7 @@ mod tests {
 
     use super::*;
 
-    /// Whether a server with one slot serves a second client.
+    /// Whether a server with a single slot serves a second client.
     async fn is_second_served(overflow: Overflow) -> bool {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();

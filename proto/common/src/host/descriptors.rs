@@ -12,7 +12,7 @@ use tracing::warn;
 /// each connection.
 pub const RPC_PART: u64 = 4;
 
-/// The connections to each other port may use a sixteenth of the descriptors.
+/// Every other port may use a sixteenth of the descriptors for its connections.
 pub const OTHER_PART: u64 = 16;
 
 /// Returns the connection limit: the file descriptor limit divided by `parts`.
@@ -42,8 +42,8 @@ impl Episode {
     }
 }
 
-/// The pause after a failed `accept`. The usual cause, a lack of descriptors, does not clear at
-/// once.
+/// The delay after a failed `accept`. The usual cause, running out of file descriptors, does not
+/// clear immediately.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Logs failures of `accept`, and backs off after each.

@@ -22,12 +22,13 @@ const TYPE_PTR: u8 = 12;
 const NOERROR: u8 = 0;
 const NXDOMAIN: u8 = 3;
 
-/// Whether the system's "no such name" for a host name is certain, and not an outage of DNS. Blocks.
+/// Whether a "no such name" result for a host name is definitive, rather than caused by a DNS
+/// outage. Blocks.
 pub fn is_name_absent(name: &str) -> bool {
     is_absent(name, TYPE_A)
 }
 
-/// Whether the system's "no such name" for a reverse lookup is certain. Blocks.
+/// Whether a "no such name" result for a reverse lookup is definitive. Blocks.
 pub(crate) fn is_reverse_name_absent(address: IpAddr) -> bool {
     is_absent(&reverse_name(address), TYPE_PTR)
 }

@@ -54,7 +54,7 @@ enum Denial {
     Make,
 }
 
-/// The file or directory whose owner or mode is to be changed.
+/// The file or directory whose owner or mode needs to be changed.
 struct Obstacle {
     path: PathBuf,
     denial: Denial,

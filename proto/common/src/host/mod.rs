@@ -1,5 +1,5 @@
-//! Facts about this host: the owners of files and ports, for the error message of a daemon that
-//! cannot start, and the limits on file descriptors and connections.
+//! Information about the local host: the owners of files and ports, which are reported when a
+//! daemon cannot start, and the limits on file descriptors and connections.
 
 pub mod acceptor;
 pub mod descriptors;

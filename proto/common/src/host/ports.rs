@@ -38,8 +38,9 @@ pub const ZKFC: Daemon = Daemon {
 };
 
 impl Daemon {
-    /// Returns the advice for a host on which Hadoop's daemon still runs. Stopping that daemon at the
-    /// wrong moment interrupts HDFS, so the advice names the precondition instead of the command.
+    /// Returns the advice for a host on which Hadoop's daemon is still running. Stopping that
+    /// daemon at the wrong moment interrupts HDFS, so the advice states the precondition instead of
+    /// giving the command.
     pub fn swap_advice(&self) -> String {
         let precondition = if *self == ZKFC {
             "begin on the standby's host, because stopping the active NameNode's ZKFC causes a \
@@ -57,7 +58,7 @@ impl Daemon {
 pub struct Process {
     /// The PID.
     pub pid: u32,
-    /// Its program and its arguments.
+    /// The program and its arguments.
     command: Vec<String>,
 }
 
@@ -110,12 +111,13 @@ impl Process {
 pub enum PortOwner {
     /// A process that this process may inspect.
     Process(Process),
-    /// A process of which only the user is known.
+    /// A process for which only the owning user is known.
     User(String),
 }
 
 impl PortOwner {
-    /// Finds the owner of the socket that listens on an address, if it can be seen from here.
+    /// Finds the owner of the socket that listens on an address, if the socket is visible to this
+    /// process.
     pub fn of(address: SocketAddr) -> Option<Self> {
         let mut sockets = [tcp(), tcp6()].into_iter().flatten().flatten();
         let found = sockets.find(|socket| {
@@ -171,7 +173,7 @@ pub fn try_bind(address: SocketAddr) -> io::Result<()> {
 /// The reason why an address cannot be bound, and a remedy other than changing the address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Obstacle {
-    /// The process that has the port, if there is one and it can be seen.
+    /// The process that is using the port, if there is one and it is visible.
     pub owner: Option<PortOwner>,
     /// The reason.
     pub reason: String,

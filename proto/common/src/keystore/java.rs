@@ -3,8 +3,8 @@
 //! `sun.security.provider`; `JceKeyStore`, `KeyProtector` and `PBES1Core` of
 //! `com.sun.crypto.provider`.
 //!
-//! Java omits the public half of an elliptic curve key, but `ring` requires it: it is taken from
-//! the certificate.
+//! Java omits the public half of an elliptic curve key. `ring` requires it, so the public key is
+//! taken from the certificate.
 
 use bytes::Buf;
 use cbc::{
@@ -95,8 +95,8 @@ fn recover(protected: &[u8], password: &str) -> Result<Vec<u8>, Problem> {
     unmask(data.as_bytes(), password)
 }
 
-/// The key is XORed with a chain of digests that begins with a salt, and followed by a digest
-/// of its own.
+/// Decrypts a JKS private key. The key is XORed with a chain of digests that is seeded with a salt,
+/// and is followed by a checksum.
 fn unmask(mut sealed: &[u8], password: &str) -> Result<Vec<u8>, Problem> {
     let salt = sealed.split_off(..SHA1_OUTPUT_LEN).ok_or_else(cut_short)?;
     let end = sealed.len().checked_sub(SHA1_OUTPUT_LEN).ok_or_else(cut_short)?;
@@ -156,10 +156,10 @@ const KEY_BYTES: usize = 24;
 /// The highest iteration count that Java accepts.
 const MAX_ROUNDS: u32 = 5_000_000;
 
-/// A text stored under an alias, as by `hadoop credential create`.
+/// A secret that is stored under an alias, for example by `hadoop credential create`.
 #[derive(Clone, Debug)]
 pub struct Secret {
-    /// Its name, in lower case.
+    /// The alias, in lower case.
     pub alias: String,
     protection: Protection,
     sealed: Vec<u8>,
@@ -181,7 +181,7 @@ impl Secret {
         Ok(Self { alias, protection: protection.map_err(damaged)?, sealed })
     }
 
-    /// Decrypts the text with the keystore's password.
+    /// Decrypts the secret with the keystore password.
     pub fn open(&self, password: &str) -> Result<String, Problem> {
         let key = self.protection.open(&self.sealed, password)?;
         String::from_utf8(bytes(&object(&mut &key[..])?, "key")?.to_vec()).map_err(damaged)

@@ -1,5 +1,5 @@
 //! Reads keys and certificates from Java keystores (JKS, JCEKS, PKCS12), which `keytool` writes,
-//! and from PEM files. The format is detected from the content; Java does not insist on the
+//! and from PEM files. The format is detected from the content. Java does not enforce the
 //! configured type either.
 
 mod java;
@@ -34,7 +34,7 @@ const PEM: &[u8] = b"-----BEGIN ";
 /// The contents of a keystore.
 #[derive(Clone, Debug, Default)]
 pub struct KeyStore {
-    /// Keys, each with its certificates, in the order of the file.
+    /// The keys, each with its certificates, in file order.
     pub identities: Vec<Identity>,
     /// Certificates imported as trusted.
     pub imported: Vec<CertificateDer<'static>>,
@@ -48,7 +48,8 @@ pub struct KeyStore {
 pub struct Passwords {
     /// The password of the keystore.
     pub store: Option<String>,
-    /// The password of the keys, if it differs. A PKCS12 keystore has only one password.
+    /// The password of the keys, if it differs from the keystore password. A PKCS12 keystore has
+    /// only one password.
     pub key: Option<String>,
 }
 
@@ -59,7 +60,7 @@ impl KeyStore {
         parsed.map_err(|problem| KeyStoreError { path: path.to_owned(), problem })
     }
 
-    /// Reads an identity that is in two PEM files.
+    /// Reads an identity from two PEM files.
     pub fn read_pem_pair(certificate: &Path, key: &Path) -> Result<Self, KeyStoreError> {
         let failed = |path: &Path, problem| KeyStoreError { path: path.to_owned(), problem };
         let mut both = read(certificate).map_err(|problem| failed(certificate, problem))?;
@@ -80,8 +81,8 @@ impl KeyStore {
         }
     }
 
-    /// The certificates that a truststore trusts: the imported ones, and those of its own keys
-    /// (`TrustStoreUtil`).
+    /// Returns the certificates that are trusted when this keystore is used as a truststore: the
+    /// imported certificates, and the certificates of its own keys (`TrustStoreUtil`).
     pub fn trusted(&self) -> impl Iterator<Item = &CertificateDer<'static>> {
         self.imported.iter().chain(self.identities.iter().filter_map(|owner| owner.chain.first()))
     }
@@ -124,7 +125,7 @@ impl Clone for Identity {
 pub struct KeyStoreError {
     /// The file.
     pub path: PathBuf,
-    /// The reason why it cannot be read.
+    /// Why the file cannot be read.
     pub problem: Problem,
 }
 
@@ -134,7 +135,7 @@ pub enum Problem {
     /// The file cannot be read.
     #[error("{0}")]
     Read(#[from] io::Error),
-    /// The file has none of the supported formats.
+    /// The file is not in any supported format.
     #[error("unknown format: expected a JKS, JCEKS or PKCS12 keystore, or a PEM file")]
     Unknown,
     /// The format is known, but the content is invalid.
@@ -181,7 +182,7 @@ fn is_encrypted(content: &[u8]) -> bool {
     String::from_utf8_lossy(content).contains("ENCRYPTED")
 }
 
-/// Parses the format that `keytool` writes since Java 9, and `openssl pkcs12 -export`.
+/// Parses PKCS12, which is written by `keytool` since Java 9 and by `openssl pkcs12 -export`.
 fn parse_pkcs12(content: &[u8], passwords: &Passwords) -> Result<KeyStore, Problem> {
     // If no password is configured, try the empty password, which some truststores use.
     let password = passwords.store.as_deref().unwrap_or_default();
@@ -269,7 +270,7 @@ mod tests {
             assert!(store.identities.is_empty());
             assert_eq!(store.trusted().collect::<Vec<_>>(), [certificate]);
         }
-        // Java trusts the owner of a key in a truststore too.
+        // Java also trusts the certificate of a private key in a truststore.
         assert_eq!(owner.trusted().collect::<Vec<_>>(), [certificate]);
         // The certificates of a JKS are not encrypted.
         let open = KeyStore::parse(TRUST_JKS, &Passwords::default()).unwrap();

@@ -18,8 +18,8 @@ const TC_ENDBLOCKDATA: u8 = 0x78;
 pub(super) struct ByteFields<'a>(Vec<(&'a [u8], &'a [u8])>);
 
 impl<'a> ByteFields<'a> {
-    /// Takes a stream with one object from the front of `rest`. Returns `None` if the stream is
-    /// malformed, or if the object has fields of other types.
+    /// Consumes a stream that contains one object from the start of `rest`. Returns `None` if the
+    /// stream is malformed, or if the object has fields of other types.
     pub(super) fn read(rest: &mut &'a [u8]) -> Option<Self> {
         *rest = rest.strip_prefix(&STREAM_HEADER)?.strip_prefix(&[TC_OBJECT])?;
         let mut fields = Vec::new();

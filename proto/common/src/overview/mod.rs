@@ -1,8 +1,9 @@
-//! The overview of a cluster in its released form: the format of `/overview.json`, and the page that shows
-//! it. A verdict says how many more failures each nameservice survives, and what to do next.
+//! The released form of the cluster overview: the format of `/overview.json`, and the page that
+//! displays it. A verdict says how many more failures each nameservice can tolerate, and what to do
+//! next.
 //!
-//! Serve an [`Overview`] with [`Response::page`] and [`Response::data`]. The daemons themselves work with
-//! a private cluster model, and convert it to these types. Nothing here does I/O.
+//! Serve an [`Overview`] with [`Response::page`] and [`Response::data`]. The daemons themselves use
+//! a private cluster model, and convert it to these types. This module does no I/O.
 
 mod model;
 mod reports;

@@ -1,5 +1,5 @@
-//! The format of `/overview.json`, as released. New facts go into the cluster model, and from there into
-//! additional keys.
+//! The released format of `/overview.json`. New information is added to the cluster model instead,
+//! and appears in the JSON under additional keys.
 
 use std::collections::BTreeMap;
 
@@ -23,10 +23,10 @@ pub struct Overview {
     pub silent: Vec<SilentSource>,
     /// The ensemble that all nameservices share.
     pub zookeeper: ZooKeeper,
-    /// The nameservices, in the order of the configuration.
+    /// The nameservices, in configuration order.
     pub nameservices: Vec<Nameservice>,
-    /// The lead of other hosts' clocks over this one's, in milliseconds, by the server that
-    /// reported its time.
+    /// How far each server's clock is ahead of the local clock, in milliseconds, for the servers
+    /// that reported their time.
     #[serde(default)]
     pub clocks_ahead_ms: BTreeMap<Text, i64>,
 }
@@ -38,7 +38,7 @@ pub struct ZooKeeper {
     pub voters: Option<u64>,
     /// The number of servers that report a voting role.
     pub voters_up: Option<u64>,
-    /// The number of voters in a majority.
+    /// The number of voters required for a majority.
     pub majority: Option<u64>,
     /// The servers, in the order of `ha.zookeeper.quorum`.
     pub servers: Vec<ZooKeeperServer>,
@@ -51,11 +51,11 @@ pub struct ZooKeeperServer {
     pub address: Text,
     /// `leader`, `follower`, `observer`, `standalone`, `unreachable`, `not serving` or `unknown`.
     pub role: Option<Text>,
-    /// The reason why the server has none of the first four roles.
+    /// Why `role` is not `leader`, `follower`, `observer` or `standalone`.
     pub error: Option<Text>,
     /// The average latency of requests.
     pub latency_avg_ms: Option<f64>,
-    /// The highest latency of a request.
+    /// The maximum request latency.
     pub latency_max_ms: Option<u64>,
 }
 
@@ -67,22 +67,22 @@ pub struct Nameservice {
     /// The verdict. Collectors leave it empty, and [`Overview::judge`] fills it in.
     #[serde(default)]
     pub verdict: Option<Verdict>,
-    /// `nameservice/namenode` of an old active that must be fenced before another takes over.
+    /// An old active NameNode that must be fenced before a takeover, as `nameservice/namenode`.
     pub to_be_fenced: Option<Text>,
     /// The election in ZooKeeper; `None` if it could not be read.
     pub election: Option<Election>,
-    /// The NameNodes, in the order of the configuration.
+    /// The NameNodes, in configuration order.
     pub namenodes: Vec<NameNode>,
-    /// The time for which the active NameNode may be unresponsive before its controller lets
-    /// another NameNode take over.
+    /// How long the active NameNode may be unresponsive before its controller lets another NameNode
+    /// take over.
     pub silence_limit_ms: Option<u64>,
     /// The failover that is under way.
     pub failover: Option<OngoingFailover>,
     /// The JournalNodes.
     pub journal: Journal,
-    /// Past failovers, the latest first.
+    /// Past failovers, most recent first.
     pub failovers: Vec<Failover>,
-    /// The samples of the last hours.
+    /// The samples from the last few hours.
     pub hours: Option<Hours>,
 }
 
@@ -91,7 +91,7 @@ pub struct Nameservice {
 pub struct NameNode {
     /// The NameNode's ID within its nameservice.
     pub id: Text,
-    /// `host:port` of its RPC server.
+    /// `host:port` of the NameNode's RPC server.
     pub address: Text,
     /// The HA state; `None` if the NameNode does not respond or was not polled.
     pub state: Option<NameNodeState>,
@@ -124,7 +124,8 @@ pub struct NameNode {
     pub controller_error: Option<Text>,
     /// Whether the controller is Hadoop's ZKFC.
     pub controller_java: Option<bool>,
-    /// The other controllers' latest tests of fencing this NameNode. A test does not kill it.
+    /// The latest result of each other controller's fencing test against this NameNode. A test does
+    /// not kill the NameNode.
     pub fencing: Vec<FencingTest>,
     /// Whether the controller suspends this NameNode in a network partition, which makes other
     /// fencing unnecessary.
@@ -138,11 +139,11 @@ pub struct NameNode {
 /// The JournalNodes of a nameservice.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Journal {
-    /// The number of nodes that a writer needs.
+    /// The number of nodes required for a write quorum.
     pub needed: Option<u64>,
     /// The highest transaction that is known to be committed.
     pub committed_txid: Option<u64>,
-    /// The nodes, in the order of the configuration.
+    /// The nodes, in configuration order.
     pub nodes: Vec<JournalNode>,
     /// The backup of the namespace, if an archiver has reported to a `journalnode`.
     #[serde(default)]
@@ -152,14 +153,14 @@ pub struct Journal {
 /// One JournalNode.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JournalNode {
-    /// `host:port` of its RPC server.
+    /// `host:port` of the node's RPC server.
     pub address: Text,
     /// The node's state compared with the other nodes; `None` if it was not polled.
     pub state: Option<JournalNodeState>,
     /// The node's own view of its writer: `in-step`, `idle`, `awaiting-writer` or `out-of-step`.
     /// Hadoop's JournalNode does not report it.
     pub standing: Option<Text>,
-    /// The reason why its state is not `ok`.
+    /// Why the node's state is not `ok`.
     pub reason: Option<Text>,
     /// Whether the node is Hadoop's JournalNode.
     pub java: Option<bool>,
@@ -171,11 +172,11 @@ pub struct JournalNode {
     pub sync_p50_micros: Option<u64>,
     /// The 99th percentile of the sync latency over the last minute.
     pub sync_p99_micros: Option<u64>,
-    /// The free space on its disk.
+    /// The free space on the node's disk.
     pub free_bytes: Option<u64>,
-    /// The free space below which the node starts no segment.
+    /// The node refuses to start a segment if its free space is below this threshold.
     pub reserve_bytes: Option<u64>,
-    /// The time of the last batch since the node started.
+    /// When the node last wrote a batch, if it has written one since it started.
     pub last_write_ms: Option<u64>,
     /// The time at which these values were read, if they are not from the current poll.
     #[serde(default)]
@@ -183,7 +184,7 @@ pub struct JournalNode {
     /// The promised epoch. The node rejects writers with a lower epoch.
     #[serde(default)]
     pub promised_epoch: Option<u64>,
-    /// `http://host:port` of its web server, or `https`.
+    /// The URL of the node's web server: `http://host:port` or `https://host:port`.
     #[serde(default)]
     pub web_address: Option<Text>,
 }

@@ -6,7 +6,7 @@ use super::model::{JournalNode, Overview};
 use crate::cluster::{Archive, Hours};
 
 impl Overview {
-    /// The method of `ZKFCProtocol` that returns what a controller collected.
+    /// The method of `ZKFCProtocol` that returns the overview collected by a controller.
     pub const METHOD: &'static str = "getOverview";
 }
 
@@ -23,7 +23,7 @@ pub struct JournalReport {
     pub node: JournalNode,
     /// The node's samples.
     pub hours: Option<Hours>,
-    /// The last report of an archiver.
+    /// The latest report from an archiver.
     #[serde(default)]
     pub archive: Option<Archive>,
 }

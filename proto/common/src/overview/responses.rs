@@ -58,7 +58,7 @@ impl Response {
     }
 }
 
-/// Returns the response for the data of the page.
+/// Returns the response that carries the page's JSON data.
 pub(crate) fn json_response(json: String) -> Response {
     Response { headers: headers("application/json", "default-src 'none'"), body: json.into() }
 }

@@ -29,8 +29,8 @@ pub struct AuthToLocal {
 const RULES_WITHOUT_SECURITY: &str = "RULE:[1:$1] RULE:[2:$1]";
 
 impl AuthToLocal {
-    /// Reads rules. `default_realm` is what the rule `DEFAULT` accepts; empty where Kerberos is
-    /// not configured.
+    /// Parses the rules. `default_realm` is the realm that the `DEFAULT` rule accepts, and is empty
+    /// if Kerberos is not configured.
     pub fn new(
         rules: &str,
         mechanism: Mechanism,
@@ -63,7 +63,8 @@ impl AuthToLocal {
         )
     }
 
-    /// The short name of a principal; a name without host and realm is short already.
+    /// Returns the short name of a principal. A name without a host and a realm is returned
+    /// unchanged.
     pub fn short_name(&self, principal: &str) -> Result<String, NameError> {
         let name = KerberosName::parse(principal)?;
         if name.host.is_none() && name.realm.is_none() {
@@ -116,7 +117,7 @@ struct Substitution {
 }
 
 impl AuthRule {
-    /// Reads rules separated by white space, or by nothing.
+    /// Parses a list of rules. Whitespace between the rules is optional.
     fn parse_all(text: &str) -> Result<Vec<AuthRule>, SecurityError> {
         let mut rules = Vec::new();
         let mut rest = text.trim();
@@ -128,9 +129,9 @@ impl AuthRule {
         Ok(rules)
     }
 
-    /// The name that the rule makes of a principal, or `None` if it does not apply. `parts` are the
-    /// realm, the service and the host, if there is one. `simple_only`: refuse names with `/` or
-    /// `@`.
+    /// Returns the name to which the rule maps a principal, or `None` if the rule does not apply.
+    /// `parts` holds the realm, the service and, if present, the host. If `simple_only` is set,
+    /// names that contain `/` or `@` are rejected.
     fn apply(
         &self,
         parts: &[&str],
@@ -179,7 +180,7 @@ impl Substitution {
     }
 }
 
-/// `format` with `$0`, `$1`, `$2` replaced by the parts.
+/// Replaces `$0`, `$1` and `$2` in `format` with the corresponding parts.
 fn fill(format: &str, parts: &[&str]) -> Result<String, NameError> {
     let mut pieces = format.split('$');
     let mut result = pieces.next().unwrap_or_default().to_owned();
@@ -198,7 +199,7 @@ fn fill(format: &str, parts: &[&str]) -> Result<String, NameError> {
     Ok(result)
 }
 
-/// The first rule of `text`, and what follows it.
+/// Parses the first rule in `text`. Returns the rule and the remaining text.
 fn parse_rule(text: &str) -> Result<(AuthRule, &str), SecurityError> {
     let bad =
         |reason: &str| SecurityError::BadRule { rule: text.to_owned(), reason: reason.to_owned() };
@@ -220,7 +221,7 @@ fn parse_rule(text: &str) -> Result<(AuthRule, &str), SecurityError> {
     Ok((AuthRule { text, rewrite }, rest))
 }
 
-/// `n:format](match)s/from/to/g`, after the opening bracket.
+/// Parses `n:format](match)s/from/to/g`, the part of a rule after the opening bracket.
 fn parse_rewrite(body: &str) -> Result<(Rewrite, &str), String> {
     let (components, rest) = body.split_once(':').ok_or("no ':' after the number of components")?;
     let components = components.parse().map_err(|_| "no number of components after '['")?;

@@ -4,10 +4,10 @@ use thiserror::Error;
 
 use crate::conf::{ConfError, Configuration};
 
-/// A security setting that cannot be used. A daemon that meets one must not start.
+/// An unusable security setting. A daemon must refuse to start if it encounters this error.
 #[derive(Debug, thiserror::Error)]
 pub enum SecurityError {
-    /// A value that cannot be read at all.
+    /// A value cannot be read.
     #[error(transparent)]
     Conf(#[from] ConfError),
     /// `hadoop.security.authentication` is neither `simple` nor `kerberos`.
@@ -22,32 +22,32 @@ pub enum SecurityError {
         /// The value.
         value: String,
     },
-    /// An `auth_to_local` rule that cannot be read.
+    /// An `auth_to_local` rule cannot be parsed.
     #[error("hadoop.security.auth_to_local: bad rule {rule:?}: {reason}")]
     BadRule {
-        /// The rule, or all text from it on.
+        /// The rule, or all the text from the start of the rule.
         rule: String,
-        /// The reason why it cannot be read.
+        /// Why the rule cannot be parsed.
         reason: String,
     },
-    /// A pattern of principals that cannot be read.
+    /// A principal pattern cannot be parsed.
     #[error("{key} = {pattern:?} is not a pattern such as jn/*.example.com@EXAMPLE.COM")]
     BadPattern {
         /// The key.
         key: String,
-        /// Its value.
+        /// The key's value.
         pattern: String,
     },
-    /// `hadoop.rpc.protection` contains an unknown word.
+    /// `hadoop.rpc.protection` contains an unknown protection level.
     #[error(transparent)]
     UnknownProtection(#[from] UnknownProtection),
-    /// Kerberos does not work.
+    /// A Kerberos operation failed.
     #[error(transparent)]
     Kerberos(#[from] KerberosError),
     /// An invalid address range.
     #[error("{key}: {entry:?} is not an address range such as 10.1.0.0/16")]
     BadAddressRange {
-        /// The key whose list holds it.
+        /// The key that contains the entry.
         key: String,
         /// The entry.
         entry: String,
@@ -55,7 +55,7 @@ pub enum SecurityError {
 }
 
 impl SecurityError {
-    /// The key that is to be corrected, if the fault is in a value.
+    /// Returns the key that needs correcting, if the error is about a value.
     pub fn key(&self) -> Option<&str> {
         match self {
             SecurityError::Conf(error) => error.key(),
@@ -73,7 +73,7 @@ impl SecurityError {
     }
 }
 
-/// An unknown word in `hadoop.rpc.protection`.
+/// An unknown protection level in `hadoop.rpc.protection`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("hadoop.rpc.protection: no protection named {0:?}")]
 pub struct UnknownProtection(pub String);
@@ -81,7 +81,7 @@ pub struct UnknownProtection(pub String);
 /// A principal that has no local name. Java: `NoMatchingRule`, `BadFormatString`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NameError {
-    /// More than two components, or empty ones.
+    /// The name has more than two components, or an empty component.
     #[error("Malformed Kerberos name: {0}")]
     Malformed(String),
     /// No rule applies.
@@ -90,43 +90,44 @@ pub enum NameError {
     /// The rule left `/` or `@` in the name.
     #[error("Non-simple name {name} after auth_to_local rule {rule}")]
     NonSimple {
-        /// The name that the rule made.
+        /// The name that the rule produced.
         name: String,
         /// The rule.
         rule: String,
     },
-    /// The rule refers to a component the name does not have, or to none.
+    /// The rule has an invalid component reference, or refers to a component that the name does not
+    /// have.
     #[error("bad format {format:?} in an auth_to_local rule: {parameter:?} is not $0 to ${last}")]
     BadFormat {
         /// The format between the brackets.
         format: String,
         /// The text after the `$`.
         parameter: String,
-        /// Number of the name's last component.
+        /// The index of the name's last component.
         last: usize,
     },
-    /// The right side of the rule's substitution cannot be used.
+    /// The replacement in the rule's substitution is invalid.
     #[error("bad replacement of s/{pattern}/ in an auth_to_local rule: {reason}")]
     BadReplacement {
-        /// The left side.
+        /// The pattern of the substitution.
         pattern: String,
-        /// The reason why the right side is refused.
+        /// Why the replacement is invalid.
         reason: String,
     },
 }
 
-/// The authentication of callers: `hadoop.security.authentication`.
+/// How callers are authenticated: `hadoop.security.authentication`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Authentication {
-    /// Callers claim a name without proof.
+    /// Callers state their user name, which is not verified.
     Simple,
     /// Kerberos.
     Kerberos,
 }
 
 impl Authentication {
-    /// Unlike Java's login code, which reads only the XML files, this honours `-D`: a daemon
-    /// configured as secure must never run insecure.
+    /// Reads the setting. Unlike Hadoop's login code, which reads only the XML files, this function
+    /// honours `-D`, because a daemon that is configured as secure must never run without security.
     pub fn from_configuration(conf: &Configuration) -> Result<Authentication, SecurityError> {
         let value = conf.trimmed("hadoop.security.authentication")?;
         match value.as_deref().unwrap_or("simple").to_ascii_lowercase().as_str() {
@@ -144,7 +145,7 @@ impl Authentication {
         self == Authentication::Kerberos
     }
 
-    /// Java's name of it in messages: `User u (auth:KERBEROS)`.
+    /// Returns the name that Hadoop uses in messages, as in `User u (auth:KERBEROS)`.
     pub fn label(self) -> &'static str {
         match self {
             Authentication::Simple => "SIMPLE",
@@ -159,7 +160,7 @@ pub enum KerberosError {
     /// The cargo feature `kerberos` is off.
     #[error("this binary was built without Kerberos: use one built with the feature `kerberos`")]
     NotBuiltIn,
-    /// A server's principal without a host.
+    /// A server principal has no host component.
     #[error("{principal} has no host: a server's principal has the form jn/_HOST@REALM")]
     NoHost {
         /// The principal.
@@ -176,7 +177,7 @@ pub enum KerberosError {
         /// The system's error.
         source: Arc<io::Error>,
     },
-    /// The keytab has no key of the principal.
+    /// The keytab has no key for the principal.
     #[error("{}: {reason}. `klist -k` on the file lists the principals in the keytab", path.display())]
     NoKey {
         /// The file.
@@ -184,7 +185,7 @@ pub enum KerberosError {
         /// The library's message, which names the principal.
         reason: String,
     },
-    /// No ticket for this process itself.
+    /// This process cannot log in to Kerberos.
     #[error("cannot log in as {principal}: {reason}{}", trouble.advice())]
     Login {
         /// The principal to log in as.
@@ -200,7 +201,7 @@ pub enum KerberosError {
         /// The library's message.
         reason: String,
     },
-    /// No ticket for a server.
+    /// A service ticket for a server cannot be obtained.
     #[error("no ticket for {target}: {reason}{}", trouble.advice())]
     Target {
         /// The server's principal.
@@ -227,7 +228,7 @@ pub enum KerberosCause {
     ClockSkew,
     /// A ticket has expired and could not be renewed.
     Expired,
-    /// Something else.
+    /// Any other cause.
     Other,
 }
 

@@ -11,9 +11,9 @@ use crate::{
     process::{LOOKUP_TIMEOUT, run_with_timeout},
 };
 
-/// The groups of a local user. Java: `GroupMappingServiceProvider`.
+/// Maps a local user to groups. Java: `GroupMappingServiceProvider`.
 pub trait GroupMapping: Send + Sync + std::fmt::Debug {
-    /// Names of the groups; empty for a user the system does not know.
+    /// Returns the user's group names. The list is empty for an unknown user.
     fn groups(&self, user: &str) -> Vec<String>;
 }
 
@@ -49,7 +49,7 @@ impl GroupMapping for SystemGroups {
     }
 }
 
-/// The primary group first, then those that list the user.
+/// Returns the primary group, followed by the groups that list the user as a member.
 fn groups_in_files(user: &str, passwd: &str, group: &str) -> Vec<String> {
     let field = |line: &str, index: usize| line.split(':').nth(index).map(str::to_owned);
     let own_line = passwd.lines().find(|line| line.split(':').next() == Some(user));
@@ -74,7 +74,7 @@ pub struct CachedGroups {
     fixed: BTreeMap<String, Vec<String>>,
     cache: ExpiringCache<String, Vec<String>>,
     ttl: Duration,
-    /// The time for which an empty result is cached.
+    /// How long an empty result is cached.
     negative_ttl: Duration,
 }
 
@@ -112,7 +112,7 @@ impl GroupMapping for CachedGroups {
     }
 }
 
-/// `user1=group1,group2;user2=;`
+/// Parses static mappings of the form `user1=group1,group2;user2=;`.
 fn parse_fixed(text: &str) -> BTreeMap<String, Vec<String>> {
     let entries = text.split(';').map(str::trim).filter(|entry| !entry.is_empty());
     let pairs = entries.map(|entry| entry.split_once('=').unwrap_or((entry, "")));

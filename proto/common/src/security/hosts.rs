@@ -15,8 +15,7 @@ use crate::{conf::trimmed_strings, host::dns::is_reverse_name_absent, process::L
 /// and DNS may be down.
 const REFRESH_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// The time for which a name is cached; a connection must not cost a DNS round trip each
-/// (HDFS-17776).
+/// How long a name is cached. The cache avoids a DNS round trip for every connection (HDFS-17776).
 const NAME_CACHE_TTL: Duration = Duration::from_secs(60);
 
 /// The maximum number of addresses whose names are cached.
@@ -24,14 +23,14 @@ const MAX_CACHED_NAMES: usize = 4096;
 
 /// Forward and reverse resolution of host names.
 pub trait HostNames: Send + Sync + std::fmt::Debug {
-    /// The name of an address; the address itself as text if it has none.
-    /// Java: `DNSDomainNameResolver.getHostnameByIP`.
+    /// Returns the host name of an address, or the address as text if it has no name. Java:
+    /// `DNSDomainNameResolver.getHostnameByIP`.
     fn name_of(&self, address: IpAddr) -> String;
 
-    /// The addresses of a name; empty if it has none.
+    /// Returns the addresses of a host name. The list is empty if the name does not resolve.
     fn addresses_of(&self, name: &str) -> Vec<IpAddr>;
 
-    /// The full name of this host. Java: `SecurityUtil.getLocalHostName`.
+    /// Returns the fully qualified name of this host. Java: `SecurityUtil.getLocalHostName`.
     fn local_name(&self) -> String;
 }
 
@@ -93,7 +92,7 @@ fn reverse_lookup(
     earlier: Option<String>,
 ) -> Option<String> {
     let (sender, result) = mpsc::channel();
-    // A temporary failure drops the sender, as does a thread that cannot start.
+    // The sender is dropped after a temporary failure, or if the thread cannot be started.
     let run = move || match look_up().map_err(|error| error.kind()) {
         Ok(name) => sender.send(Some(name.strip_suffix('.').unwrap_or(&name).to_owned())),
         Err(LookupErrorKind::NoName | LookupErrorKind::NoData) if is_absent() => sender.send(None),
@@ -106,8 +105,8 @@ fn reverse_lookup(
 /// A list of hosts by address, address range or name; `*` alone matches every host, an empty list
 /// matches none.
 ///
-/// Names are resolved once, when the list is read; one that does not resolve is left out with a
-/// warning. Java: `MachineList`. Beyond Java, ranges may be IPv6.
+/// Names are resolved once, when the list is parsed. A name that does not resolve is skipped with a
+/// warning. Java: `MachineList`. Unlike in Hadoop, IPv6 ranges are supported.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MachineList {
     all: bool,
@@ -154,7 +153,7 @@ pub(crate) mod tests {
 
     use super::*;
 
-    /// Names from a table.
+    /// A resolver that is backed by a fixed table.
     #[derive(Debug, Default)]
     pub(in crate::security) struct Names(pub(in crate::security) BTreeMap<String, IpAddr>);
 

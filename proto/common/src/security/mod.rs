@@ -1,13 +1,13 @@
 //! Authorization of callers: Hadoop's principals, their mapping to local names and groups, and
 //! service-level authorization.
 //!
-//! [`ServiceAuthorization`] makes the one decision that a server needs per connection. The rest are
-//! its parts, each usable alone: [`AccessControlList`], [`MachineList`], [`AuthToLocal`],
-//! [`PrincipalPattern`]. System lookups (groups, host names) are behind the traits [`GroupMapping`]
-//! and [`HostNames`].
+//! [`ServiceAuthorization`] makes the single decision that a server needs for each connection. Its
+//! building blocks can also be used on their own: [`AccessControlList`], [`MachineList`],
+//! [`AuthToLocal`] and [`PrincipalPattern`]. System lookups of groups and host names are abstracted
+//! by the traits [`GroupMapping`] and [`HostNames`].
 //!
-//! Java's classes: `ServiceAuthorizationManager`, `AccessControlList`, `MachineList`,
-//! `KerberosName`, `HadoopKerberosName`, `SecurityUtil`, `Groups`.
+//! The corresponding Hadoop classes are `ServiceAuthorizationManager`, `AccessControlList`,
+//! `MachineList`, `KerberosName`, `HadoopKerberosName`, `SecurityUtil` and `Groups`.
 
 mod auth_to_local;
 mod error;

@@ -9,7 +9,7 @@ use crate::conf::{Configuration, Environment};
 /// `KerberosName`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KerberosName {
-    /// First component; the whole text if it is not a principal.
+    /// The first component, or the whole string if it is not a principal.
     pub service: String,
     /// Second component.
     pub host: Option<String>,
@@ -18,8 +18,8 @@ pub struct KerberosName {
 }
 
 impl KerberosName {
-    /// Parses a principal. A text of another form is a plain name, or an error if it contains an
-    /// `@`.
+    /// Parses a principal. Any other string is treated as a plain name, or is an error if it
+    /// contains an `@`.
     pub fn parse(text: &str) -> Result<KerberosName, NameError> {
         match split(text) {
             Some(name) => Ok(name),
@@ -61,8 +61,9 @@ impl fmt::Display for KerberosName {
     }
 }
 
-/// A configured principal, in which `_HOST` may stand for the name of a host: exactly
-/// `service/_HOST@REALM`; anywhere else `_HOST` is text. Java: `SecurityUtil.getServerPrincipal`.
+/// A configured principal in which `_HOST` may be a placeholder for a host name. The placeholder is
+/// recognized only in the form `service/_HOST@REALM`, and is literal text anywhere else. Java:
+/// `SecurityUtil.getServerPrincipal`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PrincipalPattern {
     text: String,
@@ -76,7 +77,7 @@ impl PrincipalPattern {
         PrincipalPattern { text: text.to_owned() }
     }
 
-    /// Whether a host's name is needed.
+    /// Whether the pattern contains the `_HOST` placeholder.
     pub fn has_host_variable(&self) -> bool {
         self.parts().is_some()
     }
@@ -104,7 +105,8 @@ impl PrincipalPattern {
         }
     }
 
-    /// Service and realm, if the text is `service/_HOST@realm`. Java splits at `/` and `@` alike.
+    /// Returns the service and the realm if the pattern is `service/_HOST@realm`. Hadoop treats `/`
+    /// and `@` as equivalent separators.
     fn parts(&self) -> Option<(&str, &str)> {
         let parts: Vec<&str> = self.text.split(['/', '@']).collect();
         match parts.as_slice() {

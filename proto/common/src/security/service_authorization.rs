@@ -11,8 +11,9 @@ use crate::conf::{ConfError, Configuration, java_trim, trimmed_strings};
 
 /// Service-level authorization: may this user call this protocol from this host?
 ///
-/// Off unless `hadoop.security.authorization` is true; then read once from the configuration and,
-/// over it, hadoop-policy.xml. Java: `ServiceAuthorizationManager`, `Server.authorize`.
+/// Disabled unless `hadoop.security.authorization` is true. If enabled, the policy is read once
+/// from the configuration and from hadoop-policy.xml, which takes precedence. Java:
+/// `ServiceAuthorizationManager`, `Server.authorize`.
 #[derive(Debug)]
 pub struct ServiceAuthorization {
     /// `None` if every call is allowed.
@@ -29,7 +30,7 @@ struct Policy {
     blocked: AccessControlList,
     hosts: MachineList,
     blocked_hosts: MachineList,
-    /// The one principal that may call, in a secure cluster.
+    /// The only principal that may call the protocol in a secure cluster.
     client: Option<PrincipalPattern>,
 }
 
@@ -55,15 +56,15 @@ impl ServiceAuthorization {
         Ok(ServiceAuthorization { policies, authentication, names_of_users, groups, hosts })
     }
 
-    /// Whether anything is checked at all.
+    /// Whether authorization is enabled.
     pub fn is_enabled(&self) -> bool {
         self.policies.is_some()
     }
 
-    /// Checks one connection. `user` is the full name as authenticated (`nn/host@REALM`, or just
-    /// `hdfs` without Kerberos), `protocol` the string of the connection context. The error is
-    /// the message of Java's `AuthorizationException`. Blocks where groups or the name of the
-    /// peer must be asked for.
+    /// Authorizes one connection. `user` is the full authenticated name (`nn/host@REALM`, or just
+    /// `hdfs` without Kerberos), and `protocol` is the protocol name from the connection context.
+    /// The error is the message of Hadoop's `AuthorizationException`. Blocks if groups or the
+    /// peer's host name must be looked up.
     pub fn authorize(
         &self,
         user: Option<&str>,
@@ -106,7 +107,7 @@ impl ServiceAuthorization {
     }
 
     /// A caller without a name, or without a matching rule, might be on the blocked list, so it is
-    /// never admitted. Java throws before it checks the lists.
+    /// never admitted. Hadoop throws an exception in this case, before it checks the lists.
     fn lists_admit(&self, policy: &Policy, user: Option<&str>) -> bool {
         let Some(short) = user.and_then(|user| self.names_of_users.short_name(user).ok()) else {
             return false;
@@ -194,9 +195,9 @@ fn hosts_key(acl_key: &str) -> String {
 /// The service-level authorization of one RPC protocol.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ProtocolPolicy {
-    /// The name on the wire: Java's interface.
+    /// The protocol name on the wire, which is the name of the Java interface.
     pub(super) interface: &'static str,
-    /// Key of its access control list.
+    /// The key of the protocol's access control list.
     pub(super) acl_key: &'static str,
     /// The key of the only principal that may call the protocol, if the protocol has one.
     pub(super) client_principal_key: Option<&'static str>,
@@ -275,8 +276,9 @@ pub(super) const HDFS_POLICY: [ProtocolPolicy; 16] = [
     ),
 ];
 
-/// Interfaces a Java daemon can load that are in no policy. Java knows every class on its class
-/// path; these are the ones a Hadoop client could name.
+/// Interfaces that Hadoop's daemons can load but that no policy covers. Those daemons recognize
+/// every class on their class path. This list contains the interfaces that a Hadoop client could
+/// name.
 pub(super) const WITHOUT_POLICY: [&str; 8] = [
     "org.apache.hadoop.hdfs.qjournal.protocolPB.QJournalProtocolPB",
     "org.apache.hadoop.hdfs.qjournal.protocolPB.InterQJournalProtocolPB",
@@ -301,12 +303,12 @@ pub struct AccessControlList {
 pub const ADMINISTRATORS: &str = "dfs.cluster.administrators";
 
 impl AccessControlList {
-    /// The administrators; no user if the key is not set.
+    /// Returns the list of administrators, which admits no user if the key is not set.
     pub fn of_administrators(conf: &Configuration) -> Result<AccessControlList, ConfError> {
         Ok(Self::parse(&conf.string(ADMINISTRATORS)?.unwrap_or_default()))
     }
 
-    /// Any text is a list: users up to the first space, groups after it.
+    /// Parses a list. Any string is valid: users come before the first space, and groups after it.
     pub fn parse(text: &str) -> AccessControlList {
         let (users, groups) = text.split_once(' ').unwrap_or((text, ""));
         let everybody = [users, groups].iter().any(|part| java_trim(part) == "*");

@@ -30,7 +30,7 @@ pub(super) fn plain(name: &X509Name<'_>) -> PlainName {
     attributes.collect()
 }
 
-/// Whether subject and issuer are equal, as in the certificate with which a CA changes its key.
+/// Whether the subject equals the issuer, as in a CA's key rollover certificate.
 pub(super) fn is_self_issued(certificate: &X509Certificate<'_>) -> bool {
     plain(certificate.subject()) == plain(certificate.issuer())
 }
@@ -75,7 +75,7 @@ pub(super) fn allow_common_name(
         .is_none_or(|common| with_host(&common, |host| allow_name(constraints, host)))
 }
 
-/// Calls `check` with a text as an IP address if it is one, and otherwise as a DNS name.
+/// Calls `check` with `text` as an IP address if it parses as one, and otherwise as a DNS name.
 fn with_host(text: &str, check: impl FnOnce(&GeneralName<'_>) -> bool) -> bool {
     match text.parse::<IpAddr>().map(|address| address.to_canonical()) {
         Ok(IpAddr::V4(address)) => check(&GeneralName::IPAddress(&address.octets())),
@@ -84,7 +84,7 @@ fn with_host(text: &str, check: impl FnOnce(&GeneralName<'_>) -> bool) -> bool {
     }
 }
 
-/// Unlike in Java, a wildcard is a DNS name too. Otherwise it would escape the constraints.
+/// Unlike in Java, a wildcard name counts as a DNS name. Otherwise it would bypass the constraints.
 fn is_dns_name(text: &str) -> bool {
     text.split('.').all(|label| {
         label.starts_with(|first| first != '-')

@@ -12,8 +12,8 @@ use x509_parser::asn1_rs::Tag;
 use x509_parser::parse_x509_certificate;
 use x509_parser::{certificate::X509Certificate, extensions::GeneralName, x509::X509Name};
 
-/// Second-level labels under which Hadoop's verifier accepts no wildcard in a country's domain, as in
-/// `*.co.uk`.
+/// Second-level labels of country-code domains under which Hadoop's verifier rejects wildcards, as
+/// in `*.co.uk`.
 const PUBLIC_SECOND_LEVELS: [&str; 14] =
     ["ac", "co", "com", "ed", "edu", "go", "gouv", "gov", "info", "lg", "ne", "net", "or", "org"];
 
@@ -45,7 +45,7 @@ pub struct Names {
     hosts: Vec<String>,
     /// The subjectAltNames that are IP addresses.
     addresses: Vec<IpAddr>,
-    /// The most specific common name of its subject.
+    /// The most specific common name in the certificate's subject.
     common: Option<String>,
 }
 
@@ -69,7 +69,7 @@ impl HostCheck {
 }
 
 impl Names {
-    /// Returns the names in a certificate; `None` if it is damaged.
+    /// Returns the names in a certificate; `None` if the certificate is malformed.
     pub fn read(certificate: &CertificateDer<'_>) -> Option<Self> {
         parse(certificate).ok().map(|parsed| Self::in_certificate(&parsed))
     }
@@ -90,7 +90,7 @@ impl Names {
         Self { common: None, ..self }
     }
 
-    /// Whether only the common name names a host.
+    /// Whether the common name is the only host name in the certificate.
     pub(super) fn are_common_alone(&self) -> bool {
         self.hosts.is_empty() && self.addresses.is_empty()
     }

@@ -31,7 +31,7 @@ const MAX_BETWEEN: usize = 5;
 /// The maximum number of certificates examined for one peer, whose chain may contain cycles.
 const MAX_EXAMINED: u32 = 100;
 
-/// The critical extensions that are checked here, in `constraints` or in `policies`.
+/// The critical extensions that are checked by this module, by `constraints` or by `policies`.
 const KNOWN_EXTENSIONS: [&str; 10] = [
     "2.5.29.15",
     "2.5.29.17",
@@ -87,8 +87,8 @@ struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    /// Looks for the issuer of the last certificate of a path that begins with the peer's own.
-    /// On success, `path` is complete except for the trust anchor.
+    /// Searches for the issuer of the last certificate in `path`, which begins with the peer's
+    /// certificate. On success, `path` is complete except for the trust anchor.
     fn check_above(&self, path: &mut Vec<&'a X509Certificate<'a>>) -> Result<(), CertificateError> {
         let Some(last) = path.last().copied() else { return Err(CertificateError::UnknownIssuer) };
         let issuer = plain(last.issuer());
@@ -162,8 +162,8 @@ fn check_signature(
     check_certificate(signed, &PublicKey::decode(issuer.public_key())?)
 }
 
-/// Checks that a trust anchor may sign certificates. Version 1 cannot express that, and is
-/// accepted.
+/// Checks that a trust anchor may sign certificates. An X.509 version 1 certificate cannot express
+/// this right, and is accepted.
 fn check_anchor(anchor: &X509Certificate<'_>) -> Result<(), CertificateError> {
     if anchor.version() == X509Version::V3 { check_right_to_sign(anchor).map(drop) } else { Ok(()) }
 }

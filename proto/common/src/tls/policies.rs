@@ -1,8 +1,8 @@
 //! Certificate policies (RFC 5280, section 6.1), as Java validates them by default.
 //!
-//! No particular policy is requested, so the only question is whether the policy tree is empty. The
-//! set of policies that its deepest level expects is enough to decide that, and cannot grow
-//! exponentially as the tree can.
+//! No particular policy is requested, so validation only needs to know whether the policy tree is
+//! empty. The set of expected policies at the deepest level is enough to decide that. Unlike the
+//! tree, this set cannot grow exponentially.
 
 use std::collections::HashSet;
 

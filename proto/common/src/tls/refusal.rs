@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rustls::{CertificateError, Error, OtherError};
 use x509_parser::time::ASN1Time;
 
-/// A reason for which `rustls` has no variant. `rustls` formats it with `Debug`.
+/// A rejection reason for which `rustls` has no variant. `rustls` formats it with `Debug`.
 #[derive(derive_more::Debug, thiserror::Error)]
 #[debug("{_0}")]
 #[error("{0}")]

@@ -27,7 +27,7 @@ const RELOAD_MS: i64 = 10_000;
 pub struct SslResource {
     /// The name of the file.
     pub name: String,
-    /// Its content.
+    /// The file's contents.
     pub conf: Configuration,
     prefix: &'static str,
 }
@@ -47,7 +47,7 @@ impl SslResource {
         Ok(own.add_resource(&name)?.then_some(Self { name, conf: own, prefix }))
     }
 
-    /// Creates the resource from the values of these keys in `conf` itself, which Java uses if the
+    /// Creates the resource from the keys in `conf` itself. Hadoop falls back to these keys if the
     /// file does not exist.
     pub fn within(conf: &Configuration, name: String, prefix: &'static str) -> Self {
         Self { name, conf: conf.clone(), prefix }
@@ -59,10 +59,10 @@ impl SslResource {
         Ok(value.filter(|value| !value.is_empty()))
     }
 
-    /// Returns a keystore or a truststore, if one is named.
+    /// Returns the path and passwords of a keystore or a truststore, if one is configured.
     ///
-    /// Both passwords are optional. A credential provider that cannot be read is therefore an error only
-    /// if the store does not open without it.
+    /// Both passwords are optional. An unreadable credential provider is therefore an error only if
+    /// the store cannot be opened without the provider's password.
     pub fn store(&self, kind: &str) -> Result<Option<(PathBuf, Passwords)>, ConfError> {
         let Some(path) = self.value(&format!("{kind}.location"))? else { return Ok(None) };
         let path = PathBuf::from(path);
@@ -117,7 +117,7 @@ pub fn pem_authorities(conf: &Configuration) -> Result<Option<TrustSource>, Conf
     Ok(path.map(|path| TrustSource { path: path.into(), passwords: Passwords::default() }))
 }
 
-/// Returns the interval at which to check for renewed certificates; `None` for never.
+/// Returns the interval at which to check for renewed certificates; `None` disables the check.
 pub fn reload_interval(conf: &Configuration) -> Result<Option<Duration>, ConfError> {
     let millis = conf.long_or(STORES_RELOAD, RELOAD_MS)?;
     Ok(u64::try_from(millis).ok().filter(|millis| *millis > 0).map(Duration::from_millis))
@@ -144,7 +144,7 @@ mod tests {
         store.map(|store| store.unwrap().1).map_err(|error| error.to_string())
     }
 
-    /// The last provider has the password of the keystore, but not that of its key.
+    /// The last provider has the keystore password, but not the key password.
     fn all_providers() -> String {
         format!("{SKIPPED},localjceks://file{DATA}/credentials.jceks")
     }

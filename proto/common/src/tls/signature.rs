@@ -220,7 +220,8 @@ pub(super) fn offered() -> Vec<SignatureScheme> {
     schemes
 }
 
-/// Checks that the owner of a certificate has signed this handshake. TLS 1.3 has no PKCS #1.
+/// Checks that the owner of a certificate has signed this handshake. TLS 1.3 does not allow PKCS #1
+/// signatures.
 pub(super) fn check_handshake(
     certificate: &CertificateDer<'_>,
     message: &[u8],

@@ -21,16 +21,16 @@ use crate::keystore::{Identity, KeyStore, KeyStoreError, Passwords};
 pub enum IdentitySource {
     /// One file: a Java keystore or a PEM file.
     KeyStore {
-        /// Its path.
+        /// The path of the file.
         path: PathBuf,
-        /// The passwords that open it.
+        /// The passwords that open the file.
         passwords: Passwords,
     },
-    /// In two PEM files.
+    /// Two PEM files.
     Pem {
         /// The certificate, followed by any intermediate certificates.
         certificate: PathBuf,
-        /// Its private key.
+        /// The certificate's private key.
         key: PathBuf,
     },
 }
@@ -98,7 +98,7 @@ pub fn first_end(chain: &[CertificateDer<'_>]) -> Option<i64> {
 /// The file with the trusted certificates: a Java truststore, or certificates in PEM.
 #[derive(Clone, Debug)]
 pub struct TrustSource {
-    /// Its path.
+    /// The path of the file.
     pub path: PathBuf,
     /// The passwords of the file. A JKS truststore can be read without a password.
     pub passwords: Passwords,
@@ -119,7 +119,7 @@ impl TrustSource {
 pub struct Trust(Vec<(PlainName, CertificateDer<'static>)>);
 
 impl Trust {
-    /// Returns `None` if no certificate can be trusted.
+    /// Returns `None` if none of the certificates is usable as a trusted certificate.
     fn from_certificates(
         certificates: impl Iterator<Item = CertificateDer<'static>>,
     ) -> Option<Self> {
@@ -131,7 +131,7 @@ impl Trust {
         (!trust.0.is_empty()).then_some(trust)
     }
 
-    /// Returns the system's CA certificates. Java uses the JVM's truststore in this case.
+    /// Returns the system's CA certificates. Hadoop's daemons use the JVM's truststore instead.
     pub fn of_system() -> Result<Self, TlsError> {
         let found = rustls_native_certs::load_native_certs();
         let reasons: Vec<String> = found.errors.iter().map(ToString::to_string).collect();
@@ -152,7 +152,7 @@ impl Trust {
         self.0.iter().filter(move |(name, _)| name == subject).map(|(_, certificate)| certificate)
     }
 
-    /// Returns the subjects, by which a client chooses among its certificates.
+    /// Returns the subjects, which a client uses to choose the certificate that it presents.
     pub(super) fn subjects(&self) -> Vec<DistinguishedName> {
         let subjects = self.0.iter().filter_map(|(_, certificate)| {
             let certificate = parse(certificate).ok()?;
@@ -180,7 +180,7 @@ pub enum TlsError {
     /// A truststore without a trusted certificate.
     #[error("{0}: it contains no certificate that can be trusted")]
     NobodyTrusted(String),
-    /// The key or the certificate is unusable, or they do not match the TLS settings.
+    /// The key or the certificate is unusable, or does not match the TLS settings.
     #[error("{0}")]
     Unusable(String),
 }

@@ -1,4 +1,5 @@
-//! The verdicts of `testdata/cases.txt`, which were compared with those of Java 17.
+//! Checks the expected results in `testdata/cases.txt`, which were compared with the results of
+//! Java 17.
 
 use std::process::Command;
 

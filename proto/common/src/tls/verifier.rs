@@ -25,14 +25,14 @@ pub struct CallerVerifier {
 }
 
 impl CallerVerifier {
-    /// Returns a verifier that demands a certificate.
+    /// Returns a verifier that requires a client certificate.
     pub fn new(trust: Trust) -> Self {
         let subjects = trust.subjects();
         Self { trust, subjects }
     }
 }
 
-/// Checks the chain of a server, and that its certificate names the host.
+/// Validates a server's certificate chain, and checks that the certificate matches the host name.
 pub(crate) fn check_server(
     trust: &Trust,
     (host_check, wildcard): (HostCheck, Wildcard),

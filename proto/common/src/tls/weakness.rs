@@ -16,16 +16,16 @@ const SOON: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 /// The maximum number of weaknesses shown. A truststore may contain hundreds of CAs.
 const MAX_SHOWN: usize = 5;
 
-/// The weaknesses of the certificates of a file.
+/// The weaknesses found in the certificates of one file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Weakness {
-    /// The observations.
+    /// A description of the weaknesses.
     pub found: String,
     /// The remedies.
     pub remedy: String,
 }
 
-/// The use of a certificate.
+/// How a certificate is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Use {
     /// A daemon presents the certificate to its peers.

@@ -21,7 +21,7 @@ pub struct Finding {
     pub subject: String,
     /// The verdict.
     pub verdict: Verdict,
-    /// The observation.
+    /// What the check found.
     pub found: String,
     /// The remedy.
     pub remedy: Option<String>,

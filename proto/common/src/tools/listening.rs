@@ -19,9 +19,9 @@ pub fn check(daemon: Daemon, conf: &Configuration, key: &str, address: SocketAdd
     let found = format!("{address}: {reason}");
     match owner.as_ref().map(|owner| owner.kind(daemon)) {
         Some(Some(Kind::Ours)) => Finding::good(AREA, key, found),
-        // It may be this daemon, started by another user.
+        // The owner of the port may be this daemon, running as another user.
         Some(None) => Finding::unknown(AREA, key, found),
-        // With another port, both daemons would run at the same time.
+        // Do not suggest another port, because both daemons would then run at the same time.
         Some(Some(Kind::Javas)) => Finding::bad(AREA, key, found, remedy),
         _ => {
             let remedy = format!("{remedy}, or change {key}; {}", conf.advice_on(key));

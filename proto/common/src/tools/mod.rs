@@ -39,8 +39,8 @@ impl ToolExit {
         Self::Failed
     }
 
-    /// Returns the outcome of a tool of `program`, and reports an error in writing its output. A
-    /// closed pipe (`| head`) is not reported.
+    /// Returns the outcome of one of `program`'s tools, and reports any error that occurred while
+    /// writing the output. A closed pipe (`| head`) is not reported.
     pub fn of(program: &str, done: io::Result<Self>) -> Self {
         done.unwrap_or_else(|error| {
             if error.kind() != io::ErrorKind::BrokenPipe {
@@ -51,7 +51,7 @@ impl ToolExit {
     }
 }
 
-/// Prints a message of `program` to standard error. Control characters other than newlines are
+/// Prints a message from `program` to standard error. Control characters other than newlines are
 /// escaped.
 pub fn report(program: &str, text: impl Display) {
     let text = crate::logging::without_error_codes(&format!("{program}: {text}"));

@@ -18,7 +18,7 @@ const AREA: &str = "names";
 pub struct Hosts(BTreeMap<String, Vec<String>>);
 
 impl Hosts {
-    /// Adds a use of a host.
+    /// Records that the configuration uses a host for the role `what`.
     pub fn add(&mut self, host: &str, what: impl Into<String>) {
         let (uses, what) = (self.0.entry(host.to_owned()).or_default(), what.into());
         if !uses.contains(&what) {

@@ -13,7 +13,7 @@ const GAP: usize = 2;
 /// The additional indentation of columns that wrap onto the next line.
 const BELOW: usize = 4;
 
-/// The minimum width in which the last column is wrapped next to the others. If less room is left,
+/// The minimum width for wrapping the last column beside the other columns. If less space is left,
 /// the column moves to the next line.
 const ROOM_FOR_TEXT: usize = 24;
 
@@ -61,7 +61,7 @@ pub fn shown(value: Option<impl ToString>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
-/// The place of a column in its row, which may take several lines.
+/// The position of a column in its row. A row may span several lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Place {
     line: usize,

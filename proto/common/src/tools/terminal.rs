@@ -14,9 +14,9 @@ use crate::logging::escape_controls;
 /// The style of a tool's output. The default suits pipes and files: no wrapping and no colours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct OutputStyle {
-    /// The width that tables must fit, in columns of the terminal; `None` for any.
+    /// The maximum width of a table, in terminal columns; `None` means unlimited.
     pub width: Option<usize>,
-    /// Whether states have colours.
+    /// Whether states are shown in colour.
     pub colours: bool,
 }
 
@@ -55,7 +55,7 @@ pub fn columns(terminal: impl AsFd) -> Option<usize> {
     Some(usize::from(size.ws_col)).filter(|columns| *columns > 0)
 }
 
-/// Whether the stream can erase text, as any terminal except a `dumb` one can.
+/// Whether the stream can erase text, which is true of every terminal except a `dumb` one.
 pub fn can_erase(stream: &impl IsTerminal) -> bool {
     stream.is_terminal() && !is_dumb(env::var_os("TERM").as_deref())
 }

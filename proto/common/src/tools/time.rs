@@ -1,25 +1,26 @@
-//! Formats times for operators, always in UTC. Later times are clamped to the end of the year 9999.
+//! Formats times for operators, always in UTC. Times after the year 9999 are clamped to the end of
+//! that year.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ::time::{Date, OffsetDateTime};
 
-/// The last second of the year 9999, since 1970.
+/// The last second of the year 9999, as Unix time.
 const LAST_SECOND: u64 = 253_402_300_799;
 
-/// Milliseconds since 1970, by the clock of this host.
+/// Returns the current time of the local clock, in milliseconds since 1970.
 pub fn now_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Milliseconds since 1970 as `2026-11-25 04:16:07Z`.
+/// Formats milliseconds since 1970 as `2026-11-25 04:16:07Z`.
 pub fn utc(at_ms: u64) -> String {
     let at = calendar(at_ms / 1000);
     format!("{} {}Z", at.date(), clock(at))
 }
 
-/// Milliseconds since 1970 as `2026-11-23 01:32:26.541Z`.
+/// Formats milliseconds since 1970 as `2026-11-23 01:32:26.541Z`.
 pub fn utc_with_ms(at_ms: u64) -> String {
     let at = calendar(at_ms / 1000);
     format!("{} {}.{:03}Z", at.date(), clock(at), at_ms % 1000)

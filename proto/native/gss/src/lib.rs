@@ -4,8 +4,8 @@
 //! only one keytab and one cache of each kind. [`acquire`] uses MIT's extension
 //! `gss_acquire_cred_from`, which takes the names as arguments.
 //!
-//! The contexts of `libgssapi` cannot leave their process. A server that hands over to a new
-//! process exports its contexts with [`ServerContext`].
+//! A `libgssapi` context cannot be transferred to another process. A server that hands over to a
+//! new process exports its contexts with [`ServerContext`].
 
 use std::{
     ffi::{CString, c_int},
@@ -53,8 +53,8 @@ pub enum Source<'a> {
     },
 }
 
-/// Credentials of a principal (`service/host@REALM`), for Kerberos or, if `spnego`, for Kerberos
-/// inside SPNEGO. Initiating may wait for the KDC.
+/// Acquires the credentials of a principal (`service/host@REALM`) for Kerberos or, if `spnego` is
+/// set, for Kerberos inside SPNEGO. Acquiring initiator credentials may block on the KDC.
 pub fn acquire(principal: &str, spnego: bool, source: Source<'_>) -> Result<Cred, Error> {
     let credentials = acquire_raw(&Principal::import(principal, PRINCIPAL_NAME)?, spnego, source)?;
     // SAFETY: the library has just created the credentials, and nothing else owns them.
@@ -106,10 +106,10 @@ fn acquire_raw(
 /// `GSS_KRB5_NT_PRINCIPAL_NAME`, 1.2.840.113554.1.2.2.1.
 const PRINCIPAL_NAME: &[u8] = b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01";
 
-/// `GSS_C_NT_HOSTBASED_SERVICE`, 1.2.840.113554.1.2.1.4. Without a host it stands for all hosts.
+/// `GSS_C_NT_HOSTBASED_SERVICE`, 1.2.840.113554.1.2.1.4. A name without a host matches all hosts.
 const SERVICE_NAME: &[u8] = b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x01\x04";
 
-/// A principal as the library holds it; released when dropped.
+/// A principal name that the library allocated; released when dropped.
 struct Principal(gss_name_t);
 
 impl Principal {
@@ -131,10 +131,10 @@ impl Principal {
         Self(name)
     }
 
-    /// The whole principal, `service/host@REALM`.
+    /// Returns the full principal, `service/host@REALM`.
     fn text(&self) -> Result<String, Error> {
         let (mut minor, mut text) = (0, Buffer::empty());
-        // SAFETY: the name is this value's, and both pointers are to live values.
+        // SAFETY: `self` owns the name, and both pointers are to live values.
         let major = unsafe { gss_display_name(&mut minor, self.0, &mut text.0, ptr::null_mut()) };
         match major {
             GSS_S_COMPLETE => Ok(String::from_utf8_lossy(&text.to_vec()).into_owned()),
@@ -155,7 +155,7 @@ impl Drop for Principal {
     }
 }
 
-/// An object identifier that the library only reads.
+/// Wraps bytes in an OID descriptor, which the library must only read.
 fn oid(bytes: &'static [u8]) -> gss_OID_desc {
     gss_OID_desc { length: bytes.len() as u32, elements: bytes.as_ptr().cast_mut().cast() }
 }
@@ -165,7 +165,7 @@ struct Store {
     texts: Vec<[CString; 2]>,
 }
 
-/// The form that the library reads; it points into a [`Store`].
+/// The C representation of a [`Store`], from which it borrows.
 struct RawStore<'a> {
     elements: Vec<gss_key_value_element_desc>,
     _texts: PhantomData<&'a Store>,
@@ -201,7 +201,7 @@ fn zero_byte() -> Error {
     Error { major: MajorFlags::GSS_S_CALL_BAD_STRUCTURE, minor: 0 }
 }
 
-/// Bytes that the library only reads.
+/// Wraps bytes in a buffer descriptor, which the library must only read.
 fn borrowed(bytes: &[u8]) -> gss_buffer_desc {
     gss_buffer_desc { length: bytes.len(), value: bytes.as_ptr().cast_mut().cast() }
 }
@@ -218,7 +218,8 @@ impl Buffer {
         if self.0.value.is_null() {
             return Vec::new();
         }
-        // SAFETY: the library allocated this many bytes there, and they are not released yet.
+        // SAFETY: the library allocated `length` bytes at this address, and they have not been
+        // released.
         unsafe { slice::from_raw_parts(self.0.value.cast::<u8>(), self.0.length) }.to_vec()
     }
 }
@@ -237,14 +238,15 @@ const ERRORS: OM_uint32 = 0xffff_0000;
 #[derive(Debug)]
 pub struct ServerKeys(gss_cred_id_t);
 
-// SAFETY: credentials are immutable once created, and the library locks its lookups in them.
+// SAFETY: credentials are immutable once created, and the library locks them during lookups.
 unsafe impl Send for ServerKeys {}
 // SAFETY: as for `Send`.
 unsafe impl Sync for ServerKeys {}
 
 impl ServerKeys {
-    /// The keys of a principal (`service/host@REALM`) in a keytab (`FILE:/path`), for Kerberos or,
-    /// if `spnego`, for Kerberos inside SPNEGO. `replay_cache` is `dfl:`, the system's, or `none:`.
+    /// Acquires the keys of a principal (`service/host@REALM`) from a keytab (`FILE:/path`), for
+    /// Kerberos or, if `spnego` is set, for Kerberos inside SPNEGO. `replay_cache` is `dfl:` for
+    /// the system's cache, or `none:`.
     pub fn new(
         principal: &str,
         spnego: bool,
@@ -255,7 +257,7 @@ impl ServerKeys {
         acquire_raw(&principal, spnego, Source::Accept { keytab, replay_cache }).map(Self)
     }
 
-    /// All keys of a service (`HTTP`) in a keytab, whichever host and realm they are for.
+    /// Acquires all keys of a service (`HTTP`) from a keytab, regardless of host and realm.
     pub fn of_service(
         service: &str,
         spnego: bool,
@@ -269,13 +271,13 @@ impl ServerKeys {
 
 impl Drop for ServerKeys {
     fn drop(&mut self) {
-        // SAFETY: the credentials were made for this value alone.
+        // SAFETY: `self` is the sole owner of the credentials.
         unsafe { gss_release_cred(&mut 0, &mut self.0) };
     }
 }
 
-/// The server's side of a security context. Unlike `libgssapi`'s it can continue in another
-/// process.
+/// The server side of a security context. Unlike a `libgssapi` context, it can be resumed in
+/// another process.
 #[derive(Debug)]
 pub struct ServerContext {
     raw: gss_ctx_id_t,
@@ -293,7 +295,7 @@ impl ServerContext {
         Self { raw: ptr::null_mut(), keys: Some(keys), peer: None }
     }
 
-    /// Continues a context that another process has [exported](Self::export).
+    /// Resumes a context that another process has [exported](Self::export).
     pub fn resume(exported: &[u8]) -> Result<Self, Error> {
         Ok(Self { raw: import(exported)?, keys: None, peer: None })
     }
@@ -398,7 +400,7 @@ impl ServerContext {
 
 impl Drop for ServerContext {
     fn drop(&mut self) {
-        // SAFETY: the context is this value's alone; null is allowed.
+        // SAFETY: `self` is the sole owner of the context, and a null context is allowed.
         unsafe { gss_delete_sec_context(&mut 0, &mut self.raw, ptr::null_mut()) };
     }
 }

@@ -103,7 +103,8 @@ nsd1907: WARNING: nn1 is active. The loss of one more JournalNode may stop the s
 "
 }
 
-/// Pins `/overview.json` of every state. `UPDATE_EXPECT=1` writes the files again.
+/// Compares `/overview.json` for every state with a golden file. `UPDATE_EXPECT=1` regenerates the
+/// files.
 #[test]
 fn the_json_of_each_state_matches_its_golden_file() {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/overview");

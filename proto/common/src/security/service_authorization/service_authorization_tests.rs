@@ -94,7 +94,7 @@ fn only_a_journalnode_speaks_interqjournal_in_a_secure_cluster() {
     assert!(ask("nn/nn01.ex@EX.COM", "10.0.0.1").is_err());
 }
 
-/// JN-036. Java's message names the principal although the list refused.
+/// JN-036. Hadoop's message names the principal even though the ACL caused the denial.
 #[test]
 fn lists_hold_in_a_secure_cluster_too() {
     let on = secure(&[(ACL, "hdfs")]);
@@ -153,7 +153,7 @@ fn defaults_apply_where_a_protocol_has_no_key_of_its_own() {
     assert!(on.authorize(Some("hdfs"), Some(QJM), address("10.0.0.2")).is_err());
 }
 
-/// A policy file as Hadoop ships it, with one list narrowed; `-D` beats the file.
+/// Uses the policy file that Hadoop ships, with one list restricted. `-D` overrides the file.
 #[test]
 fn the_policy_file_beside_the_site_files_is_read() {
     let dir = TempDir::new().unwrap();

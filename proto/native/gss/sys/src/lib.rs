@@ -1,8 +1,8 @@
 //! The GSSAPI declarations of the crate `libgssapi-sys`, loaded at run time instead of linked.
 //!
 //! That crate links `libgssapi_krb5.so.2`, so a program would not start on a host without the
-//! library. Here the first call loads the library. If it is missing, calls fail with
-//! `GSS_S_UNAVAILABLE`, and the error text says what to install.
+//! library. This crate loads the library on the first call. If the library is missing, calls fail
+//! with `GSS_S_UNAVAILABLE`, and the error text says what to install.
 //!
 //! The declarations are those that `libgssapi` uses without optional features, and those that
 //! `gss-credentials` adds. Names and values are from MIT's `gssapi.h` and `gssapi_ext.h`; RFC 2744
@@ -169,7 +169,8 @@ type DisplayStatus = unsafe extern "C" fn(
     gss_buffer_t,
 ) -> OM_uint32;
 
-/// Declares each function by its arguments, except the first, which receives the minor status.
+/// Declares each function from its argument list. The list omits the first argument, which receives
+/// the minor status.
 macro_rules! functions {
     ($($name:ident($($argument:ident: $kind:ty),*);)*) => {
         struct Functions {
@@ -184,9 +185,9 @@ macro_rules! functions {
                 // links it.
                 let library = unsafe { Library::new(LIBRARY) }?;
                 Ok(Self {
-                    // SAFETY: the header has this type.
+                    // SAFETY: the type matches the declaration in the C header.
                     gss_display_status: *unsafe { library.get(b"gss_display_status") }?,
-                    // SAFETY: the header has these types.
+                    // SAFETY: the types match the declarations in the C header.
                     $($name: *unsafe { library.get(stringify!($name).as_bytes()) }?,)*
                     _library: library,
                 })
@@ -196,7 +197,7 @@ macro_rules! functions {
         $(
             /// # Safety
             ///
-            /// RFC 2744 says what the arguments have to be.
+            /// The arguments must meet the requirements of RFC 2744.
             pub unsafe fn $name(minor: *mut OM_uint32, $($argument: $kind),*) -> OM_uint32 {
                 match &*FUNCTIONS {
                     // SAFETY: the caller upholds the function's contract.
@@ -334,12 +335,12 @@ functions! {
     gss_release_buffer(buffer: gss_buffer_t);
 }
 
-/// Without the library, the text for every code is the reason. `gss_release_buffer` ignores it
-/// then.
+/// If the library is missing, the text for every code explains why it could not be loaded. In that
+/// case `gss_release_buffer` ignores the buffer.
 ///
 /// # Safety
 ///
-/// RFC 2744 says what the arguments have to be.
+/// The arguments must meet the requirements of RFC 2744.
 pub unsafe fn gss_display_status(
     minor: *mut OM_uint32,
     code: OM_uint32,
