@@ -60,7 +60,7 @@ fn parse_txid(text: &str) -> Option<TxId> {
 }
 
 impl Piece {
-    /// Returns the name of its object.
+    /// Returns the name of the object that stores this piece.
     pub(crate) fn name(&self) -> String {
         let folder = if self.is_finished { EDITS } else { OPEN };
         format!("{folder}{:020}-{:020}.zst", self.first.0, self.last.0)
@@ -78,12 +78,12 @@ impl Piece {
 }
 
 impl Image {
-    /// Returns the name of the object with its content.
+    /// Returns the name of the object that stores the fsimage.
     pub(crate) fn name(&self) -> String {
         self.with(".zst")
     }
 
-    /// Returns the name of the object with its VERSION.
+    /// Returns the name of the object that stores the fsimage's VERSION data.
     pub(crate) fn description(&self) -> String {
         self.with(".json")
     }

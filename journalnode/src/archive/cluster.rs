@@ -27,8 +27,8 @@ use crate::types::TxId;
 
 const NAMENODE_PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol";
 
-/// A change to the namespace waits for the NameNode's lock, which a large deletion can hold for a
-/// long time.
+/// The timeout for file system calls. A namespace change waits for the NameNode's lock, which a
+/// large deletion can hold for a long time.
 const FILE_SYSTEM_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The daemons of a nameservice, and the identities with which to call them.
@@ -45,10 +45,10 @@ pub(crate) struct Cluster {
 /// A NameNode of the nameservice.
 #[derive(Clone)]
 pub(crate) struct ClusterNameNode {
-    /// The NameNode's ID, or else its address.
+    /// The NameNode's ID, or its address if it has no ID.
     pub(crate) name: String,
     pub(crate) configured: NameNodeAddress,
-    /// The possible URLs of its web server.
+    /// The candidate URLs of the NameNode's web server.
     pub(crate) servers: Vec<String>,
     identity: Identity,
 }

@@ -36,7 +36,7 @@ impl Namespace {
         }
     }
 
-    /// Returns the name of its folder in the archive.
+    /// Returns the name of the namespace's folder in the archive.
     pub(crate) fn folder(&self) -> String {
         format!("{}.{}", self.cluster_id, self.namespace_id)
     }

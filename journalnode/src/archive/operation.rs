@@ -69,7 +69,7 @@ impl fmt::Display for Change {
     }
 }
 
-/// The meaning of an operation.
+/// The decoded effects of an operation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Meaning {
     /// The time of the operation, by the clock of the active NameNode. Some operations have no
@@ -105,7 +105,7 @@ impl Bookkeeping {
             CLOSE => {
                 fields.skip(8)?;
                 fields.text()?;
-                // The replication, two times and the block size.
+                // Skip the replication factor, two timestamps and the block size.
                 fields.skip(26)?;
                 let blocks = (0..fields.int()?).map(|_| {
                     let block = (fields.long()?, fields.long()?.try_into().ok()?);

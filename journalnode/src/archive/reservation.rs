@@ -31,7 +31,8 @@ pub(super) fn choose_id(now_ms: u64, highest_id: i64) -> i64 {
     second.saturating_mul(IDS_PER_SECOND)
 }
 
-/// Returns the position of a block ID in its sequence. IDs of block groups count up from the lowest number.
+/// Returns the position of a block ID in its sequence. Block group IDs count up from the most
+/// negative value.
 pub(super) fn sequence_number(block_id: i64) -> i64 {
     block_id & i64::MAX
 }

@@ -41,7 +41,7 @@ mod tests {
             let (txid, written_ms) = (TxId(hour * 10), hour.cast_unsigned() * HOUR_MS);
             catalog.images.push(Image { txid, md5: String::new(), bytes: 1, written_ms });
             let (first, last) = (txid.next(), TxId(txid.0 + 10));
-            // The image after this gap is the only way to the transactions that follow it.
+            // The transactions after this gap can be restored only from the next fsimage.
             if hour != 100 {
                 catalog.add(Piece { first, last, is_finished: true, bytes: 1, written_ms });
             }

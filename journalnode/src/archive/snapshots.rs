@@ -1,4 +1,4 @@
-//! Keeps rolling HDFS snapshots, which are the only thing that protects blocks from a deletion.
+//! Maintains rolling HDFS snapshots. Only a snapshot preserves the blocks of a deleted file.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use tracing::info;
 
 use super::cluster::Cluster;
 
-/// Snapshots with other names are never touched.
+/// The name prefix of the archiver's snapshots. Other snapshots are never touched.
 const NAME_PREFIX: &str = "journalnode-";
 
 /// The snapshots that the operator has requested.
@@ -30,7 +30,7 @@ impl SnapshotPolicy {
         at_ms - at_ms % (self.interval.as_secs().max(1) * 1000)
     }
 
-    /// Creates the snapshots of the present interval, and deletes expired snapshots.
+    /// Creates the snapshots for the current interval, and deletes expired snapshots.
     pub(crate) async fn apply(&self, cluster: &Cluster) -> Result<()> {
         let hdfs = cluster.active().await.context("cannot keep snapshots")?;
         let (name, mut failures) = (snapshot_name(self.slot_ms(now_ms())), Vec::new());
@@ -91,8 +91,9 @@ pub(super) fn time_of(name: &str) -> Option<u64> {
     parse_utc(&format!("{date} {clock}")).filter(|at_ms| snapshot_name(*at_ms) == name)
 }
 
-/// Returns the archiver's snapshots that are older than `keep`, compared with the present one. The clocks
-/// of the archiver and of the NameNode must agree on that, so that one wrong clock deletes nothing.
+/// Returns the archiver's snapshots that are more than `keep` older than the `present` snapshot. A
+/// snapshot must be expired by both the archiver's clock and the NameNode's clock, so that a single
+/// wrong clock cannot cause a deletion.
 fn expired<'a>(
     snapshots: &'a [DirectoryEntry],
     present: &str,

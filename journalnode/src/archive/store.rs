@@ -22,7 +22,8 @@ use crate::fetch::root_cause;
 
 pub(crate) use self::download::Download;
 
-/// A running upload writes to its file more often than this.
+/// The age at which an upload's file counts as abandoned. A running upload writes to its file more
+/// often.
 const ABANDONED_UPLOAD_AGE: Duration = Duration::from_secs(3600);
 
 /// Larger objects are sent as a multipart upload with parts of this size.
@@ -38,7 +39,7 @@ pub(crate) struct Store {
     shown: String,
 }
 
-/// The part that all folders of a store share.
+/// The state shared by all folders of a store.
 #[derive(Debug)]
 struct Location {
     target: String,
@@ -106,7 +107,8 @@ impl Store {
         self.location.downloaded_bytes.load(Relaxed)
     }
 
-    /// Deletes the files that killed uploads have left in a directory. No listing shows them.
+    /// Deletes the temporary files that killed uploads have left in a directory. These files do not
+    /// appear in listings.
     pub(super) fn remove_abandoned_uploads(&self) -> io::Result<()> {
         let Some(directory) = self.backend().directory.clone() else { return Ok(()) };
         remove_abandoned_uploads(&directory.join(self.folder.as_ref()))
@@ -220,7 +222,8 @@ fn remove_abandoned_uploads(directory: &LocalPath) -> io::Result<()> {
     Ok(())
 }
 
-/// The library writes an object as `NAME#NUMBER`, and renames the file at the end.
+/// Whether `name` is an unfinished upload. The library writes to `NAME#NUMBER`, and renames the
+/// file when it is complete.
 fn is_upload(name: &str) -> bool {
     name.rsplit_once('#').is_some_and(|(object, number)| {
         (object.ends_with(".zst") || object.ends_with(".json")) && number.parse::<u32>().is_ok()

@@ -1,4 +1,4 @@
-//! An archive as an archiver writes it, and what is made of it.
+//! Tests of the operations on an archive that is laid out as an archiver writes it.
 
 use std::fs;
 use std::path::Path;
@@ -53,7 +53,7 @@ impl Archive {
         self.timeline.put(&image.description(), namespace).await.unwrap();
     }
 
-    /// Adds edits of one deletion each second, so that the time tells the transaction.
+    /// Adds edits with one deletion per second, so that each timestamp identifies a transaction.
     async fn add_edits(&self, first: i64, last: i64, is_finished: bool) {
         let piece =
             Piece { first: TxId(first), last: TxId(last), is_finished, bytes: 0, written_ms: 0 };
@@ -142,7 +142,8 @@ fn deletion(txid: i64) -> Vec<u8> {
     encode_op(2, TxId(txid), &body)
 }
 
-/// Returns the ranges of the edits in a NameNode's directory, each checked as a peer's segment is.
+/// Returns the transaction ranges of the segments in a NameNode directory. Each segment is verified
+/// like a segment fetched from a peer.
 fn edits(directory: &Path) -> Vec<(i64, i64)> {
     let mut found: Vec<_> = fs::read_dir(directory.join("current"))
         .unwrap()
@@ -242,7 +243,7 @@ async fn a_time_is_restored_exactly_or_refused() {
     let archive = Archive::whole().await;
     archive.add_image(50, b"fifty").await;
     archive.add_edits(51, 60, true).await;
-    // A `chmod` has no time.
+    // A `chmod` has no timestamp.
     let piece =
         Piece { first: TxId(61), last: TxId(61), is_finished: false, bytes: 0, written_ms: 0 };
     let mut writer =
@@ -378,7 +379,7 @@ async fn undone_deletion_is_omitted_or_becomes_a_rename_if_its_path_is_reused() 
         restorer.restore(Target::Newest, Some(TxId(25)), directory.path()).await.unwrap();
     assert_eq!((restored.last, restored.warnings), (TxId(36), vec![]));
     let current = directory.path().join("current");
-    // The image of transaction 30 has the deletion.
+    // The fsimage at transaction 30 already includes the deletion.
     assert!(current.join("fsimage_0000000000000000010").exists());
     assert_eq!(edits(directory.path()), [(11, 20), (21, 30), (31, 33), (34, 36), (37, 41)]);
     let segment = current.join("edits_0000000000000000021-0000000000000000030");

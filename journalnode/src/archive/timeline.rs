@@ -100,7 +100,7 @@ impl Timeline {
         self.prune_earlier_timelines(oldest_ms).await
     }
 
-    /// Deletes the fsimages that only make a restore a little faster.
+    /// Deletes surplus fsimages, which would only make a restore slightly faster.
     pub(crate) async fn thin_out_images(&mut self, now_ms: u64) -> Result<()> {
         for image in surplus_images(&self.catalog, now_ms) {
             match self.namespace(&image).await {
@@ -135,7 +135,7 @@ impl Timeline {
         Ok(())
     }
 
-    /// `pieces` are in the order of the catalog.
+    /// Deletes `pieces`, which must be in catalog order.
     async fn remove(&mut self, pieces: Vec<Piece>) -> Result<()> {
         let mut removed = pieces.iter().peekable();
         self.catalog.pieces.retain(|piece| removed.next_if_eq(&piece).is_none());

@@ -19,7 +19,7 @@ use crate::storage::{DownloadFile, JournalFiles, StorageError};
 use crate::throttle::Throttle;
 use crate::types::{SegmentFile, TxId};
 
-/// The maximum size of an error page that is read, in bytes.
+/// The maximum number of bytes to read from an error page.
 const MAX_PAGE_BYTES: usize = 64 * 1024;
 
 /// Hadoop sends this header if it has a digest of the file (`TransferFsImage.MD5_HEADER`).
@@ -51,7 +51,7 @@ impl SegmentFetcher {
         Self { client, io_timeout, throttle, reserve_bytes: 0, stopping }
     }
 
-    /// Uses these credentials.
+    /// Sets the credentials with which to authenticate to peers.
     #[must_use]
     pub fn with_credentials(self, credentials: &Credentials) -> Self {
         Self { client: HttpClient::new(self.io_timeout, credentials), ..self }
@@ -291,7 +291,7 @@ pub enum FetchError {
         /// The reason phrase.
         reason: String,
     },
-    /// Without a length, a truncated transfer looks like a complete one.
+    /// The response has no `Content-Length`, so a truncated transfer could not be detected.
     #[error("Content-Length header is not provided by the server when trying to fetch {url}")]
     NoContentLength {
         /// The requested URL.
@@ -323,7 +323,7 @@ pub enum FetchError {
         /// Bytes announced by the peer.
         advertised: u64,
     },
-    /// The bytes differ from those that were sent.
+    /// The digest of the received data differs from the digest that the peer announced.
     #[error("File {url} has digest {computed}, advertised was {advertised}")]
     Digest {
         /// The requested URL.

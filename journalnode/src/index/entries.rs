@@ -1,4 +1,4 @@
-//! The typed entries of the index: each kind with its keys and its value.
+//! The typed entries of the index, with the keys and the value of each kind.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -84,7 +84,7 @@ impl Entries {
         known.map_or(Ok(()), |known| self.write_known(journal, &known))
     }
 
-    /// Whether this is the only reference to the store.
+    /// Whether this is the only remaining reference to the store.
     pub(super) fn is_last(&self) -> bool {
         Arc::strong_count(&self.0) == 1
     }
@@ -116,7 +116,7 @@ impl Entries {
     }
 }
 
-/// Converts a time to its stored form: milliseconds of the Unix epoch.
+/// Converts a time to its stored form: milliseconds since the Unix epoch.
 pub(super) fn to_millis(time: SystemTime) -> u64 {
     let since_epoch = time.duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)

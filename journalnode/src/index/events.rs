@@ -36,7 +36,7 @@ impl Entries {
         self.0.write(batch)
     }
 
-    /// Returns a part of a history, newest last.
+    /// Returns part of a journal's history, newest last.
     pub(super) fn events(
         &self,
         journal: &JournalId,
@@ -51,7 +51,7 @@ impl Entries {
         self.messages((keys.event(from), keys.events().1), query.limit, read)
     }
 
-    /// Numbers begin with 1.
+    /// Returns the next sequence number. The first event is number 1.
     fn next_seq(&self, keys: &Keys) -> Result<u64, StoreError> {
         let (from, to) = keys.events();
         let last = self.0.last(&from, &to)?;
@@ -117,7 +117,7 @@ impl StoredEvent {
         Self { kind, first: first.0, last: last.0, ..self }
     }
 
-    /// Returns the decoded event; `None` for a kind that only a newer build has.
+    /// Returns the decoded event; `None` for a kind that only a newer build knows.
     pub(super) fn event(self, seq: u64, journal: &JournalId) -> Option<HistoryEvent> {
         use HistoryKind as K;
         let (epoch, first, last) = (Epoch(self.epoch), TxId(self.first), TxId(self.last));

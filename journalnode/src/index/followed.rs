@@ -87,7 +87,7 @@ impl IndexedJournal {
         self.missing.len()
     }
 
-    /// Returns the number of segments with which the history began. Later calls return `None`.
+    /// Returns the number of segments from which the history was seeded. Later calls return `None`.
     pub(crate) fn take_seeded(&mut self) -> Option<usize> {
         self.seeded.take()
     }
@@ -124,7 +124,7 @@ impl IndexedJournal {
         Ok(())
     }
 
-    /// Returns the segments in progress.
+    /// Lists the journal's segments again, and returns the in-progress segments.
     fn relist(
         &mut self,
         context: IndexContext<'_>,
@@ -218,7 +218,7 @@ impl IndexedJournal {
         let (id, entries) = (journal.id(), context.entries);
         let (first, last) = segment.bounds();
         let opened = journal.files().open_segment(segment)?;
-        // Standbys are about to read the newest segment.
+        // Standby NameNodes are about to read the newest segment.
         let file = if Some(segment) == self.newest {
             PacedFile::cached(opened.file.as_ref(), context.pace)
         } else {

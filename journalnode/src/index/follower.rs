@@ -26,7 +26,7 @@ use crate::types::JournalId;
 /// The interval at which every journal is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The longest interval while no journal changes. Each check wakes two threads.
+/// The maximum polling interval while no journal changes. Each poll wakes two threads.
 const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The journals of a process, and the index that covers them.
@@ -34,7 +34,7 @@ pub trait Journals: Debug + Send + Sync {
     /// Returns the index to fill.
     fn index(&self) -> &Index;
 
-    /// Returns the journals that are loaded now.
+    /// Returns the currently loaded journals.
     fn loaded(&self) -> Vec<Arc<Journal>>;
 }
 
@@ -48,7 +48,7 @@ pub struct Follower {
 }
 
 impl Follower {
-    /// Creates a follower that does nothing before [`run`](Self::run).
+    /// Creates a follower that is inactive until [`run`](Self::run) is called.
     pub fn new(journals: Arc<impl Journals + 'static>) -> Self {
         let index = journals.index().clone();
         let pace = Arc::new(ReadPace::new(index.0.options.bandwidth));
@@ -93,7 +93,7 @@ impl Follower {
         self.stopping.cancel();
     }
 
-    /// Waits for the next check. History events are not delayed further on an idle node.
+    /// Waits for the next poll. On an idle node, a queued history event ends the wait early.
     async fn await_next_poll(&self, idleness: &mut Idleness) {
         let summaries = self.journals.loaded().iter().map(|journal| journal.summary()).collect();
         let interval = idleness.next_interval(summaries, Instant::now());
@@ -142,7 +142,7 @@ struct IndexLoop {
 }
 
 impl IndexLoop {
-    /// Checks once. Returns whether there is more to do at once.
+    /// Polls the journals once. Returns whether more work is ready immediately.
     fn update(&mut self) -> bool {
         let Some(entries) = self.store.entries() else { return false };
         let updated = self.follow(&entries);

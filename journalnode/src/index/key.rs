@@ -36,7 +36,7 @@ pub(super) type KeyRange = (Vec<u8>, Vec<u8>);
 impl Keys {
     pub(super) fn new(journal: &JournalId) -> Self {
         let name = journal.as_str().as_bytes();
-        // An id has at most 255 bytes.
+        // A journal ID is at most 255 bytes long.
         let len = u8::try_from(name.len()).unwrap_or(u8::MAX);
         Self([&[JOURNAL, len], name].concat())
     }
@@ -81,7 +81,7 @@ impl Keys {
         between(&self.kind(Kind::Record))
     }
 
-    /// Returns the range of all keys except the history's.
+    /// Returns the range of all keys except the history keys.
     pub(super) fn files(&self) -> KeyRange {
         (self.kind(Kind::Known), self.kind(Kind::Event))
     }
@@ -131,13 +131,13 @@ pub(super) fn finished(key: &[u8]) -> Option<SegmentFile> {
     Some(SegmentFile::finalized(first, last))
 }
 
-/// Returns the segment and the transaction of a key of [`Keys::position`].
+/// Returns the segment and the transaction encoded in a key from [`Keys::position`].
 pub(super) fn position(key: &[u8]) -> Option<(TxId, TxId)> {
     let (rest, txid) = split_txid(key)?;
     Some((split_txid(rest)?.1, txid))
 }
 
-/// Returns the last number of a key as a transaction.
+/// Decodes the last number in a key as a transaction ID.
 pub(super) fn last_txid(key: &[u8]) -> Option<TxId> {
     split_txid(key).map(|(_, txid)| txid)
 }
@@ -159,7 +159,8 @@ fn ordered(txid: TxId) -> u64 {
 
 const SIGN: u64 = 1 << 63;
 
-/// Returns the range of all keys with this prefix, which must not consist of 0xFF alone.
+/// Returns the range of all keys with this prefix. The prefix must not consist entirely of 0xFF
+/// bytes.
 fn between(prefix: &[u8]) -> KeyRange {
     let mut end = prefix.to_vec();
     while let Some(last) = end.pop() {

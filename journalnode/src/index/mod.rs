@@ -1,5 +1,5 @@
-//! The index: results of reading the journals' files, kept so that they need not be read again, and
-//! the history of the journals.
+//! The index caches the results of reading the journals' files, so that the files need not be read
+//! again. It also stores the history of the journals.
 //!
 //! The index follows the journals in the background, so no journal waits for it or is affected by
 //! its failure. It can be deleted at any time, because the code that follows the files also
@@ -60,12 +60,12 @@ impl Index {
         self.0.state()
     }
 
-    /// Returns the remaining time of the rebuild under way, if it is known.
+    /// Returns the estimated time left in the current rebuild, if known.
     pub fn rebuild_left(&self) -> Option<Duration> {
         self.0.rebuild_left().filter(|_| matches!(self.state(), IndexState::Rebuilding { .. }))
     }
 
-    /// Returns the present state of the index.
+    /// Returns the current status of the index.
     pub fn status(&self) -> IndexStatus {
         let (entries, counters) = (self.0.entries(), &self.0.counters);
         IndexStatus {
@@ -82,14 +82,14 @@ impl Index {
     }
 
     /// Returns the newest position at or before a transaction from which a scan of its segment may
-    /// start. Reads the index: blocks the thread.
+    /// start. Blocks the thread while it reads the index.
     pub fn position(&self, journal: &JournalId, txid: TxId) -> Option<Position> {
         let found = self.with_entries(|entries| entries.position(journal, txid)).ok().flatten();
         self.0.counters.count_lookup(found)
     }
 
-    /// Returns the point up to which the segment in progress that starts with `first` was read and
-    /// found good. Answers from memory.
+    /// Returns how far the in-progress segment that starts at `first` has been read and validated.
+    /// The lookup is served from memory.
     pub fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint> {
         self.0.counters.count_lookup(self.0.checkpoint(journal, first))
     }
@@ -102,7 +102,8 @@ impl Index {
         }
     }
 
-    /// Returns a part of a journal's history, newest last. Reads the index: blocks the thread.
+    /// Returns part of a journal's history, newest last. Blocks the thread while it reads the
+    /// index.
     pub fn history(
         &self,
         journal: &JournalId,
@@ -203,7 +204,7 @@ pub struct IndexStatus {
     pub misses: u64,
     /// The number of rebuilds from scratch since the process started.
     pub rebuilds: u64,
-    /// Events that were not recorded, because too many came at once or there was no index.
+    /// The number of events dropped because the queue was full or the index was unavailable.
     pub events_dropped: u64,
 }
 
@@ -226,7 +227,7 @@ pub enum IndexState {
 }
 
 impl IndexState {
-    /// Returns one word, for logs and metrics.
+    /// Returns the name of the state, for logs and metrics.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Off(_) => "off",

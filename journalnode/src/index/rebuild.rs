@@ -1,4 +1,4 @@
-//! The progress of an index that has many segments to read.
+//! Tracks the progress of an index rebuild.
 
 use std::time::{Duration, Instant};
 
@@ -10,10 +10,10 @@ use super::IndexState;
 /// If fewer segments than this are missing, they are read without logging progress.
 const MANY: u64 = 8;
 
-/// The time until progress is first logged: most rebuilds are complete by then.
+/// The delay before the first progress message. Most rebuilds finish sooner.
 const FIRST_REPORT_DELAY: Duration = Duration::from_secs(10);
 
-/// The interval of the later progress messages.
+/// The interval between subsequent progress messages.
 const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The progress in reading the segments that were missing when the index was opened.

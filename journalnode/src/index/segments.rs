@@ -65,7 +65,7 @@ impl Entries {
         self.0.write(batch)
     }
 
-    /// Returns the point up to which each segment in progress was read, by its first transaction.
+    /// Returns how far each in-progress segment has been read, keyed by its first transaction.
     pub(super) fn checkpoints(
         &self,
         journal: &JournalId,
@@ -205,7 +205,7 @@ impl StoredRecord {
         }
     }
 
-    /// `None` if the digest is not valid.
+    /// Decodes the record. Returns `None` if the digest is invalid.
     pub(crate) fn record(&self, file: SegmentFile) -> Option<SegmentRecord> {
         Some(SegmentRecord {
             first: file.first,

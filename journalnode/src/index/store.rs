@@ -1,4 +1,4 @@
-//! Ordered keys and values: in RocksDB, or in memory.
+//! An ordered key-value store, backed by RocksDB or by memory.
 
 #[cfg(any(test, not(feature = "rocksdb")))]
 mod memory;
@@ -27,9 +27,9 @@ pub(super) trait Store: Debug + Send + Sync {
     fn last(&self, from: &[u8], through: &[u8]) -> Result<Option<Pair>, StoreError>;
     /// Applies a batch atomically.
     fn write(&self, batch: Batch) -> Result<(), StoreError>;
-    /// Returns its approximate size, in bytes.
+    /// Returns the approximate size of the store, in bytes.
     fn size_bytes(&self) -> u64;
-    /// Returns its approximate number of keys.
+    /// Returns the approximate number of keys in the store.
     fn keys(&self) -> u64;
 }
 
@@ -52,7 +52,7 @@ pub(super) fn open(directory: &Path) -> Result<Arc<dyn Store>, StoreError> {
 /// A file that exists unless the store was deleted while it was open.
 pub(super) const MARK: &str = "CURRENT";
 
-/// Changes that are made together, in order.
+/// Changes that are applied atomically and in order.
 #[derive(Debug, Default)]
 pub(super) struct Batch(Vec<Change>);
 
@@ -61,9 +61,9 @@ pub(super) struct Batch(Vec<Change>);
 pub(super) enum Change {
     /// Sets the value of a key.
     Put(Vec<u8>, Vec<u8>),
-    /// Removes a key, if it is there.
+    /// Removes a key if it exists.
     Remove(Vec<u8>),
-    /// Removes every key of a range, without its end.
+    /// Removes every key in a range. The range excludes its end.
     RemoveRange(Vec<u8>, Vec<u8>),
 }
 

@@ -55,7 +55,7 @@ impl StoreManager {
         Self { shared, store, aside, retry_at: Instant::now(), logged: None }
     }
 
-    /// Returns the entries, opened now if necessary; `None` if the index is unavailable.
+    /// Returns the entries, opening the store if necessary; `None` if the index is unavailable.
     pub(super) fn entries(&mut self) -> Option<Entries> {
         if let Some(entries) = self.shared.entries() {
             if self.exists_on_disk() {

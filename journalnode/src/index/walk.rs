@@ -17,13 +17,13 @@ pub(crate) struct SegmentWalk<'a> {
     records: Records<'a, PacedFile<'a>>,
     first: TxId,
     at: Option<Checkpoint>,
-    /// The offset of the last position.
+    /// The offset of the last recorded position.
     kept: Option<u64>,
     found: Vec<Position>,
 }
 
 impl<'a> SegmentWalk<'a> {
-    /// `None` if the file's header is missing or unsupported.
+    /// Starts a walk. Returns `None` if the file's header is missing or unsupported.
     pub(crate) fn begin(
         file: &'a PacedFile<'a>,
         first: TxId,
@@ -119,7 +119,7 @@ impl<'a> SegmentWalk<'a> {
 pub(crate) enum IndexFault {
     /// The index failed.
     Store(StoreError),
-    /// An edits file could not be read, which does not affect the others.
+    /// An edits file could not be read. Other files are not affected.
     File(String),
     /// The process is exiting.
     Stopped,

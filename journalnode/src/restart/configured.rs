@@ -1,4 +1,4 @@
-//! The journals that the site files name, each with its NameNodes.
+//! The journals configured in the site files, each with its NameNodes.
 
 use hadoop_common::conf::nameservices::{
     SharedEditsError, internal_nameservices, namenode_rpc_addresses, shared_journal,
@@ -12,7 +12,7 @@ use hadoop_common::journal_nodes::SharedJournal;
 pub(crate) struct ConfiguredJournal {
     pub(crate) nameservice: Option<String>,
     pub(crate) address: SharedJournal,
-    /// The NameNodes that write the journal. Empty if the site files do not show which ones do.
+    /// The NameNodes that write to the journal. Empty if the site files do not identify them.
     pub(crate) namenodes: Vec<HostPort>,
 }
 
@@ -34,8 +34,9 @@ impl ConfiguredJournal {
         Ok(journals.into_iter().map(|(uri, users)| Self::new(conf, uri, &users)).collect())
     }
 
-    /// A key without a suffix applies to every nameservice in `users`, but only one of them can own the
-    /// journal. A roll on another one would be requested without a check of its quorum.
+    /// A key without a suffix applies to every nameservice in `users`, but only one nameservice can
+    /// own the journal. Only the owner's NameNodes are used; otherwise a roll could be requested
+    /// from a nameservice whose quorum was not checked.
     fn new(conf: &Configuration, uri: QuorumJournalUri, users: &[Option<String>]) -> Self {
         let is_owner = |user: &&Option<String>| {
             user.as_deref().is_none_or(|name| own_journal(conf, name).is_ok())

@@ -22,7 +22,8 @@ use crate::node::JournalNode;
 use crate::sync::is_self;
 use crate::types::JournalId;
 
-/// The interval at which a journal that this node did not expect to keep is looked for.
+/// The interval at which to check whether a request has loaded a journal that this node did not
+/// expect to host.
 const LOAD_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The settings for safe restarts.
@@ -30,7 +31,7 @@ const LOAD_POLL_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) struct RestartOptions {
     /// `dfs.journalnode.restart.request-roll`.
     pub(crate) requests_rolls: bool,
-    /// `dfs.journalnode.restart.shutdown-wait`. Zero turns the wait off.
+    /// `dfs.journalnode.restart.shutdown-wait`. Zero disables the wait.
     pub(crate) shutdown_wait: Duration,
 }
 
@@ -51,7 +52,7 @@ struct CoordinatedJournal {
     probe: QuorumProbe,
     namenodes: NameNodes,
     missing: MissingJournal,
-    /// Cancelled when the journal no longer delays the report that the daemon has started.
+    /// Cancelled once this journal no longer delays the daemon's startup notification.
     caught_up: CancellationToken,
 }
 
@@ -83,8 +84,8 @@ impl RestartCoordinator {
         self.options.requests_rolls.then(|| RollRequester::new(probe, namenodes, &self.user))
     }
 
-    /// Requests a roll whenever this node is excluded. After a hand-over the node is still in sync, so
-    /// the start of the process is no reason for a roll.
+    /// Requests a roll whenever the writer excludes this node. After a hand-over the node is still
+    /// in sync, so the process start alone does not trigger a roll.
     pub(crate) async fn request_rolls(&self, is_hand_over: bool) {
         let follow = async |journal: &CoordinatedJournal| {
             let caught_up = journal.caught_up.clone().drop_guard();
@@ -140,7 +141,8 @@ impl RestartCoordinator {
         join_all(checks).await.contains(&true)
     }
 
-    /// Delays a shutdown while it would break a quorum, until `interrupt` completes at the latest.
+    /// Delays a shutdown for as long as it would break a quorum. Returns early if `interrupt`
+    /// completes.
     pub(crate) async fn await_safe_shutdown(&self, interrupt: impl Future<Output = ()>) {
         let is_on = !self.options.shutdown_wait.is_zero();
         let journals = self.with_namenodes().filter(|_| is_on).map(|journal| {
@@ -167,8 +169,8 @@ impl RestartCoordinator {
         join_all(self.journals.iter().map(check)).await.into_iter().flatten().collect()
     }
 
-    /// Whether this node is meant to keep a journal. A node that finds itself in no list, for example
-    /// behind address translation, may be meant to keep any journal.
+    /// Whether this node is expected to host a journal. A node that does not appear in any
+    /// journal's address list, for example because of NAT, may be expected to host any journal.
     async fn is_expected(&self, journal: &CoordinatedJournal) -> bool {
         let lists = self.journals.iter().map(|other| self.is_listed(&other.probe));
         self.is_listed(&journal.probe).await || !join_all(lists).await.contains(&true)

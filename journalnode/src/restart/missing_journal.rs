@@ -8,14 +8,15 @@ use futures_util::stream::FuturesUnordered;
 use super::probe::QuorumProbe;
 use super::quorum::MemberState;
 
-/// Remembers why an unformatted journal is not simply new. A wiped node must not become ready because
-/// its peers are briefly unreachable.
+/// Remembers the evidence that an unformatted journal was lost rather than newly created. This
+/// keeps a wiped node from becoming ready while its peers are briefly unreachable.
 #[derive(Debug, Default)]
 pub(super) struct MissingJournal(Mutex<Option<String>>);
 
 impl MissingJournal {
-    /// Polls the peers of a journal that is not formatted here, and returns the reason why this node is
-    /// not ready. Returns `None` for a new cluster, in which the peers are unformatted or not started.
+    /// Polls the peers of a journal that is not formatted on this node, and returns the reason why
+    /// this node is not ready. Returns `None` for a new cluster, in which the peers are unformatted
+    /// or not started.
     pub(super) async fn check(&self, probe: &QuorumProbe) -> Option<String> {
         let (journal, addresses) = (probe.journal.id(), probe.addresses().await);
         let mut polls: FuturesUnordered<_> =

@@ -1,9 +1,9 @@
 //! Lets JournalNodes restart in any order without aborting the active NameNode.
 //!
 //! After one failed write, a NameNode excludes a JournalNode until the next segment starts
-//! (HDFS-15060). If that leaves no majority, the NameNode aborts. So an excluded node requests a roll
-//! of the edit log, and a node that is stopped waits until the quorum can do without it.
-//! `docs/decisions.md` has the safety argument.
+//! (HDFS-15060). If that leaves no majority, the NameNode aborts. An excluded node therefore
+//! requests a roll of the edit log, and a node that is told to stop waits until the quorum no
+//! longer needs it. See `docs/decisions.md` for the safety argument.
 //!
 //! [`quorum`] and [`schedule`] make the decisions without I/O. [`probe`] and [`namenodes`] poll the
 //! other servers. [`roll_requester`], [`shutdown_guard`] and [`missing_journal`] connect the two.

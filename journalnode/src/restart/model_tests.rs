@@ -11,7 +11,7 @@ use crate::node::ShutdownPhase;
 enum Process {
     Stopped,
     Running(ShutdownPhase),
-    /// The node has decided to exit, and serves until it does.
+    /// The node has decided to exit, but keeps serving until it exits.
     Exiting,
 }
 
@@ -40,7 +40,7 @@ enum Action {
     Roll,
 }
 
-/// A cluster of which some nodes were killed and restarted before the run begins.
+/// A cluster in which some nodes were killed and restarted before the run begins.
 struct Cluster {
     size: usize,
     excluded: usize,
@@ -70,7 +70,8 @@ impl World {
 
     fn poll_next(&mut self, at: usize) {
         let response = self.nodes[self.polls[at].len()];
-        // Only these three kinds of response differ for the poller. Fewer kinds mean fewer states.
+        // The poller distinguishes only these three kinds of response. Merging the rest keeps the
+        // state space small.
         let is_staying = !matches!(response.process, LEAVING | Process::Exiting);
         let process = if is_staying || !response.is_in_sync { RESTARTED.process } else { LEAVING };
         self.polls[at].push(Node { process, ..response });

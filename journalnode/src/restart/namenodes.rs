@@ -1,4 +1,4 @@
-//! Calls the NameNodes of one nameservice: for their roles, and for a roll.
+//! Queries the roles of one nameservice's NameNodes, and requests edit log rolls.
 
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -33,7 +33,7 @@ pub(crate) struct NameNodes {
 pub(crate) enum RollError {
     /// The caller is not an HDFS superuser.
     Denied(String),
-    /// The NameNode has certainly not rolled, and may accept the request later.
+    /// The NameNode definitely did not roll, and may accept the request later.
     Unavailable(String),
     /// The NameNode may have rolled.
     Failed(String),
@@ -56,7 +56,7 @@ struct DatanodeReportRequest {
     kind: i32,
 }
 
-/// The kind of DataNode report that is usually empty.
+/// The DataNode report type to request, chosen because that report is usually empty.
 const DECOMMISSIONING: i32 = 4;
 
 impl NameNodes {

@@ -1,4 +1,4 @@
-//! Polls the JournalNodes of one journal, including Hadoop's.
+//! Polls the JournalNodes of one journal, including Hadoop's JournalNodes.
 
 use std::collections::HashMap;
 use std::sync::atomic::AtomicBool;
@@ -42,7 +42,7 @@ pub(crate) struct QuorumProbe {
     pub(crate) journal: ConfiguredJournal,
     access: ClusterAccess,
     http: HttpClient,
-    /// The scheme and the port of the web server of a node that does not report them.
+    /// The web server scheme and port to assume if a node does not report them.
     default_web_server: (&'static str, u16),
     nodes: Mutex<HashMap<String, Arc<NodeClient>>>,
 }
@@ -51,7 +51,7 @@ struct NodeClient {
     rpc: JournalNodeClient,
     /// The client for manifests, with a longer timeout.
     lister: JournalNodeClient,
-    /// Hadoop's JournalNode logs each call of a method that it does not know.
+    /// Whether the node is Hadoop's JournalNode, which logs every call to an unknown method.
     is_hadoop: AtomicBool,
 }
 
@@ -77,7 +77,8 @@ impl QuorumProbe {
         }
     }
 
-    /// Returns the addresses of all nodes. A group name without an address stands for itself.
+    /// Returns the addresses of all nodes. A group name that does not resolve is returned
+    /// unchanged.
     pub(crate) async fn addresses(&self) -> Vec<HostPort> {
         let address = &self.journal.address;
         address.resolve_apart().await.unwrap_or_else(|_| address.written.clone()).journal_nodes
@@ -113,7 +114,7 @@ impl QuorumProbe {
         join_all(members.into_iter().map(catch_up)).await
     }
 
-    /// Returns what a node says about itself, without a comparison with the others.
+    /// Returns the state that a node reports, without comparing it with the other nodes.
     pub(crate) async fn poll_one(&self, address: &HostPort) -> Member {
         let node = self.client(address);
         let was_hadoop = node.is_hadoop.load(Relaxed);
@@ -149,8 +150,8 @@ impl QuorumProbe {
         let is_hadoop = beans.text("Standing").is_none();
         node.is_hadoop.store(is_hadoop, Relaxed);
         let member = member_of_beans(address, &beans);
-        // For ten seconds after its start, Hadoop's node reports 0 as its last transaction. Its old
-        // in-progress segment must not pass for progress then.
+        // For ten seconds after startup, Hadoop's JournalNode reports 0 as its last transaction.
+        // During that time, its old in-progress segment must not be mistaken for progress.
         if !is_hadoop || member.position.last_txid == 0 {
             return Ok(member);
         }

@@ -11,13 +11,13 @@ use crate::node::ShutdownPhase;
 pub(crate) struct Member {
     pub(crate) address: HostPort,
     pub(crate) state: MemberState,
-    /// `None` for Hadoop's JournalNode and for earlier releases. Those neither announce a shutdown nor
-    /// request rolls.
+    /// The shutdown phase; `None` for Hadoop's JournalNode and for earlier releases, which neither
+    /// announce a shutdown nor request rolls.
     pub(crate) shutdown: Option<ShutdownPhase>,
     pub(crate) position: LogPosition,
 }
 
-/// How far a JournalNode has come. Values that the node did not report are 0.
+/// A JournalNode's position in the edit log. Values that the node did not report are 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LogPosition {
     pub(crate) promised_epoch: u64,
@@ -42,7 +42,7 @@ pub(crate) enum MemberState {
     OutOfService(String),
     #[display("is unreachable: {_0}")]
     Unreachable(String),
-    /// The node runs, but its state could not be read.
+    /// The node is running, but its state could not be read.
     #[display("did not report its state: {_0}")]
     Unknown(String),
 }
@@ -50,17 +50,18 @@ pub(crate) enum MemberState {
 /// What the NameNodes of a nameservice report about their roles.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum WriterState {
-    /// This NameNode is active, and no other one says that it is.
+    /// This NameNode is the only one that reports being active.
     Active(HostPort),
     /// Several NameNodes say that they are active, or a running NameNode does not report its role.
     Uncertain,
-    /// No NameNode that responds is active, but a host is unreachable or none is configured.
+    /// No responding NameNode is active, but either a host is unreachable or no NameNode is
+    /// configured.
     NoneReachable,
     /// Every NameNode is stopped or is not active.
     None,
 }
 
-/// The JournalNodes of one journal at one time.
+/// A snapshot of the JournalNodes of one journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct QuorumState {
     /// The number of configured nodes. `members` may have fewer.
@@ -143,7 +144,8 @@ impl QuorumState {
         self.size / 2 + 1
     }
 
-    /// Whether a majority is in sync and stays so. A node that is leaving does not count itself.
+    /// Whether a majority is in sync and will remain in sync. A node that is leaving does not count
+    /// itself.
     pub(super) fn has_lasting_majority(&self) -> bool {
         self.members.iter().filter(|member| member.is_staying()).count() >= self.majority()
     }

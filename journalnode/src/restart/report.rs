@@ -24,7 +24,7 @@ impl RestartReport {
         Self { accepts_edits: journal.accepts_edits(), shutdown: node.shutdown_phase() }
     }
 
-    /// Returns the JSON of a report with this part.
+    /// Returns a report as JSON, with this part added.
     pub(crate) fn added_to(self, report: &JournalReport) -> String {
         let mut json = json!(report);
         json[KEY] = json!(self);

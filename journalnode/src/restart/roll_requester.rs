@@ -13,8 +13,8 @@ use super::quorum::{QuorumState, WriterState};
 use super::schedule::{RollCheck, RollSchedule};
 use crate::journal::Journal;
 
-/// A NameNode tries to connect to a stopped JournalNode once a second, and the new segment waits in
-/// the queue behind those attempts.
+/// How long to wait for the new segment after a roll. A NameNode tries to connect to a stopped
+/// JournalNode once a second, and the new segment is queued behind those attempts.
 const NEW_SEGMENT_TIMEOUT: Duration = Duration::from_secs(3);
 const NEW_SEGMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -151,7 +151,7 @@ async fn needs_roll(journal: &Arc<Journal>) -> bool {
     if status.out_of_service.is_some() || journal.accepts_edits() {
         return false;
     }
-    // The disk may hang.
+    // Check on a blocking thread, because the disk may hang.
     spawn_blocking(move || status.full_disk().is_none()).await.unwrap_or(false)
 }
 

@@ -4,11 +4,12 @@
 
 use std::time::Duration;
 
-/// A roll holds the NameNode's write lock, so a node with a bad disk must not request many.
+/// The initial back-off. A roll holds the NameNode's write lock, so a node with a bad disk must not
+/// request rolls too often.
 const FIRST_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(120);
 
-/// The interval between two checks that found a roll impossible.
+/// The initial delay before retrying after a check has found that a roll is impossible.
 const FIRST_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -23,14 +24,14 @@ pub(super) enum RollCheck {
     Requested,
 }
 
-/// The times of one journal's requests.
+/// The schedule of one journal's roll requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct RollSchedule {
     /// The time of the next check; `None` until there is a sign that the node is excluded.
     check_at: Option<Duration>,
     retry_interval: Duration,
     last_request: Option<Duration>,
-    /// The time that must pass after the last request.
+    /// The minimum delay between the last request and the next.
     backoff: Duration,
 }
 

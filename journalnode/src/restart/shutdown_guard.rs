@@ -1,7 +1,8 @@
 //! Delays the shutdown of this node while the shutdown would break a quorum.
 //!
-//! The node announces that it is leaving, and only then polls its peers. Of two nodes that stop
-//! together, the later one therefore sees the other's announcement or finds the other gone.
+//! The node announces that it is leaving, and only then polls its peers. If two nodes stop
+//! together, the later node therefore either sees the other's announcement or finds that the other
+//! has exited.
 
 use std::time::Duration;
 
@@ -26,7 +27,7 @@ pub(super) struct GuardedJournal<'a> {
     requester: Option<RollRequester<'a>>,
     /// The last poll of all nodes.
     quorum: Option<QuorumState>,
-    /// Whether the last poll of the NameNodes found none that could be writing.
+    /// Whether the last poll found no NameNode that could be writing.
     has_no_writer: bool,
     /// The reason why the shutdown waits for this journal.
     obstacle: Option<String>,
@@ -117,7 +118,8 @@ impl<'a> GuardedJournal<'a> {
         }
     }
 
-    /// Finds out whether a journal that did not allow the exit has a writer, and helps its peers.
+    /// After a journal has blocked the exit, checks whether it has a writer, and requests a roll
+    /// for peers that need one.
     async fn record_attempt(&mut self, is_allowed: bool) {
         self.obstacle = None;
         let Some(quorum) = self.quorum.as_ref().filter(|_| !is_allowed) else { return };

@@ -24,7 +24,7 @@ pub(super) enum ScrubVerdict {
     Sound(SegmentRecord),
     /// The segment is damaged. The content is included if the file can be read to the end.
     Damaged(SegmentDamage, Option<Content>),
-    /// The segment could not be read now, which is not a sign of damage.
+    /// The segment is temporarily unreadable, which does not indicate damage.
     Unknown(String),
     /// The process is shutting down.
     Stopped,
@@ -139,7 +139,7 @@ pub enum Finding {
         /// The reason why the segment was not repaired; `None` if a peer's copy has replaced it.
         not_healed: Option<String>,
     },
-    /// The segment could not be read now, which is not a sign of damage.
+    /// The segment is temporarily unreadable, which does not indicate damage.
     Unknown(String),
     /// The segment was purged in the meantime.
     Gone,

@@ -116,7 +116,7 @@ pub(super) struct Candidate {
     /// The index of the peer.
     pub(super) peer: usize,
     pub(super) identity: Identity,
-    /// Whether the copy matches the local record from when the segment was intact.
+    /// Whether the copy matches the record that was made while the local segment was intact.
     pub(super) recorded: bool,
 }
 

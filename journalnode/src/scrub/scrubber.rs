@@ -41,18 +41,18 @@ pub struct Scrubber {
     node: Arc<JournalNode>,
     options: ScrubOptions,
     pace: Arc<ReadPace>,
-    /// The pace of requested checks that are not throttled.
+    /// The read pace for requested checks that bypass the bandwidth limit.
     unpaced: Arc<ReadPace>,
     /// The results of earlier checks. The lock is held while a segment is checked, so that two
     /// checks never repair the same segment.
     known: Mutex<BTreeMap<JournalId, ScrubState>>,
-    /// Held by a requested check.
+    /// Held while a requested check is running.
     requested: Semaphore,
     stopping: CancellationToken,
 }
 
 impl Scrubber {
-    /// Creates a scrubber that does nothing before [`run`](Self::run).
+    /// Creates a scrubber that is inactive until [`run`](Self::run) is called.
     pub fn new(node: Arc<JournalNode>, options: ScrubOptions) -> Self {
         let pace = Arc::new(ReadPace::new(options.bandwidth));
         let unpaced = Arc::new(ReadPace::new(None));
@@ -170,7 +170,7 @@ impl Scrubber {
         }
     }
 
-    /// Returns the results of earlier processes for a journal's segments.
+    /// Returns the results that earlier processes stored for a journal's segments.
     async fn remembered(&self, journal: &Journal) -> ScrubState {
         let records = self.index(journal, Index::segment_records).await;
         let named =
@@ -178,7 +178,7 @@ impl Scrubber {
         ScrubState { good: records.into_iter().map(named).collect(), ..ScrubState::default() }
     }
 
-    /// Reads or writes the index, which may wait for its disk.
+    /// Reads or writes the index, which may block on disk I/O.
     async fn index<T: Default + Send + 'static>(
         &self,
         journal: &Journal,
@@ -276,9 +276,10 @@ const MAX_IDLE_INTERVAL: Duration = Duration::from_secs(120);
 #[derive(Debug, Default)]
 struct ScrubState {
     good: BTreeMap<SegmentFile, SegmentRecord>,
-    /// The segments that must not be tried again before a time.
+    /// The earliest retry time of each postponed segment.
     later: BTreeMap<SegmentFile, Instant>,
-    /// The time until which nothing is due, unless the list of segments changes from this version.
+    /// A version of the segment list, and the time until which nothing is due unless that list
+    /// changes.
     idle_until: Option<(u64, Instant)>,
 }
 
@@ -289,14 +290,14 @@ impl ScrubState {
         self.later.retain(|segment, _| here(segment));
     }
 
-    /// Whether no segment can be due yet. This avoids a pass over all segments, of which there may
-    /// be 100,000.
+    /// Whether it is certain that no segment is due yet. This avoids a pass over as many as 100,000
+    /// segments.
     fn is_idle(&self, version: u64) -> bool {
         self.idle_until.is_some_and(|(same, until)| same == version && Instant::now() < until)
     }
 
-    /// Pauses for [`MAX_IDLE_INTERVAL`] at most, because the age of a check depends on a clock
-    /// that can be set. Does not pause if a segment was replaced and must be checked again.
+    /// Pauses for at most [`MAX_IDLE_INTERVAL`], because the age of a check depends on the wall
+    /// clock, which can jump. Does not pause if a segment was replaced and must be checked again.
     fn become_idle(&mut self, version: u64, segments: &[SegmentFile], interval: Duration) {
         let known = |one: &SegmentFile| self.good.contains_key(one) || self.later.contains_key(one);
         if !segments.iter().all(known) {
@@ -344,7 +345,7 @@ pub enum ScrubEvent {
     Progress {
         /// Segments checked.
         done: u64,
-        /// Segments to check in all.
+        /// Total number of segments to check.
         of: u64,
         /// Bytes read so far.
         bytes: u64,

@@ -22,8 +22,9 @@ pub struct Agreement {
     pub segments: Vec<SegmentFile>,
 }
 
-/// The point up to which this node must have every finalized segment before it may rejoin. The goal
-/// is fixed when a majority first agrees, because this node has never written to a later segment.
+/// The point up to which this node must have every finalized segment before it may rejoin. This
+/// point is fixed when a majority first agrees. It need not advance afterwards, because this node
+/// has never written to a later segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Goal {
     newest_start: Option<TxId>,
@@ -40,7 +41,7 @@ pub enum RejoinBlocked {
     NoMajority {
         /// The number of nodes that agree.
         agreeing: usize,
-        /// The number of all nodes, this one included.
+        /// The total number of nodes, including this node.
         nodes: usize,
         /// The number of nodes that must agree.
         needed: usize,
@@ -114,12 +115,13 @@ fn disjoint(segments: &[SegmentFile]) -> Result<(), RejoinBlocked> {
 }
 
 impl Goal {
-    /// Returns the goal that a first agreement sets.
+    /// Returns the catch-up point that the first agreement fixes.
     pub fn of(agreement: &Agreement) -> Self {
         Self { newest_start: agreement.newest_start }
     }
 
-    /// Returns the state to rejoin with, if the peers have finalized all segments up to the goal.
+    /// Returns the state to rejoin with, if the peers have finalized all segments up to the
+    /// catch-up point.
     pub fn reached(&self, agreement: &Agreement) -> Result<Rejoin, RejoinBlocked> {
         whole(&agreement.segments)?;
         let end = agreement.segments.last().and_then(|file| file.last);
@@ -146,7 +148,7 @@ fn whole(segments: &[SegmentFile]) -> Result<(), RejoinBlocked> {
     Ok(())
 }
 
-/// The report of a formatted peer to a node that lost its directory.
+/// The state that a formatted peer reports to a node that has lost its directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerReport {
     /// The index of the peer.

@@ -24,7 +24,7 @@ pub(super) struct Membership {
     pub(super) nameservice: Option<String>,
     /// The address of this node.
     pub(super) own: SocketAddr,
-    /// The nodes that were found last.
+    /// The nodes found by the last lookup.
     pub(super) known: Option<QuorumMembers>,
 }
 
@@ -57,7 +57,7 @@ impl Membership {
         None
     }
 
-    /// Whether another lookup may find other nodes.
+    /// Whether a later lookup may return a different set of nodes.
     pub(super) fn can_change(&self) -> bool {
         let written = shared_journal(&self.conf, self.nameservice.as_deref()).ok().flatten();
         let own = written.filter(|uri| uri.journal_id == self.id.as_str());

@@ -99,7 +99,8 @@ impl Peer {
         let logs: Vec<_> = answer.manifest.logs.iter().map(wire::manifest_entry).collect();
         let committed_txid = match answer.manifest.committed_txn_id {
             Some(txid) => TxId::from_wire(txid),
-            // Hadoop 2.7 does not report it. A segment is finalized when a majority has all of it.
+            // Hadoop 2.7 does not report the committed transaction ID. A segment is finalized once
+            // a majority has all of its edits.
             None => logs.iter().filter(|log| !log.in_progress).filter_map(|log| log.end).max(),
         };
         Ok((Manifest { logs, committed_txid }, answer.from_url))
@@ -130,14 +131,14 @@ fn is_overlap(error: &ClientError) -> bool {
 /// The peers of a journal with the fetcher for their segments.
 pub(crate) struct Peers {
     pub(crate) all: Vec<Peer>,
-    /// The number of nodes, this one included.
+    /// The total number of nodes, including this node.
     pub(crate) nodes: usize,
     pub(crate) fetcher: Arc<SegmentFetcher>,
     /// The time between two queries of a peer.
     pub(crate) interval: Duration,
 }
 
-/// The configured peers of a journal. Host names are resolved for each connection, not here.
+/// The configured peers of a journal. Host names stay unresolved until each connection is opened.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuorumMembers {
     /// The number of nodes that keep the journal, this one included.

@@ -53,7 +53,7 @@ impl Rejoining {
         }
     }
 
-    /// Fetches the segments that are missing here, each from any peer that has it.
+    /// Fetches the segments that this node lacks, each from any peer that has it.
     async fn fetch(
         &mut self,
         peers: &Peers,

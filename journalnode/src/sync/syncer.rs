@@ -199,7 +199,7 @@ impl Syncers {
         }
     }
 
-    /// Uses these credentials towards the peers.
+    /// Sets the credentials with which to authenticate to peers.
     #[must_use]
     pub fn with_credentials(self, credentials: &Credentials) -> Self {
         let fetcher = fetcher(&self.options).with_credentials(credentials);

@@ -88,8 +88,8 @@ fn config(options: &ServerTlsOptions) -> Result<Served, TlsError> {
 }
 
 /// The ciphers that a server accepts (`ssl.server.include.cipher.list`,
-/// `ssl.server.exclude.cipher.list`): Java's names, or patterns of them, as in Jetty. Weak ciphers
-/// are never offered.
+/// `ssl.server.exclude.cipher.list`). As in Jetty, each entry is a JSSE cipher name or a pattern.
+/// Weak ciphers are never offered.
 #[derive(Clone, Debug, Default)]
 pub struct CipherRules {
     /// The allowed ciphers. If the list is empty, all ciphers are allowed.
@@ -124,7 +124,7 @@ fn patterns(list: &[String]) -> Vec<Regex> {
     list.iter().filter_map(|pattern| Regex::new(&format!("^(?:{pattern})$")).ok()).collect()
 }
 
-/// Returns Java's name of a cipher. For TLS 1.3 it does not contain the version.
+/// Returns the JSSE name of a cipher. JSSE names of TLS 1.3 ciphers omit the protocol version.
 fn java_name(name: &str) -> String {
     name.replacen("TLS13_", "TLS_", 1)
 }

@@ -1,5 +1,6 @@
-//! Certificates as operators make them with `openssl`, each between a server and a client of this
-//! crate. What Java takes was found out with the TLS of JDK 17, one connection for each row.
+//! Tests certificates created with `openssl`, as operators create them, in a handshake between this
+//! crate's server and client. Whether Java accepts each certificate was determined with JDK 17,
+//! using one connection per row.
 
 use std::path::Path;
 use std::process::Command;
@@ -11,8 +12,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 
 use super::*;
 
-/// The commands of all rows. `authority` and `request` take a kind of key, `sign` more options.
-/// `$DATA` has what takes long to make: keys of RSA, and a certificate for the longest.
+/// Shell definitions shared by all rows. `authority` and `request` take a key type, and `sign`
+/// takes extra options. `$DATA` holds the files that are slow to generate: RSA keys, and a
+/// certificate for the longest key.
 const COMMANDS: &str = r#"
 set -e
 cp $DATA/rsa2048.pem key.pem; cp key.pem ca.key
@@ -25,7 +27,7 @@ P256="ec -pkeyopt ec_paramgen_curve:P-256"
 P521="ec -pkeyopt ec_paramgen_curve:P-521"
 "#;
 
-/// Puts an authority between that of `ca.pem` and the certificate.
+/// Inserts an intermediate CA between the root CA in `ca.pem` and the certificate.
 const BETWEEN: &str = r#"
 authority $P256; request $P256; extend "$RIGHTS"
 mv ca.pem root.pem; mv cert.pem ca.pem; mv key.pem ca.key
@@ -33,7 +35,7 @@ openssl req -new -newkey $P256 -nodes -keyout key.pem -out csr -subj /CN=jn1
 extend "subjectAltName=DNS:jn1"
 cat ca.pem >> cert.pem; mv root.pem ca.pem"#;
 
-/// Makes `cert.pem`, `key.pem` and `ca.pem`.
+/// Creates `cert.pem`, `key.pem` and `ca.pem`.
 fn make(directory: &Path, script: &str) {
     let data = concat!(env!("CARGO_MANIFEST_DIR"), "/src/tls/testdata");
     let script = format!("{COMMANDS}{script}");
@@ -74,7 +76,7 @@ fn trust(directory: &Path) -> TrustSource {
     TrustSource { path: directory.join("ca.pem"), passwords: Default::default() }
 }
 
-/// Sends a byte each way. Both sides show their certificate.
+/// Sends one byte in each direction. Both sides present their certificates.
 async fn talk(server: &ServerTls, client: &ClientTls) -> io::Result<()> {
     let (one, other) = duplex(1 << 16);
     let serve = async {

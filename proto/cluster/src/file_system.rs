@@ -1,4 +1,4 @@
-//! The calls to HDFS itself that backups and restores need.
+//! The HDFS client calls that backups and restores need.
 
 use std::time::Duration;
 
@@ -54,7 +54,7 @@ impl From<FileStatus> for DirectoryEntry {
 }
 
 impl FileSystemClient {
-    /// Creates a client that connects at the first call.
+    /// Creates a client that connects on its first call.
     pub fn new(address: &HostPort, identity: Identity, call_timeout: Duration) -> Self {
         let options = ClientOptions {
             connect_timeout: CONNECT_TIMEOUT,
@@ -88,8 +88,8 @@ impl FileSystemClient {
         Ok(response.status.is_some())
     }
 
-    /// Returns the entries of a directory whose names begin with a prefix and are longer than it. A
-    /// directory that does not exist has none.
+    /// Returns the entries of a directory whose names start with `prefix` and are longer than
+    /// `prefix`. Returns no entries if the directory does not exist.
     pub async fn list(&self, path: &str, prefix: &str) -> Result<Vec<DirectoryEntry>, ClientError> {
         let mut request = ListingRequest {
             path: path.to_owned(),

@@ -1,5 +1,5 @@
-//! What the daemons of this workspace need beyond the public API. Unsupported: it may change in any
-//! release.
+//! Items that this workspace's daemons need beyond the public API. They are unsupported and may
+//! change in any release.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ pub use crate::poll::{
 };
 pub use crate::poll_error::is_access_denied;
 
-/// A roll waits for the namespace lock and for the JournalNodes.
+/// The timeout for a roll, which waits for the namespace lock and for the JournalNodes.
 const ROLL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Makes an active NameNode start a new segment, as `hdfs dfsadmin -rollEdits` does. The caller must be
@@ -49,7 +49,7 @@ pub async fn keep_journal(
     node.keep_journal(restore_ms).await
 }
 
-/// Returns the text with which a NameNode explains its safe mode.
+/// Returns a NameNode's safe mode message.
 pub async fn safe_mode_text(pages: &NameNodePages) -> Result<String, String> {
     pages.safe_mode_text().await
 }

@@ -1,5 +1,6 @@
-//! Clients that read the state of a cluster from its JournalNodes and from the web servers of all
-//! daemons, both Hadoop's and this project's. The public clients are read-only.
+//! Clients that read the state of a cluster from its JournalNodes and from the daemons' web
+//! servers. They work with Hadoop's daemons and with this project's daemons. The public clients are
+//! read-only.
 
 mod compat;
 mod file_system;

@@ -1,5 +1,5 @@
-//! The contents of a packet: the headers of a request, the headers of a reply, and failures as the
-//! Java exceptions that a Hadoop client expects. Pure.
+//! The contents of a packet: request headers, reply headers, and failures encoded as the Java
+//! exceptions that a Hadoop client expects. This module does no I/O.
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
@@ -23,7 +23,7 @@ pub use crate::{
     exception::{CallError, RpcException},
 };
 
-/// Java's default where a client sends no retry count, and the count of packets that belong to no
+/// Hadoop's default if a client sends no retry count. Also used for packets that are not part of a
 /// call.
 pub(crate) const NO_RETRY_COUNT: i32 = -1;
 
@@ -32,15 +32,15 @@ pub(crate) const NO_RETRY_COUNT: i32 = -1;
 pub struct RequestHeader {
     /// Pairs the reply with the request.
     pub call_id: CallId,
-    /// Echoed. 16 bytes from a Hadoop client; any length is accepted.
+    /// Echoed in the reply. Hadoop clients send 16 bytes, but any length is accepted.
     pub client_id: Bytes,
-    /// Echoed.
+    /// Echoed in the reply.
     pub retry_count: i32,
     kind: Option<RpcKindProto>,
     operation: Option<OperationProto>,
 }
 
-/// A header that was understood and breaks a rule.
+/// The reason why a well-formed header is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum HeaderError {
     /// `rpcOp` is absent.
@@ -58,12 +58,13 @@ pub enum HeaderError {
 }
 
 impl RequestHeader {
-    /// Splits the header off the front of a packet. The error text is the reason why it cannot.
+    /// Splits the header off the front of a packet. On failure, returns a description of the
+    /// problem.
     pub fn split(packet: &mut Bytes) -> Result<Self, String> {
         let bytes = split_delimited(packet).ok_or("the packet ends inside the header")?;
         let header: RpcRequestHeaderProto =
             hadoop_proto::decode(bytes).map_err(|error| error.to_string())?;
-        // A value outside the enum counts as absent, as in Java.
+        // As in Hadoop, an unknown enum value is treated as absent.
         Ok(Self {
             call_id: CallId(header.call_id),
             client_id: header.client_id,
@@ -73,7 +74,7 @@ impl RequestHeader {
         })
     }
 
-    /// The rules for every packet, in Hadoop's order (`Connection.checkRpcHeaders`).
+    /// Applies the checks for every packet, in Hadoop's order (`Connection.checkRpcHeaders`).
     pub fn check(&self) -> Result<(), HeaderError> {
         match self.operation {
             None => Err(HeaderError::NoOperation),
@@ -83,7 +84,7 @@ impl RequestHeader {
         }
     }
 
-    /// The rule for calls only: connection contexts may have any kind.
+    /// Checks the RPC kind. This applies only to calls; a connection context may have any kind.
     pub fn check_kind(&self) -> Result<(), HeaderError> {
         match self.kind {
             Some(RpcKindProto::RpcProtocolBuffer) => Ok(()),
@@ -93,26 +94,25 @@ impl RequestHeader {
     }
 }
 
-/// The number that pairs a reply with its request. Negative ones are not calls.
+/// The ID that pairs a reply with its request. Negative IDs mark packets that are not calls.
 /// Source: `RpcConstants`, `Server.AuthProtocol`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, derive_more::Display)]
 pub struct CallId(pub i32);
 
 impl CallId {
-    /// Replies that answer no packet in particular, such as a refused preamble.
+    /// Connection-level replies, such as the rejection of a preamble.
     pub const CONNECTION: Self = Self(-1);
     /// The connection context.
     pub const CONTEXT: Self = Self(-3);
-    /// A ping: a packet that wants no reply.
+    /// A ping, which gets no reply.
     pub const PING: Self = Self(-4);
-    /// SASL messages, wrapped packets among them.
+    /// SASL messages, including wrapped packets.
     pub const SASL: Self = Self(-33);
 }
 
 /// Decodes the request of a call. Bytes fields share the packet's buffer.
 ///
-/// Anything that is not the message, its required fields included, is Java's
-/// `InvalidProtocolBufferException`.
+/// Malformed input or a missing required field causes an `InvalidProtocolBufferException`.
 pub fn decode_request<M: Required>(request: Bytes) -> Result<M, CallError> {
     hadoop_proto::decode(request).map_err(|error| {
         RpcException::new(class_name::INVALID_PROTOCOL_BUFFER, error.to_string()).into()
@@ -130,7 +130,7 @@ pub struct ResponseTo {
     pub retry_count: i32,
 }
 
-/// An ERROR or FATAL reply: which code, and which Java exception.
+/// The error code and the Java exception of an ERROR or FATAL reply.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     /// Goes into `errorDetail`.
@@ -139,7 +139,8 @@ pub struct Failure {
     pub exception: RpcException,
 }
 
-/// One framed reply, ready to be written. A large body is never copied to join its header.
+/// One framed reply, ready to be written. A large body is kept separate from its header, to avoid a
+/// copy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Response {
     head: Bytes,
@@ -157,17 +158,18 @@ impl Failure {
 }
 
 impl ResponseTo {
-    /// For connection-level replies.
+    /// Addresses a connection-level reply.
     pub fn connection(call_id: CallId) -> Self {
         Self { call_id, client_id: Bytes::new(), retry_count: NO_RETRY_COUNT }
     }
 
-    /// For replies to a packet that never became a call: Java forgets its client id.
+    /// Addresses a reply to a packet that never became a call. Hadoop omits the client ID from such
+    /// a reply.
     pub fn packet(header: &RequestHeader) -> Self {
         Self { call_id: header.call_id, client_id: Bytes::new(), retry_count: header.retry_count }
     }
 
-    /// For replies to a call.
+    /// Addresses the reply to a call.
     pub fn call(header: &RequestHeader) -> Self {
         Self { client_id: header.client_id.clone(), ..Self::packet(header) }
     }
@@ -185,28 +187,30 @@ impl ResponseTo {
 }
 
 impl Response {
-    /// A reply with an encoded, un-delimited message. An empty message is one zero byte.
+    /// Builds a SUCCESS reply from an encoded message without a delimiter. An empty message is sent
+    /// as a single zero byte.
     pub fn success(to: &ResponseTo, body: Bytes) -> Self {
         Self::with_body(&to.header(RpcStatusProto::Success), body)
     }
 
-    /// The connection stays open after it.
+    /// Builds an ERROR reply, after which the connection stays open.
     pub fn error(to: &ResponseTo, failure: &Failure) -> Self {
         Self::failure(to, RpcStatusProto::Error, failure)
     }
 
-    /// The connection is closed after it.
+    /// Builds a FATAL reply, after which the connection is closed.
     pub fn fatal(to: &ResponseTo, failure: &Failure) -> Self {
         Self::failure(to, RpcStatusProto::Fatal, failure)
     }
 
-    /// A step of a SASL negotiation.
+    /// Builds a reply that carries one step of a SASL negotiation.
     pub fn sasl(message: &RpcSaslProto) -> Self {
         let to = ResponseTo::connection(CallId::SASL);
         Self::success(&to, message.encode_to_vec().into())
     }
 
-    /// A wrapped reply: the token holds another, whole reply. Its header has two fields only.
+    /// Builds a wrapped reply, whose token contains another complete reply. The outer header has
+    /// only two fields.
     pub fn wrap(token: Bytes) -> Self {
         let header = RpcResponseHeaderProto {
             call_id: CallId::SASL.0 as u32,
@@ -221,12 +225,12 @@ impl Response {
         Self::with_body(&header, message.encode_to_vec().into())
     }
 
-    /// Bytes that are not an RPC frame: refusals in other protocols.
+    /// Builds a reply from unframed bytes, to reject a client that speaks another protocol.
     pub fn raw(bytes: Bytes) -> Self {
         Self { head: bytes, body: Bytes::new() }
     }
 
-    /// Length on the wire, the length field included.
+    /// Returns the length on the wire, including the length field.
     pub fn len(&self) -> usize {
         self.head.len() + self.body.len()
     }
@@ -236,12 +240,12 @@ impl Response {
         self.len() == 0
     }
 
-    /// The bytes, for a vectored write.
+    /// Returns the bytes as a buffer for a vectored write.
     pub fn into_buf(self) -> impl Buf {
         self.head.chain(self.body)
     }
 
-    /// The bytes in one piece; copies.
+    /// Copies the reply into one contiguous buffer.
     pub fn to_bytes(&self) -> Bytes {
         let mut out = BytesMut::with_capacity(self.len());
         out.put_slice(&self.head);
@@ -354,7 +358,7 @@ mod tests {
 
     #[test]
     fn empty_reply_is_what_hadoop_wrote() {
-        // JN-019; the bytes of a Java JournalNode.
+        // JN-019; the bytes that Hadoop's JournalNode sends.
         assert_eq!(
             hex(&Response::success(&to(), Bytes::new()).to_bytes()),
             "0000001c1a0800100018093a109d4bdca150ba47019f8eb4bf1242a21f400000"

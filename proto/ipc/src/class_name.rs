@@ -1,19 +1,19 @@
-//! Names of Java exception classes as they travel on the wire. Hadoop clients turn them back
-//! into objects by reflection, so they must exist in Hadoop's or the JDK's jars.
+//! The names of Java exception classes as they appear on the wire. Hadoop clients instantiate these
+//! classes by reflection, so each class must exist in Hadoop or in the JDK.
 
-/// Another version of a protocol, or of RPC itself.
+/// The client uses a different version of a protocol, or of RPC itself.
 pub const RPC_VERSION_MISMATCH: &str = "org.apache.hadoop.ipc.RPC$VersionMismatch";
 
-/// Failures of the RPC layer around connections.
+/// A connection-level failure in the RPC layer.
 pub const IPC_EXCEPTION: &str = "org.apache.hadoop.ipc.IpcException";
 
-/// Packets that break the rules of the RPC layer.
+/// A packet violates the RPC protocol.
 pub const RPC_SERVER_EXCEPTION: &str = "org.apache.hadoop.ipc.RpcServerException";
 
-/// A call of a protocol that is not served here.
+/// The server does not implement the requested protocol.
 pub const RPC_NO_SUCH_PROTOCOL: &str = "org.apache.hadoop.ipc.RpcNoSuchProtocolException";
 
-/// A call of a method the protocol lacks.
+/// The protocol does not have the requested method.
 pub const RPC_NO_SUCH_METHOD: &str = "org.apache.hadoop.ipc.RpcNoSuchMethodException";
 
 /// A message that cannot be decoded as its declared type.
@@ -23,7 +23,7 @@ pub const INVALID_PROTOCOL_BUFFER: &str =
 /// An authentication method that is not enabled.
 pub const ACCESS_CONTROL: &str = "org.apache.hadoop.security.AccessControlException";
 
-/// A user that may not use the protocol, or not act for another user.
+/// The user may not use the protocol, or may not impersonate another user.
 pub const AUTHORIZATION: &str = "org.apache.hadoop.security.authorize.AuthorizationException";
 
 /// Failures of a SASL negotiation.
@@ -32,19 +32,19 @@ pub const SASL: &str = "javax.security.sasl.SaslException";
 /// An unhealthy NameNode (`HCFE`).
 pub const HEALTH_CHECK_FAILED: &str = "org.apache.hadoop.ha.HealthCheckFailedException";
 
-/// A change of the HA state that did not succeed (`SFE`).
+/// An HA state transition failed (`SFE`).
 pub const SERVICE_FAILED: &str = "org.apache.hadoop.ha.ServiceFailedException";
 
-/// A server that cannot answer yet.
+/// The server cannot handle the call yet, and the client should retry.
 pub const RETRIABLE: &str = "org.apache.hadoop.ipc.RetriableException";
 
-/// A NameNode that does not do this while it is standby.
+/// The NameNode does not support the operation while it is standby.
 pub const STANDBY: &str = "org.apache.hadoop.ipc.StandbyException";
 
-/// A refused connection, as reported by a server that called another one.
+/// The server's own connection to another server was refused.
 pub const CONNECT: &str = "java.net.ConnectException";
 
-/// A timeout, as reported by a server that called another one.
+/// The server's own call to another server timed out.
 pub const SOCKET_TIMEOUT: &str = "java.net.SocketTimeoutException";
 
 /// Any IO failure.
@@ -56,7 +56,7 @@ pub const FILE_NOT_FOUND: &str = "java.io.FileNotFoundException";
 /// A bad argument.
 pub const ILLEGAL_ARGUMENT: &str = "java.lang.IllegalArgumentException";
 
-/// A request that does not fit the state.
+/// The request is invalid in the current state.
 pub const ILLEGAL_STATE: &str = "java.lang.IllegalStateException";
 
 /// A bug: an unexpected failure of the handler.

@@ -1,4 +1,4 @@
-//! Deprecated names that a release offered. They are kept so that programs written against that
+//! Deprecated names from an earlier release. They are kept so that programs written against that
 //! release still compile. Each name is reachable at its old path. New code must not use them.
 
 use std::time::Duration;

@@ -6,9 +6,9 @@ use thiserror::Error;
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{class}: {message}")]
 pub struct RpcException {
-    /// Full Java class name, `$` before nested classes.
+    /// The fully qualified Java class name, with `$` before nested class names.
     pub class: Cow<'static, str>,
-    /// `getMessage()`: no class prefix, no stack trace.
+    /// The result of `getMessage()`, without a class prefix or a stack trace.
     pub message: String,
 }
 
@@ -18,7 +18,7 @@ impl RpcException {
         Self { class: class.into(), message: message.into() }
     }
 
-    /// The class without its package and its outer classes, as Java's `getSimpleName`.
+    /// Returns the class name without its package and outer classes, like Java's `getSimpleName`.
     pub fn simple_name(&self) -> &str {
         self.class.rsplit(['.', '$']).next().unwrap_or_default()
     }
@@ -30,7 +30,7 @@ pub enum CallError {
     /// The protocol has no method of that name. The server builds the error reply.
     #[error("no such method")]
     NoSuchMethod,
-    /// The exception that Java's handler would have thrown.
+    /// The exception that Hadoop's handler would have thrown.
     #[error(transparent)]
     Exception(#[from] RpcException),
 }

@@ -1,7 +1,7 @@
 //! Hadoop RPC version 9 over a byte stream, server and client.
 //!
-//! [`frame`], [`call`] and [`sasl`] are sans-io: bytes in, values out. [`server`] and
-//! [`client`] are the tokio shells around them.
+//! [`frame`], [`call`] and [`sasl`] are sans-io: they turn bytes into values and do no I/O.
+//! [`server`] and [`client`] add the I/O, using tokio.
 
 pub mod call;
 pub mod class_name;

@@ -176,8 +176,8 @@ impl Follower {
         Ok(reading)
     }
 
-    /// Fails if the newest fsimage is missing. A mount point still accepts files after its disk was
-    /// unmounted, so writes alone would not reveal that.
+    /// Fails if the newest fsimage is missing. Writes alone would not reveal an unmounted disk,
+    /// because the empty mount point still accepts files.
     async fn ensure_in_place(&self) -> Result<()> {
         let name = self.timeline.newest_image()?.description();
         ensure!(

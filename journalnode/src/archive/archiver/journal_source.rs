@@ -48,7 +48,7 @@ pub(crate) struct SegmentCopy {
     pub(crate) last: Option<TxId>,
 }
 
-/// The segments of at least a majority of the nodes.
+/// The segments listed by at least a majority of the JournalNodes.
 pub(crate) struct Listing {
     /// The web servers of these nodes.
     pub(crate) servers: Vec<String>,
@@ -81,7 +81,7 @@ impl Listing {
 }
 
 impl Segment {
-    /// Returns the result for the first copy with which `read` succeeds.
+    /// Tries `read` on each copy in turn, and returns the first successful result.
     pub(crate) async fn read_any<T>(
         &self,
         mut read: impl AsyncFnMut(&SegmentCopy) -> Result<T>,
@@ -183,7 +183,7 @@ impl JournalSource {
         self.ensure_majority(answers.len(), &failures)
     }
 
-    /// Opens a copy of a finished segment.
+    /// Opens a copy of a finalized segment.
     pub(crate) async fn open(&self, copy: &SegmentCopy, namespace: &Namespace) -> Result<OpStream> {
         let name = format!("segment {} of {}", copy.first, copy.server);
         let answer = self.fetch(&copy.server, namespace, copy.first, 0).await?;

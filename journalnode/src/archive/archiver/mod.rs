@@ -60,13 +60,13 @@ pub(crate) struct Archiver {
     journal: JournalSource,
     namenodes: Arc<NameNodeSource>,
     follower: Option<Follower>,
-    /// The folder of the namespace and the number of the timeline that were followed last.
+    /// The namespace folder and the timeline number that the archiver last followed.
     followed: Option<(String, u64)>,
     /// The running upload of an fsimage to that timeline. The upload may take minutes, and does not
     /// delay the edits.
     image: Option<ImageUpload>,
     image_requested_at: Option<Instant>,
-    /// The folder of the namespace that the cluster was last seen to have.
+    /// The folder of the cluster's last known namespace.
     folder: Option<String>,
     cleaned_up: Option<Instant>,
     repair: Repair,

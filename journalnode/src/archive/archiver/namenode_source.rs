@@ -105,7 +105,7 @@ impl NameNodeSource {
         Ok(Some((image, Namespace { is_rollback_image: head.is_rollback_image, ..namespace })))
     }
 
-    /// Returns `None` if the NameNode does not find the image.
+    /// Requests an fsimage. Returns `None` if the NameNode does not have it.
     async fn request(
         &self,
         namenode: &ClusterNameNode,

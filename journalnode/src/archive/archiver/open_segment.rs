@@ -17,7 +17,7 @@ use crate::editlog::{HEADER_BYTES, Header, encode_header, read_header};
 use crate::quorum::engine::{Op, OpDecoder};
 use crate::types::{LayoutVersion, TxId};
 
-/// A part ends with the first operation that takes it past this size.
+/// The size threshold of a part. A part ends with the first operation that exceeds the threshold.
 const PART_BYTES: usize = 2 << 20;
 
 /// The position of an operation in its segment.
@@ -103,7 +103,8 @@ impl OpenSegment {
     }
 }
 
-/// Returns the copy that shares the most operations with a majority, and their number.
+/// Returns the copy that shares the most operations with a majority, and the number of shared
+/// operations.
 fn agreed(copies: &[CopyReader], majority: usize) -> (usize, usize) {
     let shared = |one: &CopyReader| {
         let common =
@@ -125,7 +126,7 @@ struct CopyReader {
     skipping: Duration,
     header: Vec<u8>,
     layout_version: Option<LayoutVersion>,
-    /// `None` after an incomplete operation, which the node may still be writing.
+    /// The decoder; `None` after an incomplete operation, which the node may still be writing.
     decoder: Option<OpDecoder>,
     next: TxId,
     since: TxId,

@@ -1,4 +1,4 @@
-//! Copies segments again that are missing or damaged in the archive, while the JournalNodes have them.
+//! Replaces missing or damaged segments in the archive while the JournalNodes still have them.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::archive::edits::{OpStream, PieceWriter};
 use crate::archive::store::is_damage;
 use crate::types::TxId;
 
-/// The time between two comparisons of the archive's listing with the JournalNodes'.
+/// The interval at which the archive's listing is compared with the JournalNodes' listing.
 const LISTING_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The time after which the archived copy of a segment is read again.
@@ -26,14 +26,14 @@ const READING_INTERVAL: Duration = Duration::from_secs(86_400);
 pub(super) struct Repair {
     listed_at: Option<Instant>,
     reading_began_at: Option<Instant>,
-    /// The first transactions of the segments that were read since then.
+    /// The first transaction IDs of the segments that have been verified in the current round.
     intact: HashSet<TxId>,
     /// The segments to check, with the most urgent last.
     queue: Vec<Segment>,
 }
 
 impl Repair {
-    /// Checks up to this many segments: missing segments first, then the newest.
+    /// Checks a limited number of segments: missing segments first, then the newest.
     pub(super) async fn run(
         &mut self,
         follower: &mut Follower,
@@ -63,7 +63,7 @@ impl Repair {
         let Some(oldest) = catalog.images.first().map(|image| image.txid) else { return Ok(()) };
         let listing = journal.list(oldest.next(), false).await?;
         let is_due = |segment: &Segment| {
-            // A segment that is only a part of an archived one was written by a restore.
+            // A segment that covers only part of an archived segment was written by a restore.
             let needs_check = |piece: &Piece| {
                 (piece.first, Some(piece.last)) == (segment.first, segment.last)
                     && !self.intact.contains(&piece.first)

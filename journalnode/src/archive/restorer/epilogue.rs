@@ -17,13 +17,16 @@ use super::name_directory::NameDirectory;
 use super::new_op::{NewFile, NewOp};
 use crate::types::TxId;
 
-/// Keeps an operation far below `dfs.namenode.max.op.size`.
+/// The maximum number of blocks per hold file, which keeps each operation far below
+/// `dfs.namenode.max.op.size`.
 const BLOCKS_PER_FILE: usize = 10_000;
 
-/// More blocks would need a noticeable share of a NameNode's heap.
+/// The maximum number of blocks in all hold files. More would use a noticeable share of a
+/// NameNode's heap.
 const MAX_HOLD_BLOCKS: f64 = 20e6;
 
-/// A NameNode replays this much padding, 500 MB, in about a minute.
+/// The maximum number of padding transactions. They take 500 MB, which a NameNode replays in about
+/// a minute.
 const MAX_PADDING_TXNS: i64 = 20_000_000;
 
 /// The facts about the cluster that the epilogue depends on.
@@ -31,17 +34,18 @@ const MAX_PADDING_TXNS: i64 = 20_000_000;
 pub(crate) struct Hold {
     /// `dfs.namenode.safemode.threshold-pct`.
     pub(crate) safe_mode_threshold: f64,
-    /// No NameNode or DataNode has seen a higher transaction ID.
+    /// An upper bound on the transaction IDs that any NameNode or DataNode has seen.
     pub(crate) highest_txid: TxId,
 }
 
 impl Hold {
-    /// Whether the log will continue above the abandoned timeline after a restore to this transaction.
+    /// Whether a restore to transaction `last` pads the log past the end of the abandoned timeline.
     pub(crate) fn pads(&self, last: TxId) -> bool {
         self.highest_txid.0 - last.0 <= MAX_PADDING_TXNS
     }
 
-    /// Returns a number of missing blocks that keeps a NameNode with up to `real_blocks` below its threshold.
+    /// Returns how many missing blocks keep a NameNode with up to `real_blocks` blocks below its
+    /// safe mode threshold.
     fn missing_blocks(&self, real_blocks: u64) -> Result<i64> {
         let threshold = self.safe_mode_threshold.min(1.0);
         // Hadoop multiplies in single precision, and rounds down.

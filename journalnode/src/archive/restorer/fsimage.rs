@@ -10,7 +10,8 @@ use crate::archive::reservation::sequence_number;
 const MIN_BLOCK_BYTES: u64 = 12;
 const MIN_COMPRESSED_BLOCK_BYTES: u64 = 3;
 
-/// The summary and the section `NS_INFO` have a few hundred bytes.
+/// The maximum message size. The summary and the `NS_INFO` section are normally a few hundred bytes
+/// long.
 const MAX_MESSAGE_BYTES: u64 = 1 << 20;
 
 /// Values read from an fsimage. For a compressed fsimage, only the upper bound `max_blocks` is

@@ -23,7 +23,7 @@ pub(crate) struct Loss {
     pub(crate) files: u64,
     /// The length of the new blocks in files that were closed.
     pub(crate) bytes: u64,
-    /// Whether edits that are missing or damaged could not be counted.
+    /// Whether the counts are incomplete because some edits are missing or damaged.
     pub(crate) is_incomplete: bool,
 }
 
@@ -35,7 +35,8 @@ struct Tally {
 }
 
 impl Loss {
-    /// Counts the work after a transaction. Without one, counts the work since the timeline's own restore.
+    /// Counts the work after transaction `after` or, if that is `None`, since the restore that
+    /// started the timeline.
     pub(super) async fn count(timeline: &Timeline, after: Option<TxId>) -> Result<Self> {
         let oldest = timeline.catalog.images.first().map_or(TxId(0), |image| image.txid);
         let (mut tally, mut next) = (Tally::default(), after.unwrap_or(oldest).next());

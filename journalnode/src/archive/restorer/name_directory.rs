@@ -52,9 +52,9 @@ pub(super) async fn copy_image(store: &Store, image: &Image, out: &mut impl Writ
 pub(crate) struct NameDirectory {
     parent: PathBuf,
     path: PathBuf,
-    /// The last transaction so far.
+    /// The last transaction written so far.
     last: TxId,
-    /// The layout of the last edits.
+    /// The layout version of the most recently written edits.
     layout_version: LayoutVersion,
 }
 
@@ -100,7 +100,7 @@ impl NameDirectory {
         Ok(fs::remove_file(path)?)
     }
 
-    /// Writes the next transactions, up to `last`, from a piece as a finalized segment.
+    /// Copies the next transactions of a piece, up to `last`, into a finalized segment.
     pub(super) async fn add_edits(
         &mut self,
         store: &Store,
@@ -179,7 +179,7 @@ impl NameDirectory {
         copied().with_context(|| format!("cannot restore to {}", parent.display()))
     }
 
-    /// Gives the complete directory in `parent` the name `current`.
+    /// Renames the complete directory in `parent` to `current`.
     pub(crate) fn activate(parent: &Path) -> Result<()> {
         fs::rename(parent.join(UNFINISHED), parent.join(CURRENT))
             .and_then(|()| File::open(parent)?.sync_all())

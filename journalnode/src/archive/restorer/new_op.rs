@@ -27,7 +27,7 @@ pub(super) struct NewFile {
 }
 
 impl NewOp {
-    /// Returns an operation without an effect.
+    /// Returns a no-op.
     pub(super) fn nothing() -> Self {
         Self::of(START_LOG_SEGMENT)
     }
@@ -45,7 +45,7 @@ impl NewOp {
         Self::of(SET_OWNER).with_text(path).with_text("").with_text("")
     }
 
-    /// Returns the rename that takes the place of a deletion, with the same source and time.
+    /// Returns a rename that replaces a deletion and has the same source path and timestamp.
     pub(super) fn rename_instead_of(deletion: &Op, target: &str) -> Option<Self> {
         let fields = body(deletion)?;
         let length = usize::from(u16::from_be_bytes(*fields.first_chunk()?));

@@ -31,7 +31,7 @@ pub(crate) struct RestoreRequest {
     pub(crate) recover_into: String,
 }
 
-/// A restore point, and the objects that lead to it.
+/// A restore point, and the objects that are needed to restore it.
 pub(crate) struct RestorePlan<'a> {
     pub(super) timeline: &'a Timeline,
     pub(crate) last: TxId,
@@ -41,7 +41,7 @@ pub(crate) struct RestorePlan<'a> {
     route: Route<'a>,
 }
 
-/// An fsimage, the edits after it, and the facts in those edits.
+/// An fsimage, the edits that follow it, and values collected from those edits.
 struct Route<'a> {
     image: &'a Image,
     pieces: Vec<&'a Piece>,
@@ -49,7 +49,8 @@ struct Route<'a> {
     at_ms: Option<u64>,
     highest_id: i64,
     allocated_blocks: u64,
-    /// Whether the last step of a rolling upgrade is its start; `None` if there is no such step.
+    /// Whether the last rolling upgrade operation starts an upgrade; `None` if the edits have no
+    /// such operation.
     starts_upgrade: Option<bool>,
 }
 
@@ -57,13 +58,13 @@ struct Route<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) enum RollingUpgrade {
     None,
-    /// The directory has the rollback image, or the NameNodes will make one.
+    /// The directory has the rollback image, or the NameNodes will create it.
     InProgress,
     /// The archive lacks the rollback image, so the NameNodes will forget the upgrade.
     WithoutRollback,
 }
 
-/// A complete directory that does not have the name `current` yet.
+/// A complete directory that has not been renamed to `current` yet.
 pub(crate) struct Written {
     pub(crate) directory: NameDirectory,
     pub(crate) namespace: Namespace,
@@ -71,7 +72,7 @@ pub(crate) struct Written {
 }
 
 impl<'a> RestorePlan<'a> {
-    /// Reads the edits that the restore needs, and writes nothing.
+    /// Builds the plan by reading the edits that the restore needs. Writes nothing.
     pub(super) async fn new(
         timeline: &'a Timeline,
         last: TxId,
@@ -91,7 +92,7 @@ impl<'a> RestorePlan<'a> {
         self.timeline.number
     }
 
-    /// Returns the time of the last operation that has one, or else the time of the fsimage.
+    /// Returns the last timestamp in the edits or, if there is none, the time of the fsimage.
     pub(crate) fn at_ms(&self) -> u64 {
         self.route.at_ms.unwrap_or(self.route.image.written_ms)
     }
@@ -101,7 +102,8 @@ impl<'a> RestorePlan<'a> {
         self.route.image.bytes + self.route.pieces.iter().map(|piece| piece.bytes).sum::<u64>()
     }
 
-    /// Writes the directory into `parent`. With a hold, the log gets the epilogue of an in-place restore.
+    /// Writes the directory into `parent`. If a hold is given, the log ends with the epilogue of an
+    /// in-place restore.
     pub(crate) async fn write(&mut self, parent: &Path, hold: Option<Hold>) -> Result<Written> {
         let written = async {
             let (mut directory, facts, mut namespace) = self.write_image(parent).await?;
@@ -125,7 +127,7 @@ impl<'a> RestorePlan<'a> {
         written.await.with_context(|| format!("cannot restore to {}", parent.display()))
     }
 
-    /// Falls back to older fsimages while the newer ones are damaged.
+    /// Writes the fsimage, falling back to older fsimages if the newer ones are damaged.
     async fn write_image(
         &mut self,
         parent: &Path,
@@ -183,7 +185,7 @@ impl<'a> RestorePlan<'a> {
 }
 
 impl<'a> Route<'a> {
-    /// Begins at the newest fsimage that has no transaction after `before`.
+    /// Reads the route from the newest fsimage that contains no transaction after `before`.
     async fn read(
         timeline: &'a Timeline,
         last: TxId,

@@ -1,4 +1,4 @@
-//! Searches the archive, newest first, for what made a path disappear.
+//! Searches the archive, newest first, for the operations that made a path disappear.
 
 use anyhow::Result;
 
@@ -10,7 +10,7 @@ use crate::archive::store::{Store, is_damage};
 use crate::archive::timeline::Timeline;
 use crate::types::TxId;
 
-/// Deletions in a directory belong to the same accident while each is within this time of the next.
+/// The maximum gap between two deletions in a directory that count as part of the same accident.
 const ACCIDENT_GAP_MS: u64 = 300_000;
 
 /// The missing path that the operator is searching for.
@@ -31,7 +31,7 @@ pub(crate) struct Disappearance {
     pub(crate) change: Change,
 }
 
-/// Something that the search reports as soon as it has found it.
+/// An event that the search reports immediately.
 pub(crate) enum SearchEvent<'a> {
     Found(&'a Disappearance),
     /// A damaged segment was skipped.
@@ -130,7 +130,8 @@ impl Restorer {
 }
 
 impl SearchResult {
-    /// Whether nothing at this time or earlier can belong to the accident that was found.
+    /// Whether operations at or before this time are too old to belong to the accident that was
+    /// found.
     fn ends_before(&self, query: &PathQuery, at_ms: Option<u64>) -> bool {
         let Some(oldest) = self.accident.last() else { return false };
         let gap_ms = oldest.at_ms.zip(at_ms).map(|(oldest, at_ms)| oldest.saturating_sub(at_ms));

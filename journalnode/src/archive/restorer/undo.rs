@@ -1,4 +1,4 @@
-//! Decides how each wrong deletion is undone while all later work is kept.
+//! Decides how to undo each accidental deletion while keeping all later work.
 //!
 //! A deleted path is restored at its original location, unless a later operation needs that
 //! location or removes an ancestor directory. In that case the deletion becomes a rename to
@@ -23,7 +23,7 @@ pub(crate) struct UndoneDeletion {
     pub(super) is_renamed: bool,
 }
 
-/// Follows the operations from the first wrong deletion to the restore point.
+/// Tracks the operations from the first accidental deletion to the restore point.
 pub(super) struct UndoPlanner<'a> {
     wanted: &'a [RangeInclusive<TxId>],
     deletions: Vec<(TxId, String, Destination)>,
@@ -127,7 +127,7 @@ impl<'a> UndoPlanner<'a> {
 mod tests {
     use super::*;
 
-    /// Takes operations such as `rm /a`. Those that begin with `!` are undone.
+    /// Plans operations written like `rm /a`. Operations prefixed with `!` are undone.
     fn restored_paths(operations: &[&str]) -> Vec<String> {
         let numbered = || operations.iter().zip((1..).map(TxId));
         let wrong = numbered().filter(|(text, _)| text.starts_with('!'));

@@ -1,4 +1,4 @@
-//! Reads a compressed object, and resumes where a connection broke.
+//! Reads a compressed object, and resumes the download if the connection breaks.
 
 use std::io::Write;
 use std::time::Duration;
@@ -12,16 +12,16 @@ use tokio::time::sleep;
 
 use super::Store;
 
-/// The attempts to resume without receiving a byte. The library resumes only in the first three minutes
-/// of a download, and a large fsimage takes longer.
+/// The maximum number of attempts to resume without receiving any data. The library itself resumes
+/// only during the first three minutes of a download, and a large fsimage takes longer.
 const RESUME_ATTEMPTS: u32 = 5;
 const RESUME_DELAY: Duration = Duration::from_millis(500);
 
-/// The content of a compressed object, part by part.
+/// Streams the content of a compressed object in chunks.
 pub(crate) struct Download {
     store: Store,
     name: String,
-    /// Ensures that the rest comes from the same object.
+    /// The object's ETag, which ensures that a resumed download reads the same object.
     e_tag: Option<String>,
     received_bytes: u64,
     content: BoxStream<'static, object_store::Result<Bytes>>,

@@ -8,7 +8,8 @@ use rocksdb::{
 
 use super::{Batch, Change, Pair, Store, StoreError};
 
-/// The size of the write buffer, in bytes, before it becomes a file. Twice that may be in memory.
+/// The size at which the write buffer is flushed to a file, in bytes. Up to twice this amount may
+/// be in memory.
 const WRITE_BUFFER_BYTES: usize = 512 << 10;
 const ARENA_BLOCK_BYTES: usize = 64 << 10;
 const BLOCK_CACHE_BYTES: usize = 512 << 10;
@@ -135,7 +136,7 @@ fn classify_text(kind: ErrorKind, text: String) -> StoreError {
         "Too many open files",
         "Cannot allocate memory",
         "Disk quota exceeded",
-        // Another process, or another index of this one, has the lock.
+        // Another process, or another index in this process, holds the lock.
         "Resource temporarily unavailable",
         "No locks available",
     ];

@@ -80,7 +80,7 @@ impl JournalBeans {
             implementation: Some(
                 own_standing.map_or(Implementation::Hadoop, |_| Implementation::Rust),
             ),
-            // Both are 0 before the first write since the node's start.
+            // Both values are 0 until the first write after startup.
             last_txid: self.positive("LastWrittenTxId"),
             last_write_ms: self.positive("LastJournalTimestamp"),
             sync_p50_micros: self.sync_micros(50),

@@ -46,7 +46,8 @@ pub struct JournalNodeClient {
 struct PeerClients {
     /// `InterQJournalProtocol`.
     inter: Client,
-    /// `QJournalProtocol` on a separate connection, because Hadoop 2 has no other protocol.
+    /// `QJournalProtocol` on a separate connection, for Hadoop 2, which lacks
+    /// `InterQJournalProtocol`.
     hadoop_2: Client,
 }
 

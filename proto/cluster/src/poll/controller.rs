@@ -21,7 +21,7 @@ use crate::poll_error::{kind_of_connect, of_call};
 
 const ZKFC_PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
 
-/// A controller polls other servers before it returns its overview.
+/// The timeout for an overview. A controller polls other servers before it returns its overview.
 const OVERVIEW_TIMEOUT: Duration = Duration::from_millis(4500);
 
 /// The client for one controller.
@@ -29,7 +29,7 @@ pub struct ControllerPoller {
     address: HostPort,
     identity: Identity,
     reader: Reader,
-    /// The client, kept for its connection.
+    /// The client, cached so that its connection is reused.
     client: Mutex<Option<Arc<Client>>>,
     hadoop: HadoopDaemonCache,
     denials: DenialCache,
@@ -107,7 +107,8 @@ impl ControllerPoller {
         }
     }
 
-    /// A controller that is down keeps the implementation that it had, for the advice on starting it.
+    /// Returns the controller's implementation. For a controller that is down, returns the last
+    /// known implementation, which determines the advice on how to start it.
     fn implementation(
         &self,
         report: &Polled<Option<FullControllerReport>>,

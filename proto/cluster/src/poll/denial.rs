@@ -15,7 +15,7 @@ const DENIAL_TTL: Duration = Duration::from_secs(3600);
 pub struct DenialCache(Mutex<Option<(PollError, Instant)>>);
 
 impl DenialCache {
-    /// Makes the call, unless the server has denied it recently.
+    /// Runs `call`, unless the server has recently denied the same call.
     pub async fn call<T>(&self, call: impl Future<Output = Polled<T>>) -> Polled<T> {
         if let Some((denial, _)) =
             locked(&self.0).as_ref().filter(|(_, at)| at.elapsed() < DENIAL_TTL)

@@ -18,7 +18,7 @@ use crate::JAVA_LASTS;
 pub struct HadoopDaemonCache(Mutex<Option<(TcpStream, Instant)>>);
 
 impl HadoopDaemonCache {
-    /// Whether the process that was found to be Hadoop's still runs.
+    /// Whether the process that was identified as Hadoop's daemon is still running.
     pub fn is_hadoop(&self) -> bool {
         locked(&self.0).as_mut().is_some_and(|(connection, since)| {
             since.elapsed() < JAVA_LASTS && connection.read(&mut [0]).now_or_never().is_none()

@@ -111,7 +111,7 @@ impl JournalPoller {
     /// Returns the nodes' clients, which are replaced only if a group name resolves to other nodes.
     async fn pollers(&self) -> Arc<Vec<JournalNodePoller>> {
         let resolved = self.journal.resolve_apart().await;
-        // A name without an address is shown as a node that does not respond.
+        // A name that does not resolve is shown as an unresponsive node.
         let addresses = resolved.unwrap_or_else(|_| self.journal.written.clone()).journal_nodes;
         let mut known = locked(&self.nodes);
         if !known.iter().map(|node| &node.address).eq(&addresses) {

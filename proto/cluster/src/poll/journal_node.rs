@@ -24,7 +24,7 @@ use crate::web::HttpClient;
 /// A little more than the ten seconds for which Hadoop caches its metrics.
 const METRICS_TTL: Duration = Duration::from_secs(13);
 
-/// Hadoop's node does not say how to repair a VERSION file that an upgrade has damaged.
+/// Advice on repairing a VERSION file that an upgrade has damaged. Hadoop's JournalNode gives none.
 const NO_CLUSTER_ID: &str =
     "Restore the cluster ID from a NameNode's VERSION file: journalnode set-cluster-id DIR VERSION";
 
@@ -50,9 +50,9 @@ pub(super) struct JournalNodePoller {
 
 #[derive(Default)]
 struct EarlierPolls {
-    /// The last response, with its time.
+    /// The last response, with its timestamp.
     last: Option<(JournalNodeInfo, u64)>,
-    /// The last transaction in the beans, and the time at which that value was seen to grow.
+    /// The last transaction ID in the beans. `advanced` is when it was last seen to increase.
     cached_txid: Option<u64>,
     advanced: Option<Instant>,
 }
@@ -147,7 +147,8 @@ impl JournalNodePoller {
         Ok(Some(JournalNodeInfo { accepts_edits, web_address, ..report.into() }))
     }
 
-    /// The calls fail independently: Hadoop's node cannot list its segments for a while after a restart.
+    /// Polls with the calls that Hadoop's JournalNode supports. The calls fail independently,
+    /// because Hadoop's JournalNode cannot list its segments for a while after a restart.
     async fn read_like_hadoop(&self, detail: Detail, sources: &Sources) -> Polled<JournalNodeInfo> {
         let hadoop = JournalNodeInfo {
             implementation: Some(Implementation::Hadoop),
@@ -194,7 +195,7 @@ impl JournalNodePoller {
         Ok(node)
     }
 
-    /// Records the last transaction in the beans, and returns whether it has grown recently.
+    /// Records the last transaction ID in the beans, and returns whether it has increased recently.
     fn is_advancing(&self, cached_txid: Option<u64>) -> bool {
         let mut history = locked(&self.history);
         if history.cached_txid.is_some() && cached_txid > history.cached_txid {

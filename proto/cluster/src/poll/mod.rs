@@ -55,7 +55,7 @@ impl Reader {
 /// The identities with which this process calls the servers of a cluster.
 #[derive(Clone, Debug)]
 pub struct ClusterAccess {
-    /// The identity for JournalNodes, and the protocol that admits it.
+    /// The identity for JournalNodes, and the kind of caller, which determines the protocol.
     pub to_journalnodes: (Caller, Identity),
     /// The identity for NameNodes and their controllers.
     pub to_namenodes: Identity,

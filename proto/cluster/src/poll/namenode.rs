@@ -75,7 +75,7 @@ pub(super) struct NameNodePoller {
     pages: NameNodePages,
     pub(super) controller: ControllerPoller,
     pub(super) denials: NameNodeDenials,
-    /// Read once for each run of the NameNode.
+    /// The NameNode's identity, read once per NameNode process.
     identity: Mutex<Option<NameNodeIdentity>>,
 }
 
@@ -183,7 +183,8 @@ impl NameNodePoller {
         record_poll(sources, format!("NameNode {}, {}", self.id, self.address), &result);
     }
 
-    /// A NameNode whose service handlers are all busy still responds at its lifeline address.
+    /// Polls the HA status. A NameNode whose service handlers are all busy still responds at its
+    /// lifeline address.
     async fn status(&self) -> Polled<Status> {
         let call = async |client: &Client| {
             let response = client.call("getServiceStatus", &GetServiceStatusRequestProto {}).await;
@@ -233,7 +234,8 @@ impl NameNodePoller {
         }
     }
 
-    /// Uses the check of the NameNode's own controller if there is one, so that only one call waits.
+    /// Checks whether the NameNode serves clients. Reuses the result from the NameNode's controller
+    /// if available, so that only one call is waiting in the NameNode.
     async fn check_service(
         &self,
         info: &NameNodeInfo,
@@ -259,7 +261,7 @@ impl NameNodePoller {
                 Ok(Some(SafeMode::from_explanation(why)))
             }
             (None, Ok(_)) => Ok(None),
-            // A NameNode that has stalled gets no further call.
+            // Send no further calls to a stalled NameNode.
             _ if info.service_check == Ok(ServiceCheck::Replied)
                 || info.is(NameNodeState::Standby) =>
             {

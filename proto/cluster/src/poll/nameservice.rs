@@ -18,7 +18,7 @@ use super::unsynced_edits::{SyncPolicy, UnsyncedEditsWatch};
 use super::{ClusterAccess, ControllerPoller, JournalPoller, PolledJournal, Reader, locked};
 use crate::poll_error::of_call;
 
-/// A tool waits at most this long to confirm the sign of a stall.
+/// The maximum time that a tool waits to confirm a suspected stall.
 const MAX_CONFIRMATION_MS: u64 = 20_000;
 
 /// Two polls that are further apart than this do not show that HDFS was down in between.
@@ -39,7 +39,8 @@ pub struct NameservicePoller {
 #[derive(Default)]
 struct EarlierPolls {
     unsynced_edits: UnsyncedEditsWatch,
-    /// The first of the latest polls in a row that found no NameNode serving writes.
+    /// The time of the first poll in the current run of polls that found no NameNode serving
+    /// writes.
     down_since_ms: Option<u64>,
     last_poll_ms: u64,
     had_unfinished_restore: bool,
@@ -186,7 +187,8 @@ impl NameservicePoller {
             Some(earliest_ms.max(nameservice.journal.last_write_ms().unwrap_or(0)).min(now_ms));
     }
 
-    /// A restored namespace starts in safe mode, so a page lists the root directory only from then on.
+    /// Whether the root directory contains hold files. A restored namespace starts in safe mode, so
+    /// a web page starts listing the root directory only once it has seen safe mode.
     async fn has_hold_files(&self, active: &NameNodePoller, info: &NameNodeInfo) -> bool {
         let had_files = locked(&self.history).had_unfinished_restore;
         let is_suspected =
@@ -223,7 +225,8 @@ fn combine(one: &PolledNameNode, all: &[PolledNameNode]) -> NameNodeInfo {
     info
 }
 
-/// A controller that does not respond cannot be counted on, whatever its last test found.
+/// Returns the result of a controller's fencing test. An unresponsive controller is unreliable,
+/// regardless of its last result.
 fn fencing_test(tester: &PolledNameNode, target: &Text) -> Option<FencingTest> {
     let by = tester.info.id.clone();
     if let Some(report) = &tester.controller.report {
@@ -234,7 +237,7 @@ fn fencing_test(tester: &PolledNameNode, target: &Text) -> Option<FencingTest> {
     Some(FencingTest { by, tested_ms, found, ..FencingTest::default() })
 }
 
-/// Judges the nameservices, and adds the servers that do not respond, except those of other clusters.
+/// Evaluates the nameservices, and adds the unresponsive servers, except those of other clusters.
 pub fn judge_cluster<'a>(
     by: Text,
     nameservices: Vec<NameserviceInfo>,
@@ -255,7 +258,7 @@ pub fn judge_cluster<'a>(
     cluster
 }
 
-/// Whether a tool should poll again, to confirm or dismiss the sign of a stall.
+/// Whether a tool should poll again to confirm or rule out a suspected stall.
 pub fn needs_another_poll(cluster: &ClusterInfo) -> bool {
     let mut namenodes = cluster.nameservices.iter().flat_map(|nameservice| &nameservice.namenodes);
     namenodes.any(|node| {

@@ -18,10 +18,10 @@ use super::locked;
 use crate::file_system::FileSystemClient;
 use crate::poll_error::{is_access_denied, of_call};
 
-/// The timeout of the call, which only ends it if the NameNode's host has vanished.
+/// The timeout of the call. It is meant to expire only if the NameNode's host has disappeared.
 const CALL_TIMEOUT: Duration = Duration::from_secs(900);
 
-/// The time for which a check waits for the reply, before it reports that it is still waiting.
+/// How long a check waits for the reply before it reports the call as pending.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// The time for which a reply is reused. Each call adds a line to the NameNode's audit log.
@@ -57,7 +57,7 @@ impl ServiceProbe {
         }
     }
 
-    /// Forgets the call in flight, after the NameNode was seen not to be active.
+    /// Forgets the call in flight once the NameNode is known not to be active.
     pub fn reset(&self) {
         *locked(&self.latest) = None;
     }
@@ -75,7 +75,7 @@ impl ServiceProbe {
             let (client, denials) = &*shared;
             let call = async {
                 match client.exists("/").await {
-                    // An exception is a reply too.
+                    // An exception also counts as a reply.
                     Err(error)
                         if is_access_denied(&error) || !matches!(error, ClientError::Remote(_)) =>
                     {

@@ -5,12 +5,13 @@ use std::time::Duration;
 use hadoop_common::conf::{Configuration, TimeUnit};
 use hadoop_common::internal::cluster::{Stall, StallSign};
 
-/// Longer than the ten seconds for which Hadoop's JournalNode caches its metrics.
+/// The stall threshold. It exceeds the ten seconds for which Hadoop's JournalNode caches its
+/// metrics.
 const THRESHOLD_MS: u64 = 12_000;
 
 const DEFAULT_ROLL_PERIOD: Duration = Duration::from_secs(120);
 
-/// The time that a standby may need to get the edit log rolled.
+/// The time that a standby NameNode may need to trigger an edit log roll.
 const ROLL_MARGIN_MS: u64 = 30_000;
 
 /// The settings that decide how long a healthy NameNode may keep edits unsynced.
@@ -62,8 +63,8 @@ struct FirstSighting {
 }
 
 impl UnsyncedEditsWatch {
-    /// Adds a poll with the last transactions of the active NameNode and of a majority of JournalNodes.
-    /// Returns the sign of a stall, unless this poll shows that the JournalNodes have advanced.
+    /// Records the last transactions of the active NameNode and of a majority of JournalNodes.
+    /// Returns the suspected stall, unless this poll shows that the JournalNodes have advanced.
     pub(super) fn observe(
         &mut self,
         txids: Option<(u64, u64)>,

@@ -98,7 +98,7 @@ const HOST_CHECK: &str = "hadoop.ssl.hostname.verifier";
 const RESOURCE: &str = "hadoop.ssl.client.conf";
 const PREFIX: &str = "ssl.client";
 
-/// Extracts the TLS keys, so that the rest of the configuration need not be kept until a TLS
+/// Extracts the TLS settings, so that the rest of the configuration need not be kept until a TLS
 /// connection is opened.
 fn excerpt(conf: &Configuration) -> Configuration {
     let mut excerpt = Configuration::empty(conf.environment().clone());

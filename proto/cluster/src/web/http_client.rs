@@ -122,14 +122,14 @@ fn with_user(url: &Uri, user: &str) -> String {
     format!("{url}{separator}user.name={user}")
 }
 
-/// Returns the text of an error with its causes: hyper's own text stops at "client error
-/// (Connect)".
+/// Returns an error's message together with its causes, because hyper's own message says only
+/// "client error (Connect)".
 pub fn causes(error: &dyn std::error::Error) -> String {
     let chain = std::iter::successors(Some(error), |error| error.source());
     chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
-/// Returns the innermost cause of an error: the messages of hyper and tonic end before it.
+/// Returns the innermost cause of an error, which the messages of hyper and tonic omit.
 pub fn root_cause<'a>(
     mut error: &'a (dyn std::error::Error + 'static),
 ) -> &'a (dyn std::error::Error + 'static) {

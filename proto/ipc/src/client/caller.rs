@@ -30,17 +30,17 @@ pub struct Client {
     link: Mutex<Option<Arc<Link>>>,
 }
 
-/// The end of a connection, whether or not calls were in flight.
+/// Describes how a connection ended, whether or not calls were in flight.
 #[derive(Debug, Clone)]
 pub struct Disconnected {
     /// The address of the server.
     pub peer: SocketAddr,
-    /// The reason why it ended.
+    /// The reason why the connection ended.
     pub error: ClientError,
 }
 
 impl Client {
-    /// A client with a fresh random id. Nothing is sent before the first call.
+    /// Creates a client with a new random ID. Nothing is sent before the first call.
     pub fn new(target: Target, options: ClientOptions) -> Self {
         Self {
             target,
@@ -93,21 +93,22 @@ impl Client {
         self.link(there).await.map(drop)
     }
 
-    /// Waits until the connection ends, whether or not calls wait on it. Returns `None` immediately
-    /// if not connected, or if the connection ended without a reason.
+    /// Waits until the connection ends, whether or not calls are in flight. Returns `None`
+    /// immediately if not connected, or if the connection ended without a reason.
     pub async fn disconnected(&self) -> Option<Disconnected> {
         let link = self.link.lock().await.clone()?;
         let error = link.pending.ended().await?;
         Some(Disconnected { peer: link.peer, error })
     }
 
-    /// The address of the latest connection; `None` before the first.
+    /// Returns the server address of the latest connection; `None` if the client has never
+    /// connected.
     pub async fn peer(&self) -> Option<SocketAddr> {
         self.link.lock().await.as_ref().map(|link| link.peer)
     }
 
-    /// Closes the connection, if any. Calls that wait on it fail, and the next one resolves the
-    /// name again.
+    /// Closes the connection, if any. Calls in flight fail, and the next call resolves the name
+    /// again.
     pub async fn disconnect(&self) {
         if let Some(link) = self.link.lock().await.take() {
             link.close("closed by this client");
@@ -137,7 +138,8 @@ impl Client {
         ClientError::Timeout { target: self.target.clone(), after }
     }
 
-    /// Looks the server up, unless there is a connection or another call opens one.
+    /// Resolves the server's name, unless a connection is already open or another call is opening
+    /// one.
     async fn look_up_if_needed(&self) -> Result<Option<Destination>, ClientError> {
         let is_needed = self.link.try_lock().is_ok_and(|slot| open_link(&slot).is_none());
         match is_needed {

@@ -15,7 +15,7 @@ pub struct RemoteException {
     pub exception: RpcException,
     /// The layer that failed, if the server reported it.
     pub code: Option<RpcErrorCodeProto>,
-    /// The server closed the connection with it: every call in flight failed.
+    /// Whether the server also closed the connection, which failed every call in flight.
     pub fatal: bool,
 }
 
@@ -30,7 +30,7 @@ pub enum ClientError {
     Connect {
         /// The server that could not be reached.
         target: Target,
-        /// The system's error; `TimedOut` if there was none.
+        /// The operating system's error, or `TimedOut` if the attempt timed out.
         source: Arc<io::Error>,
     },
     /// The client does not trust the server, or has no credentials: the server did not see the
@@ -85,7 +85,7 @@ impl From<io::Error> for ClientError {
 #[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
 #[display("{reason}")]
 pub struct Closed {
-    /// The way in which it ended.
+    /// How the connection ended.
     pub how: HowClosed,
     /// A description of how the connection ended.
     pub reason: Arc<str>,
@@ -97,11 +97,12 @@ pub enum HowClosed {
     /// The server's operating system sent EOF, so the server process has closed the socket or has
     /// exited. A middlebox does not do that on its own.
     HungUp,
-    /// A reset. The server's process may be gone, or a middlebox cut the connection.
+    /// The connection was reset. Either the server process has exited, or a middlebox dropped the
+    /// connection.
     Reset,
-    /// Any other error of the system.
+    /// Any other operating system error.
     Broken,
-    /// This side closed it.
+    /// The client closed the connection.
     Here,
 }
 

@@ -42,7 +42,7 @@ pub(super) struct Link {
     task: AbortHandle,
 }
 
-/// A call on a connection; dropping it forgets the call.
+/// A call in flight on a connection. Dropping this value unregisters the call.
 pub(super) struct PendingCall {
     link: Arc<Link>,
     call_id: CallId,
@@ -78,14 +78,14 @@ impl Link {
         Ok(Self { peer, requests, pending, received, task })
     }
 
-    /// Ends the connection from this side.
+    /// Closes the connection from the client side.
     pub(super) fn close(&self, reason: &'static str) {
         self.pending.close(&ClientError::closed(reason));
         self.task.abort();
     }
 
-    /// Registers and queues a call. `None` if the connection was closed before: the server has
-    /// not seen the call.
+    /// Registers and queues a call. Returns `None` if the connection is already closed, in which
+    /// case the server has not seen the call.
     pub(super) async fn begin(
         self: &Arc<Self>,
         call_id: CallId,
@@ -189,7 +189,7 @@ impl Drop for PendingCall {
     }
 }
 
-/// The shortest interval at which a waiting client checks whether to ping or to hang up.
+/// The minimum interval at which a waiting client checks whether to ping or to disconnect.
 const SHORTEST_TICK: Duration = Duration::from_millis(1);
 
 /// The state shared by the two directions of a connection.
@@ -197,9 +197,9 @@ struct LinkIo {
     client_id: ClientId,
     options: ClientOptions,
     pending: Arc<Pending>,
-    /// Bytes that came from the server.
+    /// The number of bytes received from the server.
     received: Arc<AtomicU64>,
-    /// The protection of the packets, if there is any.
+    /// The SASL protection of the packets, if any.
     wrapper: Option<Arc<dyn Wrapper>>,
 }
 

@@ -23,7 +23,8 @@ use crate::{
 /// KiB.
 const MAX_MESSAGE_BYTES: usize = 1024 * 1024;
 
-/// Authenticates to the server. `None` if the server does not require it and may fall back.
+/// Authenticates to the server. Returns `None` if the server does not require authentication and
+/// the client may fall back to SIMPLE.
 pub(super) async fn negotiate(
     secure: &SecureClient,
     client_id: ClientId,
@@ -81,7 +82,7 @@ fn no_fallback() -> ClientError {
     .into()
 }
 
-/// The next message of the server.
+/// Reads the next message from the server.
 async fn receive(
     replies: &mut Replies,
     reader: &mut OwnedReadHalf,

@@ -21,7 +21,7 @@ pub struct Target {
     pub port: u16,
 }
 
-/// The identity, the protocol and every limit of a client.
+/// The identity, protocol and limits of a client.
 #[derive(Debug, Clone)]
 pub struct ClientOptions {
     /// `declaringClassProtocolName` of every call.
@@ -70,7 +70,7 @@ impl ClientOptions {
 }
 
 impl Target {
-    /// A host and a port.
+    /// Creates a target from a host and a port.
     pub fn new(host: impl Into<String>, port: u16) -> Self {
         Self { host: host.into(), port }
     }
@@ -79,7 +79,7 @@ impl Target {
 /// The identity that a client presents to its servers.
 #[derive(Debug, Clone, derive_more::From)]
 pub enum Identity {
-    /// A claimed user name, without proof; `None` for anonymous.
+    /// An unauthenticated user name; `None` for an anonymous client.
     #[from]
     Claimed(Option<String>),
     /// An authenticated principal.
@@ -98,7 +98,8 @@ impl Identity {
         Self::of(conf, login, server_key)
     }
 
-    /// The identity of a login; without one, `HADOOP_USER_NAME` or the name of this process's user.
+    /// Returns the identity of a login. Without a login, uses `HADOOP_USER_NAME` or the name of the
+    /// user that runs this process.
     pub fn of(
         conf: &Configuration,
         login: Option<Login>,
@@ -129,7 +130,8 @@ pub struct SecureClient {
 }
 
 impl SecureClient {
-    /// For servers whose principal is under this key, such as `dfs.journalnode.kerberos.principal`.
+    /// Creates the client for servers whose principal is configured under the given key, such as
+    /// `dfs.journalnode.kerberos.principal`.
     pub fn from_configuration(
         conf: &Configuration,
         login: Login,

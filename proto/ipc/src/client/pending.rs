@@ -19,14 +19,14 @@ type Answer = Result<Bytes, ClientError>;
 #[derive(Debug)]
 pub(super) struct Pending {
     state: Mutex<State>,
-    /// The reason why the connection ended, once it has.
+    /// The reason why the connection ended; `None` while it is open.
     ended: watch::Sender<Option<ClientError>>,
 }
 
 #[derive(Debug)]
 struct State {
     calls: BTreeMap<CallId, oneshot::Sender<Answer>>,
-    /// The connection is closed: no call can be added.
+    /// Whether the connection is closed, so that no more calls can be added.
     closed: bool,
     last_used: Instant,
 }

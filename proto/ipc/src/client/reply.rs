@@ -19,9 +19,9 @@ const STACK_TRACE: &str = "\n\tat ";
 /// One frame from a server.
 #[derive(Debug)]
 pub(super) struct Reply {
-    /// The id of the call that it answers.
+    /// The ID of the call that this reply belongs to.
     pub(super) call_id: CallId,
-    /// The encoded response message, or the exception; never a fatal one.
+    /// The encoded response message, or a non-fatal exception.
     pub(super) outcome: Result<Bytes, RemoteException>,
 }
 
@@ -75,7 +75,8 @@ pub(super) struct Replies {
 }
 
 impl Replies {
-    /// Replies of at most `limit_bytes`; wrapped ones if there is a wrapper.
+    /// Creates a decoder for replies of at most `limit_bytes`. If a wrapper is given, replies must
+    /// be wrapped.
     pub(super) fn new(
         client_id: ClientId,
         limit_bytes: usize,
@@ -85,7 +86,7 @@ impl Replies {
         Self { client_id, frames: FrameDecoder::new(limit_bytes), unwrapper }
     }
 
-    /// Room for the next bytes from the server.
+    /// Returns buffer space for the next bytes from the server.
     pub(super) fn room(&mut self) -> Limit<&mut BytesMut> {
         self.frames.room()
     }
@@ -110,7 +111,8 @@ impl Replies {
     }
 }
 
-/// Returns the token of a wrapped reply. An unwrapped one is refused: it may have been injected.
+/// Returns the token of a wrapped reply. An unwrapped reply is rejected, because it may have been
+/// injected.
 fn token(reply: Reply) -> Result<Bytes, ClientError> {
     if reply.call_id != CallId::SASL {
         return Err(ClientError::malformed("the server does not wrap its replies"));

@@ -23,7 +23,8 @@ pub(super) fn opening(client_id: ClientId, protocol: &str, user: Option<&str>) -
     [&Preamble::simple_client()[..], &context].concat().into()
 }
 
-/// The connection context. Without a user, the one that SASL authenticated applies, if any.
+/// Encodes the connection context. If it names no user, the server uses the user that SASL
+/// authenticated, if any.
 pub(super) fn context(client_id: ClientId, protocol: &str, user: Option<&str>) -> Bytes {
     let user_info = |user: &str| UserInformationProto {
         effective_user: Some(user.to_owned()),
@@ -36,13 +37,13 @@ pub(super) fn context(client_id: ClientId, protocol: &str, user: Option<&str>) -
     packet(&header(CallId::CONTEXT, client_id, NO_RETRY_COUNT), &context)
 }
 
-/// Packets that a wrapper has protected.
+/// Encodes a token that contains SASL-wrapped packets.
 pub(super) fn wrapped(token: Bytes) -> Bytes {
     let state = SaslState::Wrap as i32;
     sasl(&RpcSaslProto { state, token: Some(token), ..Default::default() })
 }
 
-/// A message of a negotiation.
+/// Encodes a SASL negotiation message.
 pub(super) fn sasl(message: &RpcSaslProto) -> Bytes {
     let header = header(CallId::SASL, ClientId::default(), NO_RETRY_COUNT);
     packet(&RpcRequestHeaderProto { client_id: Bytes::new(), ..header }, message)
@@ -54,7 +55,7 @@ fn packet(header: &RpcRequestHeaderProto, message: &impl Message) -> Bytes {
     out.freeze()
 }
 
-/// The length field and the header of a packet, with room for a body of this length.
+/// Encodes the length field and the header of a packet, and reserves space for the body.
 fn begin_packet(header: &RpcRequestHeaderProto, body_bytes: usize) -> BytesMut {
     let length = delimited_len(header) + body_bytes;
     let mut out = BytesMut::with_capacity(4 + length);
@@ -63,7 +64,7 @@ fn begin_packet(header: &RpcRequestHeaderProto, body_bytes: usize) -> BytesMut {
     out
 }
 
-/// One call.
+/// Encodes a call with its headers as one packet.
 pub(super) fn call(
     client_id: ClientId,
     call_id: CallId,

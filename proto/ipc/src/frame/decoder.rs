@@ -6,9 +6,9 @@ use thiserror::Error;
 /// The size of the buffer for small packets. One read can return several requests.
 pub const INBOX_BYTES: usize = 16 * 1024;
 
-/// The size up to which a large frame's buffer is allocated ahead of its bytes. Beyond it the
-/// buffer doubles as bytes come in, so a length field alone never costs memory. A batch of 1 MiB
-/// fits with its headers, and is never copied.
+/// The maximum buffer size allocated for a large frame before its data arrives. Beyond this size,
+/// the buffer doubles as data arrives, so a length field alone cannot force a large allocation. A 1
+/// MiB batch fits together with its headers, and is never copied.
 pub const FIRST_RESERVE_BYTES: usize = 1024 * 1024 + 4 * 1024;
 
 const LENGTH_BYTES: usize = 4;
@@ -55,12 +55,13 @@ struct LargeFrame {
 }
 
 impl FrameDecoder {
-    /// A decoder refusing frames longer than `limit_bytes`, the limit itself being allowed.
+    /// Creates a decoder that accepts frames of up to and including `limit_bytes`.
     pub fn new(limit_bytes: usize) -> Self {
         Self { limit_bytes, inbox: BytesMut::new(), large: None }
     }
 
-    /// A decoder that continues with the [`undecoded`](Self::undecoded) bytes of another one.
+    /// Creates a decoder that starts with the [`undecoded`](Self::undecoded) bytes of another
+    /// decoder.
     pub fn resume(limit_bytes: usize, undecoded: &[u8]) -> Self {
         Self { limit_bytes, inbox: BytesMut::from(undecoded), large: None }
     }
@@ -101,7 +102,7 @@ impl FrameDecoder {
         read
     }
 
-    /// Copies bytes that are already in memory; returns how many were taken.
+    /// Copies bytes that are already in memory, and returns the number of bytes consumed.
     pub fn push(&mut self, bytes: &[u8]) -> usize {
         let mut room = self.room();
         let taken = bytes.len().min(room.remaining_mut());
@@ -109,7 +110,8 @@ impl FrameDecoder {
         taken
     }
 
-    /// The connection preamble, once its seven bytes are there. Only before the first frame.
+    /// Takes the connection preamble once all seven bytes have arrived. Call this only before the
+    /// first frame.
     pub fn take_preamble<const N: usize>(&mut self) -> Option<[u8; N]> {
         let bytes = *self.inbox.first_chunk::<N>()?;
         self.inbox.advance(N);
@@ -139,12 +141,12 @@ impl FrameDecoder {
         Ok(None)
     }
 
-    /// True between frames, with nothing half-read.
+    /// Whether the decoder is between frames and has no partial frame buffered.
     pub fn is_empty(&self) -> bool {
         self.inbox.is_empty() && self.large.is_none()
     }
 
-    /// Bytes of memory held.
+    /// Returns the allocated buffer memory, in bytes.
     pub fn allocated_bytes(&self) -> usize {
         self.inbox.capacity() + self.large.as_ref().map_or(0, |large| large.arrived.capacity())
     }

@@ -18,9 +18,9 @@ pub const RPC_VERSION: u8 = 9;
 /// Longest varint that can hold a 32-bit length.
 const MAX_LENGTH_VARINT_BYTES: usize = 5;
 
-/// Cuts one delimited message off the front of `packet`: its bytes, without the delimiter.
-/// Shares the packet's buffer. `None` if the delimiter is absent, malformed, or points past
-/// the end; then `packet` is left as it was.
+/// Splits one length-delimited message off the front of `packet`, and returns the message without
+/// its delimiter. The result shares the packet's buffer. Returns `None` and leaves `packet`
+/// unchanged if the delimiter is missing, is malformed, or points past the end.
 pub fn split_delimited(packet: &mut Bytes) -> Option<Bytes> {
     let mut length = 0_u64;
     for (index, byte) in packet.iter().take(MAX_LENGTH_VARINT_BYTES).enumerate() {
@@ -39,7 +39,7 @@ pub fn split_delimited(packet: &mut Bytes) -> Option<Bytes> {
     None
 }
 
-/// Bytes a message takes with its delimiter.
+/// Returns the encoded length of a message, including its delimiter.
 pub fn delimited_len(message: &impl Message) -> usize {
     let length = message.encoded_len();
     prost::length_delimiter_len(length) + length

@@ -30,7 +30,8 @@ pub enum Preamble {
     Accepted(AuthProtocol),
     /// An HTTP request, as from a web browser.
     HttpGet,
-    /// Not Hadoop RPC, or another version of it: byte 4 taken as the client's version.
+    /// A protocol other than Hadoop RPC, or another RPC version. Byte 4 is interpreted as the
+    /// client's version.
     BadVersion(i8),
     /// Version 9 with an unknown authentication protocol.
     UnknownAuth(i8),
@@ -54,7 +55,8 @@ impl Preamble {
         }
     }
 
-    /// The preamble of a client that claims a name: service class 0, no authentication.
+    /// Returns the preamble for SIMPLE authentication: service class 0 and no authentication
+    /// protocol.
     pub fn simple_client() -> [u8; PREAMBLE_BYTES] {
         Self::client(AUTH_NONE)
     }
@@ -80,8 +82,9 @@ pub fn http_refusal() -> Bytes {
     )
 }
 
-/// The unframed refusal a client of RPC version 2 to 8 can read; `None` for versions that
-/// understand nothing (0, 1, negative). Versions from 9 on read an ordinary FATAL reply.
+/// Returns an unframed rejection that clients of RPC versions 2 to 8 can read. Returns `None` for
+/// versions below 2, which cannot read any rejection. Versions 9 and later read an ordinary FATAL
+/// reply.
 ///
 /// Source: `Server.Connection.setupBadVersionResponse`.
 pub fn old_version_refusal(version: i8, message: &str) -> Option<Bytes> {

@@ -14,12 +14,12 @@ pub struct Login(Infallible);
 pub struct Acceptor(Infallible);
 
 impl Login {
-    /// Fails.
+    /// Always fails, because this build has no Kerberos support.
     pub fn from_keytab(_principal: &str, _keytab: &Path) -> Result<Self, KerberosError> {
         Err(KerberosError::NotBuiltIn)
     }
 
-    /// Fails.
+    /// Always fails, because this build has no Kerberos support.
     pub fn from_ticket_cache() -> Result<Self, KerberosError> {
         Err(KerberosError::NotBuiltIn)
     }
@@ -39,34 +39,34 @@ impl Login {
         match self.0 {}
     }
 
-    /// Whether a KDC answers now.
+    /// Whether a KDC is currently reachable.
     pub fn reaches_kdc(&self) -> bool {
         match self.0 {}
     }
 
-    /// Begins a context with a server.
+    /// Initiates a security context with a server.
     pub fn initiate(&self, _target: &str, _mech: Mech) -> Result<StartedContext, KerberosError> {
         match self.0 {}
     }
 }
 
 impl Acceptor {
-    /// Fails.
+    /// Always fails, because this build has no Kerberos support.
     pub fn new(_principal: &str, _keytab: &Path, _mech: Mech) -> Result<Self, KerberosError> {
         Err(KerberosError::NotBuiltIn)
     }
 
-    /// Fails.
+    /// Always fails, because this build has no Kerberos support.
     pub fn of_service(_service: &str, _keytab: &Path, _mech: Mech) -> Result<Self, KerberosError> {
         Err(KerberosError::NotBuiltIn)
     }
 
-    /// A context for one client.
+    /// Creates a security context for one client.
     pub fn accept(&self) -> Arc<dyn GssContext> {
         match self.0 {}
     }
 
-    /// A context that another process has exported.
+    /// Imports a security context that another process has exported.
     pub fn resume(&self, _exported: &[u8]) -> Result<Arc<dyn GssContext>, SaslError> {
         match self.0 {}
     }

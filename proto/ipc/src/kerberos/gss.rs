@@ -1,4 +1,4 @@
-//! Kerberos with MIT's library.
+//! Kerberos support based on the MIT Kerberos library.
 
 use std::{
     env,
@@ -37,12 +37,12 @@ pub struct Acceptor {
 }
 
 impl Acceptor {
-    /// For a principal (`HTTP/host@REALM`) that has a key in the keytab.
+    /// Creates an acceptor for a principal (`HTTP/host@REALM`) that has a key in the keytab.
     pub fn new(principal: &str, keytab: &Path, mech: Mech) -> Result<Self, KerberosError> {
         Self::with(ServerKeys::new, principal, keytab, mech)
     }
 
-    /// For all principals of a service (`HTTP`) that have a key in the keytab.
+    /// Creates an acceptor for all principals of a service (`HTTP`) that have a key in the keytab.
     pub fn of_service(service: &str, keytab: &Path, mech: Mech) -> Result<Self, KerberosError> {
         Self::with(ServerKeys::of_service, service, keytab, mech)
     }
@@ -51,12 +51,12 @@ impl Acceptor {
         Ok(Self { keys: Arc::new(server_keys(find, name, keytab, mech)?) })
     }
 
-    /// A context for one client.
+    /// Creates a security context for one client.
     pub fn accept(&self) -> Arc<dyn GssContext> {
         Context::Accepting(ServerContext::new(Arc::clone(&self.keys))).shared()
     }
 
-    /// A context that another process has exported.
+    /// Imports a security context that another process has exported.
     pub fn resume(&self, exported: &[u8]) -> Result<Arc<dyn GssContext>, SaslError> {
         Ok(Context::Accepting(ServerContext::resume(exported).map_err(sasl)?).shared())
     }
@@ -152,7 +152,8 @@ fn sasl(error: Error) -> SaslError {
     SaslError::sasl(reason(&error))
 }
 
-/// Finds keys by a name, for Kerberos or SPNEGO, in a keytab, with a replay cache.
+/// A function that finds keys in a keytab, given a name, the mechanism (Kerberos or SPNEGO) and a
+/// replay cache.
 type FindKeys = fn(&str, bool, &str, &str) -> Result<ServerKeys, Error>;
 
 /// A server's keys, which are read from the keytab again for each client.
@@ -185,8 +186,9 @@ fn name(keytab: &Path) -> String {
     format!("FILE:{}", keytab.display())
 }
 
-/// RPC needs no replay cache: after a replayed first token, the next one requires the session key.
-/// An HTTP request consists of its first token alone.
+/// Returns the replay cache for a mechanism. RPC needs none: an attacker who replays the first
+/// token cannot produce the second without the session key. HTTP needs one, because a request
+/// carries only the first token.
 fn replay_cache(mech: Mech) -> &'static str {
     match mech {
         Mech::Krb5 => "none:",
@@ -214,8 +216,8 @@ struct Keytab {
 }
 
 impl Login {
-    /// A daemon's login: `service/host@REALM` with its key in a keytab. Fails without that key; the
-    /// KDC is not contacted yet, see [`check`](Self::check).
+    /// Creates a daemon's login for `service/host@REALM`. Fails if the keytab has no key for that
+    /// principal. The KDC is not contacted yet; see [`check`](Self::check).
     pub fn from_keytab(principal: &str, keytab: &Path) -> Result<Self, KerberosError> {
         server_keys(ServerKeys::new, principal, keytab, Mech::Krb5)?;
         let ticket_cache = format!("MEMORY:hadoop-{}", LOGINS.fetch_add(1, Relaxed));
@@ -268,7 +270,7 @@ impl Login {
         let credentials = self.credentials(mech).map_err(|error| self.failed(&error))?;
         let first = begin(credentials, target, mech);
         let begun = match first {
-            // Another thread was renewing the tickets: the cache was empty for a moment.
+            // The cache was briefly empty while another thread renewed the tickets.
             Err(error) if error.minor as i32 == NO_TICKET_IN_CACHE => {
                 self.credentials(mech).and_then(|credentials| begin(credentials, target, mech))
             }
@@ -281,8 +283,8 @@ impl Login {
         })
     }
 
-    /// Credentials with fresh tickets: the library renews them after half their lifetime, and keeps
-    /// the old ones while the KDC is unreachable.
+    /// Returns credentials with fresh tickets. The library renews tickets after half their
+    /// lifetime, and keeps the old tickets while the KDC is unreachable.
     fn credentials(&self, mech: Mech) -> Result<Cred, Error> {
         let spnego = mech == Mech::Spnego;
         match &self.keytab {

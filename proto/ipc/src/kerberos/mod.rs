@@ -1,9 +1,9 @@
 //! Kerberos authentication of this process, its clients and its servers.
 //!
-//! [`Login`] is a principal with its tickets, for outgoing calls; [`Acceptor`] is a principal with
-//! its key, for incoming ones. Both make contexts ([`GssContext`]), which
-//! RPC uses inside SASL and HTTP inside `Negotiate` headers (see [`Mech`]). A daemon needs both,
-//! and is a [`Service`].
+//! [`Login`] is a principal with its tickets, for outgoing calls. [`Acceptor`] is a principal with
+//! its key, for incoming calls. Both create security contexts ([`GssContext`]), which RPC uses
+//! inside SASL and HTTP uses inside `Negotiate` headers (see [`Mech`]). A daemon needs both, and
+//! [`Service`] combines them.
 //!
 //! Without the feature `kerberos` the API is the same, and every login fails with
 //! [`KerberosError::NotBuiltIn`].
@@ -37,7 +37,7 @@ pub struct StartedContext {
     pub context: Arc<dyn GssContext>,
     /// The first token for the server.
     pub token: Bytes,
-    /// The context expects nothing from the server.
+    /// Whether the context is complete, so that no token from the server is needed.
     pub complete: bool,
 }
 

@@ -55,7 +55,7 @@ impl Service {
                     principal,
                     "no answer from the KDC within {STARTUP_KDC_TIMEOUT:?}; starting anyway"
                 );
-                // The answer may still arrive, and is then logged.
+                // The KDC may still respond, in which case the result is logged.
                 tokio::spawn(async move {
                     if let Err(error) = judge(&principal, asked.await) {
                         warn!("{error}");
@@ -93,7 +93,7 @@ fn judge(
     Ok(())
 }
 
-/// Kerberos as an RPC server offers it.
+/// The Kerberos mechanism that an RPC server offers.
 #[derive(Debug)]
 pub struct KerberosMechanism {
     acceptor: Acceptor,
@@ -102,7 +102,7 @@ pub struct KerberosMechanism {
 }
 
 impl KerberosMechanism {
-    /// For a principal `service/host@REALM` with a key in the keytab.
+    /// Creates the mechanism for a principal `service/host@REALM` that has a key in the keytab.
     pub fn new(
         principal: &str,
         keytab: &Path,

@@ -87,7 +87,7 @@ impl Destination {
 
 /// Connects to `peer`, using a source address from `own` if one of them can reach the peer.
 pub(super) async fn open(peer: SocketAddr, own: &[IpAddr]) -> io::Result<TcpStream> {
-    // Only this host is reachable from loopback.
+    // A loopback source address can reach only the local host.
     let reaches = |own: &&IpAddr| {
         own.is_ipv4() == peer.is_ipv4() && own.is_loopback() == peer.ip().is_loopback()
     };

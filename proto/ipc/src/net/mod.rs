@@ -45,8 +45,9 @@ pub async fn connect_within(limit: Duration, host: &str, port: u16) -> io::Resul
     Destination::look_up(host, port).await?.connect(limit).await
 }
 
-/// As [`connect`], from an address of `own_name`, if this host has one. Servers of a secure cluster
-/// compare the address of a client with the host in its principal. Java: `Client.setupConnection`.
+/// Like [`connect`], but uses an address of `own_name` as the source if this host has one. Servers
+/// in a secure cluster compare a client's address with the host in its principal. Source:
+/// `Client.setupConnection`.
 pub async fn connect_as(own_name: &str, host: &str, port: u16) -> io::Result<TcpStream> {
     Destination::look_up_as(own_name, host, port).await?.connect(NO_TIMEOUT).await
 }

@@ -15,15 +15,15 @@ pub(super) const DELAY: Duration = Duration::from_millis(250);
 /// The result of connecting to several addresses in parallel.
 #[derive(Debug)]
 pub struct Race<T> {
-    /// The first connection.
+    /// The first connection that succeeded.
     pub winner: Option<T>,
     /// The addresses that failed, with their errors. If there is no winner, this includes the
     /// addresses that timed out.
     pub failures: Vec<(SocketAddr, io::Error)>,
 }
 
-/// Connects to the first address, to the next one after [`DELAY`] or as soon as one has failed, and
-/// so on, until there is a connection (RFC 8305).
+/// Tries the addresses in order until one connects (RFC 8305). Each attempt starts [`DELAY`] after
+/// the previous attempt, or as soon as an attempt fails.
 ///
 /// `served` is the address at which the server was last reached. If that address now refuses the
 /// connection, the server process has exited. The other addresses then get only a short timeout,

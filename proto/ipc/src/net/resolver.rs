@@ -223,14 +223,14 @@ impl Name {
         Self { known: Vec::new(), reached: Vec::new(), lookup: None, is_slow: false, used: now }
     }
 
-    /// Takes the result of the lookup. Logs when lookups become slow, and when they are fast again.
+    /// Records the result of a lookup. Logs when lookups become slow, and when they recover.
     fn note(&mut self, name: &str, found: &Found) {
         let took = self.lookup.take().map_or(Duration::ZERO, |lookup| lookup.begun.elapsed());
         let is_slow = matches!(found, Err(TryAgain(_))) || took > REFRESH_TIMEOUT;
         let was_slow = std::mem::replace(&mut self.is_slow, is_slow);
         match found {
             Ok(addresses) => self.known.clone_from(addresses),
-            // The caller reports it.
+            // The caller reports the error.
             Err(_) if self.known.is_empty() => return,
             Err(TryAgain(_)) => {}
             Err(NoSuchName(why)) => {
@@ -265,14 +265,14 @@ impl Resolution {
             Ok(addresses) if addresses.is_empty() => {
                 Err(NoSuchName("the DNS lookup returned no records".into()))
             }
-            // `/etc/hosts` may have an address twice.
+            // `/etc/hosts` may list an address twice.
             Ok(addresses) => Ok(addresses.into_iter().unique().collect()),
             Err(failure) => Err(failure),
         };
         if let Some(name) = self.resolver.names().get_mut(&self.name) {
             name.note(&self.name, &found);
         }
-        // Its callers may have stopped waiting.
+        // The callers may have stopped waiting for this lookup.
         let _ = self.found.send(Some(found));
     }
 }
@@ -341,7 +341,7 @@ mod tests {
         let begun = Instant::now();
         assert_eq!(last(&resolver).await, 1);
         assert!(begun.elapsed() <= REFRESH_TIMEOUT, "{:?}", begun.elapsed());
-        // The lookup went on.
+        // The lookup continued in the background.
         sleep(Duration::from_secs(6)).await;
         assert_eq!(last(&resolver).await, 2);
     }
@@ -367,7 +367,7 @@ mod tests {
         let found = Arc::new(Mutex::new(Ok(1)));
         let resolver = delayed(Duration::from_millis(5), &found);
         assert_eq!(last(&resolver).await, 1);
-        // An outage of DNS after the deletion must not bring the address back.
+        // A DNS outage after the deletion must not bring the address back.
         for failure in [NoSuchName("deleted".into()), TryAgain("timed out".into())] {
             *found.lock().unwrap() = Err(failure);
             let error = resolver.resolve("nn1", 8020).await.unwrap_err();

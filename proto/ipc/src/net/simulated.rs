@@ -41,7 +41,7 @@ pub fn listen(address: SocketAddr, backlog: u32, reuse_address: bool) -> io::Res
 }
 
 impl TcpListener {
-    /// The next connection, and where it comes from.
+    /// Accepts the next connection, and returns it with the peer's address.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         match &self.0 {
             Either::Left(listener) => {
@@ -55,7 +55,7 @@ impl TcpListener {
         }
     }
 
-    /// The address bound.
+    /// Returns the address to which the socket is bound.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         match &self.0 {
             Either::Left(listener) => listener.local_addr(),

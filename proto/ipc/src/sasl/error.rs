@@ -1,4 +1,4 @@
-//! The failures of a negotiation, as the exceptions that Java throws.
+//! SASL negotiation errors, mapped to the exceptions that Hadoop throws.
 
 use thiserror::Error;
 
@@ -22,12 +22,12 @@ impl SaslError {
         Self::Sasl(message.into())
     }
 
-    /// The error of a Kerberos mechanism for a token it cannot accept, whatever the reason.
+    /// Returns the generic error that a Kerberos mechanism reports for any token that it rejects.
     pub fn gss_initiate_failed() -> Self {
         Self::sasl("GSS initiate failed")
     }
 
-    /// The exception a Java client reads.
+    /// Returns the exception that is sent to a Hadoop client.
     pub fn exception(&self) -> RpcException {
         let class = match self {
             Self::Sasl(_) => class_name::SASL,

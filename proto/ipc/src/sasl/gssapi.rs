@@ -7,18 +7,19 @@ use super::{
     Wrapper, security_layer_offer,
 };
 
-/// A Kerberos library's context, of a server or of a client: the cryptography, without the
-/// negotiation around it.
+/// A Kerberos library's security context, on a server or a client. It provides the cryptography,
+/// but not the SASL negotiation.
 pub trait GssContext: Send + Sync {
-    /// Takes one token of the peer; a server's first is the AP-REQ.
+    /// Processes one token from the peer. The first token that a server receives is the AP-REQ.
     fn step(&self, token: &[u8]) -> Result<GssStep, SaslError>;
     /// Returns the full principal of the peer. It is called once the context is complete.
     fn peer(&self) -> Result<String, SaslError>;
-    /// Protects bytes: signed, and encrypted too if `confidential`.
+    /// Signs the data, and also encrypts it if `confidential` is set.
     fn wrap(&self, plain: &[u8], confidential: bool) -> Result<Bytes, SaslError>;
-    /// Checks and recovers bytes.
+    /// Verifies a token, and returns the original data.
     fn unwrap(&self, token: &[u8]) -> Result<Bytes, SaslError>;
-    /// Exports a server's context, keys included, for another process. It stays usable here too.
+    /// Exports a server's context, including its keys, for another process. The context remains
+    /// usable in this process.
     fn export(&self) -> Result<Bytes, SaslError> {
         Err(SaslError::sasl("this context cannot be exported"))
     }
@@ -28,11 +29,11 @@ pub trait GssContext: Send + Sync {
 pub struct GssStep {
     /// The token for the peer, such as the AP-REP.
     pub token: Option<Bytes>,
-    /// No more tokens are needed.
+    /// Whether the context is complete, so that no more tokens are needed.
     pub complete: bool,
 }
 
-/// The server side of RFC 4752: the context, then the choice of a security layer.
+/// The server side of RFC 4752, which establishes the context and then negotiates a security layer.
 pub struct GssMechanism {
     context: Arc<dyn GssContext>,
     offered: QopMask,
@@ -41,14 +42,14 @@ pub struct GssMechanism {
 
 enum ServerStage {
     Accepting,
-    /// The context is complete and its last token went out.
+    /// The context is complete, and its last token has been sent.
     AwaitingEmpty,
     AwaitingChoice,
     Done,
 }
 
 impl GssMechanism {
-    /// A negotiation offering `offered` over a fresh context.
+    /// Starts a negotiation that uses a new context and offers the protection levels in `offered`.
     pub fn new(context: Arc<dyn GssContext>, offered: QopMask) -> Self {
         Self { context, offered, stage: ServerStage::Accepting }
     }
@@ -97,7 +98,7 @@ impl Mechanism for GssMechanism {
     }
 }
 
-/// Protects packets by an established context.
+/// Protects packets with an established security context.
 pub struct GssWrapper {
     context: Arc<dyn GssContext>,
     confidential: bool,
@@ -124,7 +125,7 @@ impl Wrapper for GssWrapper {
     }
 }
 
-/// The client side of RFC 4752: the context, then the choice of a security layer.
+/// The client side of RFC 4752, which establishes the context and then negotiates a security layer.
 pub(super) struct GssClient {
     context: Arc<dyn GssContext>,
     stage: ClientStage,
@@ -168,8 +169,8 @@ impl GssClient {
         }
     }
 
-    /// The outcome, once the server has confirmed it. A server that confirms too early may be an
-    /// impostor.
+    /// Returns the outcome once the server has reported success. A server that reports success too
+    /// early may be an impostor.
     pub(super) fn established(&self) -> Result<Established, SaslError> {
         let ClientStage::Chosen(qop) = self.stage else {
             return Err(SaslError::sasl("the server ended the negotiation early"));

@@ -20,7 +20,7 @@ pub struct Offer {
     pub server_id: String,
 }
 
-/// Starts negotiations; one for the whole server.
+/// Starts SASL negotiations. A server has a single factory for all connections.
 pub trait MechanismFactory: Send + Sync {
     /// The offer that the server advertises.
     fn offer(&self) -> &Offer;
@@ -34,7 +34,7 @@ pub trait MechanismFactory: Send + Sync {
 
 /// One client's negotiation, from its first token until it is authenticated.
 pub trait Mechanism: Send {
-    /// Takes the client's token and returns the answer.
+    /// Processes the client's token, and returns the next step.
     fn step(&mut self, token: &[u8]) -> Result<Step, SaslError>;
 }
 
@@ -50,16 +50,16 @@ pub enum Step {
 pub struct Established {
     /// Full principal of the peer.
     pub user: String,
-    /// A last token for the client; Kerberos has none.
+    /// A final token for the client, if any. Kerberos does not send one.
     pub token: Option<Bytes>,
-    /// The protection of the packets from now on.
+    /// The protection level for all subsequent packets.
     pub qop: Qop,
     /// Wraps and unwraps packets. Used unless `qop` is [`Qop::Auth`].
     pub wrapper: Arc<dyn Wrapper>,
 }
 
-/// Signs or encrypts the packets of one connection. Sequence numbers may depend on the order
-/// of calls: the caller keeps `wrap` and the write that follows it together.
+/// Signs or encrypts the packets of one connection. Tokens may carry sequence numbers, so the
+/// caller must write them in the order in which `wrap` returned them.
 pub trait Wrapper: Send + Sync {
     /// Protects bytes that are sent.
     fn wrap(&self, plain: &[u8]) -> Result<Bytes, SaslError>;
@@ -82,7 +82,7 @@ pub struct ExportedContext {
 }
 
 impl Offer {
-    /// The advertisement on the wire. A client echoes it field by field.
+    /// Converts the offer to its wire format. A client echoes every field.
     pub fn to_proto(&self) -> SaslAuth {
         SaslAuth {
             method: self.method.clone(),
@@ -94,8 +94,8 @@ impl Offer {
     }
 }
 
-/// Recovers packets from wrapped tokens. What the tokens hold is a byte stream: one may carry
-/// several packets, and a packet may be spread over several (JN-032).
+/// Recovers packets from wrapped tokens. The tokens form a byte stream: one token may carry several
+/// packets, and one packet may span several tokens (JN-032).
 pub struct Unwrapper {
     wrapper: Arc<dyn Wrapper>,
     packets: FrameDecoder,
@@ -103,7 +103,7 @@ pub struct Unwrapper {
 }
 
 impl Unwrapper {
-    /// An empty stream whose packets are at most `limit_bytes` long.
+    /// Creates an unwrapper for packets of at most `limit_bytes`.
     pub fn new(wrapper: Arc<dyn Wrapper>, limit_bytes: usize) -> Self {
         Self { wrapper, packets: FrameDecoder::new(limit_bytes), plain: Bytes::new() }
     }
@@ -114,7 +114,7 @@ impl Unwrapper {
         Self { wrapper, packets, plain: Bytes::new() }
     }
 
-    /// The protection of the packets, and the bytes that were unwrapped and not taken.
+    /// Exports the security context, and the bytes that have been unwrapped but not consumed.
     pub fn carry(&self) -> Result<(ExportedContext, Vec<u8>), SaslError> {
         let undecoded = [&self.packets.undecoded()[..], &self.plain].concat();
         Ok((self.wrapper.export()?, undecoded))
@@ -145,9 +145,9 @@ impl Unwrapper {
 /// The authentication of clients (`hadoop.security.authentication`).
 #[derive(Clone)]
 pub enum Auth {
-    /// Clients claim a name without proof.
+    /// Clients state a user name, which is not verified.
     Simple,
-    /// Clients must authenticate with SASL. A merely claimed name is rejected.
+    /// Clients must authenticate with SASL. An unauthenticated user name is rejected.
     Sasl(Arc<dyn MechanismFactory>),
 }
 

@@ -13,7 +13,7 @@ use super::{
 
 /// Hadoop's name for the method without authentication.
 const SIMPLE: &str = "SIMPLE";
-/// Hadoop's and SASL's name of Kerberos.
+/// The names of Kerberos in Hadoop and in SASL.
 const KERBEROS: (&str, &str) = ("KERBEROS", "GSSAPI");
 
 /// The client's half of a negotiation, until the server has authenticated it. Source:
@@ -24,16 +24,16 @@ pub struct SaslClient {
 }
 
 enum Stage {
-    /// Nothing is known of the server yet.
+    /// The client has not received the server's offer yet.
     Asking,
-    /// A context is being made for the server that offered this.
+    /// The client is creating a security context for this offer.
     Initiating(SaslAuth),
     Proving(GssClient),
 }
 
 /// The next step after a message.
 pub enum SaslProgress {
-    /// Check the principal of this server, begin a context with it, and continue with
+    /// Check the server's principal, initiate a security context with the server, and then call
     /// [`SaslClient::initiate`].
     Initiate(Offer),
     /// Send this message and wait for the server.
@@ -50,7 +50,7 @@ impl SaslClient {
         Self { protections, stage: Stage::Asking }
     }
 
-    /// The first message.
+    /// Returns the message that starts the negotiation.
     pub fn negotiate(&self) -> RpcSaslProto {
         reply(SaslState::Negotiate, None)
     }

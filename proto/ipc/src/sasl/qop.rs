@@ -5,7 +5,8 @@ use hadoop_common::{
 
 use super::SaslError;
 
-/// The protection of packets after a negotiation; a bit of RFC 4752's mask.
+/// The protection level of packets after a negotiation. Each value is one bit in the mask of RFC
+/// 4752.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Qop {
     /// Authentication only.
@@ -37,8 +38,8 @@ impl QopMask {
         Ok(Self::parse(protection.as_deref().unwrap_or_default())?)
     }
 
-    /// Reads `hadoop.rpc.protection`: a comma list of `authentication`, `integrity` and
-    /// `privacy`, in any case. An empty list means `authentication`.
+    /// Parses `hadoop.rpc.protection`: a case-insensitive, comma-separated list of
+    /// `authentication`, `integrity` and `privacy`. An empty list means `authentication`.
     pub fn parse(protection: &str) -> Result<Self, UnknownProtection> {
         let mut mask = Self { in_order: [None; 3] };
         for word in protection.split(',').map(str::trim).filter(|word| !word.is_empty()) {
@@ -68,18 +69,19 @@ impl QopMask {
         self.in_order.into_iter().flatten().fold(0, |bits, qop| bits | qop as u8)
     }
 
-    /// The protection a client chose, if it is exactly one and among these.
+    /// Returns the level that a client chose, provided that `bits` selects exactly one accepted
+    /// level.
     pub fn chosen(self, bits: u8) -> Option<Qop> {
         self.in_order.into_iter().flatten().find(|qop| *qop as u8 == bits)
     }
 
-    /// The client's choice of the protections that a server offers.
+    /// Returns the level that the client prefers among those that a server offers.
     pub fn choose(self, offered: u8) -> Option<Qop> {
         self.in_order.into_iter().flatten().find(|qop| offered & *qop as u8 != 0)
     }
 }
 
-/// The maximum buffer size that the server advertises: 64 KiB, as in Java. Clients ignore it.
+/// The maximum buffer size that the server advertises: 64 KiB, as in Hadoop. Clients ignore it.
 const MAX_BUFFER_BYTES: u32 = 0x01_00_00;
 
 /// The last challenge of RFC 4752, before it is wrapped: mask and 24-bit buffer size.
@@ -93,14 +95,14 @@ pub fn security_layer_offer(mask: QopMask) -> [u8; 4] {
 pub struct SecurityLayerChoice {
     /// The chosen protection.
     pub qop: Qop,
-    /// Largest wrapped token the client takes, in bytes.
+    /// The size of the largest wrapped token that the client accepts, in bytes.
     pub max_buffer_bytes: u32,
     /// The user that the client wants to act as, which must be the client's own principal.
     pub authorization_id: Option<String>,
 }
 
 impl SecurityLayerChoice {
-    /// Chooses from what the server offers, unwrapped.
+    /// Chooses a protection level from the server's unwrapped offer.
     pub fn of_client(offer: &[u8], protections: QopMask) -> Result<Self, SaslError> {
         let [offered, _, _, _] = *offer else {
             return Err(SaslError::sasl("the server's offer of a security layer is malformed"));
@@ -117,14 +119,14 @@ impl SecurityLayerChoice {
         Ok(Self { qop, max_buffer_bytes, authorization_id: None })
     }
 
-    /// The answer on the wire.
+    /// Encodes the client's response in its wire format.
     pub fn to_bytes(&self) -> Vec<u8> {
         let [_, high, middle, low] = self.max_buffer_bytes.to_be_bytes();
         let name = self.authorization_id.as_deref().unwrap_or_default();
         [&[self.qop as u8, high, middle, low], name.as_bytes()].concat()
     }
 
-    /// Reads the client's answer by RFC 4752's rules.
+    /// Parses and validates the client's response as specified in RFC 4752.
     pub fn parse(bytes: &[u8], offered: QopMask) -> Result<Self, SaslError> {
         let Some(([bits, high, middle, low], authorization_id)) = bytes.split_first_chunk::<4>()
         else {

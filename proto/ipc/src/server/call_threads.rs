@@ -1,5 +1,5 @@
-//! Threads that read a call, run it and write its reply, so that no thread has to wake another one.
-//! They serve the busy connections: those whose clients send one call after the other, as writers do.
+//! Threads that read a call, run it and write its reply, so that no thread has to wake another.
+//! They serve busy connections, whose clients send calls back to back, as a writing NameNode does.
 //!
 //! While there are few busy connections, each thread stays with one of them and blocks on its socket.
 //! With more, the threads take the connections from an epoll set in the order in which their calls
@@ -25,15 +25,15 @@ use rustix::{
 };
 use tokio::{runtime::Handle, task::spawn_blocking};
 
-/// The number of threads, without those that are stuck in a call. More threads compete for the CPU, and
-/// some connections then wait several times as long as others.
+/// The number of threads, excluding threads that are stuck in a call. Additional threads would
+/// compete for the CPU, and some connections would then wait several times as long as others.
 const THREADS: usize = 4;
 
 /// The number of threads while calls are slow. Such calls wait for a disk, which can sync for several of
 /// them at once. Hadoop's JournalNode has five handlers by default.
 const THREADS_FOR_SLOW_CALLS: usize = 8;
 
-/// The average duration from which calls count as slow.
+/// The average duration at which calls start to count as slow.
 const SLOW_CALL: Duration = Duration::from_millis(2);
 
 /// The number of recent calls that dominate the average duration.
@@ -42,7 +42,7 @@ const AVERAGED_CALLS: u64 = 64;
 /// The interval at which an idle thread checks whether it is still needed.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A connection as the threads see it.
+/// The interface through which the call threads serve a connection.
 pub(super) trait BusyConnection: Send + Sync {
     /// Serves the calls that have arrived. Returns false if the thread has been replaced meanwhile.
     fn serve(&self, threads: &CallThreads, runtime: &Handle) -> bool;
@@ -66,7 +66,7 @@ struct PoolState {
 }
 
 impl CallThreads {
-    /// Returns the epoll set, which is created at the first call.
+    /// Returns the epoll set, which is created on first use.
     pub(super) fn epoll(&self) -> io::Result<&OwnedFd> {
         if let Some(epoll) = self.epoll.get() {
             return Ok(epoll);
@@ -162,7 +162,7 @@ impl CallThreads {
         match epoll::wait(self.epoll.get()?, &mut events, Some(&timeout)) {
             Ok(1) => Some(events[0].data.u64()),
             Ok(_) | Err(Errno::INTR) => None,
-            // The sessions take their connections back. Do not spin meanwhile.
+            // The sessions will take their connections back. Sleep to avoid spinning until then.
             Err(_) => {
                 std::thread::sleep(IDLE_CHECK_INTERVAL);
                 None

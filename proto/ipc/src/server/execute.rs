@@ -39,7 +39,7 @@ pub(super) struct QueuedCall {
     pub(super) queued: Instant,
 }
 
-/// A call whose handler is done. It is in flight until this is dropped.
+/// A call whose handler has finished. The call counts as in flight until this value is dropped.
 pub(super) struct Answered<'a> {
     pub(super) response: Response,
     to: ResponseTo,
@@ -187,7 +187,8 @@ pub(super) struct Limits {
 
 /// A call's permits. Dropping a permit releases it.
 pub(super) struct Permits {
-    /// Held until the handler is done. A client that does not read its replies holds none.
+    /// Held until the handler finishes, so a client that does not read its replies cannot tie up
+    /// these permits.
     pub(super) handling: (OwnedSemaphorePermit, OwnedSemaphorePermit),
     /// Held until the reply is written.
     pub(super) replying: OwnedSemaphorePermit,

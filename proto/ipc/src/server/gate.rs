@@ -32,7 +32,7 @@ pub(super) enum Mode {
     /// to. Halts are numbered, so that a session that parks late for one halt does not count for
     /// the next.
     Halted(u64),
-    /// The server has stopped for good, because another process has taken over.
+    /// The server has stopped permanently, because another process has taken over.
     Left,
 }
 
@@ -73,12 +73,12 @@ impl HandOverGate {
         self.mode.send_replace(Mode::Serving);
     }
 
-    /// Stops the sessions of this process for good.
+    /// Permanently stops the sessions of this process.
     pub(super) fn leave(&self) {
         self.mode.send_replace(Mode::Left);
     }
 
-    /// Whether the server reads what its clients send.
+    /// Whether the server is reading requests.
     pub(super) fn is_serving(&self) -> bool {
         *self.mode.borrow() == Mode::Serving
     }
@@ -114,8 +114,8 @@ impl HandOverGate {
         self.changed.notify_waiters();
     }
 
-    /// Waits until accepting has stopped and all of `sessions`, which is evaluated each time, are
-    /// parked.
+    /// Waits until the accept loop has stopped and all sessions are parked. `sessions` is called
+    /// again for each check.
     pub(super) async fn all_parked(&self, sessions: impl Fn() -> Vec<u64>) {
         loop {
             let mut changed = pin!(self.changed.notified());
@@ -148,8 +148,8 @@ impl HandOverGate {
 #[derive(Debug, Default)]
 struct Stopped {
     halts: u64,
-    /// The sessions that are parked in the present mode.
+    /// The sessions that are parked in the current mode.
     parked: BTreeMap<u64, Parked>,
-    /// The sessions that only have to close their connection.
+    /// The sessions that have nothing left to do but close their connections.
     ending: BTreeSet<u64>,
 }

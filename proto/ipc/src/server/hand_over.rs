@@ -64,7 +64,7 @@ impl HandOverControl {
         })
     }
 
-    /// Accepts and reads again.
+    /// Resumes accepting connections and reading requests.
     pub fn resume(&self) {
         self.shared.gate.serve();
     }

@@ -1,6 +1,6 @@
-//! A connection that its session has lent to the [call threads](super::call_threads). The session takes
-//! it back when the client pauses or sends anything but a call, when a call takes long, and when the
-//! server stops or hands over.
+//! A connection that its session has lent to the [call threads](super::call_threads). The session
+//! takes the connection back when the client pauses or sends anything other than a call, when a
+//! call is slow, or when the server stops or hands over.
 
 use std::{
     io, mem,
@@ -36,7 +36,7 @@ const SOCKET_TIMEOUT: Duration = Duration::from_millis(10);
 /// twice the CPU time that it costs a call thread, and lending costs about as much as one call.
 const STEADY_READS: u32 = 4;
 
-/// A connection whose socket blocks.
+/// A connection whose socket is in blocking mode.
 struct BlockingConnection {
     socket: TcpStream,
     connection: Connection,
@@ -48,13 +48,13 @@ struct LentConnection {
     state: Arc<SessionState>,
     slot: Mutex<Slot>,
     returned: Notify,
-    /// Limits the lent connections, and with them the threads that are stuck.
+    /// Limits the number of lent connections, and therefore the number of stuck threads.
     _permit: OwnedSemaphorePermit,
 }
 
 struct Slot {
     owner: Owner,
-    /// The time of the last change of the owner.
+    /// The time at which the owner last changed.
     since: Instant,
     /// Whether another thread has been started in place of the one that serves this connection.
     is_thread_replaced: bool,
@@ -62,17 +62,17 @@ struct Slot {
 
 /// The owner of the socket. It moves with the `BlockingConnection`, so there is always exactly one.
 enum Owner {
-    /// The slot, until a thread finds data on the socket.
+    /// The slot holds the connection until a thread finds data on the socket.
     Queue(Box<BlockingConnection>),
-    /// A thread, which reads or replies.
+    /// A thread holds the connection while it reads or replies.
     Thread,
-    /// The slot, while a thread runs a call. If the call takes long, the session takes the connection,
-    /// so that other calls do not wait for a hanging disk.
+    /// The slot holds the connection while a thread runs a call. If the call is slow, the session
+    /// takes the connection back, so that other calls do not wait for a hung disk.
     Parked(Box<BlockingConnection>),
-    /// The slot, until the session takes the connection.
+    /// The slot holds the connection until the session takes it back.
     Returned(Box<BlockingConnection>),
-    /// The session. A thread sends its reply through this writer, which is `None` if the client has
-    /// disconnected.
+    /// The session holds the connection. A thread sends its reply through this writer, which is
+    /// `None` if the client has disconnected.
     Session(Option<Arc<Writer>>),
 }
 

@@ -50,7 +50,7 @@ pub struct Server {
 impl Server {
     /// Opens the port. Connections wait in the backlog until [`serve`](Self::serve).
     ///
-    /// Fails if the address cannot be bound, or a protocol is given twice.
+    /// Fails if the address cannot be bound, or if a protocol is registered twice.
     pub async fn bind(
         address: SocketAddr,
         options: ServerOptions,
@@ -62,7 +62,7 @@ impl Server {
 
     /// Creates a server on a socket that is already listening.
     ///
-    /// Fails if a protocol is given twice.
+    /// Fails if a protocol is registered twice.
     pub fn on(
         listener: TcpListener,
         options: ServerOptions,
@@ -332,15 +332,15 @@ impl Shared {
     }
 }
 
-/// The heartbeat of the loop that accepts connections: a callback and its longest interval.
+/// The heartbeat of the accept loop: a callback, and the maximum interval between its calls.
 struct Heartbeat {
     every: Duration,
     due: Option<Instant>,
     send: Box<dyn FnMut() + Send + Sync>,
 }
 
-/// Waits until a heartbeat is due and sends it; waits indefinitely without one. The first is due
-/// immediately.
+/// Waits until a heartbeat is due, and sends it. The first heartbeat is due immediately. Never
+/// returns if no heartbeat is configured.
 async fn beat(heartbeat: Option<&mut Heartbeat>) {
     let Some(heartbeat) = heartbeat else { return pending().await };
     if let Some(due) = heartbeat.due {

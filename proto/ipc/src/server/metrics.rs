@@ -1,5 +1,4 @@
-//! Counters of a server: enough for Hadoop's `RpcActivityForPort` and `RpcDetailedActivityForPort`
-//! beans.
+//! The server counters behind Hadoop's `RpcActivityForPort` and `RpcDetailedActivityForPort` beans.
 
 use std::{
     collections::BTreeMap,
@@ -42,7 +41,7 @@ pub struct Rate {
     total_ns: AtomicU64,
 }
 
-/// A [`Rate`] at one moment.
+/// A snapshot of a [`Rate`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RateSnapshot {
     /// The number of events.
@@ -139,13 +138,13 @@ pub struct RpcMetrics {
 /// The time that one call spent in each stage.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CallTimes {
-    /// Waiting for room in the queue.
+    /// Time spent waiting for space in the queue.
     pub enqueue: Duration,
-    /// Waiting for the handler.
+    /// Time spent waiting for the handler.
     pub queue: Duration,
-    /// In the handler.
+    /// Time spent in the handler.
     pub processing: Duration,
-    /// Writing the reply.
+    /// Time spent writing the reply.
     pub response: Duration,
 }
 
@@ -204,19 +203,20 @@ pub struct MetricsSnapshot {
     /// `NumOpenConnectionsPerUser`, for established connections only. Hadoop uses short names,
     /// whereas these are the full claimed or authenticated names.
     pub open_connections_per_user: BTreeMap<String, u64>,
-    /// `NumDroppedConnections`: refused because there were too many.
+    /// `NumDroppedConnections`: connections refused because the connection limit was reached.
     pub dropped_connections: u64,
-    /// `NumInProcessHandler`: calls a handler is busy with.
+    /// `NumInProcessHandler`: calls that a handler is processing.
     pub calls_in_flight: u64,
-    /// `CallQueueLength`: calls accepted that no handler has begun.
+    /// `CallQueueLength`: accepted calls that no handler has started yet.
     pub call_queue_length: u64,
-    /// `RpcEnQueueTime`: from arrival to the queue; readers wait here when limits are reached.
+    /// `RpcEnQueueTime`: time from arrival until the call is queued. It includes a reader's wait
+    /// when a limit is reached.
     pub enqueue_time: RateSnapshot,
-    /// `RpcQueueTime`: from the queue to the handler.
+    /// `RpcQueueTime`: time spent in the queue.
     pub queue_time: RateSnapshot,
-    /// `RpcProcessingTime`: in the handler.
+    /// `RpcProcessingTime`: time spent in the handler.
     pub processing_time: RateSnapshot,
-    /// `RpcResponseTime`: writing the reply.
+    /// `RpcResponseTime`: time spent writing the reply.
     pub response_time: RateSnapshot,
     /// `RpcAuthenticationSuccesses`.
     pub authentication_successes: u64,
@@ -238,9 +238,9 @@ pub struct MetricsSnapshot {
 /// The processing time and the overall time of one kind of call.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DetailedRate {
-    /// In the handler.
+    /// Time spent in the handler.
     pub processing: RateSnapshot,
-    /// From arrival to the reply's last byte.
+    /// Time from the call's arrival until the last byte of its reply is written.
     pub overall: RateSnapshot,
 }
 

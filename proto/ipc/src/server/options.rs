@@ -20,7 +20,7 @@ pub struct ServerOptions {
     /// The maximum number of connections; 0 for no limit (`ipc.server.max.connections`). At the
     /// limit, a new connection replaces an unused connection, or else is accepted and closed.
     pub max_connections: usize,
-    /// Connections waiting to be accepted (`ipc.server.listen.queue.size`).
+    /// The maximum number of connections waiting to be accepted (`ipc.server.listen.queue.size`).
     pub listen_backlog: u32,
     /// The timeout for writing a reply, after which the connection is closed
     /// (`ipc.server.purge.interval`).
@@ -39,7 +39,7 @@ pub struct ServerOptions {
     pub authorize: Option<Arc<dyn Authorize>>,
 }
 
-/// The rules for closing unused connections, which apply only once there are many.
+/// The rules for closing idle connections. They apply only when many connections are open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IdleRules {
     /// Idle connections are closed only if at least this many connections are open
@@ -50,7 +50,7 @@ pub struct IdleRules {
     pub max_idle: Duration,
     /// Time between two scans (`ipc.client.connection.idle-scan-interval.ms`).
     pub scan_interval: Duration,
-    /// Connections closed per scan (`ipc.client.kill.max`).
+    /// The maximum number of connections closed per scan (`ipc.client.kill.max`).
     pub max_closed_per_scan: usize,
 }
 
@@ -94,11 +94,11 @@ pub(super) struct Usage {
     pub(super) has_spoken: bool,
     /// The time since the client last sent anything.
     pub(super) unused: Duration,
-    /// Calls whose reply is not yet written.
+    /// The number of calls whose reply has not been written yet.
     pub(super) calls: usize,
 }
 
-/// The connections to close now. Source: `Server.ConnectionManager.closeIdle`.
+/// Returns the idle connections to close now. Source: `Server.ConnectionManager.closeIdle`.
 pub(super) fn connections_to_close(
     connections: impl ExactSizeIterator<Item = Usage>,
     rules: &IdleRules,

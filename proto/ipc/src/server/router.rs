@@ -25,7 +25,8 @@ pub struct Router {
 }
 
 impl Router {
-    /// Routes to `protocols` and to `ProtocolMetaInfoPB`. Each protocol may be given once.
+    /// Creates a router for `protocols` and `ProtocolMetaInfoPB`. Each protocol may appear only
+    /// once.
     pub fn new(protocols: Vec<Arc<dyn Protocol>>) -> io::Result<Self> {
         let descriptors = protocols.iter().map(|protocol| protocol.descriptor().clone());
         let descriptors = descriptors.chain([MetaInfo::DESCRIPTOR]).collect();

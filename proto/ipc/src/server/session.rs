@@ -75,7 +75,7 @@ impl Session {
         Self { id, shared, state, reader, writer, connection, peer, user: None, steady_reads: 0 }
     }
 
-    /// Serves the connection to its end.
+    /// Serves the connection until it ends.
     pub(super) async fn run(mut self) {
         let end = loop {
             match self.serve().await {
@@ -203,7 +203,7 @@ impl Session {
         let Some(authorize) = self.shared.authorize.clone() else {
             return self.connection.authorized(Ok(()));
         };
-        // Looking up host names blocks.
+        // Authorization may block on a host name lookup.
         let verdict = tokio::task::spawn_blocking(move || {
             let (user, protocol) = (caller.user.as_deref(), caller.protocol.as_deref());
             authorize.authorize(user, protocol, caller.address.ip())
@@ -240,7 +240,8 @@ async fn read_some(reader: &mut OwnedReadHalf, connection: &mut Connection) -> i
     reader.read_buf(&mut connection.room()).await
 }
 
-/// Connections that are lent to the call threads. Further connections stay with the workers.
+/// The maximum number of connections lent to the call threads. Further connections stay with the
+/// async workers.
 pub(super) const MAX_LOANS: usize = 128;
 
 /// The state shared by all sessions of a server.
@@ -259,14 +260,14 @@ pub(super) struct Shared {
     /// Stops the sessions so that another process can take over.
     pub(super) gate: HandOverGate,
     pub(super) call_threads: Arc<CallThreads>,
-    /// Permits of the connections that are lent to those threads.
+    /// Permits for the connections that are lent to the call threads.
     pub(super) loans: Arc<Semaphore>,
     pub(super) started: tokio::time::Instant,
 }
 
 /// The state of a session, as the idle scan sees it.
 pub(super) struct SessionState {
-    /// Milliseconds since the server started.
+    /// The time of the client's last activity, in milliseconds since the server started.
     pub(super) last_contact_ms: AtomicU64,
     /// Whether the client has ever sent anything.
     pub(super) has_spoken: AtomicBool,
@@ -294,7 +295,7 @@ impl Shared {
         Some(QueuedCall { call, permits, arrived, queued: Instant::now() })
     }
 
-    /// Records that the client has sent data, and returns the time since its previous data.
+    /// Records that the client has sent data, and returns the time since the client last sent any.
     pub(super) fn touch(&self, state: &SessionState, read: usize) -> Duration {
         self.executor.metrics.received_bytes.fetch_add(read as u64, Relaxed);
         let now_ms = self.now_ms();

@@ -34,13 +34,14 @@ pub(super) struct Writer {
 }
 
 struct Side {
-    /// `None` once another process has the connection.
+    /// The write half of the socket; `None` once another process owns the connection.
     stream: Option<OwnedWriteHalf>,
     wrapper: Option<Arc<dyn Wrapper>>,
 }
 
 impl Writer {
-    /// `closed` is cancelled when a write fails, and cancelling it fails every write.
+    /// Creates a writer. A failed write cancels `closed`, and cancelling `closed` makes every write
+    /// fail.
     pub(super) fn new(
         stream: OwnedWriteHalf,
         closed: CancellationToken,

@@ -22,7 +22,7 @@ pub struct ConnectionState {
     pub undecoded: Vec<u8>,
 }
 
-/// The caller, as the connection context names it.
+/// The caller, as identified by the connection context.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CallerState {
     /// The user; `None` for anonymous.
@@ -94,7 +94,7 @@ impl Connection {
         connection.packets = FrameDecoder::resume(limit_bytes, &undecoded);
         if greeted {
             connection.phase = Phase::Open;
-            // The client must be authenticated exactly if this server requires it.
+            // The client must be authenticated if and only if this server requires authentication.
             if connection.settings.mechanism.is_some() != proved.is_some() {
                 connection.close(CloseReason::OtherRules);
                 return connection;

@@ -97,7 +97,7 @@ impl Connection {
         self.packets.read_from(source)
     }
 
-    /// Copies bytes that are already in memory; returns how many were taken.
+    /// Copies bytes that are already in memory, and returns the number of bytes consumed.
     pub fn push(&mut self, bytes: &[u8]) -> usize {
         self.packets.push(bytes)
     }
@@ -174,7 +174,7 @@ pub enum Action {
     Authorize(Arc<Caller>),
     /// Run a call and write its reply whenever it is done.
     Dispatch(IncomingCall),
-    /// The connection's user is known and allowed.
+    /// The connection's user has been identified and authorized.
     Established(Arc<Caller>),
     /// SASL authentication succeeded.
     Authenticated,
@@ -217,7 +217,7 @@ pub enum CloseReason {
     /// Another process admitted the client under a different authentication setting.
     #[error("the authentication method has changed")]
     OtherRules,
-    /// The connection context names a user without a name.
+    /// The connection context contains an empty user name.
     #[error("empty user name in the connection context")]
     EmptyUser,
 }

@@ -158,7 +158,7 @@ impl Connection {
 /// The reason why a connection context is refused.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 enum ContextError {
-    /// A daemon without proxy users allows no user to act for another one.
+    /// Impersonation is not allowed, because the daemon has no proxy users.
     #[error("User: {real} is not allowed to impersonate {effective}")]
     Impersonation { real: String, effective: String },
     /// Hadoop fails on an empty name, and closes the connection without a reply.
@@ -166,7 +166,8 @@ enum ContextError {
     EmptyUser,
 }
 
-/// The user of a connection: the one that SASL authenticated, or else the claimed one.
+/// Returns the user of a connection: the user that SASL authenticated, or else the user that the
+/// client claims to be.
 ///
 /// Source: `ProtoUtil.getUgi`, `Connection.processConnectionContext`, `ProxyUsers.authorize`.
 fn connection_user(
