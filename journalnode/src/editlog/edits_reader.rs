@@ -5,7 +5,7 @@ use super::frame::{Frame, Window, read_frame};
 use super::{HEADER_BYTES, HeaderFault, ReadAt, Records, encode_header};
 use crate::types::{LayoutVersion, TxId};
 
-/// Copies consecutive transactions out of edits files, one file after the other.
+/// Copies consecutive transactions out of edits files, one file at a time.
 ///
 /// Unlike [`scan`](super::scan()), the reader does not skip damage. It accepts an operation only if
 /// the checksum of the copied bytes is correct and the operation is the next transaction. The
@@ -33,7 +33,7 @@ pub enum EditsError<E> {
     /// The operation is missing or incomplete.
     #[error("txid {missing} is missing or damaged at byte {offset}")]
     Missing {
-        /// The transaction.
+        /// The ID of the missing or damaged transaction.
         missing: TxId,
         /// The offset at which the operation was expected.
         offset: u64,
@@ -65,8 +65,8 @@ impl EditsReader {
         self.full || self.count >= self.max
     }
 
-    /// Returns the number of transactions and the log: a header, then their operations. Empty if
-    /// there are none.
+    /// Returns the number of transactions and the edit log, which is a header followed by the
+    /// operations. The log is empty if no transaction was read.
     pub fn into_log(self) -> (u32, Vec<u8>) {
         (self.count, self.log)
     }
@@ -224,11 +224,11 @@ impl<'a, S: ReadAt + ?Sized> Walk<'a, S> {
 /// transaction is there, and otherwise starts at the beginning of the segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Position {
-    /// First transaction of its segment.
+    /// The first transaction of the segment that contains `txid`.
     pub segment_first: TxId,
-    /// The offset of its operation in the segment's file, in bytes.
+    /// The offset of the transaction's operation in the segment file, in bytes.
     pub offset: u64,
-    /// The transaction.
+    /// The transaction at this position.
     pub txid: TxId,
 }
 

@@ -4,7 +4,7 @@ use thiserror::Error;
 
 use crate::types::{LayoutVersion, TxId};
 
-/// The length of the header of a layout since -50, in bytes: version and flags.
+/// The header length in layout -50 and newer, in bytes. The header holds the version and the flags.
 pub const HEADER_BYTES: usize = 8;
 
 /// The first bytes of a file that was preallocated and never written to.
@@ -13,9 +13,9 @@ const NEVER_WRITTEN: i32 = -1;
 /// The header of an edits file (`EditLogFileInputStream.init`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Header {
-    /// No header was written, or not all of it: the file has no transactions.
+    /// The header is missing or incomplete, so the file has no transactions.
     Corrupt,
-    /// Operations follow.
+    /// The header is valid, and operations may follow it.
     Intact {
         /// The layout of the operations.
         layout_version: LayoutVersion,
@@ -24,19 +24,21 @@ pub enum Header {
     },
     /// The file requires unknown features (`LayoutFlags.read`).
     Flags {
-        /// Length of the flags, as written.
+        /// The length of the flags, as stored in the header.
         len_bytes: i32,
     },
 }
 
-/// Returns the header that every layout since -50 has: the version, and flags of length 0.
+/// Returns the header used by layout -50 and newer: the version, followed by an empty flags
+/// section.
 pub fn encode_header(layout_version: LayoutVersion) -> [u8; HEADER_BYTES] {
     let mut header = [0; HEADER_BYTES];
     header[..4].copy_from_slice(&layout_version.0.to_be_bytes());
     header
 }
 
-/// Reads the first bytes of a file, as many of [`HEADER_BYTES`] as it has.
+/// Parses the header from the first [`HEADER_BYTES`] bytes of a file, or fewer if the file is
+/// shorter.
 ///
 /// No Hadoop release writes a version of 0 or more. A crash leaves such a value if zeros were
 /// allocated but nothing was written.
@@ -93,7 +95,7 @@ pub(super) fn is_known(opcode: u8) -> bool {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct OpPrefix {
     pub(super) opcode: u8,
-    /// Length of the whole operation, not checked; wraps around as in Hadoop.
+    /// The length of the whole operation. It is not validated, and wraps on overflow as in Hadoop.
     pub(super) total_bytes: i32,
     pub(super) txid: i64,
 }
@@ -113,8 +115,8 @@ impl OpPrefix {
     }
 }
 
-/// Frames an operation as layouts since -56 do. The body may have up to
-/// [`MAX_OP_BYTES`] - [`MIN_OP_BYTES`] bytes.
+/// Frames an operation in the format of layout -56 and newer. The body may be up to
+/// [`MAX_OP_BYTES`] - [`MIN_OP_BYTES`] bytes long.
 pub fn encode_op(opcode: u8, txid: TxId, body: &[u8]) -> Vec<u8> {
     let length = (body.len() + MIN_OP_BYTES - UNCOUNTED_BYTES) as u32;
     let mut op = vec![opcode];
@@ -182,7 +184,7 @@ const NAMES: [&str; 53] = [
     "OP_REMOVE_ERASURE_CODING_POLICY",
 ];
 
-/// Returns Hadoop's name of an opcode; `None` for one that Hadoop 3.4 does not have.
+/// Returns Hadoop's name for an opcode, or `None` if Hadoop 3.4 does not define the opcode.
 pub fn opcode_name(opcode: u8) -> Option<&'static str> {
     match opcode {
         OP_INVALID => Some("OP_INVALID"),
@@ -207,7 +209,7 @@ pub struct MalformedRecords {
     pub offset: usize,
 }
 
-/// The operations of a batch, in order. Ends after an error.
+/// An iterator over the operations of a batch, in order. Iteration stops after an error.
 #[derive(Clone, Debug)]
 pub struct Split<'a> {
     records: &'a [u8],

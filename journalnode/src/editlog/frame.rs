@@ -10,9 +10,9 @@ static PADDING: [u8; 16 * 1024] = [OP_INVALID; 16 * 1024];
 /// The content at an offset of an edits file (`LengthPrefixedReader.decodeOpFrame`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Frame {
-    /// The end of the file, or nothing but padding up to it.
+    /// The end of the file, or padding that extends to the end of the file.
     End,
-    /// An operation with a good checksum.
+    /// An operation with a valid checksum.
     Op {
         opcode: u8,
         txid: i64,
@@ -28,7 +28,7 @@ pub(super) enum Frame {
     },
 }
 
-/// Reads the frame at `offset`, without holding more of it than the window.
+/// Reads the frame at `offset`, keeping at most one window of data in memory.
 pub(super) fn read_frame<S: ReadAt + ?Sized>(
     window: &mut Window<'_, S>,
     offset: u64,
@@ -61,7 +61,7 @@ pub(super) fn read_frame<S: ReadAt + ?Sized>(
     })
 }
 
-/// Returns the prefix with a txid of 0 if only opcode and length are there.
+/// Returns the prefix with a txid of 0 if only the opcode and the length are present.
 fn partial_prefix(begin: &[u8]) -> Option<OpPrefix> {
     let counted = begin.get(..UNCOUNTED_BYTES)?;
     let mut padded = [0; PREFIX_BYTES];
@@ -69,7 +69,7 @@ fn partial_prefix(begin: &[u8]) -> Option<OpPrefix> {
     Some(OpPrefix::read(&padded))
 }
 
-/// Whether the checksum of an operation is good, and where its reader stops.
+/// Returns whether an operation's checksum is valid, and the offset at which the reader stops.
 fn check<S: ReadAt + ?Sized>(
     window: &mut Window<'_, S>,
     offset: u64,
@@ -121,7 +121,7 @@ fn first_garbage(bytes: &[u8]) -> Option<usize> {
     bytes.iter().position(|byte| !matches!(*byte, 0 | OP_INVALID))
 }
 
-/// The part of a file that is in memory at a time, in bytes.
+/// The maximum number of bytes of a file that are held in memory at a time.
 pub(super) const WINDOW_BYTES: usize = 256 * 1024;
 
 /// A file read through one bounded buffer, so that a log of any size is scanned in constant
@@ -140,8 +140,8 @@ impl<'a, S: ReadAt + ?Sized> Window<'a, S> {
         Self { source, buffer: vec![0; WINDOW_BYTES], start: 0, filled: 0 }
     }
 
-    /// Returns the bytes at `offset`: `want` of them, at most [`WINDOW_BYTES`]; fewer only at the
-    /// end of the file.
+    /// Returns `want` bytes starting at `offset`, up to a maximum of [`WINDOW_BYTES`]. Returns
+    /// fewer bytes only at the end of the file.
     pub(super) fn bytes(&mut self, offset: u64, want: usize) -> Result<&[u8], S::Error> {
         let want = want.min(WINDOW_BYTES);
         if !self.holds(offset, want) {

@@ -8,7 +8,7 @@ use crate::types::LayoutVersion;
 /// One region of an edits file. Offsets and lengths are in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Record {
-    /// An operation with a good checksum.
+    /// An operation with a valid checksum.
     Op {
         /// The offset of the operation.
         offset: u64,
@@ -16,15 +16,16 @@ pub enum Record {
         len_bytes: u64,
         /// The opcode (`FSEditLogOpCodes`).
         opcode: u8,
-        /// The transaction ID, as written.
+        /// The transaction ID, as stored in the file.
         txid: i64,
     },
-    /// Bytes that are not an operation, up to where Hadoop's reader finds the next one.
+    /// Bytes that are not a valid operation. The region ends where Hadoop's reader finds the next
+    /// operation.
     Damage {
         /// The offset of the first damaged byte.
         offset: u64,
-        /// The offset of the next operation; `None` if none follows, or [none is searched
-        /// for](Records::until_damage).
+        /// The offset of the next operation; `None` if no operation follows or the reader [stops at
+        /// the first damage](Records::until_damage).
         resumes_at: Option<u64>,
         /// The kind of damage.
         reason: Damage,
@@ -35,7 +36,8 @@ pub enum Record {
         offset: u64,
         /// The length of the padding.
         len_bytes: u64,
-        /// The first byte that is not 0xFF. Hadoop reads zeros as padding too, but writes none.
+        /// The offset of the first byte that is not 0xFF. Hadoop also accepts zeros as padding, but
+        /// never writes them.
         stray: Option<u64>,
     },
 }
@@ -49,7 +51,7 @@ pub enum Damage {
     /// The length field is invalid.
     #[error("a length of {len_bytes} bytes is impossible")]
     Length {
-        /// Length of the whole operation, as written.
+        /// The length of the whole operation, as stored in the file.
         len_bytes: i32,
     },
     /// The file ends in the middle of the operation.
@@ -58,7 +60,7 @@ pub enum Damage {
     /// Other data follows the padding.
     #[error("something other than padding follows the end of the log, at byte {at}")]
     BehindTheEnd {
-        /// The offset of the first such byte.
+        /// The offset of the first byte that is not padding.
         at: u64,
     },
 }
@@ -66,16 +68,16 @@ pub enum Damage {
 /// A header fault that makes all operations of a file unreadable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum HeaderFault {
-    /// No header was written, or not all of it.
+    /// The header is missing or incomplete.
     #[error("the header is missing or damaged")]
     Corrupt,
     /// The file requires unknown features.
     #[error("the header has unknown feature flags of {len_bytes} bytes")]
     Flags {
-        /// Length of the flags, as written.
+        /// The length of the flags, as stored in the header.
         len_bytes: i32,
     },
-    /// The operations have no length prefix. No Hadoop since 2.3 writes such a file.
+    /// The operations have no length prefix. No Hadoop release since 2.3 writes such a file.
     #[error("operations of layout version {0} have no length prefix")]
     NotFramed(LayoutVersion),
 }
@@ -131,7 +133,7 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
         self.at
     }
 
-    /// Continues at an operation that is known to begin there.
+    /// Continues reading at `offset`, which must be the start of an operation.
     pub fn seek(&mut self, offset: u64) {
         (self.at, self.ended) = (offset, false);
     }

@@ -16,7 +16,7 @@ pub struct Scan {
     pub whole: Option<TxId>,
     /// The offset just after the last valid operation.
     pub valid_bytes: u64,
-    /// The number of good operations.
+    /// The number of valid operations.
     pub transactions: u64,
 }
 
@@ -29,10 +29,10 @@ pub enum ScanError<E> {
     /// The header has feature flags.
     #[error("found feature flags of {len_bytes} bytes which we can't handle")]
     Flags {
-        /// Length of the flags, as written.
+        /// The length of the flags, as stored in the header.
         len_bytes: i32,
     },
-    /// The operations have no length prefix. No Hadoop since 2.3 writes such a file.
+    /// The operations have no length prefix. No Hadoop release since 2.3 writes such a file.
     #[error("edits of layout version {0} cannot be read")]
     Unsupported(LayoutVersion),
 }
@@ -158,9 +158,9 @@ fn resynchronise<S: ReadAt + ?Sized>(
 pub struct Checkpoint {
     /// The offset just after the last verified operation, in bytes.
     pub offset: u64,
-    /// The transaction of that operation.
+    /// The transaction ID of the last verified operation.
     pub last: TxId,
-    /// The offset of that operation, in bytes.
+    /// The offset of the last verified operation, in bytes.
     pub last_op_offset: u64,
     /// The version in the header.
     pub header: LayoutVersion,
@@ -181,7 +181,7 @@ pub struct Checkpoint {
 ///
 /// The second case is safe because the end of a segment acts as a vote in a recovery. The
 /// transactions before the checkpoint were acknowledged, and reporting fewer would be a vote
-/// against them. The transactions after the checkpoint are judged as on an undamaged disk. The
+/// against them. The transactions after the checkpoint are evaluated as on an undamaged disk. The
 /// result does not guarantee that the content is intact: readers, peers that fetch a segment, and
 /// the scrubber verify every operation.
 pub fn scan_from<S: ReadAt + ?Sized>(
@@ -200,7 +200,8 @@ pub fn scan_from<S: ReadAt + ?Sized>(
 }
 
 impl Checkpoint {
-    /// Whether its last operation is still in place. False if the offset cannot be read.
+    /// Whether the checkpoint's last operation is still in place. Returns false if the offset
+    /// cannot be read.
     fn matches_file<S: ReadAt + ?Sized>(&self, window: &mut Window<'_, S>, first_op: u64) -> bool {
         let possible = first_op <= self.last_op_offset && self.last_op_offset < self.offset;
         if !possible || TxId::from_java(self.last.0).is_none() {
@@ -354,7 +355,7 @@ mod tests {
         }
 
         /// With damage before the checkpoint, and possibly after it, the verified part is kept, and
-        /// the rest is judged as if the earlier damage did not exist.
+        /// the rest is evaluated as if the earlier damage did not exist.
         #[test]
         fn damage_before_the_checkpoint_does_not_lower_the_last_txid(
             bodies in proptest::collection::vec(0..40_usize, 2..30),
@@ -391,7 +392,7 @@ mod tests {
             prop_assert_eq!(resumed(&file, checkpoint), whole(&file));
         }
 
-        /// The records of a file and a scan agree on where a checkpoint may be.
+        /// The record reader and the scan agree on the valid checkpoint positions.
         #[test]
         fn every_operation_of_an_intact_file_is_a_checkpoint(
             bodies in proptest::collection::vec(0..40_usize, 1..30),

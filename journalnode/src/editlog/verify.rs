@@ -53,7 +53,7 @@ pub struct Extent {
 
 /// Verifies that a file holds the transactions `first..=last`, each exactly once, in order and with
 /// a correct checksum, followed only by padding. Unlike [`scan`](super::scan()), it tolerates no
-/// damage, because a segment from a peer must be as reliable as a segment written here.
+/// damage, because a segment from a peer must be as reliable as a segment written locally.
 pub fn verify<S: ReadAt + ?Sized>(
     source: &S,
     first: TxId,

@@ -5,9 +5,9 @@ use crate::types::{Epoch, PaxosRecord, SegmentFile, SegmentState, StorageInfo, T
 /// The next step that the engine requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision<R> {
-    /// The shell must run this query, add the result to the facts, and call the engine again.
+    /// The caller must run this query, add the result to the facts, and call the engine again.
     Ask(Query),
-    /// The shell must apply these effects in order, and then respond.
+    /// The caller must apply these effects in order, and then respond.
     Act {
         /// The changes that must become durable first. They apply even if the answer is a failure,
         /// because Hadoop's checks change the state one by one: a promise remains even if a later
@@ -19,7 +19,7 @@ pub enum Decision<R> {
 }
 
 impl Decision<()> {
-    /// Returns the decision to do nothing, and succeed.
+    /// Returns a decision that succeeds without any effects.
     pub fn nothing() -> Self {
         Self::Act { effects: Vec::new(), answer: Ok(()) }
     }
@@ -44,7 +44,7 @@ impl From<Fault> for Stop {
     }
 }
 
-/// The state as it will be once the effects collected so far are done.
+/// The state as it will be once the effects collected so far have been applied.
 #[derive(Debug)]
 pub(super) struct Draft<'a> {
     pub(super) state: &'a State,
@@ -117,7 +117,7 @@ pub enum Query {
     Download {
         /// First transaction of the segment.
         first: TxId,
-        /// Epoch of the recovery that downloaded it.
+        /// The epoch of the recovery that downloaded the file.
         epoch: Epoch,
     },
     /// Fetches a segment from a peer into `edits_inprogress_<first>.epoch=<epoch>` and syncs it.
@@ -125,7 +125,7 @@ pub enum Query {
     Fetch(Fetch),
     /// Transactions that the cache does not have.
     Edits(EditsQuery),
-    /// Whether `previous` exists, and its VERSION.
+    /// Whether `previous` exists, and if so, the content of its VERSION file.
     PreviousVersion,
     /// The VERSION in `current`, as it is on disk now.
     CurrentVersion,
@@ -155,7 +155,7 @@ pub enum ScanTarget {
     Download {
         /// First transaction of the segment.
         first: TxId,
-        /// Epoch of the recovery that downloaded it.
+        /// The epoch of the recovery that downloaded the file.
         epoch: Epoch,
     },
 }
@@ -171,13 +171,13 @@ pub struct Fetch {
     pub url: String,
 }
 
-/// The facts that the shell found for a request so far. A failed query is a fact too.
+/// The query results collected for a request so far, including failures.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
     known: Vec<(Query, Result<Answer, Fault>)>,
 }
 
-/// The answer to a [`Query`], of the kind that the query asks for.
+/// The result of a [`Query`]. The variant matches the kind of query.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
     /// The answer to [`Query::Scan`].
@@ -197,7 +197,7 @@ pub enum Answer {
 }
 
 impl Facts {
-    /// Adds the shell's answer to a query.
+    /// Records the result of a query.
     pub fn learn(&mut self, query: Query, answer: Result<Answer, Fault>) {
         self.known.push((query, answer));
     }
@@ -270,7 +270,8 @@ impl Facts {
     }
 }
 
-/// Reports a bug in the shell. Only the current request fails.
+/// Reports an answer of the wrong kind, which is a bug in the I/O layer. Only the current request
+/// fails.
 fn mismatch(answer: &Answer) -> Stop {
     let message = format!("internal error: {answer:?} does not answer the query");
     Stop::from(Fault { java_class: "java.io.IOException", message })

@@ -31,9 +31,10 @@ pub enum Effect {
     PromiseEpoch(Epoch),
     /// Replaces `last-writer-epoch`.
     SetWriterEpoch(Epoch),
-    /// Overwrites `committed-txid`, without a sync: it is only a lower bound.
+    /// Overwrites `committed-txid` without a sync, because the value is only a lower bound.
     SetCommittedTxId(TxId),
-    /// Creates or truncates `edits_inprogress_<first>`, writes its header, preallocates, syncs.
+    /// Creates or truncates `edits_inprogress_<first>`, writes its header, preallocates space, and
+    /// syncs the file.
     OpenSegment {
         /// The transaction that the segment will start with.
         first: TxId,
@@ -48,7 +49,7 @@ pub enum Effect {
         last: TxId,
         /// The framed operations, which are written unchanged.
         records: Bytes,
-        /// False for a batch that a quorum has already: it may stay unsynced until the
+        /// False if a quorum already has the batch. Such a batch may stay unsynced until the
         /// segment is closed.
         sync: bool,
     },
@@ -65,18 +66,18 @@ pub enum Effect {
     },
     /// Renames an edits file without transactions to `<name>.empty`.
     MoveAsideEmpty(SegmentFile),
-    /// Renames a segment that was left in progress here and is finalized elsewhere to
-    /// `<name>.stale`.
+    /// Renames a segment to `<name>.stale` if it is still in progress on this node but finalized on
+    /// other nodes.
     MoveAsideStale(SegmentFile),
     /// Deletes `paxos/<first>`, if it exists.
     DeletePaxos(TxId),
-    /// Replaces `paxos/<start of the segment>`. The commit point of an accepted recovery.
+    /// Replaces `paxos/<start of the segment>`. This is the commit point of an accepted recovery.
     WritePaxos(PaxosRecord),
     /// Renames `edits_inprogress_<first>.epoch=<epoch>` over `edits_inprogress_<first>`.
     InstallDownload {
         /// First transaction of the segment.
         first: TxId,
-        /// Epoch of the recovery that downloaded it.
+        /// The epoch of the recovery that downloaded the file.
         epoch: Epoch,
     },
     /// Moves `edits.sync/edits_<first>-<last>`, a missing segment that was fetched from a peer,
@@ -94,14 +95,14 @@ pub enum Effect {
         first: TxId,
         /// Last transaction of the segment.
         last: TxId,
-        /// The peer that has the copy, for the log and the history.
+        /// The peer that supplied the copy. It is recorded in the log and the history.
         from: String,
     },
     /// Lets an empty directory rejoin the quorum: empties `current/`, installs the promise, the
     /// committed transaction and the segments from `edits.sync/`, and writes VERSION last. Until
     /// then, the journal is not formatted and serves no writer.
     Rejoin(Rejoin),
-    /// Deletes the files that a checkpoint made superfluous, or marks them as stale.
+    /// Deletes the files that a checkpoint made obsolete, or marks them as stale.
     Purge {
         /// The oldest transaction that must be kept.
         min_to_keep: TxId,
@@ -109,7 +110,7 @@ pub enum Effect {
         /// not stale.
         last_opened: Option<TxId>,
     },
-    /// Renames every segment that starts at or after this to `<name>.trash`.
+    /// Renames every segment that starts at or after `from` to `<name>.trash`.
     Discard {
         /// The first transaction to discard.
         from: TxId,
@@ -121,13 +122,13 @@ pub enum Effect {
         /// Whether to format even if `current/` is not empty.
         force: bool,
     },
-    /// `current` becomes `previous.tmp`; a new `current` gets hard links to the edits.
+    /// Renames `current` to `previous.tmp`, and hard-links the edits files into a new `current`.
     PreUpgrade,
-    /// Writes the new VERSION, `previous.tmp` becomes `previous`, the small files are copied.
+    /// Writes the new VERSION, renames `previous.tmp` to `previous`, and copies the small files.
     Upgrade(StorageInfo),
     /// Deletes `previous`, if it exists.
     FinalizeUpgrade,
-    /// `previous` becomes `current`, if it exists.
+    /// Renames `previous` to `current`, if `previous` exists.
     Rollback,
 }
 
@@ -199,9 +200,9 @@ impl Effect {
 pub struct Contents {
     /// The content of `VERSION`; `None` if the journal is not formatted.
     pub info: Option<StorageInfo>,
-    /// The content of `last-promised-epoch`, 0 without the file.
+    /// The content of `last-promised-epoch`, or 0 if the file is missing.
     pub last_promised_epoch: Epoch,
-    /// The content of `last-writer-epoch`, 0 without the file.
+    /// The content of `last-writer-epoch`, or 0 if the file is missing.
     pub last_writer_epoch: Epoch,
     /// The content of `committed-txid`.
     pub committed_txid: Option<TxId>,
@@ -214,7 +215,7 @@ pub struct Contents {
 pub enum Outcome {
     /// The effect is done.
     Done,
-    /// A batch was appended; writing and syncing it took this long.
+    /// A batch was appended. The value is the time taken to write and sync the batch.
     Synced(Duration),
     /// The effect is done, and the directory now has these contents.
     Reloaded(Contents),
@@ -223,7 +224,7 @@ pub enum Outcome {
 /// The reason why a request failed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum Failure {
-    /// Refused by the protocol. Expected, and not a sign of damage.
+    /// The protocol refused the request. This is expected and does not indicate damage.
     #[error(transparent)]
     Refused(#[from] Refusal),
     /// The disk or a peer failed.
@@ -232,7 +233,7 @@ pub enum Failure {
 }
 
 impl Failure {
-    /// Returns the Java exception class to answer with.
+    /// Returns the Java exception class for the response.
     pub fn java_class(&self) -> &'static str {
         match self {
             Self::Refused(refusal) => refusal.java_class(),
@@ -241,12 +242,12 @@ impl Failure {
     }
 }
 
-/// A failed query or effect of the shell: a failed disk, an unreachable peer. The engine only
-/// passes it on.
+/// A query or effect that failed in the I/O layer, for example because of a disk error or an
+/// unreachable peer. The engine only passes the error on.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{message}")]
 pub struct Fault {
-    /// The Java exception class to answer with.
+    /// The Java exception class for the response.
     pub java_class: &'static str,
     /// A message that says what failed, which object it concerns, and what to do.
     pub message: String,

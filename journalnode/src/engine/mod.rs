@@ -1,10 +1,10 @@
 //! The Paxos acceptor, without I/O. Given the state of a journal and a request, it decides what
-//! must become durable and what to respond.
+//! must become durable and what the response is.
 //!
 //! Each request is a pure function `(&State, &Facts, &Request) -> Decision`. A decision either asks
 //! for a fact (a scan, a Paxos record, a download) or lists the [`Effect`]s that must become
-//! durable, in order, before the answer may leave. [`State::commit`] applies an effect once it is
-//! durable. The engine uses no files, sockets, clocks or threads.
+//! durable, in order, before the response may be sent. [`State::commit`] applies an effect once it
+//! is durable. The engine uses no files, sockets, clocks or threads.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod check;

@@ -32,7 +32,7 @@ pub enum Refusal {
         /// The epoch that this node promised.
         promised: Epoch,
     },
-    /// The caller's epoch is promised, but it has not started a segment here.
+    /// The caller's epoch has been promised, but the caller has not started a segment on this node.
     #[error("IPC's epoch {epoch} is not the current writer epoch {writer}")]
     NotWriterEpoch {
         /// The caller's epoch.
@@ -40,7 +40,7 @@ pub enum Refusal {
         /// The epoch that last started a segment.
         writer: Epoch,
     },
-    /// A request came twice, or out of order.
+    /// A request was duplicated or arrived out of order.
     #[error("IPC serial {serial} was not higher than prior highest IPC serial {highest}")]
     StaleSerial {
         /// The request's serial number.
@@ -48,7 +48,7 @@ pub enum Refusal {
         /// The highest serial number seen in this epoch.
         highest: i64,
     },
-    /// The committed transaction never moves back.
+    /// The request would move the committed transaction backwards.
     #[error("Client trying to move committed txid backward from {from} to {to}")]
     CommittedBackward {
         /// The last transaction that this node knows to be committed.
@@ -122,7 +122,7 @@ pub enum Refusal {
         /// The transaction that must come next.
         expected: TxId,
     },
-    /// `journal` with more transactions than Java's `int` counts.
+    /// `journal` with more transactions than a Java `int` can hold.
     #[error("bad number of transactions: {0}")]
     BadTransactionCount(u32),
     /// `startLogSegment` at a transaction that no file name can represent. Hadoop's JournalNode
@@ -151,7 +151,7 @@ pub enum Refusal {
         directory = directory.display()
     )]
     NoSpace {
-        /// The segment that should start.
+        /// The first transaction of the requested segment.
         segment: TxId,
         /// The journal's directory.
         directory: PathBuf,
@@ -168,7 +168,7 @@ pub enum Refusal {
     WrittenShort {
         /// First transaction of the segment.
         first: TxId,
-        /// The end that the caller wants.
+        /// The last transaction according to the caller.
         end: TxId,
         /// The last transaction written.
         written: TxId,
@@ -182,11 +182,11 @@ pub enum Refusal {
     DiskShort {
         /// First transaction of the segment.
         first: TxId,
-        /// The end that the caller wants.
+        /// The last transaction according to the caller.
         end: TxId,
         /// The file.
         segment: SegmentFile,
-        /// The last transaction in it.
+        /// The last transaction in the file.
         on_disk: Option<TxId>,
     },
     /// `finalizeLogSegment` after a recovery that this node missed. The local copy may differ from
@@ -211,7 +211,7 @@ pub enum Refusal {
     OtherEnd {
         /// The file that exists.
         segment: SegmentFile,
-        /// The end that the caller wants.
+        /// The last transaction according to the caller.
         end: TxId,
     },
     /// `finalizeLogSegment` that would overlap another finalized segment. Hadoop's JournalNode
@@ -220,12 +220,12 @@ pub enum Refusal {
     OverlapsFinalized {
         /// The file to finalize.
         segment: SegmentFile,
-        /// The end that the caller wants.
+        /// The last transaction according to the caller.
         end: TxId,
         /// The finalized segment.
         other: SegmentFile,
     },
-    /// A peer's segment that this node does not know to be committed: the peer may be wrong.
+    /// A peer's segment is not known to be committed, so the peer's copy may be wrong.
     #[error(
         "Segment [{first},{last}] of a peer is not installed: only txid {committed} is known to be \
          committed"
@@ -238,7 +238,7 @@ pub enum Refusal {
         /// The last committed transaction as Hadoop prints it, with -12345 for unknown.
         committed: i64,
     },
-    /// A peer's segment that this node has already, in whole or in part, or is writing.
+    /// A peer's segment overlaps a segment that this node already has or is writing.
     #[error("Segment [{first},{last}] of a peer is not installed: {ours} is here")]
     SyncedIsHere {
         /// First transaction of the segment.
@@ -251,7 +251,7 @@ pub enum Refusal {
     /// An attempt to replace a segment that is not known to be damaged.
     #[error("{0} is not replaced: it is not known to be damaged")]
     NotDamaged(SegmentFile),
-    /// Reading a segment that a scrub found damaged.
+    /// An attempt to read a segment that the scrubber found to be damaged.
     #[error(
         "{segment} is damaged on this JournalNode ({what}) and waits for a good copy; read it from \
          another one"
@@ -271,7 +271,7 @@ pub enum Refusal {
     /// `acceptRecovery` of an impossible range.
     #[error("bad recovery state for segment {start}: {segment}", start = segment.start)]
     BadRecoveryState {
-        /// The segment that the caller wants accepted.
+        /// The segment state that the caller proposes.
         segment: SegmentState,
     },
     /// `acceptRecovery` after a newer recovery was accepted. The epoch checks should prevent this.
@@ -289,7 +289,7 @@ pub enum Refusal {
     WouldDiscardCommitted {
         /// The segment on this node.
         ours: SegmentState,
-        /// The segment that the caller wants accepted.
+        /// The segment state that the caller proposes.
         theirs: SegmentState,
         /// The committed transaction.
         committed: TxId,
@@ -326,19 +326,19 @@ pub enum Refusal {
     /// `getJournaledEdits` of edits that are not in the cache, with the distance of the miss.
     #[error("{text}")]
     CacheMiss {
-        /// One of Hadoop's three texts.
+        /// One of Hadoop's three cache miss messages.
         text: String,
         /// The number of transactions between the requested one and the start of the cache; 0 if
         /// the cache is empty.
         missed_by_txns: u64,
     },
-    /// `getJournaledEdits` of no transactions, which crashes Hadoop's handler.
+    /// `getJournaledEdits` for zero transactions, which crashes Hadoop's handler.
     #[error("maxTxns must be at least 1, got {0}")]
     BadMaxTxns(u32),
     /// `discardSegments` would cut a segment in two. Hadoop's exception has no message.
     #[error("java.lang.IllegalStateException")]
     DiscardInsideSegment,
-    /// `format` by a NameNode that was not formatted itself.
+    /// `format` from a NameNode that is not itself formatted.
     #[error("can't format with uninitialized namespace info: namespaceID is 0")]
     UninitializedNamespace,
     /// A rollback, or `canRollBack`, into a different namespace.

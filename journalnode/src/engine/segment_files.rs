@@ -7,7 +7,7 @@ use std::ops::Deref;
 use crate::types::{SegmentFile, TxId};
 
 /// The edits files of `current/`, in order. The type dereferences to a set, and also answers range
-/// queries without visiting every segment, since a directory may hold 100,000.
+/// queries without visiting every segment, since a directory may hold 100,000 files.
 ///
 /// In an intact journal, finalized segments do not overlap, so the start of a segment bounds the
 /// ends of all earlier segments. Files of a damaged directory that break this rule are kept
@@ -154,8 +154,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns names as a damaged directory may have them: overlapping, nested, backwards, in
-    /// progress.
+    /// Generates the segment names that a damaged directory may contain: overlapping, nested,
+    /// reversed and in progress.
     fn any_file() -> impl Strategy<Value = SegmentFile> {
         (0..40_i64, -2..12_i64, 0..5).prop_map(|(first, length, kind)| {
             let last = (kind > 0).then_some(TxId(first + length));

@@ -19,9 +19,11 @@ pub struct State {
     pub last_promised_epoch: Epoch,
     /// The epoch that last started a segment. Never higher than the promised epoch.
     pub last_writer_epoch: Epoch,
-    /// The last transaction that is known to be acknowledged by a quorum; later ones may be, too.
+    /// The last transaction that a quorum is known to have acknowledged. Later transactions may
+    /// also have been acknowledged.
     pub committed_txid: Option<TxId>,
-    /// Serial number of the writer's latest request, [`State::NO_SERIAL`] before the first.
+    /// The serial number of the writer's latest request, or [`State::NO_SERIAL`] before the first
+    /// request.
     pub ipc_serial: i64,
     /// The segment being written.
     pub open: Option<OpenSegment>,
@@ -31,7 +33,7 @@ pub struct State {
     pub highest_written: TxId,
     /// The edits files of `current/`.
     pub segments: SegmentFiles,
-    /// The newest batches; `None` unless `dfs.ha.tail-edits.in-progress` is on.
+    /// The newest batches; `None` unless `dfs.ha.tail-edits.in-progress` is enabled.
     pub cache: Option<EditsCache>,
     /// Segments that were closed because the disk failed, with the error that it reported.
     pub failed_segments: BTreeMap<TxId, String>,
@@ -39,7 +41,7 @@ pub struct State {
     /// detects the damage again.
     pub damaged_segments: BTreeMap<SegmentFile, SegmentDamage>,
     /// Set when a sync failed and the damage could not be confined to one segment: the journal
-    /// serves no more changes until the process restarts.
+    /// accepts no more changes until the process restarts.
     pub out_of_service: Option<String>,
     tails: BTreeMap<SegmentFile, Tail>,
 }
@@ -49,7 +51,7 @@ pub struct State {
 pub struct OpenSegment {
     /// The first transaction of the segment.
     pub first: TxId,
-    /// The version in its header.
+    /// The layout version in the segment's header.
     pub layout_version: LayoutVersion,
     /// The last transaction written.
     pub last: Option<TxId>,
@@ -64,14 +66,15 @@ impl OpenSegment {
         self.last.map_or(self.first, TxId::next)
     }
 
-    /// Returns the last transaction written, or the one before the segment.
+    /// Returns the last transaction written or, if the segment is empty, the transaction before the
+    /// segment.
     pub fn written_up_to(&self) -> TxId {
         self.next_txid().previous()
     }
 }
 
 impl State {
-    /// Lower than every serial number of a request.
+    /// A value lower than the serial number of any request.
     pub const NO_SERIAL: i64 = -1;
 
     /// Creates the state of a journal whose directory was just read.
@@ -111,8 +114,9 @@ impl State {
         }
     }
 
-    /// Remembers the result of a scan, so that no file is read twice. Only the journal's owner may
-    /// call it: no other caller knows that the file has not changed since.
+    /// Caches the result of a scan, so that no file is read twice. Only the journal's owner may
+    /// call this method, because no other caller can be sure that the file has not changed since
+    /// the scan.
     pub fn remember_tail(&mut self, file: SegmentFile, tail: Tail) {
         if self.segments.contains(&file) {
             self.tails.insert(file, tail);

@@ -34,7 +34,7 @@ impl BackupReports {
 }
 
 impl Journal {
-    /// Remembers the report of an archiver.
+    /// Records the report of an archiver.
     pub(crate) async fn record_backup(&self, report: Archive) {
         {
             let mut reports = self.backup.lock();

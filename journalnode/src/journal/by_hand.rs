@@ -153,13 +153,14 @@ impl Journal {
 }
 
 /// The maximum number of files deleted while the owner lock is held, which may delay edits. The
-/// first deletion may have to wait for a sync of edits; the others then cost almost nothing.
+/// first deletion may have to wait for a sync of edits; the remaining deletions then cost almost
+/// nothing.
 const FILES_PER_ROUND: usize = 20;
 
 const MAX_ROUND_DURATION: Duration = Duration::from_millis(50);
 
 /// The pause after a round of deletions, as a multiple of the round's duration. The pause leaves
-/// the disk free for edits, possibly those of three nodes that share the disk.
+/// the disk free for writing edits, even if three nodes share the disk.
 const PAUSE_FACTOR: u32 = 10;
 
 const MIN_PAUSE: Duration = Duration::from_millis(10);
@@ -188,7 +189,8 @@ impl Journal {
         }
     }
 
-    /// Deletes a few purged segments, stopping at `until`. Returns whether more may remain.
+    /// Deletes a few purged segments, stopping at `until`. Returns whether more segments may
+    /// remain.
     fn delete_some(&self, owner: &mut Owner, until: Instant) -> bool {
         let Owner::Serving(storage) = owner else { return false };
         let _running = self.waiting.in_flight.begin("deleting a purged segment");

@@ -10,7 +10,8 @@ use tokio::time::timeout;
 
 use super::Journal;
 
-/// A NameNode writes the first edit of a segment right after it has started the segment.
+/// How long to wait for the first edit of a new segment. A NameNode writes that edit immediately
+/// after starting the segment.
 const FIRST_EDIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
@@ -36,7 +37,7 @@ impl Journal {
         is_usable && !self.out_of_step.load(Relaxed) && (is_open || self.writer().is_some())
     }
 
-    /// Waits for a sign that this node needs a new segment.
+    /// Waits for a signal that this node needs a new segment.
     pub(crate) async fn roll_wanted(&self) {
         self.catch_up.roll_wanted.notified().await;
     }
@@ -57,7 +58,7 @@ impl Journal {
         self.catch_up.is_rejoin_awaiting_roll.load(Relaxed)
     }
 
-    /// Lets a rejoin that waited for a roll continue at once.
+    /// Wakes up a rejoin that is waiting for a roll.
     pub(crate) fn note_roll_requested(&self) {
         if self.catch_up.is_rejoin_awaiting_roll.swap(false, Relaxed) {
             self.catch_up.sync_wanted.notify_one();

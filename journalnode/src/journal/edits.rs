@@ -125,7 +125,7 @@ impl Positions {
     }
 }
 
-/// The source of a node's hints, which is set once it is available.
+/// Holds the source of a node's hints. The cell is set once the source is available.
 pub type HintsCell = OnceLock<Arc<dyn Hints>>;
 
 /// Cached positions in segments, which reduce how much must be read. Hints are optional: a missing

@@ -31,7 +31,7 @@ pub enum ExportError {
     /// A disk error, or a directory that differs from the state of the previous process.
     #[error(transparent)]
     Storage(#[from] StorageError),
-    /// Memory and directory disagree.
+    /// The in-memory state does not match the directory.
     #[error(transparent)]
     Mismatch(#[from] Mismatch),
     /// The lock's file descriptor could not be duplicated.
@@ -48,9 +48,9 @@ impl Journal {
         FrozenJournal { journal: self, owner: self.owner.lock().await, passed: false }
     }
 
-    /// Continues the journal of another process, which has frozen it, if its directory matches the
-    /// description of that process. Changes nothing on disk. The journal is not served before
-    /// [`take_ownership`](Self::take_ownership).
+    /// Resumes a journal that another process has frozen, provided that the directory matches the
+    /// state reported by that process. Changes nothing on disk. The journal is not served until
+    /// [`take_ownership`](Self::take_ownership) is called.
     pub fn resume(
         passed: ExportedJournal,
         disk: Arc<dyn Disk>,

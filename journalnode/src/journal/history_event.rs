@@ -15,7 +15,7 @@ pub struct HistoryEvent {
     pub journal: JournalId,
     /// The kind of the event.
     pub what: HistoryKind,
-    /// Address and port of the caller, if a request caused it.
+    /// The caller's address and port, if a request caused the event.
     pub peer: Option<String>,
 }
 
@@ -25,19 +25,19 @@ pub enum HistoryKind {
     /// The journal was formatted.
     #[display("formatted for cluster {cluster_id}")]
     Formatted {
-        /// The id of the cluster.
+        /// The cluster ID.
         cluster_id: String,
     },
     /// The journal promised to reject requests with a lower epoch.
     #[display("promised epoch {epoch}")]
     Promised {
-        /// The epoch.
+        /// The promised epoch.
         epoch: Epoch,
     },
     /// A writer of this epoch started its first segment.
     #[display("writer epoch {epoch}")]
     WriterEpoch {
-        /// The epoch.
+        /// The writer's epoch.
         epoch: Epoch,
     },
     /// A segment was started.
@@ -121,13 +121,13 @@ pub enum HistoryKind {
     /// A step of an upgrade was taken.
     #[display("upgrade: {step}")]
     Upgrade {
-        /// The step.
+        /// The name of the upgrade step.
         step: String,
     },
     /// The writer has excluded this node.
     #[display("out of step")]
     OutOfStep,
-    /// A writer writes to this node again.
+    /// The node is in sync with a writer again.
     #[display("in step again")]
     InStep,
     /// The index was built from the files. Earlier events were derived from the files' timestamps.

@@ -1,4 +1,4 @@
-//! The I/O shell around the engine. Each journal has one owner at a time. For each request, the
+//! The I/O layer around the engine. Each journal has one owner at a time. For each request, the
 //! owner lets the engine decide, makes the effects durable, commits them to memory, and then
 //! replies.
 
@@ -84,12 +84,12 @@ pub struct Journal {
     progress: watch::Sender<Progress>,
 }
 
-/// The access of a journal's owner to its directory.
+/// The state of the owner's access to the journal's directory.
 #[derive(Debug)]
 enum Owner {
     /// The directory is open for changes.
     Serving(Box<JournalStorage>),
-    /// The directory must be read, for the first time or again.
+    /// The directory must be read or reread.
     Unread,
     /// The journal is closed because the process is shutting down.
     Closed,
@@ -187,12 +187,12 @@ impl Journal {
         self.waiting.in_flight.now()
     }
 
-    /// Returns the time since which the oldest waiting request has been in the queue.
+    /// Returns the time at which the oldest waiting request joined the queue.
     pub fn queued_since(&self) -> Option<Instant> {
         self.waiting.queue.oldest()
     }
 
-    /// Returns the present status.
+    /// Returns the journal's current status.
     pub fn status(&self) -> JournalStatus {
         let status = JournalStatus::from_state(&self.id, &self.state());
         let rejoin = if status.is_formatted() { None } else { self.rejoin_progress() };
@@ -265,7 +265,7 @@ impl Journal {
 
     /// Runs the engine and answers its queries until it reaches a decision. Scan results are cached
     /// only for the owner, because no other caller knows that the file stays unchanged. Only the
-    /// owner's queries are tracked as in flight, because only they block other requests.
+    /// owner's queries are tracked as in flight, because only those queries block other requests.
     async fn decide<R>(
         &self,
         decide: impl Fn(&State, &Facts) -> Decision<R>,
@@ -340,7 +340,8 @@ impl Journal {
         }
     }
 
-    /// Opens the edits file that starts with this transaction, to be served as it is now.
+    /// Opens the edits file that starts with this transaction, so that its current content can be
+    /// served.
     pub fn open_segment(
         &self,
         first: TxId,
@@ -416,8 +417,8 @@ impl Journal {
         self.publish_progress();
     }
 
-    /// Limits the damage of a failed effect: to the segment if possible, else to the journal. The
-    /// process and the other journals continue.
+    /// Confines the damage from a failed effect to the segment if possible, and otherwise to the
+    /// journal. The process and the other journals keep running.
     fn failed(&self, effect: &Effect, error: &StorageError) -> Failure {
         let reason = error.to_string();
         error!(journal = %self.id, "{} failed: {reason}", effect.name());
@@ -483,7 +484,7 @@ fn fault(error: &StorageError) -> Fault {
     Fault { java_class: error.java_class(), message: error.to_string() }
 }
 
-/// Answers the queries of the engine before it decides.
+/// Runs the queries that the engine needs for a decision.
 impl Journal {
     async fn answer_query(&self, query: &Query) -> Result<Answer, Fault> {
         let (files, blocking) = (&self.files, self.options.blocking);

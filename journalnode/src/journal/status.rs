@@ -10,7 +10,7 @@ use crate::engine::{Failure, Refusal, SegmentDamage, State};
 use crate::metrics::ScrubMetrics;
 use crate::types::{Epoch, JournalId, SegmentFile, StorageInfo, TxId};
 
-/// The status of a journal at one moment, for operators and monitoring.
+/// A snapshot of a journal's status, for operators and monitoring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JournalStatus {
     /// The journal's name.
@@ -27,12 +27,12 @@ pub struct JournalStatus {
     pub committed_txid: Option<TxId>,
     /// The last transaction that readers may see.
     pub highest_written: TxId,
-    /// The number of transactions by which the end of this node's log lags the last transaction
-    /// known to be committed.
+    /// The number of transactions between the end of this node's log and the last transaction known
+    /// to be committed.
     pub lag_txns: i64,
     /// First transaction of the segment being written.
     pub open_segment: Option<TxId>,
-    /// The number of segments, the one being written included.
+    /// The number of segments, including the open segment.
     pub segments: usize,
     /// Segments that were closed because the disk failed, with the error that it reported.
     pub failed_segments: Vec<(TxId, String)>,
@@ -42,7 +42,7 @@ pub struct JournalStatus {
     pub rejoin: Option<RejoinProgress>,
     /// The disk operation that is in progress, if any.
     pub running: Option<Running>,
-    /// The time since which the oldest waiting request has been in the queue.
+    /// The time at which the oldest waiting request joined the queue.
     pub queued_since: Option<Instant>,
     /// Whether the writer has excluded this node until the next segment starts.
     pub out_of_step: bool,
@@ -172,9 +172,9 @@ pub(crate) struct JournalSummary {
     pub(crate) highest_written: TxId,
 }
 
-/// Provides the data that the index needs of a journal.
+/// Provides the journal data that the index needs.
 impl Journal {
-    /// Returns a summary of the present state, cheaply.
+    /// Returns a summary of the current state. The call is cheap.
     pub(crate) fn summary(&self) -> JournalSummary {
         let state = self.state();
         let segments = &state.segments;
@@ -214,7 +214,7 @@ impl Journal {
         &self.scrub_metrics
     }
 
-    /// Selects the thread that runs blocking disk calls.
+    /// Returns the setting that selects the thread for blocking disk calls.
     pub(crate) fn blocking(&self) -> Blocking {
         self.options.blocking
     }

@@ -28,8 +28,8 @@ impl Waiting {
     }
 }
 
-/// The maximum number of journals that write a batch at the same time. With more, they compete for
-/// the CPU, and some wait several times as long as others.
+/// The maximum number of journals that write a batch at the same time. More journals would compete
+/// for the CPU, and some would wait several times as long as others.
 const MAX_CONCURRENT_WRITES: usize = 8;
 
 /// The permits to write a batch, shared by the journals of one edits directory and granted in

@@ -38,7 +38,7 @@ pub(super) struct WriterWatch {
 }
 
 impl WriterWatch {
-    /// Creates the state before the first request.
+    /// Creates the initial state, in which no request has arrived yet.
     pub(super) fn new(started: Instant) -> Self {
         Self { writer: None, last_contact: started, answered: None, waiting: 0, left_whole: false }
     }
@@ -78,13 +78,13 @@ impl WriterWatch {
         answered.map(|answered| now.saturating_duration_since(answered))
     }
 
-    /// Notes that a request counted by [`record_request`](Self::record_request) was answered.
+    /// Records that a request passed to [`record_request`](Self::record_request) has been answered.
     pub(super) fn answered(&mut self, now: Instant) {
         self.waiting = self.waiting.saturating_sub(1);
         self.answered = (self.waiting == 0).then_some(now);
     }
 
-    /// Notes an effect that became durable.
+    /// Records an effect that became durable.
     pub(super) fn note(&mut self, effect: &Effect, now: Instant) {
         match effect {
             Effect::OpenSegment { .. } => {
@@ -92,7 +92,7 @@ impl WriterWatch {
             }
             Effect::FinalizeSegment { .. } => self.left_whole = true,
             Effect::AbortSegment => self.left_whole = false,
-            // A new writer is about to start, or returns to a quorum that continues.
+            // Either a new writer is about to start, or this node is rejoining a running quorum.
             Effect::PromiseEpoch(_) | Effect::Rejoin(_) => {
                 (self.last_contact, self.left_whole) = (now, false);
             }
@@ -122,8 +122,8 @@ pub(crate) struct TrackedRequest<'a>(Option<&'a Journal>);
 
 /// Tracks the writer of this journal and its requests.
 impl Journal {
-    /// Notes a request from a writer of this epoch; it counts as answered when the result is
-    /// dropped. Requests of fenced writers are ignored.
+    /// Records a request from a writer with this epoch. The request counts as answered when the
+    /// returned value is dropped. Requests from fenced writers are ignored.
     pub(crate) fn track_request(&self, by: SocketAddr, epoch: Epoch) -> TrackedRequest<'_> {
         if epoch < self.state().last_promised_epoch {
             return TrackedRequest(None);
@@ -191,7 +191,7 @@ impl Drop for TrackedRequest<'_> {
     }
 }
 
-/// The relation of a journal to the NameNode that writes it, as far as this node knows.
+/// The relation of a journal to the NameNode that writes to it, as far as this node knows.
 ///
 /// A NameNode with nothing to write sends nothing. A NameNode that has excluded this node reveals
 /// that only at its next flush, by sending a heartbeat. A short silence therefore means little.
@@ -200,14 +200,14 @@ impl Drop for TrackedRequest<'_> {
 /// unreachable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WriterRelation {
-    /// A segment is open here, and its writer is active.
+    /// A segment is open on this node, and its writer is active.
     InStep,
     /// There is no writer to be in sync with: there has never been a writer, the last writer
     /// finalized its segment without starting another, or no writer has sent a request for a long
     /// time.
     Idle,
-    /// A writer may be writing without this node: no segment has been started here since this node
-    /// started or since a new writer appeared.
+    /// A writer may be writing without this node: no segment has been started locally since this
+    /// node started or since a new writer appeared.
     AwaitingWriter {
         /// The time until the journal counts as idle if no request arrives.
         idle_in: Duration,
@@ -233,7 +233,8 @@ pub struct WriterSigns {
 }
 
 impl WriterRelation {
-    /// Derives the relation of a journal that counts as idle after a silence of `idle_after`.
+    /// Derives the relation from `signs`. The journal counts as idle after `idle_after` without a
+    /// request.
     pub fn of(signs: WriterSigns, idle_after: Duration) -> Self {
         let WriterSigns { had_writer, segment_open, left_whole, left_out, silent_for } = signs;
         if left_out {
@@ -275,7 +276,7 @@ const OUT_OF_SYNC: &str = "org.apache.hadoop.hdfs.qjournal.protocol.JournalOutOf
 
 /// Detects that the writer has excluded this node. A NameNode excludes a node that missed a write
 /// until it starts the next segment (HDFS-15060). Only the NameNode's requests reveal this: first a
-/// batch that does not continue this node's log, then a heartbeat at its flushes.
+/// batch that does not continue this node's log, then heartbeats when the NameNode flushes.
 impl Journal {
     /// Records that a request from a writer that is not fenced was refused.
     pub(crate) fn refused_writer(&self, failure: &Failure) {
@@ -419,7 +420,7 @@ mod tests {
 
     const IDLE_AFTER: Duration = Duration::from_secs(240);
 
-    /// Just restarted, after a writer was active.
+    /// The observations for a node that has just restarted and previously had an active writer.
     const RESTARTED: WriterSigns = WriterSigns {
         had_writer: true,
         segment_open: false,

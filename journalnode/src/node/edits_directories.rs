@@ -12,7 +12,7 @@ use crate::journal::DiskTurns;
 use crate::types::JournalId;
 
 /// The directories of the journals: `dfs.journalnode.edits.dir`, and
-/// `dfs.journalnode.edits.dir.<nameservice>` for nameservices that have their own.
+/// `dfs.journalnode.edits.dir.<nameservice>` for nameservices that have their own directory.
 #[derive(Debug)]
 pub struct EditsDirectories {
     default: PathBuf,
@@ -98,8 +98,8 @@ impl EditsDirectories {
         true
     }
 
-    /// Returns the directory where this journal exists already, searching all of them: HTTP
-    /// requests do not name their nameservice.
+    /// Searches all edits directories for this journal, and returns the directory in which it
+    /// already exists. The search is needed because HTTP requests do not specify a nameservice.
     pub fn existing(&self, id: &JournalId) -> Option<&Path> {
         std::iter::once(&self.default)
             .chain(self.by_nameservice.values())

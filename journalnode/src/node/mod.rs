@@ -156,7 +156,7 @@ impl JournalNode {
         Ok(self.touched(journal, nameservice))
     }
 
-    /// Like [`journal`](Self::journal), for callers that cannot name their nameservice. All edits
+    /// Like [`journal`](Self::journal), for callers that cannot specify a nameservice. All edits
     /// directories are searched for an existing journal.
     pub async fn find_journal(&self, name: &str) -> Result<Arc<Journal>, NodeError> {
         let id = JournalId::new(name)?;
@@ -171,7 +171,7 @@ impl JournalNode {
         Ok(self.touched(journal, None))
     }
 
-    /// Returns the other nodes of a journal; `None` if none is configured, or syncing is off.
+    /// Returns the journal's peers; `None` if no peers are configured or syncing is disabled.
     pub(crate) fn peers(&self, journal: &Arc<Journal>) -> Option<Arc<Peers>> {
         self.syncers.as_ref()?.peers(journal)
     }
@@ -233,8 +233,8 @@ impl JournalNode {
         }
     }
 
-    /// Continues a journal of another process, which has frozen it. It is not served before
-    /// [`take_ownership`](Journal::take_ownership).
+    /// Resumes a journal that another process has frozen. The journal is not served until
+    /// [`take_ownership`](Journal::take_ownership) is called.
     pub fn resume(&self, passed: ExportedJournal) -> Result<(), ExportError> {
         let id = passed.id.clone();
         if !self.directories.adopts(&passed.directory, &id) {
@@ -256,7 +256,7 @@ impl JournalNode {
         self.left.store(left, Relaxed);
     }
 
-    /// Selects the thread that runs blocking disk calls.
+    /// Returns the setting that selects the thread for blocking disk calls.
     pub fn blocking(&self) -> Blocking {
         self.options.blocking
     }

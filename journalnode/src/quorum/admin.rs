@@ -9,14 +9,14 @@ use super::node_client::{NodeClient, call_nodes};
 use super::{NamespaceInfo, QuorumOptions};
 use crate::types::JournalId;
 
-/// An administrator of a journal. Its operations fail unless every node succeeds.
+/// An administrative client for a journal. Its operations fail unless every node succeeds.
 pub struct QuorumAdmin {
     nodes: Vec<Arc<NodeClient>>,
     options: QuorumOptions,
 }
 
 impl QuorumAdmin {
-    /// Creates an administrator. Nothing is sent before the first call.
+    /// Creates an administrative client. Nothing is sent until the first call.
     pub fn new(
         journal: &JournalId,
         nodes: &[Target],
@@ -35,7 +35,7 @@ impl QuorumAdmin {
         call_nodes(&self.nodes, Operation::Format, tally, limit, call).await.map(drop)
     }
 
-    /// Whether each node has the journal, in the order of the nodes.
+    /// Returns whether the journal is formatted on each node, in the configured node order.
     pub async fn formatted(&self) -> Result<Vec<bool>, QuorumError> {
         let call = async |node: Arc<NodeClient>| node.is_formatted().await;
         let limit = self.options.timeouts.administration;
@@ -44,7 +44,7 @@ impl QuorumAdmin {
         Ok(tally.successes().map(|(_, formatted)| *formatted).collect())
     }
 
-    /// Whether every node has the journal.
+    /// Whether the journal is formatted on every node.
     pub async fn is_formatted_all(&self) -> Result<bool, QuorumError> {
         Ok(self.formatted().await?.into_iter().all(|formatted| formatted))
     }

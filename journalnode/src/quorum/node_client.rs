@@ -17,7 +17,7 @@ use crate::fetch::segment_url::http_base;
 use crate::types::{JournalId, StorageInfo, TxId};
 use crate::wire;
 
-/// One node of the quorum, and the journal on it.
+/// A client for the journal on one node of the quorum.
 pub(super) struct NodeClient {
     name: String,
     client: Client,
@@ -26,7 +26,7 @@ pub(super) struct NodeClient {
     options: QuorumOptions,
 }
 
-/// The part of the log that one node of a majority has.
+/// The part of the log that one of the responding nodes holds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeManifest {
     /// `host:port`.
@@ -46,9 +46,9 @@ pub struct NamespaceInfo {
     /// Must match the journal's storage information. New segments are written with its layout
     /// version.
     pub storage: StorageInfo,
-    /// Such as `BP-1907-127.0.0.1-1763900000000`; empty for tools.
+    /// The block pool ID, such as `BP-1907-127.0.0.1-1763900000000`; empty for tools.
     pub block_pool_id: String,
-    /// Such as `3.4.3`.
+    /// The Hadoop version, such as `3.4.3`.
     pub software_version: String,
 }
 
@@ -80,7 +80,7 @@ impl NodeClient {
         nodes.iter().map(one).collect()
     }
 
-    /// `host:port`.
+    /// Returns the node's `host:port`.
     pub(super) fn name(&self) -> &str {
         &self.name
     }
@@ -127,8 +127,8 @@ impl NodeClient {
         self.options.name_service_id.clone()
     }
 
-    /// Makes a call. Only connection failures are retried, since the node cannot have seen the
-    /// call.
+    /// Sends an RPC to the node and returns the response. Only failures to connect are retried,
+    /// because in that case the node cannot have received the request.
     async fn call<R: Required>(
         &self,
         method: &str,

@@ -50,17 +50,17 @@ pub struct QuorumOptions {
     pub queued_edits_limit_bytes: usize,
     /// The maximum number of transactions per read (`dfs.ha.tail-edits.qjm.rpc.max-txns`).
     pub max_txns_per_read: u32,
-    /// A read from a file ends with the operation that exceeds this size. Hadoop has no such
-    /// setting.
+    /// The size limit for a read from a file. The read stops after the operation that exceeds the
+    /// limit. Hadoop has no such setting.
     pub max_bytes_per_read: usize,
     /// The maximum number of concurrent reads per node (`dfs.qjournal.parallel-read.num-threads`).
     pub parallel_reads: usize,
-    /// The number of further attempts to connect to a node before a call fails
+    /// The number of times that a connection to a node is retried before a call fails
     /// (`ipc.client.connect.max.retries`).
     pub connect_retries: u32,
-    /// The pause between two attempts (`ipc.client.connect.retry.interval`).
+    /// The pause between connection attempts (`ipc.client.connect.retry.interval`).
     pub connect_retry_interval: Duration,
-    /// The connection to each node.
+    /// The options for the connection to each node.
     pub client: ClientOptions,
     /// The credentials for fetching segments.
     pub credentials: Credentials,
@@ -105,7 +105,7 @@ impl Default for QuorumOptions {
 }
 
 impl Timeouts {
-    /// Reads Hadoop's keys.
+    /// Reads the timeouts from Hadoop's configuration keys.
     pub fn from_configuration(conf: &Configuration) -> Result<Self, ConfError> {
         let defaults = Self::default();
         let read = |name: &str, default| {
@@ -133,7 +133,8 @@ impl Timeouts {
 }
 
 impl QuorumOptions {
-    /// Reads Hadoop's keys. The caller sets the identity and the nameservice.
+    /// Reads the options from Hadoop's configuration keys. The caller sets the identity and the
+    /// nameservice.
     pub fn from_configuration(conf: &Configuration) -> Result<Self, ConfError> {
         let Self { client, .. } = Self::default();
         let millis = TimeUnit::Milliseconds;

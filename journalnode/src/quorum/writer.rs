@@ -1,5 +1,5 @@
-//! The shell of the writer: a driver task that owns [`Writer`](super::engine::Writer), and one
-//! task per node that makes its calls.
+//! The I/O layer of the writer: a driver task that owns [`Writer`](super::engine::Writer), and one
+//! task per node that sends the RPCs to that node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -92,7 +92,7 @@ impl QuorumWriter {
         self.settle(limit).await;
     }
 
-    /// Returns the present state of the writer and of each node.
+    /// Returns the current state of the writer and of each node.
     pub fn status(&self) -> WriterStatus {
         self.status.borrow().clone()
     }
@@ -274,7 +274,7 @@ impl Driver {
 
 type Answered = (NodeIndex, Result<Answer, NodeFailure>);
 
-/// Makes the calls to one node, one after the other, until the driver ends.
+/// Sends the calls to one node, one at a time, until the driver stops.
 async fn run(
     client: Arc<NodeClient>,
     mut calls: mpsc::Receiver<Outgoing>,

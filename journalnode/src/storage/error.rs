@@ -21,7 +21,7 @@ pub enum StorageError {
         /// The reason, as text.
         reason: String,
     },
-    /// VERSION lacks the cluster id, which every later JournalNode requires.
+    /// VERSION lacks the cluster ID, without which no JournalNode can load the journal again.
     #[error(
         "Directory {} is in an inconsistent state: file VERSION has clusterID missing. JournalNodes \
          of Hadoop 2 leave it out when NameNodes upgrade to a later release. Put it back from the \
@@ -44,7 +44,7 @@ pub enum StorageError {
     Locked {
         /// The journal's directory.
         directory: PathBuf,
-        /// The owner that the lock file names: `pid@host`.
+        /// The owner recorded in the lock file: `pid@host`.
         owner: String,
     },
     /// The content of a file is not valid.

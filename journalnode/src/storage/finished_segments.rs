@@ -3,9 +3,9 @@
 //! the partial batch that a power loss can leave after the last intact transaction.
 //!
 //! A replaced file is kept as `<name>.corrupt`, the name that Hadoop also gives to damaged edits.
-//! Listings, recoveries and purges skip such files. As in Hadoop, one is kept per segment, and
-//! operators delete it. A partial batch was never acknowledged, and a finalized file that contains
-//! one counts as damaged, both here and in Hadoop.
+//! Listings, recoveries and purges skip such files. As in Hadoop, one such file is kept per segment
+//! until an operator deletes it. A partial batch was never acknowledged, and a finalized file that
+//! contains one counts as damaged, both in this implementation and in Hadoop.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -22,14 +22,14 @@ use crate::types::{SegmentFile, TxId};
 /// accumulate in an hour if a standby triggers a roll every two minutes.
 const MAX_IMMEDIATE_DELETES: usize = 64;
 
-/// Finalized segments that a purge has left to delete, with their names in `current/`. After weeks
-/// without a checkpoint there are tens of thousands, and deleting them takes longer than a
-/// NameNode's write timeout. The list exists only in memory: after a restart the segments are
-/// listed again, and the next purge deletes them.
+/// Finalized segments that a purge has scheduled for deletion, with their names in `current/`.
+/// After weeks without a checkpoint there are tens of thousands, and deleting them takes longer
+/// than a NameNode's write timeout. The list exists only in memory: after a restart the segments
+/// are listed again, and the next purge deletes them.
 #[derive(Debug, Default)]
 pub(super) struct Purged(BTreeMap<SegmentFile, String>);
 
-/// The action of a purge on a file of `current/`.
+/// What a purge does with a file in `current/`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PurgeAction {
     Keep,

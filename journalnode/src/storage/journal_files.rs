@@ -71,12 +71,13 @@ impl JournalFiles {
         Ok(layout::segments(self.disk.as_ref(), &self.layout)?)
     }
 
-    /// Returns the time at which a name in `current/` changed last, if the file system reports it.
+    /// Returns the time at which an entry in `current/` last changed, if the file system reports
+    /// it.
     pub fn changed_at(&self) -> Option<SystemTime> {
         self.disk.changed_at(&self.layout.current)
     }
 
-    /// Returns the times at which a name in `current/` and in `paxos/` changed last.
+    /// Returns the times at which the entries in `current/` and in `paxos/` last changed.
     pub(crate) fn changes(&self) -> [Option<SystemTime>; 2] {
         [self.changed_at(), self.disk.changed_at(&self.layout.paxos)]
     }
@@ -96,7 +97,7 @@ impl JournalFiles {
         Ok((info, self.segments()?))
     }
 
-    /// Scans a whole edits file, whatever version it has.
+    /// Scans a whole edits file, regardless of its layout version.
     pub fn scan(&self, target: ScanTarget) -> Result<Scan, StorageError> {
         self.scan_up_to(target, None)
     }
@@ -209,7 +210,7 @@ impl JournalFiles {
         Ok(remove_if_there(self.disk.as_ref(), &self.layout.edits_sync())?)
     }
 
-    /// Creates, or empties, the file in `edits.sync/` that a segment is fetched into.
+    /// Creates or truncates the file in `edits.sync/` that a segment is fetched into.
     pub fn create_synced(&self, file: SegmentFile) -> Result<DownloadFile, StorageError> {
         self.create_sync_dir()?;
         Ok(DownloadFile::create(self.disk.clone(), self.layout.synced(file))?)
@@ -234,7 +235,7 @@ impl JournalFiles {
         Ok(())
     }
 
-    /// Creates, or empties, the file that a peer's copy of a damaged segment is fetched into.
+    /// Creates or truncates the file that receives a peer's copy of a damaged segment.
     pub fn create_copy(
         &self,
         file: SegmentFile,
@@ -265,7 +266,7 @@ impl JournalFiles {
         Ok(self.disk.rename(&self.layout.copy(file, peer), &self.layout.good_copy(file))?)
     }
 
-    /// Removes the remaining copies from this many peers.
+    /// Removes the remaining peer copies of a segment, given the number of peers.
     pub fn remove_copies(&self, file: SegmentFile, peers: usize) -> Result<(), StorageError> {
         let copies = (0..peers).map(|peer| self.layout.copy(file, peer));
         for path in copies.chain([self.layout.good_copy(file)]) {
@@ -274,7 +275,7 @@ impl JournalFiles {
         Ok(())
     }
 
-    /// Creates, or empties, the file that a recovery downloads into.
+    /// Creates or truncates the file that a recovery downloads into.
     pub fn create_download(&self, first: TxId, epoch: Epoch) -> Result<DownloadFile, StorageError> {
         let path = self.layout.download(first, epoch);
         Ok(DownloadFile::create(self.disk.clone(), path)?)

@@ -93,7 +93,7 @@ impl JournalStorage {
         version_file::restore_cluster_id(disk, &layout, from, SystemTime::now())
     }
 
-    /// Creates a storage with the contents of the small files, and no segment open.
+    /// Creates a storage object from the contents of the small files, with no open segment.
     fn unlocked(
         disk: Arc<dyn Disk>,
         layout: Arc<Layout>,
@@ -132,8 +132,8 @@ impl JournalStorage {
         Ok((self, contents))
     }
 
-    /// Takes over a directory that another process had locked and has released. Changes nothing,
-    /// whether or not the directory is as that process reported.
+    /// Takes over a directory that another process had locked and has released. Nothing on disk is
+    /// changed, whether or not the directory matches the state that the other process reported.
     pub fn resume(
         disk: Arc<dyn Disk>,
         root: PathBuf,
@@ -191,8 +191,8 @@ impl JournalStorage {
     /// Removes the lock file and releases the lock.
     pub fn close(self) {}
 
-    /// Deletes the next segment that a purge has left, unless it `is_listed`. Returns false if no
-    /// segment was left.
+    /// Deletes the next segment that a purge has scheduled for deletion, unless `is_listed` returns
+    /// true for it. Returns false if no segment was left.
     pub fn delete_purged(&mut self, is_listed: impl Fn(SegmentFile) -> bool) -> bool {
         self.purged.delete_next(self.disk.as_ref(), &self.layout, is_listed)
     }
@@ -335,8 +335,8 @@ impl JournalStorage {
     }
 
     /// Locks the directory for `format`. Hadoop's JournalNode releases and reacquires the lock, but
-    /// fails to reacquire it after a refusal. Here the lock stays held, unless its file was
-    /// removed.
+    /// fails to reacquire it after a refusal. This implementation keeps the lock, unless the lock
+    /// file was removed.
     fn lock_for_format(&mut self, disk: &dyn Disk) -> Result<(), StorageError> {
         if disk.kind(&self.layout.root)?.is_none() {
             self.lock = None;
@@ -434,7 +434,7 @@ impl JournalStorage {
 
     /// Installs the segment downloaded for a recovery. If a crash undoes the rename, nothing is
     /// lost: the Paxos record and the download still exist, and the next recovery completes the
-    /// rename. No test can therefore detect whether the directory is synced here.
+    /// rename. No test can therefore detect whether the directory is synced after the rename.
     fn install_download(&mut self, first: TxId, epoch: Epoch) -> Result<(), StorageError> {
         let from = self.layout.download(first, epoch);
         let to = self.layout.segment(SegmentFile::in_progress(first));

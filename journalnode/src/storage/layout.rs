@@ -88,7 +88,8 @@ impl Layout {
         self.edits_sync().join(file.to_string())
     }
 
-    /// Returns the path for one peer's copy of a damaged segment, until it is compared with others.
+    /// Returns the path at which a peer's copy of a damaged segment is kept until it is compared
+    /// with the other copies.
     pub(super) fn copy(&self, file: SegmentFile, peer: usize) -> PathBuf {
         self.edits_sync().join(format!("{file}.from-{peer}"))
     }
@@ -147,13 +148,13 @@ pub(super) fn paxos(name: &str) -> Option<TxId> {
     txid(name)
 }
 
-/// Parses a transaction ID of any number of digits and nothing else, as in Hadoop's patterns.
+/// Parses a transaction ID that consists only of digits, of any length, as in Hadoop's patterns.
 pub(crate) fn txid(digits: &str) -> Option<TxId> {
     let numeric = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
     numeric.then(|| digits.parse().ok().map(TxId)).flatten()
 }
 
-/// Returns the segments in `current/`; none if it does not exist.
+/// Returns the segments in `current/`. The result is empty if the directory does not exist.
 pub(super) fn segments(
     disk: &dyn Disk,
     layout: &Layout,

@@ -128,7 +128,7 @@ impl Content {
         (self.bytes, Digest(self.hash.clone().finalize().into()))
     }
 
-    /// Whether a file with this content and some padding matches the record.
+    /// Whether a file that consists of this content followed by padding matches the record.
     pub(crate) fn is_recorded_as(&self, record: &SegmentRecord) -> bool {
         let Some(mut padding) = record.len_bytes.checked_sub(self.bytes) else { return false };
         let mut hash = self.hash.clone();
@@ -195,8 +195,8 @@ pub struct SegmentRecord {
     pub checked_at: SystemTime,
 }
 
-/// The MD5 of a file, as `md5sum` prints it, so that operators can compare too. It guards against
-/// bad disks, not against attackers.
+/// The MD5 of a file, as `md5sum` prints it, so that operators can verify it themselves. The digest
+/// guards against bad disks, not against attackers.
 #[derive(Clone, Copy, PartialEq, Eq, derive_more::Display, derive_more::Debug)]
 #[display("{}", hex::encode(_0))]
 #[debug("Digest({self})")]

@@ -12,7 +12,7 @@ use super::{layout, small_files};
 use crate::types::{PaxosRecord, SegmentState, TxId};
 use crate::wire;
 
-/// The maximum number of bytes read from a record. Hadoop's records have about a hundred bytes.
+/// The maximum number of bytes read from a record. Hadoop's records are about a hundred bytes long.
 const PAXOS_LIMIT_BYTES: usize = 64 * 1024;
 
 /// Reads the record of the segment that starts at `first`, if there is one.
@@ -42,7 +42,7 @@ pub(super) fn read_all(disk: &dyn Disk, layout: &Layout) -> BTreeMap<TxId, Paxos
     segments.filter_map(record).collect()
 }
 
-/// Replaces the record of its segment, durably.
+/// Durably replaces the record for the segment.
 pub(super) fn write(
     disk: &dyn Disk,
     layout: &Layout,
@@ -91,7 +91,7 @@ pub(super) fn encode(record: &PaxosRecord) -> Vec<u8> {
     content
 }
 
-/// Decodes the record in front of the text; the text is not read.
+/// Decodes the delimited message at the start of the file, and ignores the text that follows it.
 pub(super) fn parse(mut content: Bytes) -> Result<PaxosRecord, String> {
     let len = prost::decode_length_delimiter(&mut content).map_err(|error| error.to_string())?;
     if len > content.len() {

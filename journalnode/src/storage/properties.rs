@@ -16,7 +16,7 @@ pub(super) fn parse(content: &[u8]) -> Result<BTreeMap<String, String>, BadEscap
     logical_lines(&text).iter().map(|line| entry(line)).collect()
 }
 
-/// Writes one property as Java does (`Properties.store`), with its newline.
+/// Encodes one property as `Properties.store` does, including the trailing newline.
 pub(super) fn encode(key: &str, value: &str) -> String {
     let mut line = String::new();
     escape(key, true, &mut line);

@@ -27,7 +27,7 @@ const PADDED_BATCH_BYTES: usize = 256 * 1024;
 
 static PADDING: [u8; 256 * 1024] = [OP_INVALID; 256 * 1024];
 
-/// A file never has more padding than this, in bytes.
+/// The maximum amount of padding in a file, in bytes.
 pub(super) const LONGEST_PADDING_BYTES: u64 = MAX_GROWTH_BYTES + PREALLOCATION_BYTES as u64;
 
 /// The maximum number of bytes that are ever written but not synced. At startup, this bounds the
@@ -63,7 +63,7 @@ pub(super) struct SegmentWriter {
 impl SegmentWriter {
     /// Creates or truncates the file, and writes the header and the padding. On return, the content
     /// and the name are durable, so no batch is ever acknowledged in a file that a crash could
-    /// unlink.
+    /// lose.
     pub(super) fn create(
         disk: &dyn Disk,
         path: PathBuf,
@@ -278,7 +278,7 @@ pub(super) struct AppendFailure {
 pub struct ExportedSegment {
     /// The first transaction of the segment.
     pub first: TxId,
-    /// The version in its header.
+    /// The layout version in the segment's header.
     pub layout_version: LayoutVersion,
     /// The last transaction written.
     pub last: Option<TxId>,

@@ -21,7 +21,7 @@ pub(super) fn read(
     file.map(|file| file.read_to_limit(limit_bytes)).transpose()
 }
 
-/// Replaces `path`. When it returns, content and name are durable.
+/// Replaces `path`. On return, both the content and the directory entry are durable.
 pub(super) fn replace(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<(), DiskError> {
     let tmp = with_suffix(path, ".tmp");
     if let Err(error) = write(disk, &tmp, content).and_then(|()| disk.rename(&tmp, path)) {
@@ -37,7 +37,7 @@ fn write(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<(), DiskError> 
     if mutant::is("rename-before-sync") { Ok(()) } else { file.sync_all() }
 }
 
-/// Makes the name of `path` durable.
+/// Makes the directory entry of `path` durable.
 pub(super) fn sync_parent(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
     if mutant::is("skip-the-directory-sync-of-small-files") {
         return Ok(());
@@ -48,8 +48,8 @@ pub(super) fn sync_parent(disk: &dyn Disk, path: &Path) -> Result<(), DiskError>
 /// The maximum length of the first line of an epoch file, in bytes.
 const LINE_LIMIT_BYTES: usize = 64;
 
-/// A number in a text file, replaced atomically and durably (`PersistentLongFile`): the
-/// promised and the writer's epoch.
+/// A number in a text file that is replaced atomically and durably (`PersistentLongFile`). It
+/// stores the promised epoch or the writer epoch.
 #[derive(Debug)]
 pub(super) struct PersistentLong {
     path: PathBuf,
@@ -139,8 +139,8 @@ fn parse(content: &[u8]) -> Option<i64> {
 /// Length of the file, in bytes.
 const LONG_BYTES: usize = 8;
 
-/// A number in a binary file, overwritten in place without a sync (`BestEffortLongFile`):
-/// the committed transaction, which is only a lower bound.
+/// A number in a binary file that is overwritten in place without a sync (`BestEffortLongFile`). It
+/// stores the committed transaction, which is only a lower bound.
 #[derive(Debug)]
 pub(super) struct BestEffortLong {
     path: PathBuf,
@@ -163,8 +163,9 @@ impl BestEffortLong {
         }
     }
 
-    /// Overwrites the value, which a crash may lose. Only a new file is written durably, because a
-    /// torn file would have an invalid length, which makes the journal unusable here and in Hadoop.
+    /// Overwrites the stored number without a sync, so the update may be lost in a crash. A new
+    /// file, however, is written durably: a torn file would have an invalid length, and neither
+    /// this implementation nor Hadoop's JournalNode could then use the journal.
     pub(super) fn set(&mut self, disk: &dyn Disk, value: Option<TxId>) -> Result<(), DiskError> {
         let value = TxId::to_java(value).to_be_bytes();
         if self.file.is_none() {

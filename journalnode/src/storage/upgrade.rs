@@ -1,9 +1,9 @@
-//! Upgrade, finalize and rollback of the directory (`NNUpgradeUtil`), and recovery from a half-done
-//! upgrade (`StorageDirectory.analyzeStorage` and `doRecover`).
+//! Upgrade, finalize and rollback of the directory (`NNUpgradeUtil`), and recovery from an
+//! interrupted upgrade (`StorageDirectory.analyzeStorage` and `doRecover`).
 //!
 //! Hadoop's JournalNode copies the epochs into the new `current` last, so a crash before that step
-//! loses a promise. Here the epochs are in place before the directory counts as upgraded, and no
-//! epoch ever decreases.
+//! loses a promise. In this implementation, the epochs are in place before the directory counts as
+//! upgraded, and no epoch ever decreases.
 
 use std::path::Path;
 use std::time::SystemTime;
@@ -18,7 +18,7 @@ use crate::types::StorageInfo;
 /// The prefix of all edits files, which are hard-linked into the new `current`.
 const EDITS: &str = "edits";
 
-/// `current` becomes `previous.tmp`; the new `current` gets links to the edits files.
+/// Renames `current` to `previous.tmp`, and hard-links the edits files into a new `current`.
 pub(super) fn pre_upgrade(disk: &dyn Disk, layout: &Layout) -> Result<(), StorageError> {
     require(disk, &layout.current, true, "Current directory must exist for preupgrade.")?;
     require(disk, &layout.previous, false, "Previous directory must not exist for preupgrade.")?;
@@ -62,7 +62,7 @@ pub(super) fn upgrade(
     Ok(disk.sync_dir(&layout.root)?)
 }
 
-/// Deletes `previous`, by way of `finalized.tmp`.
+/// Deletes `previous`, after first renaming it to `finalized.tmp`.
 pub(super) fn finalize(disk: &dyn Disk, layout: &Layout) -> Result<(), StorageError> {
     if !exists(disk, &layout.previous)? {
         return Ok(());
@@ -74,7 +74,8 @@ pub(super) fn finalize(disk: &dyn Disk, layout: &Layout) -> Result<(), StorageEr
     Ok(disk.sync_dir(&layout.root)?)
 }
 
-/// `previous` becomes `current` again, by way of `removed.tmp`.
+/// Restores `previous` as `current`. The old `current` is renamed to `removed.tmp` and then
+/// deleted.
 pub(super) fn rollback(disk: &dyn Disk, layout: &Layout) -> Result<(), StorageError> {
     let removed_tmp = layout.removed_tmp();
     if !exists(disk, &layout.previous)? {
@@ -112,7 +113,7 @@ pub(super) fn carry_small_files(
     Ok(())
 }
 
-/// Raises the epochs of `to` to those of `from`: a promise never expires.
+/// Raises the epochs in `to` to those in `from`, because an epoch promise never expires.
 pub(super) fn carry_epochs(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), StorageError> {
     for name in [LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH] {
         let value = PersistentLong::load(disk, from.join(name))?.value();
@@ -152,7 +153,7 @@ enum Step {
     RecoverCheckpoint,
 }
 
-/// The presence of the directories and files that matter.
+/// Records which of the relevant directories and files exist.
 #[derive(Clone, Copy, Debug, Default)]
 struct Presence {
     version: bool,
@@ -180,8 +181,8 @@ pub(super) fn recover(disk: &dyn Disk, layout: &Layout) -> Result<bool, StorageE
         return Ok(step == Step::Normal);
     }
     tracing::info!(directory = %layout.root.display(), ?step, "completing an interrupted upgrade, rollback or finalization");
-    // Names that a killed process changed and did not sync must be durable before anything is
-    // removed.
+    // A killed process may have left unsynced directory changes, which must be made durable before
+    // anything is removed.
     disk.sync_dir(&layout.root)?;
     take(disk, layout, step)?;
     Ok(analyse(disk, layout)? == Step::Normal)
@@ -312,8 +313,8 @@ mod tests {
         ] {
             assert_eq!(step(there), Ok(expected), "{there}");
         }
-        // In this table, P alone means that `previous` replaced `current` only in name.
-        // Hadoop then restores the removed directory.
+        // If `previous` and `removed.tmp` exist but `current` has no VERSION, the rollback stopped
+        // before `previous` became `current`. Hadoop then restores the removed directory.
         assert_eq!(step("Pr"), Ok(Step::RecoverRollback));
         for there in ["P", "Pf", "VPf", "Pp", "VPp", "r", "VPr", "Vpr", "cf", "Pprfc"] {
             assert!(step(there).is_err(), "{there}");

@@ -19,8 +19,8 @@ const VERSION_LIMIT_BYTES: usize = 64 * 1024;
 /// The storage type in every VERSION of a JournalNode (`NodeType.JOURNAL_NODE`).
 const STORAGE_TYPE: &str = "JOURNAL_NODE";
 
-/// The first layout version with federation. Hadoop requires a cluster ID from this version up to
-/// its own.
+/// The first layout version with federation. Hadoop requires a cluster ID for every layout from
+/// this version up to its current version.
 const CLUSTER_ID_SINCE: LayoutVersion = LayoutVersion(-35);
 
 /// Reads a VERSION file of the journal in `root`. A missing file is a `NotFound` error.

@@ -10,7 +10,7 @@ use thiserror::Error;
 use crate::editlog::{HEADER_BYTES, OpFrame, split};
 use crate::types::{LayoutVersion, TxId};
 
-/// Contiguous batches, the newest last, within a budget of bytes.
+/// A size-limited sequence of contiguous batches, with the newest last.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct EditsCache {
     capacity_bytes: usize,
@@ -42,7 +42,7 @@ pub enum CacheMiss {
     /// The requested transaction is not cached.
     #[error("{text}")]
     Missed {
-        /// One of Hadoop's texts.
+        /// The error message, in Hadoop's wording.
         text: String,
         /// The distance to the start of the cache, in transactions; 0 if the cache is empty.
         by_txns: u64,
@@ -78,8 +78,8 @@ impl EditsCache {
         self.size_bytes
     }
 
-    /// Adds a batch. A gap or another layout version restarts the cache; the oldest batches are
-    /// dropped to make room; a batch larger than the cache empties it.
+    /// Adds a batch, evicting the oldest batches to make room. A gap or a change of layout version
+    /// resets the cache. A batch that exceeds the capacity empties the cache.
     pub fn store(&mut self, records: Bytes, first: TxId, last: TxId, version: LayoutVersion) {
         if self.layout_version != Some(version) {
             self.clear(None);

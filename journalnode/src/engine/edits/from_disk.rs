@@ -31,7 +31,7 @@ pub(super) fn from_disk(
     Err(Stop::Ask(Query::Edits(query)))
 }
 
-/// Returns the segments that have these transactions, up to the first gap or withheld segment.
+/// Returns the segments that contain these transactions, up to the first gap or withheld segment.
 fn holding(state: &State, since: TxId, up_to: TxId, max: u32) -> Vec<SegmentFile> {
     let up_to = up_to.min(TxId(since.0.saturating_add(i64::from(max))).previous());
     let mut segments = Vec::new();
@@ -117,8 +117,7 @@ mod tests {
         committed_edits(state, &Facts::default(), TxId(since), max)
     }
 
-    /// Returns the limits of the query to the files: the last transaction and the number of
-    /// transactions.
+    /// Returns the limits of the disk query: the last transaction and the number of transactions.
     fn asked(state: &State, since: i64, max: u32) -> Option<(i64, u32)> {
         match ask(state, since, max) {
             Decision::Ask(Query::Edits(query)) => Some((query.up_to.0, query.max)),

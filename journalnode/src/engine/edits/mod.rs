@@ -1,6 +1,6 @@
 //! Serves readers of the newest transactions, from the cache if possible and otherwise from the
 //! files. Like the rest of the engine, this module does no I/O: it decides which files may be read
-//! and how far, and the shell reads them.
+//! and how far, and the I/O layer reads them.
 
 pub mod cache;
 mod from_disk;
@@ -77,18 +77,18 @@ fn cached(cache: &EditsCache, since: TxId, max: u32) -> Result<Result<CachedEdit
     }
 }
 
-/// The additional time that a standby may take to catch up by answers from disk, compared with
-/// streaming whole segments.
+/// The maximum extra time that a standby may need to catch up from responses read from disk,
+/// compared with streaming whole segments.
 const MAX_CATCH_UP_DELAY: Duration = Duration::from_secs(10);
 
 /// The interval at which standbys request edits (`dfs.ha.tail-edits.period`).
 ///
 /// A NameNode fetches one response per period, of at most 5000 transactions
-/// (`dfs.ha.tail-edits.qjm.rpc.max-txns`), and then sleeps, however far it lags
+/// (`dfs.ha.tail-edits.qjm.rpc.max-txns`), and then sleeps, no matter how far behind it is
 /// (`EditLogTailer.doWork`). After a cache miss, it streams all available edits in one round
 /// (`QuorumJournalManager.selectInputStreams`). A successful response can therefore be worse than a
-/// miss. With the default period of 60 s, a standby that lags far, or whose active NameNode writes
-/// more than 83 transactions per second, would never catch up.
+/// miss. With the default period of 60 s, a standby that is far behind, or whose active NameNode
+/// writes more than 83 transactions per second, would never catch up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TailPeriod(
     /// The period.
@@ -100,7 +100,8 @@ impl TailPeriod {
     /// response, catches up soon enough. If one response holds them all, the standby does not wait.
     ///
     /// A standby that lags further gets a cache miss and catches up by streaming. Responses from
-    /// disk therefore never delay it for longer, however much is written in the meantime.
+    /// disk therefore never delay the standby beyond that limit, no matter how much is written in
+    /// the meantime.
     fn keeps_up(self, rest: u64, per_answer: u64) -> bool {
         let answers = rest.div_ceil(per_answer.max(1));
         let periods = u32::try_from(answers.saturating_sub(1)).unwrap_or(u32::MAX);
@@ -145,7 +146,7 @@ mod tests {
         CachedEdits { count, edit_log: [HEADER, &records(range, 1)].concat().into() }
     }
 
-    /// Runs a request, answers its query to the files with `edits`, and decides again in state
+    /// Runs a request, answers its disk query with `edits`, and runs the request again in state
     /// `then`.
     fn given_by_the_files(
         asked: &State,
@@ -174,8 +175,8 @@ mod tests {
         if effects.is_empty() && failure.java_class().ends_with("$CacheMissException"))
     }
 
-    /// Creates a journal with the finalized segments 1-4 and 5-9, then 10-12 open, of which the
-    /// cache has 11 and 12.
+    /// Creates a journal with the finalized segments 1-4 and 5-9 and the open segment 10-12.
+    /// Transactions 11 and 12 are cached.
     fn three_segments() -> Given {
         Given::written_by(1).files([file(1, 4), file(5, 9)]).open(10, 12).cached(11, 12)
     }
@@ -323,7 +324,7 @@ mod tests {
         cut_off.commit(&Effect::NoteHighestWritten(TxId(9)), crate::engine::Outcome::Done);
         let newer = again(&cut_off);
         decided(&cut_off, newer).answers((CachedEdits::default(), EditsSource::Nowhere));
-        // A log that only grew is fine.
+        // The result remains valid if the log has only grown.
         let longer = Given::written_by(1).files([file(1, 4), file(5, 9)]).open(10, 15);
         let longer = longer.cached(14, 15).state();
         assert!(matches!(again(&longer), Decision::Act { answer: Ok(_), .. }));

@@ -13,8 +13,8 @@ const ARGUMENT: &str = "java.lang.IllegalArgumentException";
 const STATE: &str = "java.lang.IllegalStateException";
 const ASSERTION: &str = "java.lang.AssertionError";
 
-/// Checks that each refusal has the class of `Journal.java`, and the words that Hadoop's tools and
-/// tests look for.
+/// Checks that each refusal has the exception class that `Journal.java` throws, and the text that
+/// Hadoop's tools and tests match on.
 #[track_caller]
 fn all_are(class: &str, cases: &[(Refusal, &str)]) {
     for (refusal, text) in cases {

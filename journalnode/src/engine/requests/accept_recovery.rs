@@ -39,10 +39,10 @@ pub fn accept_recovery(state: &State, facts: &Facts, request: &AcceptRecovery) -
     })
 }
 
-/// Whether another writer, between the writer of the local copy and the recovering writer, may have
-/// rewritten the same transaction IDs on other nodes. If so, an equal end does not prove equal
-/// content. Hadoop's JournalNode accepts any copy of equal length, and can therefore finalize a
-/// stale copy whose transactions differ from the acknowledged ones.
+/// Whether a writer whose epoch lies between the local copy's epoch and the recovering writer's
+/// epoch may have rewritten the same transaction IDs on other nodes. If so, two copies that end at
+/// the same transaction may still differ. Hadoop's JournalNode accepts any copy of equal length,
+/// and can therefore finalize a stale copy whose transactions differ from the acknowledged ones.
 fn may_differ(draft: &Draft<'_>, before: Option<PaxosRecord>, recovering: Epoch) -> bool {
     let accepted_in = before.map(|record| record.accepted_in).unwrap_or_default();
     let ours = draft.state.last_writer_epoch.max(accepted_in);

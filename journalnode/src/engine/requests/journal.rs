@@ -4,7 +4,7 @@ use crate::engine::decision::{Stop, decide};
 use crate::engine::{Decision, Effect, Journal, Refusal, RequestInfo, State, check};
 use crate::types::TxId;
 
-/// `Journal.journal`, the hot path: no queries, one append.
+/// `Journal.journal`. This is the hot path, so it needs no queries and only one append.
 pub fn journal(state: &State, request: &Journal) -> Decision<()> {
     decide(state, |draft| {
         check::formatted(draft)?;
@@ -45,7 +45,7 @@ fn not_open(state: &State, request: &Journal) -> Stop {
 }
 
 /// Returns the last transaction of a batch. Hadoop counts transactions in an `int` and transaction
-/// ids in a `long`.
+/// IDs in a `long`.
 fn last_of(request: &Journal) -> Result<TxId, Stop> {
     let bad = || Refusal::BadTransactionCount(request.count);
     let count = i32::try_from(request.count).map_err(|_| bad())?;

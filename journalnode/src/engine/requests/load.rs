@@ -59,15 +59,15 @@ impl State {
         })
     }
 
-    /// Notes that everything in the open segment was synced.
+    /// Records that the whole open segment has been synced.
     pub fn note_settled(&mut self) {
         if let Some(open) = &mut self.open {
             open.last_synced = open.last;
         }
     }
 
-    /// Continues where the previous process stopped, provided that the directory that was just read
-    /// matches `memory` in every value that both contain.
+    /// Resumes where the previous process stopped. The directory that was just read must match
+    /// `memory` in every value that both contain.
     pub fn resume(&mut self, memory: &ResumeState) -> Result<(), Mismatch> {
         self.agrees_with(memory)?;
         if let Some(open) = memory.open {
@@ -137,7 +137,7 @@ mod tests {
         Given::written_by(2).serial(7).committed(8).open(5, 9).highest(9).state()
     }
 
-    /// Returns the state that a successor reads from the directory of this one.
+    /// Returns the state that a successor would load from this journal's directory.
     fn read_again(state: &State) -> State {
         let contents = Contents {
             info: state.info.clone(),

@@ -44,7 +44,8 @@ pub fn manifest(
             logs.extend(entry(state, facts, file, in_progress_ok)?);
         }
         logs.retain(|log| log.start >= since || log.end.is_some_and(|end| since <= end));
-        // Readers may read the in-progress segment up to this transaction, wherever its file ends.
+        // Readers may read the in-progress segment up to this transaction, regardless of where its
+        // file ends.
         if let Some(open) = logs.iter_mut().find(|log| log.in_progress) {
             open.end = Some(state.highest_written);
         }
@@ -109,7 +110,7 @@ pub fn is_formatted(state: &State, _: &Facts) -> Decision<bool> {
     Decision::Act { effects: Vec::new(), answer: Ok(state.info.is_some()) }
 }
 
-/// `Journal.getJournalCTime`, from the disk as it is now.
+/// `Journal.getJournalCTime`. The value is read from disk.
 pub fn journal_c_time(state: &State, facts: &Facts) -> Decision<i64> {
     decide(state, |draft| {
         let info = facts.version(Query::CurrentVersion)?;

@@ -25,7 +25,7 @@ pub struct RequestInfo {
     pub committed_txid: Option<TxId>,
 }
 
-/// `newEpoch`: promise to serve no older writer.
+/// `newEpoch`: promise to reject older writers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NewEpoch {
     /// The caller's namespace.
@@ -56,7 +56,7 @@ pub struct Journal {
     pub first: TxId,
     /// The number of transactions in `records`. As in Hadoop, the number is not verified.
     pub count: u32,
-    /// Framed operations, kept as they are.
+    /// The framed operations, which are stored unchanged.
     pub records: Bytes,
 }
 
@@ -71,7 +71,7 @@ pub struct FinalizeLogSegment {
     pub end: TxId,
 }
 
-/// `purgeLogsOlderThan`: delete the segments that a checkpoint made superfluous.
+/// `purgeLogsOlderThan`: delete the segments that a checkpoint made obsolete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct PurgeLogs {
     /// The requesting writer.
@@ -89,7 +89,7 @@ pub struct PrepareRecovery {
     pub segment: TxId,
 }
 
-/// `acceptRecovery`: replace the segment by the chosen one. In Paxos terms, phase 2a.
+/// `acceptRecovery`: replace the segment with the chosen copy. In Paxos terms, phase 2a.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct AcceptRecovery {
     /// The requesting writer.
@@ -114,21 +114,21 @@ pub struct Format {
 pub struct Rejoin {
     /// The namespace that the peers agree on.
     pub namespace: StorageInfo,
-    /// The highest epoch promised by a majority of all nodes, where this node is not part of that
-    /// majority.
+    /// The highest epoch promised within a majority of all nodes. That majority does not include
+    /// this node.
     pub promised: Epoch,
     /// The last transaction that a peer knows to be committed.
     pub committed_txid: Option<TxId>,
-    /// The finalized segments, in `edits.sync/` and verified, oldest first.
+    /// The verified finalized segments in `edits.sync/`, oldest first.
     pub segments: Vec<SegmentFile>,
 }
 
 /// `canRollBack`: report whether `previous` is the state that the caller would roll back to.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct CanRollBack {
-    /// The caller's storage now.
+    /// The caller's current storage information.
     pub storage: StorageInfo,
-    /// The caller's storage before its upgrade.
+    /// The caller's storage information before the upgrade.
     pub previous: StorageInfo,
     /// The layout version that the caller can read.
     pub target: LayoutVersion,

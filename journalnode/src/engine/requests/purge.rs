@@ -3,7 +3,7 @@ use crate::engine::{Decision, Effect, PurgeLogs, Refusal, State, check};
 use crate::types::TxId;
 
 /// `Journal.purgeLogsOlderThan`. Hadoop's JournalNode deletes even the file that is being written,
-/// including its acknowledged transactions. Here the open segment is kept.
+/// including its acknowledged transactions. This implementation keeps the open segment.
 pub fn purge_logs(state: &State, request: &PurgeLogs) -> Decision<()> {
     decide(state, |draft| {
         check::formatted(draft)?;

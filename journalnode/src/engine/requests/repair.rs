@@ -38,10 +38,11 @@ pub fn replace_damaged(state: &State, file: SegmentFile, from: &str) -> Decision
     })
 }
 
-/// `Journal.moveTmpSegmentToCurrent`: installs a missing finalized segment from a peer, if all of
-/// it is known to be committed. As in Hadoop, an in-progress file with the same start remains until
-/// it is purged. However, the segment is refused if it reaches into the open segment, because not
-/// even Hadoop's writer can finalize a segment whose finalized file appears while it is writing.
+/// `Journal.moveTmpSegmentToCurrent`: installs a missing finalized segment from a peer, if the
+/// whole segment is known to be committed. As in Hadoop, an in-progress file with the same start
+/// remains until it is purged. However, the segment is refused if it overlaps the open segment,
+/// because not even Hadoop's writer can finalize a segment whose finalized file appears while it is
+/// writing.
 pub fn install_synced(state: &State, first: TxId, last: TxId) -> Decision<()> {
     decide(state, |draft| {
         check::formatted(draft)?;

@@ -41,9 +41,10 @@ fn replaceable(draft: &Draft<'_>, facts: &Facts, request: &StartLogSegment) -> R
 }
 
 /// Moves aside the in-progress segments that earlier writers left. A writer that starts a segment
-/// has finalized all earlier segments on a majority. A copy that is still in progress here missed
-/// that step, so its content cannot be trusted. This node's writer epoch is about to become the new
-/// writer's epoch, which would make an older writer's copy rank as the newest in a recovery.
+/// has finalized all earlier segments on a majority. A copy that is still in progress on this node
+/// missed that step, so its content cannot be trusted. This node's writer epoch is about to become
+/// the new writer's epoch, which would make an older writer's copy rank as the newest in a
+/// recovery.
 ///
 /// The syncer or the next recovery fetches the finalized segment. Hadoop's JournalNode keeps the
 /// copy and trusts it. A copy that this node accepted in a recovery by the current writer is valid

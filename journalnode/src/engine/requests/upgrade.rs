@@ -50,7 +50,7 @@ pub fn can_roll_back(state: &State, facts: &Facts, request: &CanRollBack) -> Dec
     })
 }
 
-/// `Journal.doRollback`. Succeeds without doing anything if there is nothing to go back to.
+/// `Journal.doRollback`. Succeeds without doing anything if there is nothing to roll back to.
 pub fn rollback(state: &State, facts: &Facts) -> Decision<()> {
     decide(state, |draft| {
         if facts.version(Query::PreviousVersion)?.is_none() {
@@ -64,7 +64,8 @@ pub fn rollback(state: &State, facts: &Facts) -> Decision<()> {
 }
 
 /// Rewrites the epochs, because those in `previous` may be lower. Hadoop's JournalNode restores the
-/// old files and keeps the newer epochs only in memory. Here the promise also survives a restart.
+/// old files and keeps the newer epochs only in memory. In this implementation, the promise also
+/// survives a restart.
 fn keep_promises(draft: &mut Draft<'_>) {
     let State { last_promised_epoch, last_writer_epoch, .. } = draft.state;
     draft.push(Effect::PromiseEpoch(*last_promised_epoch));

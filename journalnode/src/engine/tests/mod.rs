@@ -20,7 +20,7 @@ use crate::types::{Epoch, LayoutVersion, TxId};
 proptest! {
     #![proptest_config(Config { cases: 256, ..Config::default() })]
 
-    /// JN-046 to JN-050, JN-058 to JN-094 as far as a single node can keep or break them.
+    /// Checks the parts of JN-046 to JN-050 and JN-058 to JN-094 that depend only on a single node.
     #[test]
     fn no_writer_and_no_crash_breaks_a_promise_or_loses_an_acknowledged_edit(turns in turns()) {
         let mut world = World::new();
@@ -72,8 +72,8 @@ fn jn_089_each_request_survives_a_crash_after_each_of_its_effects() {
     }
 }
 
-/// Returns all crashes: the index of the request, the number of its effects that become durable
-/// before, and whether it is sent again.
+/// Returns all crash points. Each consists of the request's index, the number of effects that
+/// become durable before the crash, and whether the request is resent.
 fn crashes(requests: usize) -> impl Iterator<Item = (usize, usize, bool)> {
     let points = (0..requests).flat_map(|request| (0..6).map(move |effects| (request, effects)));
     points.flat_map(|(request, effects)| [(request, effects, true), (request, effects, false)])

@@ -29,7 +29,7 @@ impl World {
         Self { sim, oracle, writers: [Writer::default(); WRITERS], latest: 0 }
     }
 
-    /// Plays a turn, checks everything, and returns whether the request succeeded.
+    /// Plays one turn, checks all properties, and returns whether the request succeeded.
     pub(super) fn play(&mut self, turn: &Turn) -> bool {
         match turn.action {
             Action::NewEpoch { above } => self.new_epoch(turn, above),
@@ -205,7 +205,7 @@ fn fenced<R: Debug>(step: &Step<R>) {
     }
 }
 
-/// The next step of a writer. Numbers are offsets from the right value: mostly 0.
+/// The next step of a writer. The numbers are offsets from the correct value, and are usually 0.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Action {
     /// Requests an epoch that exceeds the promised epoch by `above`.
@@ -218,9 +218,9 @@ pub(super) enum Action {
     Finalize { off: i64 },
     /// Asks for the node's state of the newest segment.
     Prepare,
-    /// Makes the newest segment this much longer than it is.
+    /// Accepts a recovery that extends the newest segment by `off` transactions.
     Accept { off: i64, peer_answers: bool },
-    /// Purges the transactions that are this far before the end.
+    /// Purges the transactions that are more than `behind` before the end of the log.
     Purge { behind: i64 },
     /// Reports the committed transaction.
     Heartbeat,
@@ -242,13 +242,13 @@ impl Action {
     }
 }
 
-/// An action of one of the writers, and where the node crashes meanwhile.
+/// An action by one of the writers, and the point during that action at which the node crashes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Turn {
     /// The index of the writer; `None` for the writer whose epoch was promised last.
     pub(super) writer: Option<usize>,
     pub(super) action: Action,
-    /// The deviation of the writer's serial number.
+    /// The offset of the request's serial number from the correct value.
     pub(super) serial_off: i64,
     /// Whether the request reports the newest transaction as committed.
     pub(super) committed: bool,
@@ -315,7 +315,7 @@ struct Acknowledged {
 }
 
 impl Oracle {
-    /// Records an acknowledged batch. A crash may lose a batch that a quorum has already.
+    /// Records an acknowledged batch. A crash may lose a batch that a quorum already has.
     pub(super) fn acknowledge(&mut self, request: &Journal, committed: Option<TxId>) {
         let (segment, epoch) = (request.segment, request.info.epoch);
         let last = TxId(request.first.0 + i64::from(request.count) - 1);

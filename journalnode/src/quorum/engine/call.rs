@@ -6,14 +6,14 @@ use super::{NodeFailure, QuorumError};
 use crate::engine::{PreparedRecovery, RequestInfo};
 use crate::types::{Epoch, SegmentState, TxId};
 
-/// One request of the write path to one node.
+/// A write-path request to one node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Call {
     /// `getJournalState`.
     JournalState,
     /// `newEpoch`.
     NewEpoch(Epoch),
-    /// `prepareRecovery` of the segment that starts here.
+    /// `prepareRecovery` for the segment that starts at this transaction.
     PrepareRecovery(TxId),
     /// `acceptRecovery`.
     AcceptRecovery {
@@ -52,25 +52,25 @@ pub struct Batch {
     pub records: Bytes,
 }
 
-/// The answer of a node to a call that succeeded.
+/// A node's response to a successful call.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Answer {
     /// The answer to `getJournalState`.
     JournalState {
         /// The epoch that the node has promised.
         promised: Epoch,
-        /// The address at which it serves segments: `http://host:port`.
+        /// The address at which the node serves segments: `http://host:port`.
         http: String,
     },
     /// The answer to `newEpoch`: the newest segment that has a transaction.
     NewEpoch(Option<TxId>),
     /// The answer to `prepareRecovery`.
     Prepared(PreparedRecovery),
-    /// The answer to everything else.
+    /// The answer to any other call.
     Done,
 }
 
-/// A call to be made now.
+/// A call that is ready to be sent.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Outgoing {
     /// The node to call.
@@ -133,18 +133,18 @@ pub enum Order {
 pub enum Event {
     /// An order from the owner. The previous order must have finished.
     Order(Order),
-    /// A node answered the call it was sent.
+    /// A node responded to its call, or the call failed.
     Answered(NodeIndex, Result<Answer, NodeFailure>),
     /// A round has timed out.
     Expired(RoundId),
 }
 
-/// A command of the writer, to be carried out in the order given.
+/// A command that the writer emits. Commands must be executed in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     /// Start the timeout for this round.
     Await(RoundId, Operation),
-    /// Make a call.
+    /// Send a call to a node.
     Send(Outgoing),
     /// Report the result of an order to the owner.
     Finish(Result<(), QuorumError>),

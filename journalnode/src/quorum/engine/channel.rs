@@ -14,7 +14,8 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 /// The status of one node, as the writer sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeStatus {
-    /// Whether the node receives edits. If not, it receives them again from the next segment on.
+    /// Whether the node receives edits. A node that is out of sync receives edits again when the
+    /// next segment starts.
     pub in_sync: bool,
     /// The size of the edits that are queued or in flight, in bytes.
     pub queued_bytes: usize,
@@ -52,7 +53,7 @@ enum InFlight {
     /// A request for the address at which the node serves segments. Without that address, the node
     /// cannot be chosen as the source of a recovery.
     AddressOf(Queued),
-    /// A heartbeat in place of a call that the node must not get.
+    /// A heartbeat in place of a call that the node must not receive.
     HeartbeatFor(Queued),
 }
 
@@ -129,8 +130,8 @@ impl Channel {
         Next::Send(call, info.map(|epoch| self.request_info(epoch, committed)))
     }
 
-    /// Handles the response to the call in flight. Returns the result with the round that it counts
-    /// for.
+    /// Handles the response to the call in flight. Returns the result and the round that the call
+    /// belongs to.
     pub(super) fn answered(
         &mut self,
         answer: Result<Answer, NodeFailure>,

@@ -31,7 +31,8 @@ pub struct QuorumLost {
 /// The reason why an operation of the quorum failed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Error)]
 pub enum QuorumError {
-    /// Too few nodes succeeded. Some may have: the outcome is unknown until a recovery.
+    /// Too few nodes succeeded. The operation may have taken effect on some nodes, so its outcome
+    /// is unknown until the next recovery.
     #[error("{0}")]
     NoQuorum(QuorumLost),
     /// Too few nodes succeeded, and at least one node has promised a higher epoch to a newer
@@ -60,7 +61,7 @@ pub enum QuorumError {
         /// The only transaction that may come next.
         next: TxId,
     },
-    /// The records are not the transactions that the caller named.
+    /// The records do not contain the transactions that the caller specified.
     #[error("{operation} is not possible: the records do not match this transaction range")]
     BadRecords {
         /// The operation.
@@ -72,7 +73,7 @@ pub enum QuorumError {
 }
 
 impl QuorumLost {
-    /// Creates the error for a lost tally.
+    /// Creates the error for a request that did not succeed on enough nodes.
     pub fn of<T>(operation: Operation, tally: &Tally<T>, names: &[String]) -> Self {
         let votes = names.iter().cloned().zip(tally.votes());
         Self {
@@ -115,7 +116,7 @@ impl fmt::Display for NodeVote {
     }
 }
 
-/// An operation of the quorum. Its text is the name in errors and logs.
+/// A quorum operation. Its `Display` text names the operation in errors and logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum Operation {
     /// `getJournalState`.
@@ -124,7 +125,7 @@ pub enum Operation {
     /// `newEpoch`.
     #[display("newEpoch({_0})")]
     NewEpoch(Epoch),
-    /// `prepareRecovery` of the segment that starts here.
+    /// `prepareRecovery` for the segment that starts at this transaction.
     #[display("prepareRecovery({_0})")]
     PrepareRecovery(TxId),
     /// `acceptRecovery`.

@@ -6,7 +6,7 @@ use thiserror::Error;
 
 use crate::types::{SegmentState, TxId};
 
-/// The phase in the life of a writer.
+/// The phase of a writer's life cycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Phase {
     /// The writer has sent nothing yet.
@@ -17,7 +17,7 @@ pub enum Phase {
     Recovering,
     /// The writer is writing edits.
     Streaming,
-    /// A newer writer took over. This is final.
+    /// A newer writer has taken over. The writer never leaves this phase.
     Fenced,
     /// A quorum was lost, so the content of the log is unknown until the next recovery.
     Failed,
@@ -45,9 +45,9 @@ pub enum RecoveryContradiction {
     TwoEnds {
         /// The first transaction of the segment.
         first: TxId,
-        /// The lower end.
+        /// The lower of the conflicting end transactions.
         one: TxId,
-        /// The highest end.
+        /// The highest of the conflicting end transactions.
         other: TxId,
     },
     /// A committed transaction would be lost.
@@ -58,7 +58,7 @@ pub enum RecoveryContradiction {
         /// The highest transaction that a node knows to be committed.
         committed: TxId,
     },
-    /// A node answered for another segment.
+    /// A node responded with a different segment than the one requested.
     #[error("requested segment {asked}, but a JournalNode returned segment {told}")]
     OtherSegment {
         /// First transaction of the segment to recover.

@@ -92,7 +92,7 @@ fn check(bytes: Bytes) -> Result<Op, BadOp> {
     }
 }
 
-/// One operation of an edit log, with a good checksum.
+/// One operation of an edit log, with a valid checksum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Op {
     /// The transaction ID.
@@ -106,8 +106,8 @@ pub struct Op {
 ///
 /// For the length, this matches Hadoop's rule of taking the majority-th largest count
 /// (`selectRpcInputStreams`). Hadoop then uses any copy of that length. However, a node that missed
-/// a recovery may hold different operations with the same transaction IDs, so here the content must
-/// agree too.
+/// a recovery may hold different operations with the same transaction IDs, so this function also
+/// requires the content to match.
 pub fn agreed_prefix(copies: &[Vec<Op>], majority: usize) -> Vec<Op> {
     let mut group: Vec<&Vec<Op>> = copies.iter().collect();
     let mut agreed = Vec::new();

@@ -16,7 +16,7 @@ pub enum Verdict {
     Open,
     /// Enough nodes succeeded. Later answers change nothing.
     Won,
-    /// Too few nodes can still succeed, or the request has timed out.
+    /// The request can no longer succeed on enough nodes, or it has timed out.
     Lost,
 }
 
@@ -52,7 +52,7 @@ impl<T> Tally<T> {
         self.verdict()
     }
 
-    /// Returns the present verdict.
+    /// Returns the current verdict.
     pub fn verdict(&self) -> Verdict {
         let failed = self.failures().count();
         let broken = self.failures().any(NodeFailure::is_assertion);
@@ -116,7 +116,7 @@ pub enum Vote {
 /// aborts on this exception, whatever the other nodes respond (`QuorumCall.checkAssertionErrors`).
 const ASSERTION: &str = "java.lang.AssertionError";
 
-/// Texts of `Journal.checkRequest` and `Journal.newEpoch` that show that there is a newer writer.
+/// The messages from `Journal.checkRequest` and `Journal.newEpoch` that indicate a newer writer.
 const FENCED: [&str; 3] =
     ["is less than the last promised epoch", "is not the current writer epoch", "<= last promise"];
 

@@ -66,7 +66,7 @@ impl Writer {
         commands
     }
 
-    /// Returns the present status.
+    /// Returns the writer's current status.
     pub fn status(&self) -> WriterStatus {
         WriterStatus {
             phase: self.phase,
@@ -288,8 +288,8 @@ fn last_of(first: TxId, count: u32) -> TxId {
 }
 
 /// Whether a batch holds exactly the transactions that it claims. Hadoop's writer frames the
-/// records itself. Here the caller supplies them, and without this check only a reader would detect
-/// a wrong transaction ID.
+/// records itself. This writer receives them from the caller, and without this check only a reader
+/// would detect a wrong transaction ID.
 fn holds_its_transactions(batch: &Batch) -> bool {
     let mut expected = batch.first;
     let whole = split(&batch.records).all(|op| {

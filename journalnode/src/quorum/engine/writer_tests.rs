@@ -12,7 +12,7 @@ use crate::types::{Epoch, SegmentState, TxId};
 const NOW: Duration = Duration::ZERO;
 const LIMIT_BYTES: usize = 1000;
 
-/// A writer, and three nodes that answer when the test says so.
+/// A writer and three nodes whose responses the test controls.
 struct Sim {
     writer: Writer,
     sent: Vec<VecDeque<(Call, Option<RequestInfo>)>>,
@@ -54,7 +54,7 @@ impl Sim {
         call
     }
 
-    /// Gives the same answer for all nodes.
+    /// Delivers the same answer from every node.
     fn answer_all(&mut self, answer: &Answer) {
         for node in 0..3 {
             self.answer(node, Ok(answer.clone()));
@@ -70,7 +70,7 @@ impl Sim {
         self.writer.status().phase
     }
 
-    /// Creates a writer with epoch 1 of an empty journal.
+    /// Creates a writer that holds epoch 1 on an empty journal.
     fn streaming() -> Self {
         let mut sim = Self::new();
         sim.order(Order::Open);
@@ -322,7 +322,7 @@ fn any_action() -> impl Strategy<Value = Action> {
     ]
 }
 
-/// Returns the next order of an owner without faults.
+/// Returns the next order that a correctly behaving owner would give.
 fn next_order(status: &WriterStatus) -> Order {
     let next = status.next_txid.unwrap_or(TxId(1));
     match status.segment {

@@ -3,19 +3,20 @@
 //! ([`crate::engine`]), on in-memory disks that keep what was synced.
 //!
 //! Any writer may start at any time and continues as long as it can. A request is served at any
-//! later time; it may be lost, served after its writer gave it up, or served twice; its answer may
-//! be lost. The requests of one writer are served in the order of the nodes, except those that are
-//! held: requests to the other nodes overtake them, for any time. A node may stop at rest or after
-//! any durable effect of any request, by a kill (what was written stays) or a power cut (what was
-//! synced stays), and starts again. After each crash, and whenever no request is pending, a new
-//! writer that reaches any two of the nodes must complete its recovery.
+//! later time; it may be lost, served after its writer abandoned it, or served twice; its answer
+//! may be lost. Each writer's requests are served in node order, except for held requests, which
+//! requests to the other nodes may overtake for an arbitrarily long time. A node may crash while
+//! idle or after any durable effect of any request, and then restarts. The crash is either a kill,
+//! which preserves all written data, or a power loss, which preserves only synced data. After each
+//! crash, and whenever no request is pending, a new writer that reaches any two of the nodes must
+//! complete its recovery.
 //!
-//! Not covered: the bytes of the files and the steps inside one effect, which the crash tests of
-//! the storage cover; connections; time. The amount written and the number of faults are bounded;
-//! within these bounds every interleaving is checked.
+//! The model does not cover connections, time, the bytes in the files, or the steps within one
+//! effect. The storage crash tests cover the last two. The amount written and the number of faults
+//! are bounded; within these bounds every interleaving is checked.
 //!
-//! `cargo test` checks what takes a second or two, `scripts/test all` also `larger`, and `make model`
-//! all of it.
+//! `cargo test` runs the scenarios that take a second or two, `scripts/test all` also runs
+//! `larger`, and `make model` runs all scenarios.
 
 mod node;
 mod seat;
@@ -118,7 +119,7 @@ fn invariants_hold_when_a_node_crashes_during_writing() {
     check("one writer, one crash", Bounds { writers: 1, crashes: 1, ..BASE });
 }
 
-/// Hundreds of thousands of states.
+/// Scenarios with hundreds of thousands of states.
 mod larger {
     use super::*;
 
@@ -135,7 +136,7 @@ mod larger {
     }
 }
 
-/// Millions of states.
+/// Scenarios with millions of states.
 mod largest {
     use super::*;
 

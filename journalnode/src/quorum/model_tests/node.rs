@@ -8,26 +8,26 @@ use crate::engine::{
 use crate::quorum::engine::{Answer, Call, NodeFailure};
 use crate::types::{LayoutVersion, SegmentFile, TxId};
 
-/// The way in which a node stops.
+/// The way in which a node crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Crash {
-    /// Everything that it wrote remains, synced or not.
+    /// All written data survives, whether or not it was synced.
     Kill,
-    /// Everything that it did not sync is lost.
+    /// All unsynced data is lost.
     PowerCut,
 }
 
 /// Returns the content that the JournalNodes would serve for a fetch.
 pub(super) type Served<'a> = &'a dyn Fn(&Fetch) -> Option<Log>;
 
-/// A journal of one node: the real acceptor, on a disk in memory.
+/// One node's journal: the real acceptor, running on an in-memory disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Node {
     /// The node's name, which is also its address.
     pub(super) name: &'static str,
     pub(super) directory: Directory,
     pub(super) state: State,
-    /// Whether it ever took a peer's copy of a segment.
+    /// Whether the node has ever fetched a segment from a peer.
     pub(super) has_fetched: bool,
 }
 
@@ -40,7 +40,7 @@ impl Node {
         node
     }
 
-    /// Stops and starts again.
+    /// Crashes and restarts the node.
     pub(super) fn restart(&mut self, crash: Crash) {
         match crash {
             Crash::Kill => self.directory.kill(),

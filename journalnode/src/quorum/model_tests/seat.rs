@@ -10,19 +10,19 @@ use crate::types::{Epoch, TxId};
 
 /// The names of the nodes, which are also their addresses.
 pub(super) const NAMES: [&str; 3] = ["a", "b", "c"];
-/// The mark of transactions that are the same from every writer.
+/// The mark of transactions whose content is identical for every writer.
 pub(super) const START: u8 = 0;
 const QUEUE_LIMIT_BYTES: usize = 10_000;
 
-/// The work that an owner of a writer still wants done.
+/// The remaining work of a writer's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Workload {
     /// Segments to be written.
     pub(super) segments: u8,
     /// The number of transactions in each segment.
     pub(super) transactions: i64,
-    /// Whether a segment begins with a transaction that is the same from every writer, as a
-    /// NameNode's do.
+    /// Whether each segment begins with a transaction that is identical for every writer, as a
+    /// NameNode's segments do.
     pub(super) alike: bool,
 }
 
@@ -32,7 +32,7 @@ pub(super) struct ModelWriter {
     pub(super) writer: Writer,
     /// The unanswered request to each node.
     pub(super) flights: [Option<(Call, Option<RequestInfo>)>; 3],
-    /// Whether each of these is overtaken by requests to other nodes.
+    /// For each node, whether requests to other nodes overtake its unanswered request.
     pub(super) held: [bool; 3],
     pub(super) mark: u8,
     workload: Workload,
@@ -42,9 +42,9 @@ pub(super) struct ModelWriter {
 /// The operation that a writer is working on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct PendingOperation {
-    /// Whether it opens the log.
+    /// Whether the operation opens the log.
     opens: bool,
-    /// The batch that it writes.
+    /// The batch that the operation writes.
     batch: Option<(TxId, u8)>,
     /// Whether a majority had promised a higher epoch before the request was sent.
     fenced: bool,
@@ -57,9 +57,9 @@ pub(super) enum Observation {
     FencedWriterServed,
     /// A majority has the transaction.
     Acknowledged(Epoch, TxId, u8),
-    /// The log was recovered, and continues here.
+    /// The log was recovered, and continues at this transaction.
     Opened(Epoch, Option<TxId>),
-    /// The nodes contradict themselves.
+    /// The nodes' responses contradict each other.
     Contradiction(QuorumError),
 }
 
@@ -188,7 +188,8 @@ fn batch_of(order: &Order) -> Option<(TxId, u8)> {
     }
 }
 
-/// Whether an error shows a broken invariant, not a node that is down or fenced.
+/// Whether an error indicates a violated invariant, rather than a node that is down or a fenced
+/// writer.
 fn contradicts(error: &QuorumError) -> bool {
     let broken = |vote: &Vote| matches!(vote, Vote::Failed(failure) if failure.is_assertion());
     match error {

@@ -8,7 +8,7 @@ use crate::engine::fixture::{Directory, Log};
 use crate::quorum::engine::{Answer, Call, NodeFailure, Phase};
 use crate::types::{Epoch, TxId};
 
-/// The limits on writers, on their work and on faults.
+/// The limits on the number of writers, the amount of work, and the number of faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Bounds {
     pub(super) writers: u8,
@@ -296,7 +296,7 @@ impl World {
         world.oracle.broken.or((!recovered).then_some(Broken::NoRecovery))
     }
 
-    /// Whether some node took a peer's copy of a segment.
+    /// Whether any node has fetched a segment from a peer.
     pub(super) fn has_fetched(&self) -> bool {
         self.nodes.iter().any(|node| node.has_fetched)
     }
@@ -306,7 +306,7 @@ impl World {
     }
 }
 
-/// A promise to the writers that was broken.
+/// A violation of a guarantee that the nodes give to the writers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Broken {
     Lost,
@@ -318,12 +318,12 @@ pub(super) enum Broken {
     NoRecovery,
 }
 
-/// The promises of the nodes to the writers, recorded apart from both.
+/// The guarantees that the nodes have given to the writers, recorded independently of both.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Oracle {
     /// The acknowledged transactions, each with the epoch of its writer and the mark.
     acknowledged: BTreeMap<TxId, (Epoch, u8)>,
-    /// The first promise that was broken.
+    /// The first guarantee that was violated.
     pub(super) broken: Option<Broken>,
     pub(super) reopened: bool,
 }
@@ -382,7 +382,7 @@ impl Oracle {
     }
 }
 
-/// Whether a power cut leaves the transaction there, under a name that the next recovery reads.
+/// Whether the transaction survives a power loss in a file that the next recovery reads.
 fn is_durable(node: &Node, txid: TxId, mark: u8) -> bool {
     let directory = &node.directory;
     let accepted = directory

@@ -1,4 +1,4 @@
-//! The calls of a writer and of an administrator to one node.
+//! The RPCs that a writer or an administrative client sends to one node.
 
 use hadoop_proto::hdfs::NamespaceInfoProto;
 use hadoop_proto::qjournal::*;
@@ -12,7 +12,7 @@ use crate::types::{Epoch, JournalId, SegmentState, TxId};
 use crate::wire;
 
 impl NodeClient {
-    /// Makes a call of the write path.
+    /// Sends a write-path RPC to the node.
     pub(in crate::quorum) async fn write_path(
         &self,
         outgoing: Outgoing,

@@ -27,7 +27,7 @@ use crate::types::{JournalId, LayoutVersion, StorageInfo, TxId};
 
 pub use segment_stream::{ReadError, SegmentReadError};
 
-/// The time for which a read waits for the remaining nodes when the first majority does not agree.
+/// How long a read waits for the remaining nodes if the first majority to respond does not agree.
 const LAGGARD_GRACE: Duration = Duration::from_secs(1);
 
 /// A reader of a journal, like a standby NameNode. It does not disturb writers: nothing on the
@@ -178,7 +178,7 @@ impl QuorumReader {
     }
 }
 
-/// Returns a node's cached edits, each with a good checksum, starting with `since`.
+/// Returns a node's cached edits, each with a valid checksum, starting with `since`.
 async fn cached_ops(node: &NodeClient, since: TxId) -> Result<Vec<Op>, NodeFailure> {
     let answer = node.journaled_edits(since).await?;
     let mut decoder = OpDecoder::default();
@@ -224,14 +224,14 @@ impl CommittedEdits {
     }
 }
 
-/// The way to read the log from one transaction on.
+/// The plan for reading the log, starting at a given transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Plan {
     /// There is nothing new.
     Nothing,
     /// Everything in a finalized segment is committed, so any of these copies can be used.
     Finalized(Vec<Source>),
-    /// Copies of segments in progress, which may differ: a majority has to agree.
+    /// Copies of in-progress segments. The copies may differ, so a majority must agree.
     InProgress(Vec<Source>),
 }
 
@@ -245,8 +245,8 @@ struct Source {
     last: TxId,
 }
 
-/// Decides from the manifests of a majority where to read `since`. A finalized copy is preferred,
-/// because an in-progress copy may be stale if its node missed a recovery
+/// Uses the manifests of a majority to decide where to read `since` from. A finalized copy is
+/// preferred, because an in-progress copy may be stale if its node missed a recovery
 /// (`JournalSet.chainAndMakeRedundantStreams`).
 fn plan(since: TxId, manifests: &[NodeManifest]) -> Result<Plan, ReadError> {
     let finalized = sources(since, manifests, |entry| entry.end.filter(|_| !entry.in_progress));
@@ -267,7 +267,8 @@ fn plan(since: TxId, manifests: &[NodeManifest]) -> Result<Plan, ReadError> {
     }
 }
 
-/// Returns the segments that hold `since` before the end that `last` gives for them.
+/// Returns the segments that contain `since`. `last` determines the last readable transaction of
+/// each segment.
 fn sources(
     since: TxId,
     manifests: &[NodeManifest],

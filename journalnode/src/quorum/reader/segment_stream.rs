@@ -31,7 +31,7 @@ pub(super) struct Wanted {
     pub(super) last: TxId,
 }
 
-/// The operations taken so far.
+/// The operations read so far.
 struct Taken {
     wanted: Wanted,
     next: TxId,
@@ -130,7 +130,7 @@ pub enum ReadError {
     /// No majority answered.
     #[error(transparent)]
     Quorum(#[from] QuorumError),
-    /// No node has that transaction any more.
+    /// No node has the requested transaction any more.
     #[error("txid {since} is no longer available: the log begins with {oldest}")]
     Gone {
         /// The requested transaction.
@@ -151,13 +151,13 @@ pub enum ReadError {
 /// The reason why a segment could not be read from one node.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum SegmentReadError {
-    /// The node did not answer, or stopped in the middle.
+    /// The node did not respond, or stopped responding during the transfer.
     #[error("{0}")]
     Http(String),
-    /// The node refused.
+    /// The node responded with an HTTP status other than 200.
     #[error("HTTP status {0}")]
     Status(u16),
-    /// Without a length, a truncated transfer looks like a complete one.
+    /// `Content-Length` is missing or 0. Without a length, a truncated transfer cannot be detected.
     #[error("the Content-Length header is missing or 0")]
     NoContentLength,
     /// The bytes are damaged.

@@ -27,7 +27,7 @@ use super::{DiskError, HeldLock, LockAttempt};
 /// The maximum number of bytes of the owner's name that are read from the lock file.
 const OWNER_LIMIT_BYTES: usize = 512;
 
-/// The number of further attempts to lock a file that was removed between opening and locking it.
+/// The number of retries if the lock file is removed between being opened and being locked.
 const REMOVED_LOCK_RETRIES: usize = 16;
 
 /// Whether process-owned locks are in use, and if so, which files are locked.
@@ -37,7 +37,7 @@ struct ProcessLocks {
     files: BTreeSet<FileId>,
 }
 
-/// Device and inode.
+/// The device and inode numbers of a file.
 type FileId = (u64, u64);
 
 static PROCESS_LOCKS: Mutex<ProcessLocks> =
@@ -51,7 +51,7 @@ struct RealLock {
     /// Whether this process may remove the file. If not, another process may still be using the
     /// lock.
     own: bool,
-    /// The file, if the lock belongs to the process.
+    /// The identity of the locked file, if the lock is process-owned.
     process_lock: Option<(FileId, &'static Mutex<ProcessLocks>)>,
 }
 

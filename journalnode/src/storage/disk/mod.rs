@@ -21,8 +21,8 @@ pub use system::RealDisk;
 
 /// The file-system operations that the storage needs.
 ///
-/// A change of names (create, rename, link, remove) is durable only after [`Disk::sync_dir`] of the
-/// directory that holds the name.
+/// A change to a directory entry (create, rename, link, remove) is durable only after
+/// [`Disk::sync_dir`] of the directory that holds the entry.
 pub trait Disk: Debug + Send + Sync + 'static {
     /// Opens a regular file.
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Box<dyn DiskFile>, DiskError>;
@@ -38,8 +38,8 @@ pub trait Disk: Debug + Send + Sync + 'static {
         self.read_dir(path)?.iter().for_each(|entry| visit(&entry.name));
         Ok(())
     }
-    /// Returns the time at which a directory changed last; `None` if it does not exist or has no
-    /// such time.
+    /// Returns the time at which a directory last changed; `None` if the directory does not exist
+    /// or has no timestamp.
     fn changed_at(&self, _path: &Path) -> Option<SystemTime> {
         None
     }
@@ -81,7 +81,7 @@ pub trait Disk: Debug + Send + Sync + 'static {
 pub struct DiskError {
     /// The failed operation, as a verb: `open`, `sync`.
     pub operation: &'static str,
-    /// The path.
+    /// The path on which the operation failed.
     pub path: PathBuf,
     /// The error that was returned.
     pub source: Arc<io::Error>,
@@ -100,7 +100,7 @@ impl DiskError {
 
     /// Whether the file system or the kernel does not support the operation.
     pub fn is_unsupported(&self) -> bool {
-        // EINVAL; ENOSYS and EOPNOTSUPP.
+        // These kinds cover `EINVAL`, `ENOSYS` and `EOPNOTSUPP`.
         matches!(self.source.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported)
     }
 
@@ -129,18 +129,18 @@ pub enum OpenMode {
     Create,
     /// Write. The file is created or truncated.
     Truncate {
-        /// Whether every write is on the disk when it returns (`O_DSYNC`).
+        /// Whether every write is durable when it returns (`O_DSYNC`).
         sync_on_write: bool,
     },
 }
 
 /// An open regular file. Offsets and lengths are in bytes.
 ///
-/// It stays usable when the file is renamed or removed.
+/// The handle stays usable when the file is renamed or removed.
 pub trait DiskFile: Debug + Send + Sync {
     /// Reads the bytes at `offset`. A short read happens only at the end of the file.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> Result<usize, DiskError>;
-    /// Writes all of `bytes`, or fails with some prefix of them written.
+    /// Writes all of `bytes`. After a failure, a prefix of `bytes` may have been written.
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> Result<(), DiskError>;
     /// Writes all of `bytes` as padding that small writes will overwrite later. An implementation
     /// may write the padding in a way that speeds up those writes.
@@ -179,7 +179,7 @@ impl dyn DiskFile {
         identity(self).is_some_and(|ours| identity(other) == Some(ours))
     }
 
-    /// Reads the whole file if it has at most `limit_bytes`, else its first `limit_bytes`.
+    /// Reads the file from the start, up to a maximum of `limit_bytes`.
     pub fn read_to_limit(&self, limit_bytes: usize) -> Result<Vec<u8>, DiskError> {
         let len = usize::try_from(self.len_bytes()?).unwrap_or(usize::MAX).min(limit_bytes);
         let mut content = vec![0; len];
@@ -196,11 +196,11 @@ pub enum EntryKind {
     File,
     /// A directory.
     Directory,
-    /// A device, a socket, a dangling link.
+    /// Anything else, such as a device, a socket or a dangling link.
     Other,
 }
 
-/// One name in a directory.
+/// A directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// The name, without a path.
@@ -240,7 +240,7 @@ pub enum LockAttempt {
     Held(Box<dyn HeldLock>),
     /// Another owner holds the lock.
     Busy {
-        /// The owner that the file names: `pid@host`.
+        /// The owner recorded in the lock file: `pid@host`.
         owner: String,
     },
 }

@@ -263,7 +263,7 @@ mod tests {
 
     use super::*;
 
-    /// More entries than the kernel returns in one call.
+    /// A number of entries that exceeds what the kernel returns in one call.
     const MANY: usize = 5_000;
 
     #[test]

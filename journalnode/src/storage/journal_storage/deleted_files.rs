@@ -4,10 +4,11 @@
 //! edits.
 //!
 //! This process knows the content of these files for certain, because it wrote them or rewrote them
-//! when it opened the directory. It may recreate them only in that same directory, and only if no
-//! other program has put files there: never on a disk that has been replaced, formatted or restored
-//! in the meantime. If the end of the log is lost and cannot be recreated, a missing VERSION is not
-//! recreated either, and the node rejoins the quorum as an empty node.
+//! when it opened the directory. The process recreates them only in that same directory, and only
+//! if no other program has put files there. It never recreates them on a disk that has been
+//! replaced, formatted or restored in the meantime. If the end of the log is lost and cannot be
+//! recreated, a missing VERSION is not recreated either, and the node rejoins the quorum as an
+//! empty node.
 
 use std::path::Path;
 
@@ -39,7 +40,7 @@ impl JournalStorage {
             if_found(self.disk.read_dir(directory)).is_ok_and(|entries| {
                 let mut names =
                     entries.iter().flatten().map(|entry| format!("{prefix}{}", entry.name));
-                // Each batch may create the file with the committed transaction.
+                // Any batch may recreate `committed-txid`.
                 names.all(|name| {
                     name == PAXOS || name == COMMITTED_TXID || self.restored.contains(&name)
                 })

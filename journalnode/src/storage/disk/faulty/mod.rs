@@ -1,11 +1,12 @@
 //! An in-memory disk that loses the data that a real disk may lose. It is deterministic: the same
 //! seed and the same calls cause the same losses.
 //!
-//! - A crash loses any part of what was written to a file since its last sync: all, nothing,
-//!   or some sectors and any length between; and any tail of the changes of a directory since
-//!   its last sync. A rename is atomic.
-//! - Any single operation can be made to fail: a write after some prefix of it, a sync after
-//!   the kernel dropped the dirty pages and marked them clean, so that the next one succeeds.
+//! - A crash may lose all, none or some of the sectors written to a file since its last sync, and
+//!   may leave the file at any length between the old and the new length. A crash may also lose any
+//!   suffix of the changes made to a directory since its last sync. A rename is atomic.
+//! - Any single operation can be made to fail. A failed write may leave a prefix of its data. A
+//!   failed sync drops dirty pages and marks them clean, as the kernel does, so the next sync
+//!   succeeds.
 //! - The power can fail in the middle of any operation.
 //! - A killed process loses nothing, but what it did not sync may be lost later.
 //! - The disk can ignore syncs, to check whether a test detects that.
@@ -30,12 +31,12 @@ pub struct FaultyDisk {
 }
 
 impl FaultyDisk {
-    /// Creates an empty disk whose choices follow from `seed`.
+    /// Creates an empty disk whose random choices are determined by `seed`.
     pub fn new(seed: u64) -> Self {
         Self { state: Arc::new(Mutex::new(State::new(seed))) }
     }
 
-    /// Returns the number of changes and syncs that were tried so far.
+    /// Returns the number of changes and syncs attempted so far.
     pub fn operations(&self) -> u64 {
         self.state().plan.operations
     }
@@ -45,12 +46,13 @@ impl FaultyDisk {
         self.state().plan.file_syncs
     }
 
-    /// Makes the given operation fail, once. The first one is number 1.
+    /// Makes the given operation fail once. Operations are numbered from 1.
     pub fn fail_at(&self, operation: u64) {
         self.state().plan.fail_at = Some(operation);
     }
 
-    /// Cuts the power during the given operation. Nothing works until [`FaultyDisk::crash`].
+    /// Cuts the power during the given operation. All operations fail until [`FaultyDisk::crash`]
+    /// is called.
     pub fn crash_at(&self, operation: u64) {
         self.state().plan.crash_at = Some(operation);
     }
@@ -67,13 +69,14 @@ impl FaultyDisk {
         self.state().restart();
     }
 
-    /// Cuts the power now. Nothing works until [`FaultyDisk::crash`] or [`FaultyDisk::kill`].
+    /// Cuts the power now. All operations fail until [`FaultyDisk::crash`] or [`FaultyDisk::kill`]
+    /// is called.
     pub fn turn_off(&self) {
         self.state().plan.is_off = true;
     }
 
-    /// Whether the power was cut, and [`FaultyDisk::crash`] or [`FaultyDisk::kill`]
-    /// must follow.
+    /// Whether the power is off. If so, [`FaultyDisk::crash`] or [`FaultyDisk::kill`] must be
+    /// called to restart the disk.
     pub fn is_off(&self) -> bool {
         self.state().plan.is_off
     }
@@ -107,7 +110,7 @@ impl FaultyDisk {
         Ok(())
     }
 
-    /// Sets how much may still be written, in bytes.
+    /// Sets the remaining free space, in bytes.
     pub fn set_free_space_bytes(&self, free_bytes: u64) {
         self.state().free_bytes = free_bytes;
     }
@@ -309,9 +312,9 @@ impl Disk for FaultyDisk {
 /// A sync that a broken disk ignores, or that a program forgets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lie {
-    /// A sync of a file succeeds, and nothing is durable.
+    /// Syncing a file succeeds, but makes nothing durable.
     FilesAreSynced,
-    /// A sync of a directory succeeds, and its names are not durable.
+    /// Syncing a directory succeeds, but does not make its entries durable.
     DirectoriesAreSynced,
 }
 

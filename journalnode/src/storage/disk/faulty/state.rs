@@ -95,7 +95,7 @@ impl State {
         self.forget_unnamed();
     }
 
-    /// Forgets files without a name: no process has them open any more.
+    /// Drops unlinked files, which no process has open any more.
     fn forget_unnamed(&mut self) {
         let mut named = BTreeSet::from([ROOT]);
         for node in self.nodes.values() {
@@ -118,7 +118,7 @@ impl State {
         Ok(at)
     }
 
-    /// Returns the directory that holds a path's last name, and that name.
+    /// Returns the parent directory of a path, and the path's last component.
     pub(super) fn parent(&self, path: &Path) -> io::Result<(NodeId, String)> {
         let parent = path.parent().ok_or(io::ErrorKind::InvalidInput)?;
         let name = path.file_name().and_then(|name| name.to_str());
@@ -211,7 +211,8 @@ pub(super) struct DirChange {
     pub(super) added: Option<(String, NodeId)>,
 }
 
-/// A directory: the processes' view, the state on the disk, and the changes in between.
+/// A directory: the entries that processes see, the entries on disk, and the changes not yet
+/// synced.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DirNode {
     pub(super) seen: BTreeMap<String, NodeId>,
@@ -268,15 +269,15 @@ impl DirNode {
     }
 }
 
-/// The size of the piece that a disk writes at once, in bytes.
+/// The sector size, in bytes. A disk writes each sector atomically.
 const SECTOR_BYTES: usize = 512;
 
-/// A regular file: the processes' view, and the state on the disk.
+/// A regular file: the content that processes see, and the content on disk.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FileNode {
     pub(super) seen: Content,
     durable: Content,
-    /// The ranges that the kernel knows it still has to write. A failed sync empties them.
+    /// The ranges that the kernel still has to write back. A failed sync clears the list.
     dirty: Vec<Range<usize>>,
     /// Whether `seen` and `durable` may differ.
     differs: bool,
@@ -308,8 +309,8 @@ impl FileNode {
         self.differs = self.forgot;
     }
 
-    /// Fails a sync: some dirty ranges reach the disk, the others are forgotten; all count as
-    /// clean.
+    /// Simulates a failed sync: some dirty ranges reach the disk and the others are dropped, but
+    /// all are marked clean.
     pub(super) fn fail_sync(&mut self, random: &mut Random) {
         self.forgot = true;
         let kept: Vec<_> = self.dirty.drain(..).filter(|_| random.coin()).collect();
@@ -353,15 +354,15 @@ impl FileNode {
     }
 }
 
-/// The plan for faults: the operation that fails, and the choices that the seed makes.
+/// The fault plan: the operation that fails, and the seeded random choices.
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
-    /// Changes and syncs so far.
+    /// The number of changes and syncs so far.
     pub(super) operations: u64,
     pub(super) file_syncs: u64,
     pub(super) fail_at: Option<u64>,
     pub(super) crash_at: Option<u64>,
-    /// The power failed: nothing works until the restart.
+    /// Set after a power failure. All operations fail until the restart.
     pub(super) is_off: bool,
     pub(super) random: Random,
 }
