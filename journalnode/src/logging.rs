@@ -1,4 +1,4 @@
-//! The log, with levels that can be changed at runtime.
+//! Logging, with levels that can be changed at runtime.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -25,12 +25,12 @@ pub struct SlowDiskWatch {
 }
 
 impl SlowDiskWatch {
-    /// Creates a watch that is inactive until [`run`](Self::run).
+    /// Creates a watcher that does nothing until [`run`](Self::run) is called.
     pub fn new(node: Arc<JournalNode>) -> Self {
         Self { node }
     }
 
-    /// Watches until it is dropped.
+    /// Watches the disks until the future is dropped.
     pub async fn run(self) {
         let mut alarms = BTreeMap::<JournalId, Alarms>::new();
         loop {
@@ -105,7 +105,7 @@ const STEPS: [Duration; 4] = [
 struct Alarm {
     steps: &'static [Duration],
     watched: Option<Running>,
-    /// The number of steps reported for the current operation.
+    /// The number of thresholds already reported for the current operation.
     reported: usize,
 }
 
@@ -190,7 +190,7 @@ impl Mount {
     }
 }
 
-/// Decodes the octal numbers that the kernel writes for blanks and backslashes.
+/// Decodes the octal escapes that the kernel uses for whitespace and backslashes.
 fn unescape(field: &str) -> String {
     [("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\")]
         .iter()

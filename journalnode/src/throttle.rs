@@ -1,8 +1,8 @@
 use std::time::{Duration, Instant};
 
-/// The period in which one share of the bandwidth may be sent.
+/// The period for which each quota of bytes is granted.
 const THROTTLE_INTERVAL: Duration = Duration::from_millis(500);
-/// The number of periods whose unused shares are kept.
+/// The number of periods for which unused quota is carried over.
 const PERIODS_KEPT: u32 = 3;
 
 /// Limits the bandwidth of a transfer (`DataTransferThrottler`). Each period has a quota of bytes,
@@ -18,7 +18,7 @@ impl Throttle {
     /// Creates a throttle for the given rate, starting with one period's quota.
     pub(crate) fn new(bytes_per_second: u64, now: Instant) -> Self {
         let share = u128::from(bytes_per_second) * THROTTLE_INTERVAL.as_millis() / 1000;
-        // Java waits indefinitely if the share is 0.
+        // Hadoop waits indefinitely if the quota is 0.
         let share_bytes = i64::try_from(share).unwrap_or(i64::MAX).max(1);
         Self { share_bytes, period_start: now, left_bytes: share_bytes }
     }
@@ -52,7 +52,7 @@ impl Throttle {
 mod tests {
     use super::*;
 
-    /// Sends pieces one after the other and returns how long it took.
+    /// Sends chunks one after another and returns the elapsed time.
     fn send(throttle: &mut Throttle, pieces: &[usize], start: Instant) -> Duration {
         let now = pieces.iter().fold(start, |now, bytes| now + throttle.sent(*bytes, now));
         now - start

@@ -11,7 +11,7 @@ use thiserror::Error;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct Epoch(pub i64);
 
-/// Java's value for a missing transaction (`HdfsServerConstants.INVALID_TXID`).
+/// Hadoop's value for a missing transaction (`HdfsServerConstants.INVALID_TXID`).
 const NONE_ON_THE_WIRE: i64 = -12345;
 
 /// The ID of a transaction in the edit log. The first transaction has ID 1.
@@ -146,7 +146,7 @@ impl SegmentFile {
     }
 }
 
-/// The file name, with Java's 19 digits.
+/// Formats the file name, with transaction IDs padded to 19 digits as in Hadoop.
 impl fmt::Display for SegmentFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.last {
@@ -183,13 +183,13 @@ pub struct PaxosRecord {
 /// that a JournalNode keeps (`StorageInfo`).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct StorageInfo {
-    /// The layout according to the NameNode that formatted or upgraded the journal.
+    /// The layout version of the NameNode that formatted or upgraded the journal.
     pub layout_version: LayoutVersion,
     /// Never 0 in a formatted journal.
     pub namespace_id: i32,
     /// Such as `CID-b561e103-89fe-47ce-bd1c-9afd327b4bb5`.
     pub cluster_id: String,
-    /// The time at which the namespace was formatted or upgraded, in milliseconds of the Unix
+    /// The time at which the namespace was formatted or upgraded, in milliseconds since the Unix
     /// epoch.
     pub c_time: i64,
 }

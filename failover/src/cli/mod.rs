@@ -25,7 +25,7 @@ pub async fn run(conf: &Configuration, arguments: &Arguments) -> Result<u8, Star
     run_with(conf, arguments, None).await
 }
 
-/// Does the same as [`run`]. With the generic options of this process, it also starts a lease watchdog.
+/// Like [`run`], but also starts a lease watchdog if the generic options of this process are given.
 pub(crate) async fn run_with(
     conf: &Configuration,
     arguments: &Arguments,
@@ -193,7 +193,7 @@ pub enum FormatOutcome {
 }
 
 impl FormatOutcome {
-    /// Returns the exit status of the process, as in Java.
+    /// Returns the exit status of the process, as in Hadoop's ZKFC.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Formatted => 0,

@@ -18,11 +18,11 @@ const ADMIN: u8 = 16;
 
 const ALL: u8 = READ | WRITE | CREATE | DELETE | ADMIN;
 
-/// The scheme of users with passwords.
+/// The scheme for password authentication.
 pub(super) const DIGEST: &str = "digest";
 
 /// The hash lengths of the algorithms that ZooKeeper supports (`digestAlg`). The default, SHA-1,
-/// has 20.
+/// produces 20 bytes.
 const HASH_BYTES: [usize; 5] = [20, 28, 32, 48, 64];
 
 /// One entry of `ha.zookeeper.acl`, with the permissions on a znode: `scheme:id:permissions`.
@@ -30,13 +30,13 @@ const HASH_BYTES: [usize; 5] = [20, 28, 32, 48, 64];
 pub struct AclEntry {
     /// The authentication scheme: `world`, `digest`, `sasl`, `ip`, `x509`, `auth`.
     pub scheme: String,
-    /// The id, in terms of the scheme. It may contain colons.
+    /// The ID, whose format depends on the scheme. It may contain colons.
     pub id: String,
     /// The sum of 1 (read), 2 (write), 4 (create), 8 (delete) and 16 (administer).
     pub permissions: u8,
 }
 
-/// An invalid list, which Java's `ZKUtil.parseACLs` refuses too.
+/// An invalid ACL list, which Hadoop's `ZKUtil.parseACLs` also rejects.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum BadAcl {
     /// An entry does not have three parts.
@@ -165,7 +165,7 @@ pub struct AuthEntry {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("entry {number} is not of the form scheme:credentials, such as digest:user:password")]
 pub struct BadAuth {
-    /// The number of the entry, from 1.
+    /// The position of the entry, starting at 1.
     pub number: usize,
 }
 

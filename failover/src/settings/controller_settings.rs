@@ -21,7 +21,7 @@ pub struct ControllerSettings {
     pub local: NameNodeSettings,
     /// The local NameNode's host name, as written to the lock and the breadcrumb.
     pub local_host_name: String,
-    /// All other NameNodes of the nameservice, observers included, in the order of the files.
+    /// All other NameNodes of the nameservice, including observers, in configuration order.
     pub peers: Vec<NameNodeSettings>,
     /// The address of the RPC server; port 0 for any port.
     pub rpc_bind: HostPort,
@@ -35,7 +35,7 @@ pub struct ControllerSettings {
     pub health: HealthSettings,
     /// The timeouts of calls that change a NameNode's HA state.
     pub transitions: TransitionSettings,
-    /// The conditions under which evidence replaces fencing; `None`: never.
+    /// The conditions under which evidence replaces fencing; `None` if it never does.
     pub evidence: Option<EvidenceSettings>,
     /// `dfs.cluster.administrators`: who may request failovers, besides the controller's own user.
     pub administrators: String,
@@ -83,7 +83,7 @@ impl ControllerSettings {
         })
     }
 
-    /// Returns the nameservice of this controller, in the form for tools.
+    /// Returns this controller's nameservice, in the form that the tools use.
     pub(crate) fn nameservice(&self) -> NameserviceSettings {
         let name = self.local.id.nameservice.clone();
         let order = namenode_ids(&self.conf, &name).unwrap_or_default();
@@ -99,7 +99,7 @@ impl ControllerSettings {
         }
     }
 
-    /// Returns all nameservices of this cluster, with that of this controller first.
+    /// Returns all nameservices of this cluster, starting with this controller's nameservice.
     pub(crate) fn nameservices(&self) -> Vec<NameserviceSettings> {
         let own = self.nameservice();
         let others = NameserviceSettings::all(self.conf.base()).unwrap_or_default();
@@ -107,8 +107,8 @@ impl ControllerSettings {
         std::iter::once(own).chain(others).collect()
     }
 
-    /// Returns the data of the local NameNode for lock and breadcrumb, once the RPC server has its
-    /// port.
+    /// Returns the local NameNode's record for the lock and the breadcrumb. Call this after the RPC
+    /// server has bound its port.
     pub fn active_node(&self, zkfc_port: u16) -> ActiveNode {
         ActiveNode {
             id: self.local.id.clone(),
@@ -179,7 +179,7 @@ impl ControllerSettings {
         self.unread_provider().or_else(|| self.missing_login())
     }
 
-    /// Returns a warning about a key that is not set and had another default in Hadoop 2.7.
+    /// Returns a warning about an unset key whose default was different in Hadoop 2.7.
     pub fn changed_default(&self) -> Option<String> {
         self.conf.is_default(keys::SESSION_TIMEOUT).then(|| {
             format!(
@@ -235,7 +235,7 @@ fn host_name(host: &str, names: &dyn Host) -> String {
     host.parse::<IpAddr>().map_or_else(|_| host.to_owned(), |address| names.name_of(address))
 }
 
-/// Whether two names resolve to the same address. As in Java, the first address of each name
+/// Whether two names resolve to the same address. As in Hadoop, only the first address of each name
 /// counts.
 fn resolves_alike(one: &str, other: &str, names: &dyn Host) -> bool {
     let first = |name: &str| names.addresses_of(name).into_iter().next();
@@ -268,7 +268,7 @@ pub enum UnknownNode {
         /// The NameNode in ZooKeeper.
         node: ActiveNode,
     },
-    /// The name is configured with another address.
+    /// The name is configured with a different address.
     #[error("ZooKeeper names {node}, but the configuration has {} at {configured}", node.id)]
     Elsewhere {
         /// The NameNode in ZooKeeper.

@@ -13,17 +13,17 @@ use crate::types::NameNodeId;
 
 /// The host that the controller runs on.
 pub trait Host: fmt::Debug {
-    /// Returns the addresses of a name; none if it does not resolve.
+    /// Resolves a name to its addresses. The result is empty if the lookup fails.
     fn addresses_of(&self, name: &str) -> Vec<IpAddr>;
 
-    /// Returns the name of an address; the address itself if it has none.
+    /// Returns the host name for an address, or the address itself if the reverse lookup fails.
     fn name_of(&self, address: IpAddr) -> String;
 
     /// Whether an address is one of this host's (`NetUtils.isLocalAddress`).
     fn is_local(&self, address: IpAddr) -> bool;
 }
 
-/// The host with the names and addresses of its operating system.
+/// The real host, which gets names and addresses from the operating system.
 #[derive(Debug, Default)]
 pub struct SystemHost {
     names: SystemHostNames,
@@ -110,7 +110,7 @@ fn only_local<'a>(
     }
 }
 
-/// Whether a NameNode's address is local. As in Java, only the first address of a name counts.
+/// Whether a NameNode's address is local. As in Hadoop, only the first address of a name counts.
 fn is_local(at: &NameNodeAddress, host: &dyn Host) -> bool {
     let resolved = host.addresses_of(&at.address.host).into_iter().next();
     resolved.is_some_and(|address| host.is_local(address))
@@ -125,7 +125,7 @@ fn list(addresses: &[&NameNodeAddress]) -> String {
     names.collect::<Vec<_>>().join(", ")
 }
 
-/// These methods are here because the key to correct depends on which NameNode is local.
+/// These methods are in this module because the key to correct depends on which NameNode is local.
 impl StartFailure {
     /// Returns the message with the key and the file to correct.
     pub fn explain(&self, conf: &Configuration) -> String {

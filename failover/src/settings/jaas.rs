@@ -17,8 +17,8 @@ enum Token {
     Text(String),
 }
 
-/// Returns the tokens of a text, each with the number of its line. In Java an unquoted `/` starts a
-/// comment; here it may start a path.
+/// Splits a text into tokens, each with its line number. Java treats an unquoted `/` as the start
+/// of a comment, whereas this parser also allows it to start a path.
 fn tokens(text: &str) -> Result<Vec<(usize, Token)>, String> {
     let mut reader = Reader { rest: text.chars().peekable(), line: 1 };
     let mut found = Vec::new();
@@ -60,7 +60,7 @@ impl Reader<'_> {
 
     fn skip_comment(&mut self) {
         let mut before = ' ';
-        // The star at the start of a comment does not end it.
+        // The asterisk that opens a comment cannot also close it.
         self.take();
         while let Some(next) = self.take() {
             if (before, next) == ('*', '/') {
@@ -109,7 +109,7 @@ impl Reader<'_> {
     }
 }
 
-/// A login module in a section: its class and its options, in the order of the file.
+/// A login module in a section: its class, and its options in file order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Module {
     class: String,

@@ -30,7 +30,7 @@ pub(super) fn kerberos_options(
     }))
 }
 
-/// Returns the Kerberos options of this host's NameNode, for tools that run beside it.
+/// Returns the Kerberos options of this host's NameNode, for tools that run on the same host.
 pub fn local_kerberos_options(conf: &Configuration) -> Option<KerberosOptions> {
     let own = namenodes::promoted(conf, &local_namenode(conf)?).ok()?;
     kerberos_options(&own).ok()?

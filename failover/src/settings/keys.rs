@@ -30,7 +30,7 @@ pub(super) const PARENT_ZNODE: &str = "ha.zookeeper.parent-znode";
 pub const ACL: &str = "ha.zookeeper.acl";
 /// The credentials for ZooKeeper.
 pub const AUTH: &str = "ha.zookeeper.auth";
-/// The number of retries of an operation in ZooKeeper.
+/// The number of retries for a ZooKeeper operation.
 pub(super) const OPERATION_RETRIES: &str =
     "ha.failover-controller.active-standby-elector.zk.op.retries";
 pub(super) const TLS_ENABLED: &str = "hadoop.zk.ssl.enabled";

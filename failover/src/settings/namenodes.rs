@@ -142,9 +142,9 @@ pub struct NameNodeSettings {
     pub id: NameNodeId,
     /// The address for HA transitions, and for health checks unless there is a lifeline address.
     pub service_address: HostPort,
-    /// The separate address for health checks, if it has one.
+    /// The separate address for health checks, if one is configured.
     pub lifeline_address: Option<HostPort>,
-    /// The address of its web server.
+    /// The address of the NameNode's web server.
     pub http_address: HostPort,
     /// All configured addresses of the NameNode, including web servers that may be disabled. A
     /// running host refuses connections to a disabled server, whereas a dead host does not respond
@@ -152,14 +152,14 @@ pub struct NameNodeSettings {
     pub addresses: Vec<HostPort>,
     /// Whether the web server uses only HTTPS.
     pub https: bool,
-    /// The port of its controller; 0 for any port, which is then only known from ZooKeeper.
+    /// The controller's port. If it is 0, any port is used, and only ZooKeeper records which.
     pub zkfc_port: u16,
-    /// Its value of `dfs.ha.fencing.methods`; `None` if it is not configured.
+    /// The NameNode's `dfs.ha.fencing.methods`; `None` if it is not configured.
     pub fencing_methods: Option<String>,
-    /// Its `dfs.namenode.kerberos.principal`, with `_HOST` replaced.
+    /// The NameNode's `dfs.namenode.kerberos.principal`, with `_HOST` replaced.
     pub principal: Option<String>,
-    /// The complete configuration of this NameNode, with values as written: the environment of
-    /// fencing scripts.
+    /// The NameNode's complete configuration, with values as written. Fencing scripts receive it as
+    /// their environment.
     pub properties: Vec<(String, String)>,
 }
 
@@ -169,7 +169,7 @@ impl NameNodeSettings {
         self.lifeline_address.as_ref().unwrap_or(&self.service_address)
     }
 
-    /// Returns the possible addresses of its web server, with the more recent default first.
+    /// Returns the possible addresses of the web server, with the newer default first.
     pub fn web_addresses(&self) -> impl Iterator<Item = &HostPort> {
         let port = if self.https { HADOOP_2_HTTPS_PORT } else { HADOOP_2_HTTP_PORT };
         // Listed only if the configuration does not set the address.
@@ -190,7 +190,7 @@ impl NameNodeSettings {
     }
 }
 
-/// The source that messages give for keys that are derived from the NameNode's identity.
+/// The source shown in messages for keys that are derived from the NameNode's identity.
 const SOURCE: &str = "the NameNode";
 
 /// The keys that can have a separate value for each NameNode (`NameNode.NAMENODE_SPECIFIC_KEYS`).

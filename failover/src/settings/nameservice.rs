@@ -12,14 +12,14 @@ use crate::types::NameNodeId;
 pub struct NameserviceSettings {
     /// One of `dfs.nameservices`.
     pub name: String,
-    /// Its NameNodes in the order of the files, each with its settings or the error in them.
+    /// The NameNodes in configuration order, each with its settings or a configuration error.
     pub namenodes: Vec<(NameNodeId, Result<NameNodeSettings, StartFailure>)>,
-    /// The ZooKeeper settings for the controller of each NameNode, or the error in them.
+    /// The ZooKeeper settings for each NameNode's controller, or a configuration error.
     pub zookeeper: Vec<(NameNodeId, Result<ZooKeeperSettings, StartFailure>)>,
     /// Whether automatic failover is enabled, for each NameNode.
     pub automatic_failover: Vec<(NameNodeId, Result<bool, ConfError>)>,
-    /// The conditions under which evidence replaces fencing, for the controller of each NameNode;
-    /// `None`: never.
+    /// The conditions under which evidence replaces fencing, for each NameNode's controller; `None`
+    /// if it never does.
     pub evidence: Vec<(NameNodeId, Result<Option<EvidenceSettings>, StartFailure>)>,
 }
 
@@ -80,7 +80,8 @@ fn each<T>(ids: &[NameNodeId], read: impl Fn(&NameNodeId) -> T) -> Vec<(NameNode
     ids.iter().map(|id| (id.clone(), read(id))).collect()
 }
 
-/// The conditions under which evidence replaces fencing of an old active that no method reaches.
+/// The conditions under which evidence replaces fencing when no fencing method can reach the old
+/// active NameNode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EvidenceSettings {
     /// How long all ports of the old active NameNode's host must have been silent.
@@ -124,8 +125,8 @@ pub(super) fn settings(
     }
     match shared_journal(conf, Some(nameservice)) {
         Ok(Some(journal)) => {
-            // If one DNS name stands for all JournalNodes, learn their number now, while all are
-            // present.
+            // If one DNS name stands for all JournalNodes, resolve it now to count them while they
+            // are all present.
             let _ = SharedJournal::new(conf, journal.clone()).resolve();
             Ok(Some(EvidenceSettings { silent_for, journal }))
         }

@@ -10,7 +10,7 @@ use super::keys;
 /// A failure to start the controller. [`StartFailure::exit_code`] matches Hadoop's ZKFC.
 #[derive(Debug, Error)]
 pub enum StartFailure {
-    /// A file or a value of the configuration cannot be read.
+    /// A configuration file or value cannot be read.
     #[error(transparent)]
     Conf(#[from] ConfError),
     /// A value is invalid.
@@ -85,7 +85,7 @@ pub enum StartFailure {
     /// A security setting is invalid.
     #[error(transparent)]
     Security(SecurityError),
-    /// The ensemble does not answer.
+    /// The ensemble does not respond.
     #[error(
         "cannot connect to ZooKeeper at {quorum}: {reason}; check ha.zookeeper.quorum and that \
          ZooKeeper is running"
@@ -96,7 +96,7 @@ pub enum StartFailure {
         /// The cause.
         reason: String,
     },
-    /// The ensemble answers with an error.
+    /// The ensemble returned an error.
     #[error("ZooKeeper at {quorum}: {reason}")]
     ZooKeeper {
         /// `ha.zookeeper.quorum`.
@@ -110,7 +110,7 @@ pub enum StartFailure {
         /// The path.
         parent: String,
     },
-    /// No method can fence an old active.
+    /// No fencing method can fence an old active NameNode.
     #[error(
         "dfs.ha.fencing.methods of {namenode}: {reason}; configure a method before using \
          automatic failover"
@@ -126,9 +126,9 @@ pub enum StartFailure {
     Bind {
         /// The address.
         address: String,
-        /// The key of the address.
+        /// The key that sets the address.
         key: &'static str,
-        /// The error of the system.
+        /// The error reported by the operating system.
         reason: String,
     },
     /// The access rules cannot be read.
@@ -150,7 +150,7 @@ impl StartFailure {
         Self::Value { key, value: value.to_string(), reason: reason.to_string() }
     }
 
-    /// Returns the exit status of the process, as in Java.
+    /// Returns the exit status of the process, as in Hadoop's ZKFC.
     pub fn exit_code(&self) -> u8 {
         match self {
             Self::NoParentZnode { .. } => 3,

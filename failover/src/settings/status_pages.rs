@@ -29,11 +29,11 @@ pub fn are_pages_local(conf: &Configuration) -> Result<bool, ConfError> {
     Ok(non_empty(conf, keys::STATUS_HTTP_ADDRESS)?.is_none())
 }
 
-/// The default interval of fencing tests.
+/// The default interval between fencing tests.
 const FENCING_TEST_INTERVAL: Duration = Duration::from_secs(600);
 
-/// Returns the interval at which the controller tests whether it could fence the other NameNodes;
-/// `None`: never.
+/// Returns the interval at which the controller tests whether it could fence the other NameNodes,
+/// or `None` if the tests are disabled.
 pub fn fencing_test_interval(conf: &Configuration) -> Result<Option<Duration>, ConfError> {
     let key = keys::FENCING_TEST_INTERVAL;
     let interval = conf.duration_or(key, TimeUnit::Seconds, FENCING_TEST_INTERVAL)?;

@@ -39,7 +39,8 @@ pub(crate) fn transitions(conf: &Configuration) -> Result<TransitionSettings, Co
     })
 }
 
-/// Reads milliseconds as an `int`, as Java does. 0 stays 0.
+/// Reads a duration in milliseconds as a Java `int`, as Hadoop does. A value of 0 is returned
+/// unchanged.
 pub(crate) fn millis(
     conf: &Configuration,
     key: &'static str,
@@ -56,7 +57,7 @@ fn limit(conf: &Configuration, key: &'static str, default: i32) -> Result<Durati
     Ok(if limit.is_zero() { NO_TIMEOUT } else { limit })
 }
 
-/// Reads a number of retries. As in Java, a negative one means 0.
+/// Reads a retry count. As in Hadoop, a negative value means 0.
 pub(super) fn count(
     conf: &Configuration,
     key: &'static str,
@@ -74,7 +75,7 @@ pub struct HealthSettings {
     pub sleep_after_disconnect: Duration,
     /// The pause between two attempts to create a proxy.
     pub connect_retry_interval: Duration,
-    /// The number of retries after a refused connect.
+    /// The number of retries after a refused connection.
     pub connect_retries: u32,
     /// The RPC timeout of a health check.
     pub rpc_timeout: Duration,
@@ -90,13 +91,14 @@ pub struct TransitionSettings {
     /// The timeout for a transition to standby. After ceding, a controller stays out of the
     /// election for twice this time.
     pub graceful_fence_timeout: Duration,
-    /// How often a timed-out connection attempt to the old active NameNode is retried.
+    /// The number of retries after a connection attempt to the old active NameNode times out.
     pub graceful_fence_retries: u32,
     /// The timeout for connecting to the old active NameNode.
     pub graceful_connect_timeout: Duration,
     /// The timeout for all other connection attempts.
     pub connect_timeout: Duration,
-    /// How often a timed-out connection attempt is retried, unless Hadoop has a more specific key.
+    /// The number of retries after a connection attempt times out, unless a more specific key
+    /// applies.
     pub connect_retries_on_timeouts: u32,
     /// The delay between connection attempts.
     pub connect_retry_pause: Duration,

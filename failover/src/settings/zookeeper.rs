@@ -197,7 +197,7 @@ pub struct ZooKeeperSettings {
     pub acl: Vec<AclEntry>,
     /// The credentials, in the order in which they are sent.
     pub auth: Vec<AuthEntry>,
-    /// How often a request that gets no response is retried.
+    /// The number of retries for a request that gets no response.
     pub operation_retries: u32,
     /// The certificates, if TLS is enabled.
     pub tls: Option<TlsFiles>,
@@ -205,13 +205,15 @@ pub struct ZooKeeperSettings {
     pub sasl: Option<SaslLogin>,
 }
 
-/// Java's default of `zookeeper.sasl.clientconfig`.
+/// The Java client's default for `zookeeper.sasl.clientconfig`.
 const SECTION: &str = "Client";
 
-/// Java's default principal of the servers (`zookeeper.sasl.client.username` and their names).
+/// The Java client's default server principal, built from `zookeeper.sasl.client.username` and the
+/// server's host name.
 const SERVERS: &str = "zookeeper/_HOST";
 
-/// Reads the SASL login to ZooKeeper; `None`: no login, as in Java without a login configuration.
+/// Reads the SASL login for ZooKeeper. Returns `None` if no login is configured, in which case the
+/// Java client does not log in either.
 pub(super) fn sasl(conf: &Configuration) -> Result<Option<SaslLogin>, StartFailure> {
     match non_empty(conf, keys::JAAS_FILE)? {
         Some(path) => of_file(conf, Path::new(&path)).map(Some),
@@ -256,7 +258,7 @@ fn kerberos(
 /// The controller's SASL login to ZooKeeper.
 #[derive(Clone, PartialEq, Eq)]
 pub enum SaslLogin {
-    /// A user and a password that the servers know too (DIGEST-MD5).
+    /// A user name and a password shared with the servers (DIGEST-MD5).
     Password {
         /// The user.
         user: String,

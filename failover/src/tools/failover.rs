@@ -1,4 +1,4 @@
-//! `zkfc-rs failover`: a planned failover to a standby that has caught up first.
+//! `zkfc-rs failover`: lets a standby catch up, and then performs a planned failover to it.
 
 use std::time::{Duration, Instant};
 
@@ -23,7 +23,7 @@ use crate::types::NameNodeId;
 /// A standby replays this many transactions in well under a second.
 const MAX_LAG_TXNS: u64 = 5000;
 
-/// The interval between two rolls. By default a standby reads only finalized segments.
+/// The interval between edit log rolls. By default, a standby reads only finalized segments.
 const ROLL_INTERVAL: Duration = Duration::from_secs(5);
 
 const LAG_POLL_INTERVAL: Duration = Duration::from_millis(250);

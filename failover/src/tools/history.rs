@@ -107,7 +107,8 @@ fn row(record: &FailoverRecord) -> [Cell; 9] {
     ]
 }
 
-/// Returns the name of the previous active; `itself` if that was the same NameNode.
+/// Returns the name of the previous active NameNode, or `itself` if the active NameNode did not
+/// change.
 fn from(record: &FailoverRecord) -> Option<&str> {
     let from = record.from.as_ref()?;
     Some(if record.is_own() { "itself" } else { from.namenode.as_str() })

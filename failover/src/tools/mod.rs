@@ -195,7 +195,8 @@ impl Tools {
             Ok(CommandLine { request: Request::Tool(tool) }) => run(tool, generic)
                 .unwrap_or_else(|error| ToolExit::failed("zkfc-rs", format_args!("{error:#}"))),
             Err(problem) => {
-                // Requested help is not a failure. A failure to print it cannot be reported.
+                // An explicit request for help is not a failure. If printing fails, there is
+                // nowhere to report the error.
                 let _ = problem.print();
                 if problem.use_stderr() { ToolExit::Failed } else { ToolExit::Clean }
             }

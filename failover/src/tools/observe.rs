@@ -1,4 +1,4 @@
-//! `zkfc-rs observe`: the overview page and its metrics for a cluster with any daemons.
+//! `zkfc-rs observe`: serves the overview page and its metrics, whichever daemons the cluster runs.
 
 use std::io;
 

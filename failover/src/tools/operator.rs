@@ -224,7 +224,8 @@ pub enum Refusal {
     Unknown(String),
 }
 
-/// Returns the breadcrumb for a confirmation of this NameNode, or the reason to refuse it.
+/// Returns the breadcrumb that a confirmation for this NameNode applies to, or the reason to refuse
+/// the confirmation.
 pub(crate) fn breadcrumb_to_confirm<'a>(
     election: &'a Result<ElectionView, String>,
     namenode: &NameNodeId,

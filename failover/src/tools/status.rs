@@ -85,13 +85,13 @@ impl Options {
         let tables: Vec<_> =
             snapshot.nameservices.iter().map(|one| render(one, now_ms, style)).collect();
         writeln!(out, "{}", tables.join("\n"))?;
-        // The same sentences as on the overview page.
+        // The overview page shows the same messages.
         write!(out, "{}", snapshot.cluster)?;
         out.flush()
     }
 }
 
-/// Returns the state of a nameservice as text. The verdict follows below it.
+/// Formats the state of a nameservice as text, without the verdict that is printed after it.
 fn render(snapshot: &NameserviceSnapshot, now_ms: u64, style: OutputStyle) -> String {
     let NameserviceSnapshot { info, election, members: ensemble } = snapshot;
     let mut text = headline(info, style);
@@ -406,7 +406,7 @@ nsd1907: No NameNode is active; see below
         assert_eq!(text, expected);
     }
 
-    /// `UPDATE_EXPECT=1` writes the file again.
+    /// Set `UPDATE_EXPECT=1` to regenerate the expected output.
     #[test]
     fn the_json_matches_its_golden_file() {
         let json = [healthy(), nn1_down()].each_ref().map(nameservice);

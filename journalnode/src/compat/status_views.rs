@@ -48,7 +48,7 @@ impl QuorumView {
     }
 }
 
-/// Compares nodes with each other, and with what is committed.
+/// Compares the nodes with each other and with the committed transaction ID.
 fn compare<'a>(
     nodes: impl Iterator<Item = &'a NodeView>,
     committed: Option<TxId>,
@@ -77,7 +77,7 @@ pub struct NodeView {
 pub struct Answer {
     /// Whether the node has the journal. If not, the other fields are empty.
     pub formatted: bool,
-    /// Its promised epoch.
+    /// The node's promised epoch.
     pub promised_epoch: Option<Epoch>,
     /// `http://host:port`.
     pub http: Option<String>,
@@ -85,11 +85,11 @@ pub struct Answer {
     pub segment: Option<TxId>,
     /// The last transaction.
     pub last: Option<TxId>,
-    /// The last transaction that it reports as committed.
+    /// The last transaction that the node reports as committed.
     pub committed: Option<TxId>,
     /// The metrics from `/jmx`, or the reason why there are none.
     pub jmx: Result<JmxFigures, String>,
-    /// The failed calls with their errors. Their values are `None`.
+    /// The calls that failed, with their errors. The corresponding fields are `None`.
     pub refusals: Vec<String>,
 }
 
@@ -103,11 +103,11 @@ pub struct JmxFigures {
     pub writer_epoch: Option<Epoch>,
     /// The last transaction written.
     pub last_written: Option<TxId>,
-    /// The number of transactions that the node was behind at the last write.
+    /// The node's lag at the last write, in transactions.
     pub lag_txns: Option<i64>,
     /// Time to sync a batch, in microseconds; `None` if nothing was synced in the last minute.
     pub sync_p99_micros: Option<u64>,
-    /// The time of the last write, in milliseconds of the Unix epoch; `None` if there was none
+    /// The time of the last write, in milliseconds since the Unix epoch; `None` if there was none
     /// since the node started.
     pub last_write_ms: Option<u64>,
     /// Free space of the journal's disk, in bytes.
@@ -116,19 +116,20 @@ pub struct JmxFigures {
     pub reserve_bytes: Option<u64>,
     /// Whether the journal rejects changes.
     pub out_of_service: Option<bool>,
-    /// The number of segments closed by a failed disk.
+    /// The number of segments closed after a disk failure.
     pub failed_segments: Option<u64>,
     /// The number of damaged finalized segments.
     pub damaged_segments: Option<u64>,
     /// The time for which the disk, or a request queued for it, has been stuck, in milliseconds.
     pub stalled_ms: Option<u64>,
-    /// The relation to its writer: the words of [`WriterRelation`](crate::journal::WriterRelation).
+    /// The journal's relation to its writer, as named by
+    /// [`WriterRelation`](crate::journal::WriterRelation).
     pub standing: Option<String>,
     /// The address and epoch of the last writer.
     pub last_writer: Option<String>,
     /// The index, which all journals of the node share.
     pub index: Option<IndexView>,
-    /// The remaining time of the rebuild of the index, in seconds; `None` if it is unknown.
+    /// The time until the index rebuild completes, in seconds; `None` if it is unknown.
     pub index_seconds_left: Option<u64>,
 }
 
@@ -187,7 +188,7 @@ impl Answer {
         }
     }
 
-    /// Returns the number of committed transactions that it lacks.
+    /// Returns the number of committed transactions that the node lacks.
     pub fn lag_txns(&self, committed: Option<TxId>) -> i64 {
         let number = |txid: Option<TxId>| txid.map_or(0, |txid| txid.0.max(0));
         number(committed).saturating_sub(number(self.last)).max(0)
@@ -208,7 +209,7 @@ impl NodeState {
         }
     }
 
-    /// Returns the state as a word that scripts can rely on.
+    /// Returns the state's stable name, for use in scripts.
     pub fn word(self) -> &'static str {
         match self {
             Self::Ok => "ok",
@@ -228,7 +229,7 @@ pub struct IndexView {
     pub state: String,
     /// The number of finalized segments that a rebuild has read.
     pub rebuilt: u64,
-    /// The number of finalized segments that it has to read; 0 without a rebuild.
+    /// The total number of finalized segments that the rebuild must read; 0 if none is running.
     pub needed: u64,
 }
 

@@ -48,7 +48,7 @@ pub(super) async fn bind_web(
     Ok(HttpServer::on(first, listeners.next(), options))
 }
 
-/// Explains a failure to listen on the address that these keys give.
+/// Builds the error for a failure to listen on the address configured by these keys.
 fn bind_error(
     address: SocketAddr,
     key: &'static str,
@@ -139,23 +139,23 @@ pub enum StartError {
     /// The authorization rules cannot be read.
     #[error("service-level authorization: {0}")]
     Authorization(#[from] SecurityError),
-    /// The previous process does not hand over.
+    /// The hand-over from the previous process failed.
     #[error("taking over from another process: {0}")]
     HandOver(#[from] HandOverError),
     /// The certificate of the HTTPS port cannot be used.
     #[error("HTTPS: {0}")]
     Tls(#[from] TlsError),
-    /// Neither HTTP nor HTTPS is enabled, which no value of `dfs.http.policy` causes.
+    /// Neither HTTP nor HTTPS is enabled. No value of `dfs.http.policy` can cause this.
     #[error("neither HTTP nor HTTPS is enabled, so segments cannot be served")]
     NoEntrance,
-    /// A port is taken, or the address is not this machine's.
+    /// The port is in use, or the address does not belong to this host.
     #[error("cannot listen on {address} ({key}): {source}, or change {key} or {bind_host_key}")]
     Bind {
         /// The address.
         address: SocketAddr,
-        /// The key that sets it.
+        /// The key that sets the address.
         key: &'static str,
-        /// The key that replaces its host.
+        /// The key that overrides the host part of the address.
         bind_host_key: &'static str,
         /// The error reported by the system.
         source: io::Error,

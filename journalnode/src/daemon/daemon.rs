@@ -38,7 +38,7 @@ use crate::slow_disk::SlowDiskWatch;
 use crate::storage::disk::RealDisk;
 use crate::sync::Syncers;
 
-/// Time limit for calls in flight during a stop. Hadoop's scripts kill after 5 s.
+/// The timeout for in-flight calls at shutdown. Hadoop's scripts kill the process after 5 s.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout for closing the index. The index can be rebuilt, so it must not delay a shutdown.
 const INDEX_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -59,7 +59,7 @@ pub struct Daemon {
     restarts: Arc<RestartCoordinator>,
     offer: Option<HandOverState>,
     replaceable: Option<(Program, HandOverRequests)>,
-    /// Closed when the previous process has exited, if this one took over from it.
+    /// After a hand-over, the channel to the previous process. It closes when that process exits.
     predecessor: Option<UnixStream>,
 }
 
@@ -169,7 +169,7 @@ impl Daemon {
         self.rpc.local_addr()
     }
 
-    /// Returns the address of the HTTP server, or its HTTPS address if it has no other.
+    /// Returns the address of the HTTP server, or the HTTPS address if HTTP is disabled.
     pub fn http_address(&self) -> SocketAddr {
         self.http.local_addr()
     }
@@ -179,7 +179,8 @@ impl Daemon {
         self.inspect.as_ref().map(InspectServer::local_addr)
     }
 
-    /// Enables hand-over on request to a new process, which is started with the same command line.
+    /// Lets the daemon hand over to a new process on request. The new process is started with the
+    /// same command line.
     #[must_use]
     pub fn replaceable(self, program: Program, requests: HandOverRequests) -> Self {
         Self { replaceable: Some((program, requests)), ..self }
@@ -230,7 +231,7 @@ impl Daemon {
             }
         };
         end.while_stopping(wind_up, stop).await;
-        // Last, so that the history includes the events of the shutdown.
+        // The index is closed last, so that the history includes the shutdown events.
         self.follower.stop();
         if timeout(INDEX_CLOSE_TIMEOUT, index).await.is_err() {
             warn!("the index did not close in {INDEX_CLOSE_TIMEOUT:?}; part of it will be rebuilt");
@@ -289,8 +290,8 @@ async fn await_end(
         alone.reached().await;
         restarts.request_rolls(is_hand_over).await;
     };
-    // `systemctl restart` returns on this notification, and the next host to be restarted may run
-    // Hadoop's JournalNode.
+    // `systemctl restart` returns when it gets this notification, and the next host to be restarted
+    // may be running Hadoop's JournalNode.
     let report_start = async {
         if !is_hand_over {
             let _ = timeout(CATCH_UP_TIMEOUT, restarts.caught_up()).await;
@@ -366,7 +367,7 @@ fn set_bound_addresses(conf: &mut Configuration, http: &HttpServer) {
     }
 }
 
-/// Returns `, HTTP on ADDRESS, HTTPS on ADDRESS`, without a port that is off.
+/// Returns `, HTTP on ADDRESS, HTTPS on ADDRESS`, omitting any disabled port.
 fn web_addresses(server: &HttpServer) -> String {
     let each = server.listeners().map(|listener| {
         let scheme = listener.scheme().as_str().to_ascii_uppercase();

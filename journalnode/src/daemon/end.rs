@@ -20,7 +20,7 @@ pub(super) struct HandOverTrigger {
 
 /// The reason for a shutdown.
 pub(super) enum ShutdownCause {
-    /// A signal to stop.
+    /// A stop signal was received.
     Stopped(Exit),
     /// A new process has taken over.
     Replaced(Successor),
@@ -75,7 +75,8 @@ impl ShutdownCause {
         }
     }
 
-    /// Finishes the work. A signal to stop that arrives meanwhile is passed on to the successor.
+    /// Runs `work` to completion. A stop signal that arrives meanwhile is forwarded to the
+    /// successor, if there is one.
     pub(super) async fn while_stopping<S: Future<Output = Exit>>(
         &self,
         work: impl Future<Output = ()>,
@@ -134,7 +135,7 @@ impl SoleOwner {
     }
 }
 
-/// The reason for the exit, which determines the same exit status as in Hadoop's JournalNode.
+/// The reason for the exit. It determines the exit status, which matches Hadoop's JournalNode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
     /// The daemon failed to start.
@@ -159,8 +160,8 @@ impl Exit {
     }
 }
 
-/// Handles SIGTERM and SIGINT from now on; the future waits for one of them. Call it before the
-/// daemon reports that it is ready, because a stop may follow at once.
+/// Installs handlers for SIGTERM and SIGINT, and returns a future that waits for either signal.
+/// Call this before the daemon reports that it is ready, because a signal may follow immediately.
 pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
@@ -185,8 +186,8 @@ pub(super) async fn second_signal() {
 pub struct HandOverRequests(Signal);
 
 impl HandOverRequests {
-    /// Handles the signal from now on. Call this first: until then, and in versions without
-    /// hand-over, the signal kills the process.
+    /// Installs the signal handler. Call this first: without the handler, as in versions that do
+    /// not support hand-over, the signal kills the process.
     pub fn listen() -> io::Result<Self> {
         Ok(Self(signal(SignalKind::user_defined2())?))
     }

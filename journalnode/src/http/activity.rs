@@ -60,7 +60,7 @@ impl Activity {
 }
 
 impl Ongoing {
-    /// Records the status and the length in bytes of the answer.
+    /// Records the response's status and its length in bytes.
     pub(super) fn answered(mut self, status: u16, bytes: u64) {
         self.answer = Some((status, bytes));
     }

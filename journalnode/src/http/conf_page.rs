@@ -42,13 +42,13 @@ pub(super) async fn conf(
 
 const KEY: &str = "hadoop.security.sensitive-config-keys";
 
-/// Always hidden: `scheme:user:password` for ZooKeeper, which Hadoop's patterns miss.
+/// ZooKeeper credentials (`scheme:user:password`) are always hidden. Hadoop's patterns miss them.
 const ZOOKEEPER_LOGIN: &str = r"(zk|zookeeper)[.-]auth$";
 
-/// The default if the key is not set.
+/// The patterns that apply if none are configured.
 const FALLBACK: &str = "secret$,password$,ssl.keystore.pass$,credential$,oauth.*token";
 
-/// Largest compiled pattern, in bytes.
+/// The maximum size of a compiled pattern, in bytes.
 const MAX_PATTERN_BYTES: usize = 1 << 20;
 
 /// Hides the values of keys that hold secrets (`ConfigRedactor`).
@@ -81,7 +81,7 @@ struct Listing<'a> {
 }
 
 impl Listing<'_> {
-    /// Returns the properties in the XML format of Java: raw values, variables not expanded.
+    /// Returns the properties in Hadoop's XML format, without expanding variables.
     fn xml(&self, properties: &[Property]) -> String {
         const HEAD: &str = r#"<?xml version="1.0" encoding="UTF-8" standalone="no"?>"#;
         let lines: String = properties.iter().map(|one| self.xml_property(one) + "\n").collect();
@@ -123,7 +123,7 @@ impl Listing<'_> {
     }
 }
 
-/// Escapes text, without the control characters that XML 1.0 does not allow, not even escaped.
+/// Escapes text, and drops the control characters that XML 1.0 forbids even in escaped form.
 fn xml_text(text: &str) -> String {
     let allowed: String =
         text.chars().filter(|c| !c.is_control() || matches!(c, '\t' | '\n' | '\r')).collect();

@@ -15,8 +15,8 @@ use super::site::Shared;
 use crate::journal::{JournalStatus, Writer};
 use crate::logging::{LevelName, LogLevels};
 
-/// Serves `/stacks`: lists threads with the kernel function that they wait in, and journals with
-/// their current work. Java lists the stacks of its threads.
+/// Serves `/stacks`: lists each thread with the kernel function in which it is waiting, and each
+/// journal with its current work. Hadoop lists thread stack traces instead.
 pub(super) async fn stacks(State(shared): State<Arc<Shared>>) -> Response<Body> {
     let text = spawn_blocking(move || {
         let journals = shared.site.node.loaded();
@@ -96,7 +96,7 @@ fn one_journal(journal: &JournalStatus) -> String {
     line
 }
 
-/// Returns the time since then; zero if the clock was set back.
+/// Returns the time elapsed since `at`; zero if the clock was set back.
 fn age(at: SystemTime) -> Duration {
     SystemTime::now().duration_since(at).unwrap_or_default()
 }
@@ -111,7 +111,7 @@ const FORMS: &str = "<br /><hr /><h3>Get / Set</h3>\n\
     Level: <input type='text' name='level' />\n\
     <input type='submit' value='Set Log Level' /></form>\n";
 
-/// Serves `/logLevel`: shows and changes levels of the log (`LogLevel.Servlet`).
+/// Serves `/logLevel`, which shows and changes log levels (`LogLevel.Servlet`).
 pub(super) async fn log_level(State(shared): State<Arc<Shared>>, uri: Uri) -> Response<Body> {
     page(HTML, answer(&Query::parse(uri.query()), &shared.site.logging))
 }

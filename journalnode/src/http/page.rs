@@ -19,7 +19,7 @@ pub(super) const TEXT: &str = "text/plain;charset=utf-8";
 /// The HTML content type, as Hadoop spells it.
 pub(super) const HTML: &str = "text/html;charset=utf-8";
 
-/// The longest error text that is sent, in bytes: some texts include the client's request.
+/// The maximum length of an error text, in bytes. Some texts echo the client's request.
 const MAX_MESSAGE_BYTES: usize = 8 << 10;
 
 /// An error page in Jetty's format: clients and operators find the text in the title and the body,
@@ -28,9 +28,9 @@ pub(super) struct ErrorPage<'a> {
     pub(super) status: StatusCode,
     /// The error text, or the status's reason phrase if Hadoop gives no other text.
     pub(super) message: &'a str,
-    /// The path that was asked for.
+    /// The requested path.
     pub(super) path: &'a str,
-    /// The name that Jetty gives to the servlet that answered.
+    /// Jetty's name for the servlet that handled the request.
     pub(super) servlet: &'a str,
 }
 
@@ -63,12 +63,12 @@ impl ErrorPage<'_> {
     }
 }
 
-/// Returns the error page of a request that reached no servlet of its own.
+/// Returns the error page for a request that did not reach a dedicated servlet.
 pub(super) fn error_page(status: StatusCode, message: &str, path: &str) -> Response<Body> {
     ErrorPage { status, message, path, servlet: "default" }.response()
 }
 
-/// Returns the error page that has only the phrase of its status.
+/// Returns an error page that shows only the status's reason phrase.
 pub(super) fn plain_error(status: StatusCode, uri: &Uri) -> Response<Body> {
     error_page(status, status.canonical_reason().unwrap_or_default(), uri.path())
 }
@@ -81,8 +81,7 @@ fn latin1(text: &str) -> Vec<u8> {
     text.chars().map(|c| u8::try_from(u32::from(c)).unwrap_or(b'?')).collect()
 }
 
-/// Makes text safe inside an element and inside a quoted attribute, with the entities that
-/// Jetty uses.
+/// Escapes text for use in an element or a quoted attribute, with the same entities as Jetty.
 pub(super) fn escape(text: &str) -> String {
     let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     text.replace('"', "&quot;").replace('\'', "&apos;")

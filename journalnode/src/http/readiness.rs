@@ -18,7 +18,7 @@ use crate::storage::disk::RealDisk;
 use crate::storage::{JournalFiles, StorageError};
 use crate::types::JournalId;
 
-/// The answer of `/ready`.
+/// The response body of `/ready`.
 #[derive(Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Readiness {
     ready: bool,
@@ -26,7 +26,7 @@ pub(super) struct Readiness {
     journals: Vec<String>,
     /// Journals in service that have an in-progress segment and a recent request from the writer.
     in_step: Vec<String>,
-    /// Journals in service without an active writer, here or elsewhere.
+    /// Journals in service that have no active writer, on this node or any other.
     idle: Vec<String>,
     /// Journals that are not formatted yet. Normal in a new cluster.
     waiting: Vec<String>,

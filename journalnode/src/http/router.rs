@@ -72,7 +72,7 @@ async fn around(State(shared): State<Arc<Shared>>, request: Request, next: Next)
     response
 }
 
-/// Authenticates and authorizes a request, then answers it.
+/// Authenticates and authorizes a request, then handles it.
 async fn admitted(shared: &Arc<Shared>, request: Request, next: Next) -> Response<Body> {
     let (head, body) = request.into_parts();
     let admission = match &shared.site.access.filter {
@@ -174,7 +174,7 @@ fn is_refused(
     !AccessControlList::of_administrators(conf).is_ok_and(|list| list.admits(user, groups))
 }
 
-/// Whether only administrators may see the page of this path.
+/// Whether the page at this path is restricted to administrators.
 fn is_guarded(conf: &Configuration, path: &str) -> bool {
     let is_closed = || is_on(conf, "hadoop.security.instrumentation.requires.admin");
     match path {

@@ -51,7 +51,8 @@ impl HttpServer {
         Ok(Self::on(HttpListener::bind(address, None)?, None, options))
     }
 
-    /// Serves on listeners that are open already. Peers are sent to the first.
+    /// Creates a server on listeners that are already open. The first listener is announced to
+    /// peers.
     pub fn on(first: HttpListener, second: Option<HttpListener>, options: HttpOptions) -> Self {
         Self { first, second, options, overview: None, login: None, restarts: None }
     }
@@ -119,13 +120,13 @@ impl HttpServer {
     }
 }
 
-/// Connections that wait to be accepted.
+/// The maximum number of connections waiting to be accepted.
 const BACKLOG: u32 = 128;
 
-/// Time limit for answers in flight at shutdown. Hadoop's scripts kill after 5 s.
+/// The timeout for in-flight responses at shutdown. Hadoop's scripts kill the process after 5 s.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// One of the addresses that the HTTP server listens on, with TLS or without.
+/// One of the HTTP server's listening sockets, with or without TLS.
 #[derive(Debug)]
 pub struct HttpListener {
     listener: TcpListener,
@@ -145,7 +146,7 @@ impl HttpListener {
         Ok(Self { listener, address, tls: tls.map(Arc::new) })
     }
 
-    /// Returns the address it listens on.
+    /// Returns the listening address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
@@ -190,7 +191,7 @@ const REQUEST_PART: u32 = 60;
 
 /// The conditions under which a connection is closed after its current request.
 struct End {
-    /// The node stops.
+    /// Cancelled when the node shuts down.
     stop: CancellationToken,
     slot: Slot,
     request_time: Duration,

@@ -28,18 +28,18 @@ pub struct Site {
     pub rpc: Arc<RpcMetrics>,
     /// The address of the RPC server.
     pub rpc_address: SocketAddr,
-    /// The configuration, with the addresses that were bound written back, as Java does.
+    /// The configuration, updated with the bound addresses as in Hadoop.
     pub conf: Configuration,
     /// The group mapping, for pages restricted to administrators.
     pub groups: Arc<dyn GroupMapping>,
-    /// The levels of the log.
+    /// The log levels.
     pub logging: Arc<LogLevels>,
     /// The start time of the process.
     pub started: SystemTime,
-    /// The bandwidth limit of one transfer of a segment, in bytes per second; `None` for no limit
+    /// The bandwidth limit per segment transfer, in bytes per second; `None` for no limit
     /// (`dfs.image.transfer.bandwidthPerSec`).
     pub bandwidth: Option<u64>,
-    /// Whether the inspection service listens.
+    /// The state of the inspection service.
     pub inspect: InspectState,
     /// The access rules.
     pub access: Access,
@@ -51,12 +51,12 @@ pub(super) struct Shared {
     pub(super) options: HttpOptions,
     /// The address of this server.
     pub(super) address: SocketAddr,
-    /// Permits of the segments being sent.
+    /// Limits the number of concurrent segment transfers.
     pub(super) transfers: Arc<Semaphore>,
     pub(super) activity: Arc<Activity>,
     pub(super) rpc_rate: RequestRate,
     pub(super) overview: Option<Arc<OverviewRelay>>,
-    /// The certificate and the ticket of this node, whose expiry is a metric.
+    /// This node's certificate and Kerberos ticket, whose expiry times are exported as metrics.
     pub(super) tls: Option<Arc<ServerTls>>,
     pub(super) login: Option<Login>,
     pub(super) restarts: Option<Arc<RestartCoordinator>>,
@@ -71,7 +71,7 @@ pub struct Access {
     pub requestors: Option<Requestors>,
 }
 
-/// Java's default, in bytes.
+/// Hadoop's default, in bytes.
 const DEFAULT_HEADER_BYTES: i32 = 64 << 10;
 
 /// The minimum buffer size that hyper accepts, in bytes.
@@ -80,7 +80,7 @@ const MIN_HEADER_BYTES: usize = 8 << 10;
 /// Enough for several hundred peers and browsers, but still bounded.
 const DEFAULT_CONNECTIONS: i32 = 1024;
 
-/// Java's default, in milliseconds.
+/// Hadoop's default, in milliseconds.
 const DEFAULT_IDLE_MS: i32 = 60_000;
 
 const HEADER_PREFIX: &str = "hadoop.http.header.";
@@ -94,7 +94,7 @@ pub struct HttpOptions {
     /// How long a client may take to send a request's head, stay idle between requests, or read
     /// nothing of a response (`hadoop.http.idle_timeout.ms`).
     pub idle_timeout: Duration,
-    /// Longest head of a request, in bytes (`hadoop.http.max.request.header.size`).
+    /// The maximum size of a request's head, in bytes (`hadoop.http.max.request.header.size`).
     pub max_header_bytes: usize,
     /// The maximum number of concurrent connections. Further connections wait to be accepted.
     pub max_connections: usize,
@@ -114,7 +114,7 @@ impl Default for HttpOptions {
 }
 
 impl HttpOptions {
-    /// Reads the limits. 0 and less mean the default.
+    /// Reads the limits. A value of 0 or less selects the default.
     pub fn from_conf(conf: &Configuration) -> Result<Self, ConfError> {
         let idle_ms = positive(conf, "hadoop.http.idle_timeout.ms", DEFAULT_IDLE_MS)?;
         let header_bytes =
@@ -150,11 +150,11 @@ fn extra_headers(conf: &Configuration) -> Vec<(HeaderName, HeaderValue)> {
 /// The state of the inspection service, for the metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InspectState {
-    /// It is turned off.
+    /// The service is disabled.
     Off,
-    /// It listens.
+    /// The service is listening.
     Yes,
-    /// It is configured but failed to start.
+    /// The service is configured but failed to start.
     Failed,
 }
 

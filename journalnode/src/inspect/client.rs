@@ -107,7 +107,7 @@ fn endpoint(node: &HostPort, tls: Option<&TlsFiles>) -> Result<Endpoint, Inspect
     endpoint.tls_config(tls).map_err(failed)
 }
 
-/// Words in TLS errors of either side.
+/// Substrings that identify a TLS error on either side.
 const TLS_WORDS: [&str; 5] = ["alert", "certificate", "TLS", "handshake", "InvalidContentType"];
 
 /// Errors seen when a node closes the connection: it requires TLS, rejects the certificate, or is
@@ -164,7 +164,7 @@ pub enum InspectClientError {
         /// The error reported by TLS.
         reason: String,
     },
-    /// The certificate files of this side are invalid.
+    /// The client's certificate files are invalid.
     #[error(transparent)]
     Identity(#[from] InspectError),
     /// The node does not support the call.
@@ -180,7 +180,7 @@ pub enum InspectClientError {
     Refused {
         /// The address of the node.
         node: HostPort,
-        /// The reason it gave.
+        /// The reason that the node gave.
         reason: String,
     },
 }

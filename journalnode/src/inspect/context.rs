@@ -1,4 +1,4 @@
-//! The context of a call: the parts of the node, and a bounded queue for its responses.
+//! The context of a call: the node's components, and a bounded response queue.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -19,7 +19,7 @@ pub(super) const MAX_REQUEST_BYTES: usize = 64 << 10;
 /// The maximum size of a request's headers.
 pub(super) const MAX_HEADER_BYTES: u32 = 16 << 10;
 
-/// The maximum size of a response, which fits any operation and its metadata.
+/// The maximum size of a response. It is large enough for any operation and its metadata.
 pub(super) const MAX_ANSWER_BYTES: usize = MAX_OP_BYTES + (8 << 20);
 
 /// The maximum number of responses of a streaming call that are queued for a slow caller.

@@ -13,7 +13,7 @@ pub enum InspectOptions {
     Off {
         /// The reason.
         reason: String,
-        /// Whether it was configured explicitly, so that the reason must be logged.
+        /// Whether the service was configured explicitly, in which case the reason is logged.
         asked_for: bool,
     },
     /// Enabled on its own address.
@@ -29,14 +29,14 @@ pub struct InspectAddress {
     pub tls: Option<TlsFiles>,
 }
 
-/// `dfs.journalnode.inspect.tls.*`: PEM files. The tools use the same files for their side.
+/// The PEM files in `dfs.journalnode.inspect.tls.*`. The tools use the same files as clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsFiles {
-    /// The certificate of this side, with its intermediate certificates.
+    /// The local certificate, with its intermediate certificates.
     pub certificate: PathBuf,
-    /// Its private key.
+    /// The certificate's private key.
     pub key: PathBuf,
-    /// The certificate authorities accepted for the other side.
+    /// The CA certificates used to verify the peer.
     pub client_ca: PathBuf,
 }
 
@@ -67,7 +67,7 @@ impl InspectAddress {
 /// An error that prevents the inspection service from starting. The daemon runs without it.
 #[derive(Debug, Error)]
 pub enum InspectError {
-    /// The port is taken, or the address is not this machine's.
+    /// The port is in use, or the address does not belong to this host.
     #[error(
         "cannot listen on {address} (dfs.journalnode.inspect-address): {source}, or change the key"
     )]
@@ -77,10 +77,10 @@ pub enum InspectError {
         /// The error reported by the system.
         source: io::Error,
     },
-    /// A file of `dfs.journalnode.inspect.tls.*` cannot be read.
+    /// A file named in `dfs.journalnode.inspect.tls.*` cannot be read.
     #[error("cannot read {path} (dfs.journalnode.inspect.tls.*): {source}")]
     Read {
-        /// Its path.
+        /// The file's path.
         path: PathBuf,
         /// The error reported by the system.
         source: io::Error,
@@ -92,7 +92,7 @@ pub enum InspectError {
     Tls(String),
 }
 
-/// The content of the files of `dfs.journalnode.inspect.tls.*`.
+/// The contents of the files named in `dfs.journalnode.inspect.tls.*`.
 pub(super) struct Pem {
     pub(super) identity: Identity,
     pub(super) authorities: Certificate,
@@ -100,8 +100,8 @@ pub(super) struct Pem {
 
 impl Pem {
     pub(super) fn read(files: &TlsFiles) -> Result<Self, InspectError> {
-        // Another crate of the same build may add a second provider, and then rustls does not
-        // choose one. An error means that one is already installed.
+        // Another crate in the same build may enable a second crypto provider, in which case rustls
+        // does not pick a default. An error means that a provider is already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let identity = Identity::from_pem(content(&files.certificate)?, content(&files.key)?);
         Ok(Self { identity, authorities: Certificate::from_pem(content(&files.client_ca)?) })

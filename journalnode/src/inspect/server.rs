@@ -75,7 +75,7 @@ impl InspectServer {
         self.listener.as_fd().try_clone_to_owned()
     }
 
-    /// Returns the address that it listens on.
+    /// Returns the listening address.
     pub fn local_addr(&self) -> SocketAddr {
         self.local
     }

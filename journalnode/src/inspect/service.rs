@@ -133,7 +133,7 @@ fn scrub_finding(journal: &JournalId, segment: SegmentFile, finding: Finding) ->
         Finding::Damaged { what, not_healed: None } => (Verdict::Healed, what, None),
         Finding::Damaged { what, not_healed } => (Verdict::Damaged, what, not_healed),
         Finding::Unknown(why) => (Verdict::Unknown, why, None),
-        // These are not reported.
+        // These findings are not sent to the caller.
         Finding::Sound | Finding::NotRecorded | Finding::Gone | Finding::Stopped => {
             (Verdict::Unspecified, String::new(), None)
         }

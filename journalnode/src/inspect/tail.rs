@@ -17,7 +17,7 @@ use crate::types::TxId;
 /// The maximum number of transactions in one read.
 const MAX_TXNS: u32 = 1000;
 
-/// A response ends with the operation that takes it over this size.
+/// A response is sent as soon as an operation makes it exceed this size.
 const ANSWER_BYTES: usize = 1 << 20;
 
 /// How long to wait for a missing transaction. A writer may be recovering the segment, or this node
@@ -171,7 +171,7 @@ pub struct TransactionDescriber {
 }
 
 impl TransactionDescriber {
-    /// Starts inside a segment, if it is known.
+    /// Starts in the given segment; `None` if the segment is unknown.
     pub fn within(segment: Option<TxId>) -> Self {
         Self { segment }
     }

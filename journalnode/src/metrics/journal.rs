@@ -125,7 +125,7 @@ impl JournalMetrics {
         &self.times
     }
 
-    /// Counts an answer to `getJournaledEdits` that had edits.
+    /// Counts a `getJournaledEdits` response that contained edits.
     pub fn edits_answered(&self, source: EditsSource) {
         let [cache, disk] = &self.edits_answers;
         match source {
@@ -135,8 +135,8 @@ impl JournalMetrics {
         }
     }
 
-    /// Returns the number of answers to `getJournaledEdits` with edits from the cache, and from the
-    /// files.
+    /// Returns the number of `getJournaledEdits` responses served from the cache, and the number
+    /// served from files.
     pub fn edits_answers(&self) -> [u64; 2] {
         self.edits_answers.each_ref().map(|counter| counter.load(Relaxed))
     }
@@ -147,7 +147,8 @@ impl JournalMetrics {
         &self.cache_misses
     }
 
-    /// Returns the time of the last batch, in milliseconds of the Unix epoch; 0 for never.
+    /// Returns the time of the last batch, in milliseconds since the Unix epoch; 0 if there was
+    /// none.
     pub fn last_journal_timestamp_ms(&self) -> u64 {
         self.last_journal_timestamp_ms.load(Relaxed)
     }
@@ -190,7 +191,7 @@ impl JournalMetrics {
         samples.take(now_ms, txns, sync_p99, lag_txns);
     }
 
-    /// Returns the samples of the last hours, if there are any.
+    /// Returns the samples from recent hours, if there are any.
     pub(crate) fn hours(&self) -> Option<Hours> {
         self.samples.lock().unwrap_or_else(PoisonError::into_inner).hours()
     }
@@ -276,9 +277,9 @@ impl ScrubMetrics {
 /// lost on restart.
 #[derive(Debug, Default)]
 struct Samples {
-    /// The time of the last sample, and the transactions written until then.
+    /// The time of the last sample, and the number of transactions written by then.
     last: Option<(u64, u64)>,
-    /// The samples by the number of the step in which each was taken.
+    /// The samples, keyed by the index of the time step in which each was taken.
     taken: BTreeMap<u64, Sample>,
 }
 
@@ -301,7 +302,7 @@ impl Samples {
         let Some((last_ms, last_txns)) = self.last.replace((now_ms, txns_written)) else { return };
         let seconds = now_ms.saturating_sub(last_ms).max(1) as f64 / 1e3;
         let txns_per_second = txns_written.saturating_sub(last_txns) as f64 / seconds;
-        // Tenths are enough for a plot, and keep its data short.
+        // One decimal place is enough for a chart, and keeps the data small.
         let txns_per_second = (txns_per_second * 10.0).round() / 10.0;
         let sample = Sample { txns_per_second, sync_p99_micros, lag_txns };
         self.taken.insert(now_ms / Hours::STEP_MS, sample);
@@ -335,7 +336,8 @@ mod tests {
 
     #[test]
     fn unsynced_batches_do_not_hide_a_slow_disk() {
-        // One minute at 188 writes a second: the node catches up without syncing after each sync.
+        // One minute at 188 writes per second. After each slow sync, the node catches up through
+        // unsynced batches.
         let metrics = JournalMetrics::default();
         for _ in 0..40 {
             metrics.batch_written(1, 100, false, Duration::from_millis(1500));

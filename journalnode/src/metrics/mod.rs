@@ -1,5 +1,5 @@
-//! Counters and timers of one journal, named as in Java's `JournalMetrics`, and kernel statistics
-//! of this process and machine.
+//! Counters and timers of one journal, named as in Hadoop's `JournalMetrics`, and kernel statistics
+//! for this process and machine.
 
 mod journal;
 mod latency;

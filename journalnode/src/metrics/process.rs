@@ -20,7 +20,7 @@ pub struct ProcessStatistics {
     pub max_open_files: u64,
     /// CPU time used, in user and kernel mode.
     pub cpu: Duration,
-    /// The number of its threads in each state.
+    /// The number of threads in each state.
     pub thread_states: ThreadStates,
 }
 
@@ -89,7 +89,7 @@ impl MachineStatistics {
     }
 }
 
-/// Returns the content of a file below `/proc`, empty if it cannot be read.
+/// Returns the content of a file under `/proc`, or an empty string if it cannot be read.
 pub(super) fn read(path: &str) -> String {
     fs::read_to_string(path).unwrap_or_default()
 }
@@ -115,7 +115,7 @@ pub struct ThreadStates {
     pub disk: u64,
     /// Waiting for anything else.
     pub waiting: u64,
-    /// Stopped or gone.
+    /// Stopped or exited threads.
     pub ended: u64,
 }
 

@@ -89,7 +89,7 @@ impl OverviewRelay {
         }
     }
 
-    /// Calls the controller that responded last, and the others only if it does not.
+    /// Calls the controller that responded last, and tries the others only if that call fails.
     async fn of_controller(&self) -> Option<String> {
         let all: Vec<_> =
             self.nameservices.iter().flat_map(NameservicePoller::controllers).collect();
@@ -167,7 +167,7 @@ fn alone(journal: &Arc<Journal>) -> NameserviceInfo {
     let committed_txid = report.committed_txid;
     let compared = JournalInfo::compare(vec![report.into()], committed_txid, false, now_ms());
     NameserviceInfo {
-        // The number of other nodes is not known here.
+        // This node does not know how many other nodes there are.
         journal: JournalInfo { needed: None, ..compared },
         ..NameserviceInfo::new(journal.id().as_str().into())
     }

@@ -22,7 +22,7 @@ use crate::restart::RestartReport;
 use crate::types::TxId;
 use crate::{engine, wire};
 
-/// `InterQJournalProtocol`: the requests of one JournalNode to another.
+/// `InterQJournalProtocol`: requests between JournalNodes.
 #[derive(Debug)]
 pub struct InterQJournalProtocol {
     node: Arc<JournalNode>,
@@ -66,8 +66,8 @@ impl InterQJournalProtocol {
     }
 }
 
-/// Answers `getStorageInfo` of Hadoop 3.5.0. A journal that is not formatted has namespace 0 and no
-/// cluster, as in Java.
+/// Handles Hadoop 3.5.0's `getStorageInfo`. As in Hadoop, an unformatted journal reports namespace
+/// ID 0 and no cluster ID.
 async fn storage_info(
     node: &JournalNode,
     request: GetStorageInfoRequestProto,
@@ -76,7 +76,7 @@ async fn storage_info(
     Ok(journal.namespace().as_ref().map(wire::storage_info_proto).unwrap_or_default())
 }
 
-/// `getEditLogManifest`, the same for NameNodes and JournalNodes.
+/// Handles `getEditLogManifest`, which is the same for NameNodes and JournalNodes.
 pub(super) async fn manifest(
     node: &JournalNode,
     http: &HttpAddress,
@@ -118,14 +118,14 @@ pub(super) async fn journal_report(
     Ok(JsonProto { json: RestartReport::of(node, &journal).added_to(&report) })
 }
 
-/// The address where this node serves segments, sent to every peer that asks. Peers take scheme and
-/// port from it, and the host from their own configuration.
+/// The address at which this node serves segments, as reported to peers. Peers use its scheme and
+/// port, but take the host from their own configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HttpAddress {
     /// The bound port.
     pub port: u16,
-    /// `http://host:port`, with the host as it was bound: `0.0.0.0` is usual. `https` only if there
-    /// is no HTTP port.
+    /// `http://host:port`, where the host is the bind address, usually `0.0.0.0`. The scheme is
+    /// `https` only if there is no HTTP port.
     pub url: String,
 }
 
@@ -135,7 +135,7 @@ impl HttpAddress {
         Self { port: bound.port(), url: format!("http://{bound}") }
     }
 
-    /// Returns the address of a listener, with TLS or without.
+    /// Returns the address of an HTTP or HTTPS listener.
     pub fn of(listener: &HttpListener) -> Self {
         let (scheme, bound) = (listener.scheme(), listener.address());
         Self { port: bound.port(), url: format!("{scheme}://{bound}") }

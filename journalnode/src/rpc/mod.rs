@@ -20,7 +20,7 @@ use crate::types::JournalId;
 pub use inter_qjournal::{HttpAddress, InterQJournalProtocol};
 pub use qjournal::QJournalProtocol;
 
-/// Returns the journal that a request names, or Java's exception.
+/// Returns the journal that a request names, or the exception that Hadoop would throw.
 async fn find(
     node: &JournalNode,
     id: &JournalIdProto,
@@ -49,7 +49,7 @@ async fn read<R>(
 /// journal ID.
 fn exception(id: &JournalId, failure: &Failure) -> CallError {
     let message = match failure {
-        // Java throws this one without a message.
+        // Hadoop throws this exception without a message.
         Failure::Refused(Refusal::DiscardInsideSegment) => failure.to_string(),
         _ => format!("{failure} ; journal id: {id}"),
     };

@@ -419,7 +419,7 @@ impl QJournalProtocol {
         find(&self.node, id, nameservice).await
     }
 
-    /// Answers a request of a writer, which names its journal in the request info.
+    /// Handles a writer's request, which names its journal in the request info.
     async fn write<R>(
         &self,
         by: SocketAddr,

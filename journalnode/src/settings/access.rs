@@ -52,7 +52,7 @@ pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, Set
     Ok(Access { filter: Some(filter), requestors })
 }
 
-/// Returns the rules that map principals to the users of this machine.
+/// Returns the rules that map principals to local users.
 pub(super) fn local_users(conf: &Configuration) -> Result<AuthToLocal, SettingsError> {
     let realm = default_realm(conf.environment());
     Ok(AuthToLocal::from_configuration(conf, realm.as_deref())?)
@@ -127,7 +127,7 @@ fn segment_keys(
     Ok(None)
 }
 
-/// Returns the principals for which callers may ask for a ticket to this node.
+/// Returns the principals for which callers may request a ticket to reach this node.
 fn web_principals(
     conf: &Configuration,
     login: &Login,
@@ -143,7 +143,7 @@ fn web_principals(
     Ok(hosts.iter().map(|host| pattern.on_host(host, names)).collect())
 }
 
-/// Returns the NameNodes' principals, the SecondaryNameNode's, and the user that this node is
+/// Returns the principals of the NameNodes and the SecondaryNameNode, and this node's user name
 /// (`DFSUtil.getAllNnPrincipals`, `GetJournalEditServlet.isValidRequestor`).
 pub(super) fn requestors(
     conf: &Configuration,

@@ -52,10 +52,11 @@ fn check_fraction(conf: &Configuration) -> Result<(), SettingsError> {
     })
 }
 
-/// The default of `DFSConfigKeys`, for a key that Hadoop's files do not set.
+/// The default from `DFSConfigKeys`, used if no configuration file sets the key.
 const LOG_ROLL_PERIOD_SECONDS: u64 = 120;
 
-/// The standby checks the clock about once a minute.
+/// The number of roll periods after which a journal counts as idle. A roll can be late, because the
+/// standby checks the clock only about once a minute.
 const PERIODS: u32 = 2;
 
 /// Returns how long a journal must receive no writer requests to count as idle. If no standby
@@ -71,7 +72,7 @@ pub(super) fn idle_after(conf: &Configuration) -> Result<Duration, ConfError> {
     conf.duration_or(keys::IDLE_AFTER, TimeUnit::Milliseconds, period.saturating_mul(PERIODS))
 }
 
-/// The default of `DFSConfigKeys`, for a key that Hadoop's files do not set.
+/// The default from `DFSConfigKeys`, used if no configuration file sets the key.
 const DEFAULT_WRITER_TIMEOUT: Duration = Duration::from_secs(120);
 
 const DEFAULT_SYNC_INTERVAL: Duration = Duration::from_secs(120);
@@ -105,7 +106,7 @@ pub(super) fn sync_options(
     })
 }
 
-/// systemd and Kubernetes kill a process 30 s after the signal to stop.
+/// systemd and Kubernetes kill a process 30 s after the stop signal.
 const DEFAULT_SHUTDOWN_WAIT: Duration = Duration::from_secs(20);
 
 pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, ConfError> {

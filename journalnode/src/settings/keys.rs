@@ -1,7 +1,7 @@
 //! Configuration keys. They match Hadoop's `DFSConfigKeys`, except for those marked "Not in
 //! Hadoop".
 
-/// The directory of the edits; also with `.<nameservice>`.
+/// The edits directory. The key may have a `.<nameservice>` suffix.
 pub const EDITS_DIR: &str = "dfs.journalnode.edits.dir";
 pub(super) const EDITS_DIR_PERM: &str = "dfs.journalnode.edits.dir.perm";
 /// The address of the RPC server.
@@ -29,13 +29,13 @@ pub(super) const TAIL_IN_PROGRESS: &str = "dfs.ha.tail-edits.in-progress";
 pub(super) const NO_CHANNEL_FLUSH: &str = "dfs.namenode.edits.noeditlogchannelflush";
 pub(super) const TRANSFER_TIMEOUT: &str = "dfs.image.transfer.timeout";
 pub(super) const TRANSFER_BANDWIDTH: &str = "dfs.image.transfer.bandwidthPerSec";
-/// The identity of a JournalNode in a secure cluster.
+/// The JournalNode's Kerberos principal.
 pub const PRINCIPAL: &str = "dfs.journalnode.kerberos.principal";
-/// The file with the key of [`PRINCIPAL`].
+/// The keytab for [`PRINCIPAL`].
 pub const KEYTAB: &str = "dfs.journalnode.keytab.file";
 pub(super) const AUTH_TO_LOCAL: &str = "hadoop.security.auth_to_local";
 
-/// The authentication of callers of the web server.
+/// How the web server authenticates callers.
 pub(super) const HTTP_AUTHENTICATION: &str = "hadoop.http.authentication.type";
 pub(super) const HTTP_PRINCIPAL: &str = "hadoop.http.authentication.kerberos.principal";
 pub(super) const HTTP_KEYTAB: &str = "hadoop.http.authentication.kerberos.keytab";

@@ -17,7 +17,7 @@ pub fn credentials(conf: &Configuration) -> Credentials {
     Credentials::from_conf(conf)
 }
 
-/// As [`credentials`], with a login that proves the identity of this process.
+/// Returns `credentials` with this process's Kerberos login added, if it has one.
 pub fn introduced(
     conf: &Configuration,
     credentials: &Credentials,
@@ -28,7 +28,8 @@ pub fn introduced(
     Ok(credentials.clone().logged_in(KerberosLogin::new(login.clone(), &user)))
 }
 
-/// Returns the credentials of a tool's user: on a secure cluster the tickets of `kinit`.
+/// Returns the credentials of the user who runs a tool. On a secure cluster, these are the tickets
+/// obtained with `kinit`.
 pub fn user_credentials(conf: &Configuration) -> Result<Credentials, SettingsError> {
     let is_secure = Authentication::from_configuration(conf)?.is_secure();
     let login = is_secure.then(Login::from_ticket_cache).transpose();

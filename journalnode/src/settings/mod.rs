@@ -65,11 +65,11 @@ pub struct Settings {
     pub credentials: Credentials,
     /// The identity of this node in a secure cluster.
     pub kerberos: Option<KerberosOptions>,
-    /// Limits of the RPC server. The daemon adds the rules for access.
+    /// The limits of the RPC server. The daemon adds the access rules.
     pub rpc: ServerOptions,
-    /// Options of the journals: their files and caches.
+    /// Options for the journals' files and caches.
     pub journals: JournalOptions,
-    /// The time limit for a peer that sends a segment.
+    /// The timeout for downloading a segment from a peer.
     pub transfer_timeout: Duration,
     /// The bandwidth limit for serving a segment, in bytes per second; `None` for no limit.
     pub transfer_bandwidth: Option<u64>,
@@ -90,8 +90,8 @@ impl Settings {
         let edits_dirs_by_nameservice = suffixed_edits_dirs(conf)?;
         let edits_dir = PathBuf::from(conf.required(keys::EDITS_DIR)?);
         let index = index_options(conf, &edits_dir, &edits_dirs_by_nameservice)?;
-        // These options are only validated here, because this struct is released and cannot gain a
-        // field.
+        // These options are validated but not stored, because adding a field to this public struct
+        // would be a breaking change.
         restart_options(conf)?;
         Ok(Self {
             edits_dir,
@@ -181,7 +181,7 @@ fn tail_period(conf: &Configuration) -> Duration {
     conf.duration_or(keys::TAIL_PERIOD, TimeUnit::Seconds, TAIL_PERIOD).unwrap_or(TAIL_PERIOD)
 }
 
-/// Returns a bandwidth limit in bytes per second. 0 and less mean no limit.
+/// Returns a bandwidth limit in bytes per second. A value of 0 or less means no limit.
 fn bandwidth(conf: &Configuration, key: &str, default: i64) -> Result<Option<u64>, ConfError> {
     let bytes_per_second = conf.long_bytes_or(key, default)?;
     Ok(u64::try_from(bytes_per_second).ok().filter(|rate| *rate > 0))
@@ -203,7 +203,7 @@ pub enum SettingsError {
         /// The reason and the remedy.
         reason: &'static str,
     },
-    /// An address to listen on that does not resolve.
+    /// A listen address that cannot be resolved.
     #[error("{key}: {host} does not resolve: {source}; correct it, or add it to DNS or /etc/hosts")]
     Resolve {
         /// The key.
@@ -235,7 +235,7 @@ pub enum SettingsError {
 }
 
 impl SettingsError {
-    /// Returns the key that is to be corrected, or the one that makes the missing value necessary.
+    /// Returns the key to correct or, for a missing value, the key that makes the value required.
     pub fn key(&self) -> Option<&str> {
         match self {
             Self::Conf(error) => error.key(),

@@ -18,7 +18,7 @@ pub struct WebOptions {
     pub https: Option<HttpsOptions>,
 }
 
-/// The port with TLS.
+/// The options of the HTTPS port.
 #[derive(Clone, Debug)]
 pub struct HttpsOptions {
     /// The address of the port.
@@ -74,11 +74,11 @@ fn resolve(address: &HostPort, key: &'static str) -> Result<SocketAddr, Settings
 /// The default handler count. Hadoop also uses it if the configured value is 0 or less.
 const DEFAULT_HANDLERS: i32 = 5;
 
-/// Java counts a connection as idle after twice the client's limit.
+/// Hadoop's server considers a connection idle after twice the client's idle timeout.
 const IDLE_FACTOR: u32 = 2;
 
-/// Returns the limits of the RPC server. Handlers are not threads here: their number only sizes the
-/// queue of calls, as in Java.
+/// Returns the limits of the RPC server. This server has no handler threads, so the handler count
+/// only sizes the call queue, which it also does in Hadoop.
 pub(super) fn rpc_options(conf: &Configuration) -> Result<ServerOptions, ConfError> {
     let defaults = ServerOptions::default();
     let handlers = match conf.int_or(keys::HANDLER_COUNT, DEFAULT_HANDLERS)? {
@@ -167,7 +167,7 @@ pub fn inspect_host_port(conf: &Configuration) -> Result<HostPort, SettingsError
     })
 }
 
-/// Returns all three files, or none.
+/// Returns the TLS files. Either all three or none must be configured.
 pub fn inspect_tls(conf: &Configuration) -> Result<Option<TlsFiles>, SettingsError> {
     let certificate = conf.trimmed(keys::INSPECT_TLS_CERTIFICATE)?;
     let key = conf.trimmed(keys::INSPECT_TLS_KEY)?;

@@ -99,7 +99,7 @@ const SLOW_PASS_THRESHOLD: Duration = Duration::from_secs(15);
 /// The maximum delay before a retry. Each retry lists the archive again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The longest time between two passes.
+/// The maximum interval between passes.
 const LONGEST_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The number of archived segments that one pass rechecks. The service checks only a few, so that
@@ -110,10 +110,10 @@ const CHECKED_ONCE: usize = 200;
 /// Hadoop allows 65,536 snapshots per directory, but becomes slow well below that number.
 const MAX_SNAPSHOTS: u32 = 10_000;
 
-/// The time after which a snapshot that has failed is tried again.
+/// The delay before a failed snapshot is retried.
 const SNAPSHOT_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Archives until it is interrupted.
+/// Runs the archiver until the process is interrupted.
 pub fn run(options: &Options) -> ToolExit {
     let ended = block_on(async {
         let mut terminate = signal(SignalKind::terminate())?;
@@ -191,7 +191,7 @@ impl Options {
         Ok(Some(policy).filter(|policy| !policy.directories.is_empty()))
     }
 
-    /// Never returns.
+    /// Runs archive passes in a loop. Never returns.
     async fn keep_copying(
         &self,
         archiver: &mut Archiver,
@@ -271,7 +271,7 @@ struct SnapshotStatus {
     failure: Option<String>,
 }
 
-/// Never returns if there is a policy.
+/// Takes snapshots according to `policy`, forever. Returns immediately if there is no policy.
 async fn keep_taking_snapshots(
     policy: Option<SnapshotPolicy>,
     cluster: &Cluster,
@@ -336,8 +336,8 @@ async fn verify(store: &Store) -> Result<ToolExit> {
     Ok(exit)
 }
 
-/// Uses the same metric name as the controllers, so that the same alert also works with the Java
-/// daemons.
+/// Writes the metrics file. The metric has the same name as in the controllers, so that the same
+/// alert also works with the Java daemons.
 fn write_metrics(
     file: &Path,
     nameservice: &str,
@@ -371,7 +371,7 @@ fn keep_time(conf: &Configuration, text: &str) -> Result<Duration> {
     let mut conf = conf.clone();
     conf.set(NAME, text, "the command line");
     let keep = conf.duration(NAME, TimeUnit::Days)?;
-    // Backups that are deleted because of a mistaken unit cannot be recovered.
+    // A mistyped unit would delete backups irrecoverably.
     ensure!(
         keep >= Duration::from_secs(3600),
         "{NAME} {text} is less than an hour (m means minutes); give a number of days, such as \

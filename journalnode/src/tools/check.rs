@@ -1,4 +1,4 @@
-//! `journalnode check`: whether a JournalNode would start here, and what to do if not.
+//! `journalnode check`: checks whether a JournalNode can start on this host, and suggests fixes.
 
 mod restarts;
 
@@ -81,7 +81,7 @@ async fn examine(conf: &Configuration) -> Vec<Finding> {
         findings.extend(check_security(&checked, settings).await);
         findings.extend(peers(conf));
     }
-    // Last, when all keys were read.
+    // The site files are checked last, after all keys have been read.
     [site_files::check(conf), findings].concat()
 }
 
@@ -164,7 +164,7 @@ fn read_settings(conf: &Configuration) -> Checked {
         let is_missing = matches!(error, SettingsError::Missing { .. });
         let error = StartError::from(error);
         checked.findings.push(bad(AREA, &checked.conf, &error));
-        // The contents of keystores do not matter without HTTPS.
+        // Keystore contents are irrelevant if HTTPS is disabled.
         let key = error.key(&checked.conf).map(|key| match key.starts_with("ssl.") {
             true => HTTP_POLICY.to_owned(),
             false => key,
@@ -185,8 +185,8 @@ fn bad(area: &'static str, conf: &Configuration, error: &StartError) -> Finding 
     }
 }
 
-/// Logs in, reads certificates and access rules, in the order of the daemon. Then checks the permission
-/// to roll the edit log.
+/// Logs in and reads the certificates and access rules, in the same order as the daemon. Then
+/// checks the permission to roll the edit log.
 async fn check_security(checked: &Checked, settings: &Settings) -> Vec<Finding> {
     let (conf, mut findings) = (&checked.conf, Vec::new());
     if checked.is_wrong(PRINCIPAL) || checked.is_wrong(KEYTAB) {

@@ -3,8 +3,8 @@
 
 use std::ffi::OsString;
 
-/// Words that ask for the daemon, Hadoop's main class, and the start options of HDFS daemons. An
-/// unset shell variable in quotes is an empty argument.
+/// Arguments that select the daemon, Hadoop's main class, and the startup options of HDFS daemons.
+/// The empty string is included because a quoted, unset shell variable expands to it.
 const EXACT: [&str; 11] = [
     "start",
     "run",

@@ -1,4 +1,4 @@
-//! `journalnode dump`: the operations of one edits file.
+//! `journalnode dump`: lists the operations in one edits file.
 
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -134,18 +134,18 @@ impl<W: Write> Dump<'_, W> {
     }
 }
 
-/// Returns Hadoop's name of an opcode, or its number.
+/// Returns Hadoop's name for an opcode, or the number if the opcode is unknown.
 fn name(opcode: u8) -> String {
     opcode_name(opcode).map_or_else(|| format!("opcode {opcode}"), str::to_owned)
 }
 
-/// Returns the text line of an operation; `None` for other records.
+/// Formats an operation as a line of text. Returns `None` for other records.
 fn op_text(record: &Record) -> Option<String> {
     let Record::Op { offset, len_bytes, opcode, txid } = record else { return None };
     Some(format!("{txid:>19} {offset:>12} {len_bytes:>9}  ok        {}", name(*opcode)))
 }
 
-/// Returns the text line of a damaged range.
+/// Formats a damaged range as a line of text.
 fn damage_text(
     offset: u64,
     reason: &Damage,
@@ -158,7 +158,7 @@ fn damage_text(
     format!("no operation at byte {offset}, {after}: {reason}; {next}")
 }
 
-/// Returns the JSON line of a record.
+/// Formats a record as a line of JSON.
 fn json(record: &Record) -> Value {
     match record {
         Record::Op { offset, len_bytes, opcode, txid } => json!({

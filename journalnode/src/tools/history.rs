@@ -66,7 +66,7 @@ impl Options {
 
 const HEAD: [&str; 6] = ["TIME", "WHAT", "EPOCH", "TXIDS", "PEER", "NOTE"];
 
-/// Events as a table, the newest last.
+/// Formats events as a table, oldest first.
 fn render(events: &[HistoryEvent], style: OutputStyle) -> String {
     table::render(0, HEAD, &events.iter().map(row).collect::<Vec<_>>(), style)
 }

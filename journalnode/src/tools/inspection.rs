@@ -1,4 +1,4 @@
-//! Shared code of the tools that use a node's inspection service.
+//! Code shared by the tools that use a node's inspection service.
 
 use std::ffi::OsString;
 
@@ -37,7 +37,7 @@ impl NodeArguments {
             if conf.trimmed(INSPECT_ADDRESS)?.as_deref() == Some("off") {
                 bail!("{INSPECT_ADDRESS} = off: turn it on, or name a node with --node HOST:PORT");
             }
-            // A server that listens on all addresses also listens on this one.
+            // A server that listens on the wildcard address is also reachable over loopback.
             let host = if own.is_wildcard() { "127.0.0.1".to_owned() } else { own.host };
             return Ok(HostPort { host, ..own });
         };

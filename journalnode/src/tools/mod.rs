@@ -98,7 +98,7 @@ enum Tool {
     Documents(Documents),
 }
 
-/// The arguments that make the binary a tool instead of the daemon.
+/// The arguments that make the binary run a tool instead of the daemon.
 const NAMES: [&str; 13] = [
     "verify",
     "check",
@@ -234,7 +234,7 @@ fn load_conf(arguments: &[String], tool: &str) -> anyhow::Result<Configuration> 
     Ok(conf)
 }
 
-/// Reports the error that ended a tool, with its causes.
+/// Reports a tool's fatal error, with its causes.
 fn failed(error: anyhow::Error) -> ToolExit {
     ToolExit::failed("journalnode", format_args!("{error:#}"))
 }

@@ -1,4 +1,4 @@
-//! `journalnode ok-to-stop`: whether every quorum survives without one JournalNode.
+//! `journalnode ok-to-stop`: checks whether every quorum survives the loss of one JournalNode.
 
 use std::io::{self, Write};
 use std::net::IpAddr;
@@ -51,7 +51,7 @@ pub(super) struct OkToStopOptions {
     generic: Vec<String>,
 }
 
-/// A journal that the node keeps.
+/// A journal that the node stores.
 struct KeptJournal {
     probe: QuorumProbe,
     namenodes: NameNodes,
@@ -116,11 +116,11 @@ async fn journals_of(conf: &Configuration, node: Option<&str>) -> anyhow::Result
     Ok(kept)
 }
 
-/// The node that the command line names.
+/// The node specified on the command line.
 struct WantedNode {
     /// The name and its addresses; `None` for this host.
     host: Option<(String, Vec<IpAddr>)>,
-    /// `None` if any port will do.
+    /// `None` matches any port.
     port: Option<u16>,
 }
 
@@ -182,7 +182,7 @@ impl JournalVerdict<'_> {
         self.remaining() >= self.quorum.majority()
     }
 
-    /// Describes the other nodes that do not count.
+    /// Describes the other nodes that do not count towards the majority.
     fn problems(&self) -> Vec<String> {
         let others =
             self.quorum.members.iter().filter(|member| member.address != self.journal.node);

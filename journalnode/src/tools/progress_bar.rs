@@ -14,12 +14,12 @@ const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 /// The rate and the remaining time are not shown until this much time has passed.
 const ESTIMATE_DELAY: Duration = Duration::from_secs(1);
 
-/// A narrower bar is not drawn.
+/// The minimum width of the bar. If there is less room, the bar is omitted.
 const MIN_BAR_WIDTH: usize = 10;
 
 const MAX_BAR_WIDTH: usize = 40;
 
-/// The assumed width of a terminal that does not report it.
+/// The width assumed for a terminal that does not report its size.
 const USUAL_WIDTH: usize = 80;
 
 /// A progress line for a long operation. It is shown on standard error, if that is a terminal,
@@ -61,7 +61,7 @@ impl Progress {
         });
     }
 
-    /// Shows the progress that a node reports of its scrub.
+    /// Shows the scrub progress that a node has reported.
     pub(crate) fn scrubbed(&self, progress: &ScrubProgress) {
         let ScrubProgress { segments: done, segments_to_check: of, bytes } = *progress;
         self.draw(|| {
@@ -100,7 +100,7 @@ impl Work {
     /// Returns one line for a terminal of this width, omitting the parts that do not fit.
     fn line(&self, elapsed: Duration, width: usize) -> String {
         let done = self.done.min(self.of);
-        // Without any work the bar is full.
+        // If there is no work to do, the bar is full.
         let share = |whole: usize| (whole as u64 * done).checked_div(self.of);
         let share = |whole: usize| share(whole).map_or(whole, |share| share as usize);
         let is_known = elapsed >= ESTIMATE_DELAY;

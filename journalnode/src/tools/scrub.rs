@@ -72,7 +72,7 @@ impl Options {
                     self.report(&finding)?;
                 }
                 Some(Event::Summary(summary)) => return Ok(summary),
-                // A verdict of a newer version.
+                // The node runs a newer version and sent a verdict that this tool does not know.
                 None => {}
             }
         }
@@ -91,7 +91,7 @@ fn print(line: &str) -> io::Result<()> {
     out.flush()
 }
 
-/// Returns the verdict as a word that scripts can rely on.
+/// Returns the verdict's stable name, for use in scripts.
 fn verdict_name(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Damaged => "damaged",

@@ -102,7 +102,7 @@ fn skipped(wanted: TxId, found: TxId) -> Option<String> {
     })
 }
 
-/// Returns the JSON line of a transaction.
+/// Formats a transaction as a line of JSON.
 fn json(transaction: &Transaction) -> Value {
     let Transaction { txid, opcode, length_bytes, checksum, segment, .. } = transaction;
     let name = u8::try_from(*opcode).ok().and_then(opcode_name);
@@ -128,7 +128,7 @@ impl<W: Write> Lines<W> {
         Self { out, left: count }
     }
 
-    /// Prints the transactions; breaks when there are enough.
+    /// Prints the transactions, and breaks once the requested number has been printed.
     fn print(&mut self, transactions: &[Transaction]) -> io::Result<ControlFlow<()>> {
         for transaction in transactions {
             if self.left == Some(0) {
@@ -182,7 +182,7 @@ const PAUSE_FACTOR: u32 = 9;
 struct QuorumTail {
     reader: QuorumReader,
     describer: TransactionDescriber,
-    /// The last error, to avoid repeating it.
+    /// The last error that was printed, so that it is not printed again.
     notice: String,
 }
 
@@ -193,7 +193,7 @@ impl QuorumTail {
         let options = QuorumOptions {
             identity: Identity::of_user(conf, PRINCIPAL)?,
             name_service_id: quorum.nameservice.clone(),
-            // The next query is the retry.
+            // Connections need no retries, because the next poll tries again.
             connect_retries: 0,
             credentials: user_credentials(conf)?,
             ..QuorumOptions::from_configuration(conf)?
@@ -207,7 +207,8 @@ impl QuorumTail {
         Ok(Self { reader, describer: TransactionDescriber::default(), notice: String::new() })
     }
 
-    /// Follows until there are enough lines. Waits if the quorum is lost later.
+    /// Follows the journal until the requested number of lines has been printed. If the quorum is
+    /// lost along the way, waits for it to return.
     async fn follow(
         mut self,
         since: Option<TxId>,

@@ -11,7 +11,8 @@ use crate::settings::SaslLogin;
 const NN1: &str = "10.0.0.1";
 const NN2: &str = "10.0.0.2";
 
-/// Returns the configuration in the files of a real cluster, which have comments, plus these pairs.
+/// Returns the configuration from a real cluster's site files, which contain comments, with these
+/// pairs added.
 fn conf(pairs: &[(&str, &str)]) -> Configuration {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/settings/testdata/user");
     let config = ["--config".to_owned(), folder.display().to_string()];
@@ -123,7 +124,7 @@ fn fc_050_disabled_automatic_failover_exits_with_5_and_is_set_per_nameservice() 
         5
     );
     settings(&[(enabled, "false"), ("dfs.ha.automatic-failover.enabled.nsd1907", "true")]);
-    // It is checked before everything that only ZooKeeper needs.
+    // This key is checked before any ZooKeeper setting.
     assert_eq!(
         failure(NN1, &[(enabled, "false"), ("ha.zookeeper.acl", "nonsense")]).exit_code(),
         5
@@ -395,7 +396,7 @@ fn every_address_of_a_namenode_is_known() {
     assert_eq!(peer.addresses, known.map(address));
 }
 
-/// Hadoop 2 had other defaults.
+/// Hadoop 2 had different defaults.
 #[test]
 fn hadoop_2_defaults_are_tried_too_or_the_missing_setting_is_reported() {
     let mut conf = Configuration::empty(Environment::empty());

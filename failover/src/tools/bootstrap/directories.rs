@@ -12,7 +12,8 @@ use url::Url;
 
 pub(super) const DIRECTORY_KEYS: [&str; 2] = ["dfs.namenode.name.dir", "dfs.namenode.edits.dir"];
 
-/// The folders that a rollback, a finalization or an import leaves. The NameNode handles them.
+/// The directories left behind by a rollback, a finalization or an import. The NameNode handles
+/// them.
 const TRANSITIONS: [&str; 4] =
     ["removed.tmp", "finalized.tmp", "lastcheckpoint.tmp", "previous.checkpoint"];
 
@@ -22,7 +23,8 @@ const TRANSITIONS: [&str; 4] =
 const PREVIOUS: &str = "previous";
 const PREVIOUS_TMP: &str = "previous.tmp";
 
-/// What a storage directory contains. For several directories, the greatest variant counts.
+/// What a storage directory contains. With several directories, the variant that sorts last
+/// applies.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Content {
     Nothing,

@@ -235,7 +235,8 @@ impl Federation<'_> {
     }
 }
 
-/// A journal counts as unformatted only if a majority says so: a minority may have new disks.
+/// Combines the JournalNodes' responses. A journal counts as unformatted only if a majority reports
+/// that, because a minority may have had their disks replaced.
 fn journal_of_quorum(responses: &[Result<Option<String>, String>]) -> OtherJournal {
     if let Some(id) = responses.iter().flatten().flatten().next() {
         return OtherJournal::Formatted(id.clone());

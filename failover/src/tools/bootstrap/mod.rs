@@ -89,7 +89,7 @@ fn parse_cluster_id(text: &str) -> Result<String, &'static str> {
     Ok(text.to_owned())
 }
 
-/// `generic` are Hadoop's options on the command line.
+/// Bootstraps the local NameNode. `generic` holds Hadoop's generic options from the command line.
 pub(super) async fn run(
     context: &Context,
     options: &BootstrapOptions,
@@ -199,7 +199,7 @@ fn was_interrupted(directories: &Directories) -> Result<Option<bool>> {
     }
 }
 
-/// The command `hdfs namenode`.
+/// The `hdfs namenode` command.
 struct Hadoop<'a> {
     program: &'a PathBuf,
     settings: &'a ControllerSettings,

@@ -10,11 +10,11 @@ pub(super) enum FormatLock {
     Ours,
     /// Held by the NameNode with this ID.
     Held(String),
-    /// A format is complete, or a NameNode was active.
+    /// Formatting is complete, or a NameNode has been active.
     Spent,
 }
 
-/// The state of the journal. Across several JournalNodes, the greatest variant counts.
+/// The state of the journal. With several JournalNodes, the variant that sorts last applies.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Journals {
     Unformatted,
@@ -41,7 +41,7 @@ pub(super) enum Step {
     Lock,
     Format,
     CopyFrom(String),
-    /// Wait and decide again. The text says what is awaited.
+    /// Wait and decide again. The string describes the awaited condition.
     Wait(String),
 }
 
@@ -69,13 +69,13 @@ pub(super) fn next_step(facts: Facts) -> Step {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Servers {
     Unreachable,
-    /// A NameNode runs, and has this cluster ID.
+    /// A NameNode is running with this cluster ID.
     NameNode(String),
     /// A Router forwards requests to NameNodes that may belong to any cluster.
     Routers,
 }
 
-/// The state of the journal that the site files give to another nameservice.
+/// The state of the journal that is configured for another nameservice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum OtherJournal {
     /// The site files name no journal for that nameservice, or only the local NameNode's journal.
@@ -112,7 +112,8 @@ pub(super) struct OtherNameservice {
 }
 
 impl OtherNameservice {
-    /// `dfs.nameservices` alone is no evidence, because it also lists remote clusters for clients.
+    /// Whether the nameservice belongs to this cluster. `dfs.nameservices` alone does not prove
+    /// that, because it also lists remote clusters for clients.
     fn is_in_cluster(&self) -> bool {
         self.is_declared_internal
             || matches!(self.znodes, OtherZnodes::New | OtherZnodes::Formatted)
@@ -150,7 +151,8 @@ impl OtherNameservice {
             _ if !self.is_ha && self.is_in_cluster() => {
                 Some("its NameNode does not respond".to_owned())
             }
-            // Without common znodes, the nameservice whose name sorts first chooses the cluster ID.
+            // If the nameservices share no znodes, the one whose name sorts first chooses the
+            // cluster ID.
             (_, OtherZnodes::Inaccessible) if self.name.as_str() < local_nameservice => {
                 Some("its znodes are not accessible, so it must be formatted first".to_owned())
             }
@@ -187,7 +189,7 @@ pub(super) enum ClusterIdStep {
     Format(Option<String>),
     /// Store this cluster ID in ZooKeeper, and decide again. `None` stands for a random ID.
     Propose(Option<String>),
-    /// Wait and decide again. The text says what is awaited.
+    /// Wait and decide again. The string describes the awaited condition.
     Wait(String),
     /// Fail with this error message.
     Refuse(String),
@@ -250,7 +252,7 @@ fn adopt(existing: &BTreeMap<&str, &str>, requested: Option<&str>) -> ClusterIdS
     }
 }
 
-/// Decides between nameservices that are all new: the oldest proposal wins.
+/// Chooses the cluster ID when all nameservices are new: the oldest proposal wins.
 fn agree(facts: &FederationFacts) -> ClusterIdStep {
     let has_proposed = facts.proposals.iter().any(|one| one.nameservice == facts.local_nameservice);
     match (facts.proposals.iter().min(), &facts.requested) {
@@ -271,7 +273,8 @@ fn agree(facts: &FederationFacts) -> ClusterIdStep {
 mod tests {
     use super::*;
 
-    /// Builds a nameservice from its name and the words that distinguish it from a new HA nameservice.
+    /// Builds a nameservice from its name and keywords that describe how it differs from a new HA
+    /// nameservice.
     fn other(text: &str) -> OtherNameservice {
         let words: Vec<_> = text.split_whitespace().collect();
         let has = |word| words.contains(&word);
@@ -301,7 +304,7 @@ mod tests {
         }
     }
 
-    /// Returns the step of ns2. `proposals` are `NAMESERVICE=ID`, from the oldest to the newest.
+    /// Returns the next step for ns2. `proposals` lists `NAMESERVICE=ID` pairs, oldest first.
     fn step(others: &str, proposals: &str, requested: Option<&str>) -> String {
         let proposals = proposals.split_whitespace().zip(0..).map(|(text, czxid)| {
             let (nameservice, id) = text.split_once('=').unwrap();

@@ -17,8 +17,8 @@ use crate::coordination::{LockError, LockSession};
 use crate::namenode::{CallOptions, NameNode, rpc_target};
 use crate::settings::ControllerSettings;
 
-/// The data of the format lock after the format is complete. Until then, the data is the holder's
-/// ID.
+/// The content of the format lock once formatting is complete. Until then, the lock contains the
+/// holder's ID.
 const SPENT: &[u8] = b"";
 
 /// A change to the format lock.

@@ -90,7 +90,7 @@ pub(crate) fn recommended_settings(version: &str) -> Option<Vec<(&'static str, S
     ClientGeneration::of_version(version).map(ClientGeneration::recommended_settings)
 }
 
-/// The values in the site files that decide how long a client waits.
+/// The settings in the site files that determine how long a client waits.
 #[derive(Debug)]
 struct ClientTimeouts {
     /// `None` if the site files do not set the key, whose default depends on the release.
@@ -117,7 +117,8 @@ impl ClientTimeouts {
         })
     }
 
-    /// Returns the time after which a call without a response fails, or `None` if only TCP ends it.
+    /// Returns the time after which a call without a response fails, or `None` if only a TCP
+    /// timeout applies.
     fn call_timeout_ms(&self, generation: ClientGeneration) -> Option<u64> {
         let rpc_timeout_ms = match generation {
             ClientGeneration::PingOnly => 0,
@@ -225,13 +226,15 @@ fn findings(
             return Finding::good(AREA, subject, found);
         }
         let finding = Finding::doubtful(AREA, subject, found, remedy(generation));
-        // A NameNode's site files should not have the settings, and the clients' are not visible here.
+        // These settings do not belong in a NameNode's site files, and the clients' site files
+        // cannot be read from a NameNode host.
         if is_namenode_host { finding.at_most(Verdict::Unknown) } else { finding }
     });
     rows.chain(check_journal_recovery(conf, &timeouts).filter(|_| is_namenode_host)).collect()
 }
 
-/// Returns each generation among the versions with its name, or all generations if none is known.
+/// Returns the generations that these versions belong to, with their names. If no version is
+/// recognized, returns all generations.
 fn generations(versions: &[String]) -> Vec<(ClientGeneration, String)> {
     let named = |version: &String| {
         Some((ClientGeneration::of_version(version)?, format!("Hadoop {version}")))

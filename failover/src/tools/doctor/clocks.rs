@@ -86,7 +86,7 @@ pub(super) fn check(clocks: &[Clock]) -> Vec<Finding> {
     clocks.iter().map(row).collect()
 }
 
-/// Returns an HTTP date in seconds since 1970.
+/// Converts an HTTP date to seconds since the Unix epoch.
 fn seconds(date: &str) -> Option<i64> {
     let date = httpdate::parse_http_date(date.trim()).ok()?;
     i64::try_from(date.duration_since(UNIX_EPOCH).ok()?.as_secs()).ok()

@@ -115,7 +115,7 @@ fn zookeeper(settings: &NameserviceSettings) -> Vec<Finding> {
     findings
 }
 
-/// Returns the sorted servers and the path that identify the lock, and their text for messages.
+/// Returns the sorted servers and the path that identify the lock, and a description for messages.
 fn lock_location(settings: &ZooKeeperSettings) -> (Vec<&str>, String) {
     let (servers, chroot) =
         settings.quorum.split_once('/').unwrap_or((settings.quorum.as_str(), ""));
@@ -125,7 +125,7 @@ fn lock_location(settings: &ZooKeeperSettings) -> (Vec<&str>, String) {
     (all, format!("{} below {}", settings.parent, settings.quorum))
 }
 
-/// Resolves the name of every host of a nameservice on this host.
+/// Checks that this host can resolve every host name in a nameservice.
 pub(super) async fn check_names(context: &Context, settings: &NameserviceSettings) -> Vec<Finding> {
     let mut hosts = Hosts::default();
     for namenode in settings.good_namenodes() {

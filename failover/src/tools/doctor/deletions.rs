@@ -22,7 +22,8 @@ struct Protections {
     has_protected_directories: bool,
 }
 
-/// Returns nothing unless a NameNode serves clients.
+/// Checks the protections against deletion. Returns no finding unless a NameNode is serving
+/// clients.
 pub(super) async fn check(
     conf: &Configuration,
     info: &NameserviceInfo,
@@ -44,7 +45,7 @@ async fn check_namenode(
             Ok(found) => found,
             Err(error) => return Finding::unknown(AREA, nameservice, reason(&error)),
         };
-    // If the NameNode has no trash, the client's own setting applies.
+    // If the trash is disabled on the NameNode, the client's own setting applies.
     let has_client_trash = conf.float("fs.trash.interval").is_ok_and(|minutes| minutes > 0.0);
     let protected = conf.strings("fs.protected.directories").unwrap_or_default();
     let protections = Protections {

@@ -141,7 +141,7 @@ async fn check_port(context: &Context, key: &'static str, address: &HostPort) ->
     if owner == Some(Kind::Javas) { found.at_most(Verdict::Doubtful) } else { found }
 }
 
-/// Checks the controller's Kerberos login. The controller may run as another user than this tool.
+/// Checks the controller's Kerberos login. The controller and this tool may run as different users.
 async fn check_login(context: &Context, options: KerberosOptions) -> Finding {
     const AREA: &str = "security";
     let keytab = options.keytab.display().to_string();

@@ -7,7 +7,7 @@ const AREA: &str = "NameNodes";
 /// A standby needs about two seconds to replay this many transactions.
 const MAX_LAG_TXNS: u64 = 200_000;
 
-/// Reports the NameNodes that run but cannot serve.
+/// Reports NameNodes that are running but cannot serve clients.
 pub(super) fn check_service(info: &NameserviceInfo) -> impl Iterator<Item = Finding> {
     info.namenodes.iter().filter_map(|node| {
         let subject = format!("{}/{}", info.name, node.id);

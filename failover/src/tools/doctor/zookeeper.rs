@@ -61,7 +61,7 @@ pub(super) fn check_ensemble(
 /// The data directory of a server, if reported.
 pub(super) type DataDir = (HostPort, Option<String>);
 
-/// Queries the data directories of the servers that answer.
+/// Queries the data directories of the servers that respond.
 pub(super) async fn data_dirs(
     settings: &NameserviceSettings,
     view: &NameserviceSnapshot,
@@ -73,7 +73,7 @@ pub(super) async fn data_dirs(
     join_all(up.map(|member| dir(&member.address))).await
 }
 
-/// Checks that no data is below /tmp, where a reboot or a cleanup deletes it.
+/// Checks that no data is stored under `/tmp`, where a reboot or a cleanup job would delete it.
 pub(super) fn check_data_dirs(dirs: &[DataDir]) -> Vec<Finding> {
     let row = |(address, dir): &DataDir| {
         let subject = format!("dataDir of {address}");

@@ -31,10 +31,11 @@ const MAX_BODY_BYTES: usize = 1024 * 1024 * 1024;
 /// The maximum number of descriptors in one message: one per listening socket.
 const MAX_DESCRIPTORS: usize = 4;
 
-/// Length of the message and length of its attachment.
+/// The size of the header, which holds the lengths of the message and its attachment.
 const HEAD_BYTES: usize = 8;
 
-/// The channel between the two processes: messages, bytes and descriptors, in order. Blocking.
+/// A blocking channel that carries messages, bytes and descriptors between the two processes, in
+/// order.
 #[derive(Debug)]
 pub(super) struct Channel(UnixStream);
 
@@ -60,7 +61,7 @@ impl Channel {
         self.send(message, &[], &[], limit)
     }
 
-    /// Sends a message. Fails if the peer reads nothing for this long.
+    /// Sends a message. Fails if the peer reads nothing within the timeout.
     pub(super) fn send(
         &self,
         message: &Message,
@@ -78,8 +79,8 @@ impl Channel {
         if !descriptors.is_empty() && !control.push(SendAncillaryMessage::ScmRights(descriptors)) {
             return Err(io::Error::other("too many descriptors for one message"));
         }
-        // The descriptors travel with the first byte; the rest follows if the kernel took only a
-        // part.
+        // The descriptors are sent with the first byte. After a partial write, the remaining bytes
+        // are sent separately.
         let sent = sendmsg(&self.0, &[IoSlice::new(&head)], &mut control, SendFlags::NOSIGNAL)?;
         (&self.0).write_all(&head[sent..])?;
         (&self.0).write_all(&text)?;
@@ -149,8 +150,8 @@ pub(super) enum Message {
         /// field.
         #[serde(default)]
         https: Option<SocketAddr>,
-        /// Whether the old process hands over connections with protected packets. The first
-        /// versions did not.
+        /// Whether the old process hands over connections with protected packets. Early releases
+        /// did not.
         #[serde(default)]
         protected: bool,
     },
@@ -160,9 +161,9 @@ pub(super) enum Message {
     ReadyForProtected,
     /// New to old: the new process is exiting for this reason.
     Refused(String),
-    /// Old to new, with the lock.
+    /// Old to new: a journal, sent with its lock.
     Journal(WireJournal),
-    /// Old to new, with the socket and the bytes already read from it.
+    /// Old to new: a connection, sent with its socket and the bytes already read from it.
     Connection(WireConnection),
     /// Old to new: everything was sent.
     End,
@@ -177,7 +178,7 @@ impl Message {
     pub(super) const VERSION: u32 = 1;
 }
 
-/// A connection without its socket and the bytes already read from it.
+/// The state of a connection, excluding its socket and the bytes already read from it.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct WireConnection {
     greeted: bool,
@@ -198,7 +199,7 @@ struct WireProtection {
 }
 
 impl fmt::Debug for WireProtection {
-    /// Leaves out the keys.
+    /// Omits the keys.
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str("WireProtection")
     }

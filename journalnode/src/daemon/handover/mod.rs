@@ -56,17 +56,17 @@ pub enum HandOverError {
         /// The error reported by the system.
         source: io::Error,
     },
-    /// The new process exited or did not answer. Its own messages are in the log before this one.
+    /// The new process exited or did not respond. Its own log messages precede this error.
     #[error("the new process did not {step} within {limit:?}: {source}")]
     Silent {
         /// The expected step.
         step: &'static str,
         /// The time limit.
         limit: Duration,
-        /// The error of the channel.
+        /// The channel error.
         source: io::Error,
     },
-    /// The new process refused.
+    /// The new process refused the hand-over.
     #[error("the new process refused: {0}")]
     Refused(String),
     /// An unknown message from the other process.
@@ -89,7 +89,7 @@ pub enum HandOverError {
     /// The channel between the two processes failed.
     #[error("the channel between the processes failed: {0}")]
     Channel(#[from] io::Error),
-    /// A signal to stop arrived during the hand-over.
+    /// A stop signal arrived during the hand-over.
     #[error("stopped by a signal")]
     Stopped,
 }

@@ -13,10 +13,10 @@ use super::channel::{Channel, Message, ReceivedMessage};
 use super::{Addresses, HandOverError, PREDECESSOR, Sockets};
 use crate::node::JournalNode;
 
-/// Time limit for a message from the old process, whose own limits are shorter.
+/// The timeout for a message from the old process. The old process's own timeouts are shorter.
 const MESSAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The process that this one takes over from, before its first message.
+/// The previous process, before its first message has been received.
 #[derive(Debug)]
 pub struct Predecessor(Channel);
 
@@ -24,7 +24,7 @@ pub struct Predecessor(Channel);
 #[derive(Debug)]
 pub(crate) struct GreetedPredecessor {
     channel: Channel,
-    /// Whether it hands over connections with protected packets.
+    /// Whether the previous process hands over connections with protected packets.
     passes_protected: bool,
 }
 
@@ -98,7 +98,8 @@ impl GreetedPredecessor {
         for journal in node.loaded() {
             journal.take_ownership().await;
         }
-        // Not earlier: reading or closing a connection affects both processes.
+        // This must not happen earlier, because reading or closing a connection affects both
+        // processes.
         for (connection, protection) in connections {
             let resumed = match protection {
                 Some(protection) => server.resume_protected(connection, protection),

@@ -14,7 +14,7 @@ use crate::http::HttpListener;
 use crate::inspect::{InspectAddress, InspectError, InspectServer};
 use crate::tls::ServerTls;
 
-/// A server whose listening socket can go to another process.
+/// A server whose listening socket can be passed to another process.
 pub(crate) trait Listener: Sized {
     type Options;
     type Error;
@@ -25,7 +25,7 @@ pub(crate) trait Listener: Sized {
     /// Returns a duplicate of the listening socket's descriptor.
     fn pack(&self) -> io::Result<OwnedFd>;
 
-    /// Uses the socket that another process has packed.
+    /// Creates the server from a socket inherited from another process.
     fn unpack(socket: TcpListener, options: Self::Options) -> Result<Self, Self::Error>;
 }
 

@@ -14,7 +14,7 @@ use super::channel::{Channel, Message, ReceivedMessage, WireConnection, WireJour
 use super::{HandOverError, HandOverState, Program};
 use crate::journal::{ExportedJournal, FrozenJournal, Journal};
 
-/// Time limit for the new process to get ready. This process serves meanwhile.
+/// The timeout for the new process to become ready. This process keeps serving in the meantime.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout for calls in flight after the server stops reading new calls. Together with
 /// [`VERIFY_TIMEOUT`], it must stay below the NameNode's timeout of 20 seconds.
@@ -26,14 +26,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// Time limit for the new process to receive and verify everything.
 const VERIFY_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// A connection with the protection of its packets, if any.
+/// A connection and its packet protection state, if any.
 type Connection = (ExportedConnection, Option<CarriedProtection>);
 
 /// The process that has taken over.
 #[derive(Debug)]
 pub(crate) struct Successor {
     child: Child,
-    /// Closed by the kernel when this process exits, which notifies the new one.
+    /// The kernel closes this channel when this process exits, which notifies the new process.
     _channel: Arc<Channel>,
 }
 
@@ -147,7 +147,7 @@ impl Candidate {
         let passed = pass_all(&journals, &mut frozen)?;
         let counts = format!("connections: {}, journals: {}", connections.len(), passed.len());
         if let Err(error) = self.transfer(passed, connections).await {
-            // The new process must be dead before any journal resumes here.
+            // The new process must be dead before this process resumes any journal.
             self.kill().await;
             return Err(error);
         }
@@ -176,7 +176,7 @@ impl Candidate {
         self.with_channel(|channel| channel.send_plain(&Message::Go, VERIFY_TIMEOUT)).await
     }
 
-    /// Waits for an answer. Call this before checking for send errors: a process that exited early
+    /// Waits for a reply. Call this before checking for send errors: a process that exited early
     /// may have sent the reason.
     async fn expect(
         &self,

@@ -54,7 +54,7 @@ pub(super) const SIMPLE: &str = "simple";
 
 pub(super) const KERBEROS: &str = "kerberos";
 
-/// The content of the cookie, in the text format of Java's `AuthToken`.
+/// The content of the cookie, in the text format of Hadoop's `AuthToken`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct AuthToken {
     user: String,
@@ -67,7 +67,8 @@ pub(super) struct AuthToken {
 }
 
 impl AuthToken {
-    /// Returns `None` if the caller has no name, or one that the format cannot contain.
+    /// Issues a token. Returns `None` if the caller has no name, or if the format cannot represent
+    /// the name.
     pub(super) fn issue(caller: &Caller, expires: i64, max_inactive: Option<i64>) -> Option<Self> {
         let (user, principal, kind) = match caller {
             Caller::Anonymous => return None,
@@ -121,14 +122,14 @@ impl AuthToken {
     }
 }
 
-/// Returns the time after `later` from now, in milliseconds since 1970.
+/// Returns the current time plus `later`, in milliseconds since the Unix epoch.
 pub(super) fn millis_in(later: Duration) -> i64 {
     i64::try_from(u128::from(now_ms()) + later.as_millis()).unwrap_or(i64::MAX)
 }
 
 const SIGNATURE: &str = "&s=";
 
-/// Signs cookies like Java's `Signer`. Servers that share the secret accept each other's cookies.
+/// Signs cookies like Hadoop's `Signer`. Servers that share the secret accept each other's cookies.
 #[derive(Debug)]
 pub(super) struct Signer(Key);
 

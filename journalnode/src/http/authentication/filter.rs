@@ -18,16 +18,17 @@ use crate::http::page::{Query, error_page};
 
 const NEGOTIATE: &str = "Negotiate";
 
-/// The scheme that Java's own clients expect for pseudo authentication.
+/// The scheme that Hadoop's clients expect for pseudo authentication.
 const PSEUDO: &str = "PseudoAuth";
 
-/// Java's `AuthenticationFilter`: admits callers with a name or a proof of identity.
+/// The equivalent of Hadoop's `AuthenticationFilter`. It admits callers that give a user name or
+/// prove their identity.
 #[derive(Debug)]
 pub struct Filter {
     options: FilterOptions,
     signer: Signer,
     negotiator: Option<Arc<dyn Negotiator>>,
-    /// Paths that require Kerberos even if a name is enough for the others.
+    /// Paths that require Kerberos even if a user name is enough for other paths.
     guarded: Vec<&'static str>,
     /// Callers admitted to those paths without a ticket while the KDC is unavailable.
     known: Option<Arc<KnownCallers>>,
@@ -37,7 +38,7 @@ pub struct Filter {
 #[derive(Clone, Copy, Debug)]
 pub(in crate::http) struct PeerAddress(pub(in crate::http) IpAddr);
 
-/// An admitted caller, with headers for the answer.
+/// An admitted caller, with headers for the response.
 #[derive(Debug, Default)]
 pub(in crate::http) struct Admission {
     pub(in crate::http) caller: Caller,
@@ -115,7 +116,7 @@ impl Filter {
         Ok(Some(token))
     }
 
-    /// Renews the cookie: with a limit on inactivity, each request gets a new one.
+    /// Renews the cookie. If an inactivity timeout is set, each request gets a new cookie.
     fn renew_cookie(&self, token: AuthToken, kind: Kind, request: &Parts) -> Admission {
         let interval = self.options.max_inactive.filter(|_| !self.options.cookie.is_persistent);
         let renewed = interval.map(|interval| token.clone().renewed(millis_in(interval)));
@@ -164,7 +165,7 @@ impl Filter {
         };
         let token = STANDARD.decode(token.trim()).map_err(|_| Denial::forbid("no token"))?;
         let negotiator = self.negotiator.clone().ok_or(Denial::forbid("no keys"))?;
-        // The replay cache is a file.
+        // Verifying a token may block, because the replay cache is a file.
         let accepted = spawn_blocking(move || negotiator.accept(&token)).await;
         let accepted = accepted.unwrap_or_else(|panic| Err(panic.to_string()));
         let accepted = accepted.map_err(|reason| {

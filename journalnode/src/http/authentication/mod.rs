@@ -40,7 +40,7 @@ pub struct Accepted {
     pub answer: Vec<u8>,
 }
 
-/// The service that clients of a web server ask for.
+/// The service name for which web clients request a ticket.
 const WEB_SERVICE: &str = "HTTP";
 
 /// SPNEGO with the keys of principals `HTTP/host@REALM`.
@@ -51,13 +51,13 @@ pub struct Spnego {
 }
 
 impl Spnego {
-    /// Fails if the keytab has no such key.
+    /// Fails if the keytab has no key for `principal`.
     pub fn new(principal: &str, keytab: &Path, names: AuthToLocal) -> Result<Self, KerberosError> {
         Ok(Self { acceptor: Acceptor::new(principal, keytab, Mech::Spnego)?, names })
     }
 
-    /// Accepts tickets for every `HTTP/` principal with a key in the keytab, whatever name a client
-    /// has for this host. Fails if there is none.
+    /// Accepts tickets for every `HTTP/` principal in the keytab, whichever name a client uses for
+    /// this host. Fails if the keytab has no such principal.
     pub fn with_all_keys(keytab: &Path, names: AuthToLocal) -> Result<Self, KerberosError> {
         Self::of_service(WEB_SERVICE, keytab, names)
     }
@@ -78,7 +78,7 @@ impl Negotiator for Spnego {
         let context = self.acceptor.accept();
         let step = context.step(token).map_err(|error| error.to_string())?;
         if !step.complete {
-            // Kerberos needs only one token, and connections keep no state of a negotiation.
+            // Kerberos needs only one token, so connections keep no negotiation state.
             return Err("the client's first token does not authenticate it".to_owned());
         }
         let principal = context.peer().map_err(|error| error.to_string())?;
@@ -168,7 +168,7 @@ impl KnownCallers {
         let answered = timeout(KDC_TIMEOUT, spawn_blocking(move || kdc.answers())).await;
         let is_away = match answered {
             Ok(Ok(answers)) => !answers,
-            // A failed check proves nothing.
+            // If the check itself panicked or was cancelled, the KDC may still be up.
             Ok(Err(_)) => false,
             Err(_) => true,
         };

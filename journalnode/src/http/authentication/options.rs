@@ -1,4 +1,4 @@
-//! The keys `hadoop.http.authentication.*`.
+//! The `hadoop.http.authentication.*` keys.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use super::cookie::CookieRules;
 
 const PREFIX: &str = "hadoop.http.authentication";
 
-/// Ten hours, as Java's.
+/// Ten hours, as in Hadoop.
 const VALIDITY_SECONDS: i64 = 36_000;
 
 /// The authentication type (`hadoop.http.authentication.type`).
@@ -40,7 +40,7 @@ pub struct FilterOptions {
 }
 
 impl FilterOptions {
-    /// Reads the keys. Returns `None` for a type that only Java can load.
+    /// Reads the keys. Returns `None` for a custom authentication type, which only a JVM can load.
     pub fn from_conf(conf: &Configuration) -> Result<Option<Self>, ConfError> {
         let full = |key: &str| format!("{PREFIX}.{key}");
         let text = |key: &str| -> Result<Option<String>, ConfError> {

@@ -26,10 +26,10 @@ use crate::types::{StorageInfo, TxId};
 
 pub(super) use transfer::{FileQueue, FileSocket, MAX_TRANSFERS};
 
-/// The header in which Java's clients expect the file name.
+/// The header in which Hadoop's clients expect the file name.
 const NAME_HEADER: HeaderName = HeaderName::from_static("x-image-edits-name");
 
-/// Answers `GET` and `HEAD`.
+/// Handles `GET` and `HEAD`.
 pub(super) async fn get_journal(
     State(shared): State<Arc<Shared>>,
     Extension(caller): Extension<Caller>,
@@ -113,7 +113,7 @@ enum DownloadRefusal {
     /// No segment starts at this transaction, or the only such segment is in progress.
     #[display("No edit log found starting at txid {_0}")]
     NoSegment(TxId),
-    /// Any other error: Java handles all exceptions in the same way.
+    /// Any other error. Hadoop handles all exceptions in the same way.
     #[display("getedit failed. {class}: {message}")]
     Failed { class: &'static str, message: String },
 }
@@ -156,19 +156,19 @@ impl From<NodeError> for DownloadRefusal {
 struct SegmentRequest<'a>(&'a Query);
 
 impl SegmentRequest<'_> {
-    /// `jid`, not validated.
+    /// Returns the `jid` parameter without validating it.
     fn journal(&self) -> Result<&str, DownloadRefusal> {
         let missing = || DownloadRefusal::failed(ILLEGAL_ARGUMENT, "bad journal id: null");
         self.0.value("jid").ok_or_else(missing)
     }
 
-    /// Whether a segment in progress is acceptable: true unless the value is `false`.
+    /// Whether an in-progress segment is acceptable: true unless the parameter is `false`.
     fn in_progress_ok(&self) -> bool {
         !self.0.value("inProgressOk").is_some_and(|value| value.eq_ignore_ascii_case("false"))
     }
 
-    /// Refuses callers of another namespace. Layout version and creation time may differ, as they
-    /// do during an upgrade.
+    /// Rejects callers from another namespace. The layout version and creation time may differ, as
+    /// they do during an upgrade.
     fn check_storage(&self, ours: Option<&StorageInfo>) -> Result<(), DownloadRefusal> {
         let Some(theirs) = self.0.value("storageInfo") else { return Ok(()) };
         let fields: Vec<&str> = theirs.split(':').collect();
@@ -187,7 +187,7 @@ impl SegmentRequest<'_> {
         )))
     }
 
-    /// `segmentTxId`.
+    /// Returns the `segmentTxId` parameter.
     fn first_txid(&self) -> Result<TxId, DownloadRefusal> {
         let missing = "Invalid request has no segmentTxId parameter";
         let value = self.0.value("segmentTxId").ok_or(DownloadRefusal::failed(IO, missing))?;

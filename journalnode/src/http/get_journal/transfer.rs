@@ -27,7 +27,7 @@ pub(in crate::http) const MAX_TRANSFERS: usize = 64;
 /// at 64 KiB.
 const PIECE_BYTES: usize = 512 << 10;
 
-/// The padding at the end of a segment in progress.
+/// The padding at the end of an in-progress segment.
 const PADDING: u8 = 0xff;
 
 /// A segment that is being sent. It is read piece by piece as the client receives it; reading stops
@@ -36,11 +36,11 @@ pub(super) struct Transfer {
     name: String,
     padded: bool,
     file: Arc<dyn DiskFile>,
-    /// The queue of files that the connection sends itself, if it can.
+    /// The queue of file ranges that the connection sends directly, if it supports that.
     sent: Option<FileQueue>,
     offset: u64,
     remaining: u64,
-    /// The memory of the previous piece, if the client has received all of it.
+    /// The buffer of the previous piece, reusable once the client has received the whole piece.
     buffer: BytesMut,
     throttle: Option<Throttle>,
     turns: Arc<Semaphore>,
@@ -49,7 +49,8 @@ pub(super) struct Transfer {
 }
 
 impl Transfer {
-    /// Sends the current content of the file from `offset` on. It may grow meanwhile.
+    /// Sends the file's current content, starting at `offset`. The file may grow during the
+    /// transfer.
     pub(super) fn new(
         segment: OpenedSegment,
         offset: u64,
@@ -120,12 +121,12 @@ impl Transfer {
         let mut buffer = read.await.map_err(io::Error::other)??;
         if buffer.is_empty() {
             if !self.padded {
-                // The length is already sent, so closing the connection is the only way to report
-                // the error.
+                // The content length has already been sent, so closing the connection is the only
+                // way to report the error.
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
-            // The segment was finalized and truncated meanwhile. The padding was there when the
-            // length was sent, and Java's clients start over if they receive less.
+            // The segment was finalized and truncated during the transfer. The content length
+            // included the padding, and Hadoop's clients start over if they receive fewer bytes.
             buffer.resize(wanted, PADDING);
         }
         let piece = buffer.split().freeze();
@@ -154,7 +155,7 @@ struct Piece {
 }
 
 impl FileQueue {
-    /// Adds a piece and returns its placeholder for the body of the answer.
+    /// Adds a piece and returns its placeholder for the response body.
     pub(super) fn push(&self, file: Arc<dyn DiskFile>, offset: u64, len_bytes: usize) -> Bytes {
         let left_bytes = len_bytes.min(MAX_PIECE_BYTES);
         self.pieces().push_back(Piece { file, offset, left_bytes });
@@ -181,8 +182,8 @@ impl FileQueue {
             };
             match blocking.run(|| piece.send(socket)) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                // The length is already sent, so closing the connection is the only way to report
-                // the error.
+                // The content length has already been sent, so closing the connection is the only
+                // way to report the error.
                 Ok(0) => return Poll::Ready(Err(io::ErrorKind::UnexpectedEof.into())),
                 sent => {
                     pieces.pop_front_if(|piece| piece.left_bytes == 0);

@@ -29,16 +29,17 @@ pub(in crate::http) struct Attribute {
 pub(in crate::http) enum Kind {
     /// A label of the metrics. Shown as `tag.<name>`.
     Tag,
-    /// Only grows.
+    /// A value that only increases.
     Counter,
-    /// Goes up and down.
+    /// A value that can increase and decrease.
     Gauge,
     /// Not a metric.
     Plain,
 }
 
 impl Bean {
-    /// Creates a bean of Hadoop with this name, which is also its modeler type if it shows metrics.
+    /// Creates a bean in the `Hadoop` domain. For a metrics bean, the name is also the modeler
+    /// type.
     pub(super) fn hadoop(name: &str, record: Option<&'static str>) -> Self {
         Self::named("Hadoop", &[("service", "JournalNode"), ("name", name)], name, record)
     }
@@ -75,8 +76,8 @@ impl Bean {
         self.with(name, value, Kind::Plain)
     }
 
-    /// Adds `<name>NumOps` and `<name>AvgTime`, in milliseconds. Java averages over the last ten
-    /// seconds, this method over the lifetime of the process.
+    /// Adds `<name>NumOps` and `<name>AvgTime`, in milliseconds. Hadoop averages over the last ten
+    /// seconds, whereas this method averages over the lifetime of the process.
     pub(super) fn rate(self, name: &str, rate: RateSnapshot) -> Self {
         let millis = rate.total_ns as f64 / 1e6;
         let average = if rate.count == 0 { 0.0 } else { millis / rate.count as f64 };
@@ -99,7 +100,7 @@ impl Attribute {
     }
 }
 
-/// The value of an attribute, as JSON can show it.
+/// The value of an attribute, in a form that JSON can represent.
 #[derive(Clone, Debug, PartialEq, derive_more::From)]
 pub(in crate::http) enum Value {
     Null,
@@ -149,7 +150,7 @@ fn indented(value: &Value, indent: &str) -> String {
         Value::Number(value) if value.is_finite() => format!("{value:?}"),
         Value::Null | Value::Number(_) => "null".to_owned(),
         Value::Text(text) => json!(text).to_string(),
-        // A list stays on its line, and does not indent its content.
+        // A list starts on the current line and does not indent its elements.
         Value::List(values) => {
             let values = values.iter().map(|value| format!(" {}", indented(value, indent)));
             format!("[{} ]", values.format(","))

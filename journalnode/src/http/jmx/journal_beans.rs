@@ -46,9 +46,9 @@ fn collect(shared: &Shared) -> Vec<Bean> {
     beans
 }
 
-/// `Journal-<jid>` (`JournalMetrics`). Attributes that Java lacks come last: segments closed by a
-/// failed disk, whether the journal accepts changes, free space, cache size, the writer and its
-/// state.
+/// `Journal-<jid>` (`JournalMetrics`). Attributes that Hadoop lacks come last: segments closed
+/// after a disk failure, whether the journal accepts changes, free space, cache size, the writer
+/// and its state.
 fn journal_bean(journal: &Journal, host: &str) -> Bean {
     let (status, metrics) = (journal.status(), journal.metrics());
     let mut journal_bean = Bean::hadoop(&format!("Journal-{}", status.id), Some("JournalNode"))
@@ -113,8 +113,8 @@ fn node_info_bean(site: &Site) -> Bean {
         .plain("IndexRebuildSecondsLeft", left)
 }
 
-/// Returns `{"<jid>":{"Formatted":"true"}}`. As in Java, a directory counts as formatted until the
-/// first request for it.
+/// Returns `{"<jid>":{"Formatted":"true"}}`. As in Hadoop, a directory counts as formatted until
+/// the first request for it.
 fn journals_status(site: &Site) -> String {
     let mut formatted: BTreeMap<String, bool> =
         directories(site).map(|name| (name, true)).collect();
@@ -152,8 +152,8 @@ fn map_text(info: Option<&StorageInfo>) -> String {
     )
 }
 
-/// `HttpServer2-<port>`: Jetty's statistics. Here each request is dispatched once and never
-/// suspended.
+/// `HttpServer2-<port>`: Jetty's statistics. This server dispatches each request once and never
+/// suspends a request.
 fn http_server_bean(shared: &Shared, host: &str) -> Bean {
     let stats = shared.activity.stats();
     let [informed, succeeded, redirected, refused, failed] = stats.responses;

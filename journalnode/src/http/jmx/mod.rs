@@ -1,5 +1,5 @@
-//! `/jmx`: Java's management beans under the same names, for existing monitoring tools. Source:
-//! `JMXJsonServlet`.
+//! `/jmx`: serves Hadoop's management beans under the same names, for existing monitoring tools.
+//! Source: `JMXJsonServlet`.
 
 mod bean;
 pub(super) mod journal_beans;
@@ -21,7 +21,7 @@ use super::site::Shared;
 
 pub(super) use bean::{Attribute, Bean, Kind, Value};
 
-/// Without the hyphen in `utf8`, as Java has it.
+/// Hadoop writes `utf8` without a hyphen.
 const JSON: &str = "application/json; charset=utf8";
 
 pub(super) async fn jmx(State(shared): State<Arc<Shared>>, uri: Uri) -> Response<Body> {
@@ -31,8 +31,8 @@ pub(super) async fn jmx(State(shared): State<Arc<Shared>>, uri: Uri) -> Response
     (headers, page(JSON, to_json(&answer))).into_response()
 }
 
-/// Answers a query. The status is always 200: Java sets an error status only after it has sent the
-/// headers.
+/// Handles a query. The status is always 200, because Hadoop sets an error status only after it has
+/// sent the headers.
 fn answer(query: &Query, beans: &[Bean]) -> Value {
     let shown = match query.value("get") {
         Some(wanted) => one_attribute(wanted, beans),
@@ -60,7 +60,7 @@ fn one_attribute(wanted: &str, beans: &[Bean]) -> Result<Value, MalformedName> {
             Some(found) => fields.push((attribute.to_owned(), found.value.clone())),
             None => {
                 fields.extend(error(&format!("No attribute with name {attribute} was found.")));
-                // Java stops at the first bean that lacks the attribute.
+                // Hadoop stops at the first bean that lacks the attribute.
                 shown.push(Value::Record(fields));
                 break;
             }
@@ -140,7 +140,7 @@ impl ObjectName {
         Ok(name)
     }
 
-    /// Whether a bean's name fits this pattern.
+    /// Whether a bean's name matches this pattern.
     fn matches(&self, name: &Self) -> bool {
         let fits = |(key, pattern): (&String, &String)| {
             name.properties.get(key).is_some_and(|value| WildMatch::new(pattern).matches(value))
@@ -178,8 +178,8 @@ fn after_comma(rest: &str) -> Result<Option<&str>, MalformedName> {
     }
 }
 
-/// Returns the length of the value that a list starts with, in bytes. In quotes it may hold
-/// anything.
+/// Returns the length in bytes of the first value in a list. A quoted value may contain any
+/// character.
 fn value_length(list: &str) -> Result<usize, MalformedName> {
     if !list.starts_with('"') {
         let value = list.split(',').next().unwrap_or_default();

@@ -128,7 +128,7 @@ pub(super) fn ugi_metrics(host: &str) -> Bean {
         .gauge("RenewalFailuresTotal", 0_u64)
 }
 
-/// `MetricsSystem,sub=Stats`: there are sources of metrics here, but no sinks to push them to.
+/// `MetricsSystem,sub=Stats`: this process has metrics sources, but no sinks.
 pub(super) fn metrics_stats(sources: usize, host: &str) -> Bean {
     metrics_system_bean("Stats", "MetricsSystem,sub=Stats", Some("MetricsSystem"))
         .tag("Context", "metricssystem")
@@ -191,7 +191,7 @@ pub(super) fn rpc_activity_bean(shared: &Shared, rpc: &MetricsSnapshot, host: &s
         .gauge("NumDroppedConnections", rpc.dropped_connections)
 }
 
-/// The methods that Java shows before they are called.
+/// The methods that Hadoop lists even before their first call.
 const METHODS: [&str; 21] = [
     "newEpoch",
     "acceptRecovery",

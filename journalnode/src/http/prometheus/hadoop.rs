@@ -52,8 +52,8 @@ fn number(value: &Value) -> Option<f64> {
     }
 }
 
-/// Returns the name of a metric in Prometheus: words of the record's and the metric's name, in
-/// lower case, joined by underscores (`PrometheusMetricsSink.prometheusName`).
+/// Returns a metric's Prometheus name: the record name and the metric name, split into lowercase
+/// words and joined by underscores (`PrometheusMetricsSink.prometheusName`).
 fn prometheus_name(record: &str, metric: &str) -> String {
     format!("{record} {metric}").to_snake_case()
 }

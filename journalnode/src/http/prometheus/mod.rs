@@ -21,7 +21,7 @@ const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset
 
 const ENABLED: &str = "hadoop.prometheus.endpoint.enabled";
 
-/// The file that sets Hadoop's default, which is false.
+/// The file in which Hadoop disables `/prom` by default.
 const BUILT_IN: &str = "core-default.xml";
 
 /// Serves `/prom`.

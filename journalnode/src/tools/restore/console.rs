@@ -1,4 +1,4 @@
-//! The dialogue with the operator.
+//! Console output and confirmation prompts.
 
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};

@@ -17,7 +17,7 @@ use crate::archive::{
 };
 use crate::types::TxId;
 
-/// With more deletions, `--without` gets a range, because the length of a command line is limited.
+/// Above this number of deletions, `--without` is given a range, to keep the command line short.
 const LISTED_TRANSACTIONS: usize = 200;
 
 /// The running HDFS, in which the trash and the snapshots are searched.
@@ -27,7 +27,7 @@ pub(super) struct RunningHdfs {
     command: String,
     /// The snapshots of each directory that was checked.
     snapshots: HashMap<String, Vec<DirectoryEntry>>,
-    /// The directories that earlier advice has created.
+    /// The directories that the commands printed so far would create.
     created: BTreeSet<String>,
 }
 
@@ -209,7 +209,7 @@ impl RunningHdfs {
         Ok(true)
     }
 
-    /// The trash renames `Current` to a checkpoint with the time in its name.
+    /// Finds a moved path, allowing for the trash renaming `Current` to a timestamped checkpoint.
     async fn find_moved(&self, moved_to: Option<String>) -> Result<Option<String>, ClientError> {
         let Some(moved_to) = moved_to else { return Ok(None) };
         if self.client.exists(&moved_to).await? {
@@ -227,7 +227,7 @@ impl RunningHdfs {
         Ok(None)
     }
 
-    /// Finds the newest snapshot from before the deletion that has the path.
+    /// Finds the newest snapshot that predates the deletion and contains the path.
     async fn find_in_snapshots(
         &mut self,
         path: &str,

@@ -14,7 +14,7 @@ use crate::archive::{Cluster, ClusterNameNode};
 
 const PAGE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The sentence with which every Hadoop version explains a safe mode that waits for blocks.
+/// The text that every Hadoop version reports while safe mode is waiting for blocks.
 const BLOCK_COUNTS: &str = r"reported blocks (\d+) .*? of total blocks (\d+)";
 
 /// A NameNode that responds.
@@ -38,7 +38,7 @@ pub(super) async fn run(cluster: &Cluster, has_agreed: bool, is_forced: bool) ->
     }
     if active.client.is_in_safe_mode().await.map_err(|error| active.failure(&error))? {
         ensure_one_timeline(&running, active).await?;
-        // Each block of a hold file has one byte.
+        // Each block of a hold file is one byte long.
         let hold_blocks = hold_files.iter().map(|file| file.bytes).sum();
         problems.extend(check_blocks(&running, active, hold_blocks).await);
         problems.iter().for_each(say);
@@ -127,7 +127,7 @@ async fn check_blocks(
         ));
     }
     say(format_args!("The DataNodes have all {total} blocks of the restored namespace."));
-    // A standby that leaves safe mode without the locations of the blocks could not take over.
+    // A standby that left safe mode without knowing the block locations could not take over.
     for standby in running.iter().filter(|one| !one.is_active) {
         if let Some((1.., _)) = block_counts(&standby.safe_mode_text().await, hold_blocks) {
             return Some(format!("{} is still waiting for block reports.", standby.namenode.name));
@@ -136,7 +136,7 @@ async fn check_blocks(
     None
 }
 
-/// Returns the missing blocks and all blocks, without those of the hold files.
+/// Returns the number of missing blocks and the total, excluding the blocks of hold files.
 fn block_counts(safe_mode_text: &str, hold_blocks: u64) -> Option<(u64, u64)> {
     let (_, [reported, total]) = Regex::new(BLOCK_COUNTS).ok()?.captures(safe_mode_text)?.extract();
     let total = total.parse::<u64>().ok()?.checked_sub(hold_blocks)?;
@@ -148,7 +148,7 @@ impl RunningNameNode<'_> {
         last_txid(&self.pages.figures().await.ok()?)
     }
 
-    /// Returns the reason if the text cannot be read.
+    /// Returns the NameNode's safe mode message, or the error if the message cannot be read.
     async fn safe_mode_text(&self) -> String {
         safe_mode_text(&self.pages).await.unwrap_or_else(|error| error)
     }

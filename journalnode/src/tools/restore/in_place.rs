@@ -38,7 +38,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const UNCOMMITTED_TXNS: i64 = 1000;
 const UNARCHIVED_TXNS: i64 = 100_000;
 
-/// An in-place restore as the command line describes it.
+/// An in-place restore, as specified on the command line.
 pub(super) struct InPlaceRestore<'a> {
     pub(super) conf: &'a Configuration,
     pub(super) local: LocalNameNode,
@@ -48,7 +48,8 @@ pub(super) struct InPlaceRestore<'a> {
     pub(super) is_forced: bool,
 }
 
-/// A restore whose directories are written. The file exists until everything is replaced.
+/// The record of a restore whose new directories have been written. It is kept in a file until the
+/// journal and all directories have been replaced.
 #[derive(Debug, Serialize, Deserialize)]
 struct PendingRestore {
     /// The options that chose the restore point.
@@ -159,7 +160,8 @@ impl InPlaceRestore<'_> {
         Ok(File::open(&self.local.directories[0])?.sync_all()?)
     }
 
-    /// Returns the last archived transaction; `None` if the operator accepts that the copy has failed.
+    /// Copies the latest edits and returns the last archived transaction. Returns `None` if the
+    /// copy failed and the operator chose to continue.
     async fn copy_last_edits(&self) -> Result<Option<TxId>> {
         say("Copying the last edits from the JournalNodes to the archive");
         match self.archiver().copy().await {
@@ -181,7 +183,7 @@ impl InPlaceRestore<'_> {
         Archiver::new(&self.local.cluster, self.store.clone(), options)
     }
 
-    /// Guards against the archive of another nameservice.
+    /// Guards against restoring from another nameservice's archive.
     fn ensure_same_namespace(&self, restorer: &Restorer) -> Result<()> {
         let id = restorer.name.rsplit('.').next().unwrap_or_default();
         let is_same = |version: String| {
@@ -235,7 +237,8 @@ impl InPlaceRestore<'_> {
     }
 }
 
-/// A NameNode opens its web server while it loads, and its RPC port after that.
+/// Fails if any NameNode accepts connections. The web ports are checked too, because a starting
+/// NameNode opens them before its RPC port.
 async fn ensure_none_listens(cluster: &Cluster) -> Result<()> {
     for namenode in &cluster.namenodes {
         let web =

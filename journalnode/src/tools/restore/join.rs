@@ -1,4 +1,4 @@
-//! `journalnode restore --join`: gives another NameNode the restored namespace.
+//! `journalnode restore --join`: copies the restored namespace to another NameNode.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;

@@ -19,7 +19,7 @@ const NAME_DIR: &str = "dfs.namenode.name.dir";
 const EDITS_DIR: &str = "dfs.namenode.edits.dir";
 const THRESHOLD: &str = "dfs.namenode.safemode.threshold-pct";
 
-/// The NameNode that the site files place on this host.
+/// The NameNode that is configured to run on this host.
 pub(super) struct LocalNameNode {
     pub(super) cluster: Cluster,
     pub(super) name: String,
@@ -82,7 +82,8 @@ impl LocalNameNode {
         Ok(Self { cluster, name, directories, image_directories, safe_mode_threshold: threshold })
     }
 
-    /// Fails if a process has locked one of the directories. A starting NameNode does that first.
+    /// Fails if a process has locked one of the directories. A NameNode locks them first when it
+    /// starts.
     pub(super) fn ensure_stopped(&self) -> Result<()> {
         match self.directories.iter().find(|directory| holder(directory).is_some()) {
             Some(locked) => bail!(
@@ -94,7 +95,7 @@ impl LocalNameNode {
         }
     }
 
-    /// Excludes other restores on this host until the result is dropped.
+    /// Locks out other restores on this host until the returned value is dropped.
     pub(super) fn lock(&self) -> Result<File> {
         let path = &self.directories[0];
         let directory = fs::create_dir_all(path).and_then(|()| File::open(path));
@@ -128,12 +129,13 @@ pub(super) fn move_current_aside(directory: &Path, restore_ms: u64) -> Result<()
     Ok(())
 }
 
-/// Reads a list of directories as `dfs.namenode.name.dir` has it: paths or `file:` URIs, with commas.
+/// Parses a directory list in the format of `dfs.namenode.name.dir`: comma-separated paths or
+/// `file:` URIs.
 pub(super) fn parse_directories(key: &str, value: &str) -> Result<Vec<PathBuf>> {
     let entries = value.split(',').map(str::trim).filter(|entry| !entry.is_empty());
     let paths = entries.map(|entry| {
         let path = entry.strip_prefix("file://").or(entry.strip_prefix("file:"));
-        // Hadoop decodes or cuts a URI at these characters.
+        // Hadoop decodes or truncates a URI at these characters.
         let is_plain = path.map_or(!entry.contains("://"), |path| {
             path.starts_with('/') && !path.contains(['%', '#', '?'])
         });

@@ -150,7 +150,7 @@ impl Options {
         Ok(deleted::advise(&query, &found, self.running_hdfs(&restorer.name).await, &restore).await)
     }
 
-    /// Finds the nameservice that has the archive's namespace.
+    /// Finds the nameservice whose namespace matches the archive.
     async fn running_hdfs(&self, namespace: &str) -> Result<RunningHdfs> {
         let conf = self.conf()?;
         let clusters = self.clusters(&conf)?;

@@ -63,7 +63,7 @@ impl RestorePoint {
         Ok(restorer)
     }
 
-    /// Plans the restore, and prints what it gives up. Returns the printed lines too.
+    /// Plans the restore and prints what it discards. Also returns the printed lines.
     pub(super) async fn announce<'a>(
         &self,
         restorer: &'a Restorer,
@@ -74,7 +74,7 @@ impl RestorePoint {
         Ok((plan, statement))
     }
 
-    /// Returns the options as they would be typed, each after a space.
+    /// Formats the options as command-line text, each preceded by a space.
     pub(super) fn as_options(&self) -> String {
         let range =
             |range: &RangeInclusive<TxId>| [range.start(), range.end()].iter().dedup().join("-");

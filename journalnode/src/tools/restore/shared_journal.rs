@@ -54,8 +54,9 @@ impl SharedJournal {
         Ok(Self { id, nodes: cluster.journalnodes(CALL_TIMEOUT), options })
     }
 
-    /// Returns the JournalNodes that have the journal. Fails unless all respond: a node that returned
-    /// later with the old journal would hand the abandoned edits to the NameNodes.
+    /// Returns the JournalNodes that have the journal. Fails unless all nodes respond, because a
+    /// node that came back later with the old journal would serve the abandoned edits to the
+    /// NameNodes.
     pub(super) async fn formatted_nodes(&self) -> Result<Vec<&JournalNodeClient>> {
         let responses = join_all(self.nodes.iter().map(JournalNodeClient::is_formatted)).await;
         let mut formatted = Vec::new();
@@ -72,7 +73,8 @@ impl SharedJournal {
         Ok(formatted)
     }
 
-    /// Makes each `journalnode` keep a copy of the journal. Hadoop's JournalNode cannot.
+    /// Makes each `journalnode` keep a copy of the journal. Hadoop's JournalNode does not support
+    /// this.
     pub(super) async fn keep_copies(&self, restore_ms: u64) -> Result<()> {
         for node in self.formatted_nodes().await? {
             match keep_journal(node, restore_ms).await.map_err(|error| failure(node, &error))? {

@@ -1,4 +1,4 @@
-//! Writes users' text into commands that can be pasted into a shell.
+//! Quotes user-supplied text for commands that can be pasted into a shell.
 
 use std::fmt::Write;
 

@@ -6,7 +6,8 @@ use super::console::{say, size, time_and_age};
 use super::shell::quote;
 use crate::archive::{Loss, RestorePlan, Restorer, RollingUpgrade};
 
-/// A longer list of undone deletions would hide the rest of the statement.
+/// The maximum number of undone deletions to list. A longer list would bury the rest of the
+/// summary.
 const LISTED_DELETIONS: usize = 20;
 
 /// Prints the times and transactions that can be restored. Returns whether there are any.
@@ -36,7 +37,7 @@ pub(super) async fn list(namespaces: &[Restorer]) -> bool {
     listed.iter().any(|(windows, _)| !windows.is_empty())
 }
 
-/// Returns the statement that precedes every restore, line by line.
+/// Returns the lines of the summary that is printed before every restore.
 pub(super) fn describe(name: &str, plan: &RestorePlan<'_>, losses: &[Loss]) -> Vec<String> {
     let (last, timeline) = (plan.last, plan.timeline_number());
     let mut lines = vec![

@@ -1,4 +1,4 @@
-//! Reads a time in the forms in which people paste it.
+//! Parses times in the formats that operators commonly paste.
 
 use anyhow::{Context, Result};
 use chrono::{DateTime, Local, TimeZone};
@@ -11,7 +11,7 @@ const DATE: &str = r"(?:(?<date>\d+-\d+-\d+)(?:T|\s+))?";
 const CLOCK: &str = r"(?<clock>\d+:\d+(?::\d+)?)(?:[.,](?<fraction>\d+))?";
 const ZONE: &str = r"(?<zone>Z|UTC|GMT)?(?:(?<hours>[+-]\d{1,2})(?::?(?<minutes>\d\d))?)?";
 
-/// A time that the operator has given.
+/// A time entered by the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct GivenTime {
     pub(super) at_ms: u64,
@@ -29,7 +29,7 @@ impl GivenTime {
         })
     }
 
-    /// Returns a warning if the text probably meant the local time of this host.
+    /// Returns a warning if the operator probably meant this host's local time.
     pub(super) fn zone_warning(self, text: &str) -> Option<String> {
         let utc_time = DateTime::from_timestamp_millis(self.at_ms.try_into().ok()?)?.naive_utc();
         let local = Local.from_utc_datetime(&utc_time);

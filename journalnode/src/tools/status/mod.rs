@@ -102,7 +102,8 @@ impl QuorumPoller {
         }
     }
 
-    /// On a quiet cluster, only the NameNodes' roles show whether a node without a segment is excluded.
+    /// Polls the quorum. On an idle cluster, only the NameNodes' HA states show whether the writer
+    /// has excluded a node that has no in-progress segment.
     async fn poll(&self) -> QuorumStatus {
         let polled = self.journal.poll(&Sources::default()).await;
         let has_active_namenode = polled.has_node_without_segment()

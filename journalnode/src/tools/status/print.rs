@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::quorums::Quorum;
 
-/// A disk that hangs for this long, in milliseconds, is reported.
+/// A disk stall is reported once it has lasted this many milliseconds.
 const STALL_THRESHOLD_MS: u64 = 1000;
 
 const HEAD: [&str; 13] = [
@@ -101,7 +101,7 @@ fn headline(status: &QuorumStatus, style: OutputStyle) -> String {
     )
 }
 
-/// Returns the state under the name that scripts rely on.
+/// Returns the stable name of the node's state, for use in scripts.
 fn state_name(node: &JournalNodeInfo) -> &'static str {
     match node.state {
         Ok(SyncState::InSync) => "ok",
@@ -146,7 +146,7 @@ fn row(node: &JournalNodeInfo) -> [Cell; 13] {
     ]
 }
 
-/// Transaction IDs start at 1.
+/// Filters out 0, because transaction IDs start at 1.
 fn positive(txid: Option<u64>) -> Option<u64> {
     txid.filter(|txid| *txid > 0)
 }
@@ -156,7 +156,7 @@ fn failure(node: &JournalNodeInfo) -> Option<&PollError> {
     node.state.as_ref().err().filter(|_| node.details.is_none())
 }
 
-/// Returns the calls that a node has refused, and what an empty node waits for.
+/// Returns the calls that a node has refused and, for a rejoining node, what it is waiting for.
 fn refusals(node: &JournalNodeInfo) -> Vec<String> {
     let awaited = node.reason.as_ref().filter(|_| node.is(SyncState::NotFormatted));
     let refused = node.details.iter().flat_map(|details| details.refusals.clone());
@@ -196,7 +196,7 @@ fn detail_remarks(details: &JournalNodeDetails) -> Vec<String> {
     remarks
 }
 
-/// Returns what the comparison with the other nodes has found.
+/// Returns the problem, if any, found by comparing the node with the other nodes.
 fn fault(status: &QuorumStatus, node: &JournalNodeInfo) -> Option<String> {
     let reason = node.reason.as_ref().filter(|_| !node.is(SyncState::NotFormatted))?;
     if !node.is(SyncState::Excluded) {
@@ -209,7 +209,7 @@ fn fault(status: &QuorumStatus, node: &JournalNodeInfo) -> Option<String> {
     Some(format!("{reason}; remedy: hdfs dfsadmin {}-rollEdits", file_system.unwrap_or_default()))
 }
 
-/// Returns the time since then, in the largest suitable unit.
+/// Formats the time elapsed since `millis`, in the largest suitable unit.
 fn ago(millis: u64, now: SystemTime) -> String {
     let then = UNIX_EPOCH + Duration::from_millis(millis);
     match now.duration_since(then).unwrap_or_default().as_secs() {
@@ -355,7 +355,7 @@ j, journal j: 0 of 2 in sync, 2 needed: NO QUORUM; committed 40
   node2:8485: cannot connect: refused
 ";
         assert_eq!(render(&view, OutputStyle::default()), expected);
-        // `UPDATE_EXPECT=1` writes the file again.
+        // Set `UPDATE_EXPECT=1` to regenerate the expected output.
         let json = format!("{:#}\n", to_json(&[view]));
         expect_test::expect_file!["testdata/status.json"].assert_eq(&json);
     }

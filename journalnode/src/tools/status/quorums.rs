@@ -1,4 +1,4 @@
-//! The journals that the site files name.
+//! The journals configured in the site files.
 
 use hadoop_common::conf::nameservices::{SharedEditsError, internal_nameservices, shared_journal};
 use hadoop_common::conf::{Configuration, QuorumJournalUri};
@@ -36,8 +36,8 @@ pub fn quorums(conf: &Configuration) -> Result<Vec<Quorum>, SharedEditsError> {
     Ok(found)
 }
 
-/// Returns a warning for each nameservice whose journal the site files do not show. A tool that works on
-/// "all journals" or on "the only journal" leaves that nameservice out.
+/// Returns a warning for each nameservice whose journal cannot be found in the site files. A tool
+/// that works on "all journals" or on "the only journal" skips that nameservice.
 pub(crate) fn missing_journals(conf: &Configuration) -> Vec<String> {
     let names =
         internal_nameservices(conf).ok().filter(|names| names.len() > 1).unwrap_or_default();

@@ -19,12 +19,12 @@ pub struct JournalFacts {
 }
 
 impl JournalFacts {
-    /// Returns the first transaction of all segments.
+    /// Returns the lowest transaction ID in any segment.
     pub fn first(&self) -> Option<TxId> {
         self.segments.iter().map(|segment| segment.file.first).min()
     }
 
-    /// Returns the last transaction of all segments.
+    /// Returns the highest transaction ID in any segment.
     pub fn last(&self) -> Option<TxId> {
         self.segments.iter().filter_map(|segment| segment.last.max(segment.file.last)).max()
     }
@@ -84,7 +84,7 @@ fn paxos(facts: &JournalFacts, record: &PaxosRecord) -> Vec<Finding> {
     problems.into_iter().map(|problem| Finding::new(path.clone(), problem)).collect()
 }
 
-/// Gaps and overlaps between the segments of a journal.
+/// Checks for gaps and overlaps between the segments of a journal.
 pub(super) fn check(segments: &[SegmentFacts]) -> Vec<Finding> {
     let mut sorted: Vec<&SegmentFacts> = segments.iter().collect();
     sorted.sort_by(|a, b| (a.file, &a.name).cmp(&(b.file, &b.name)));
@@ -106,7 +106,7 @@ pub(super) fn check(segments: &[SegmentFacts]) -> Vec<Finding> {
     findings
 }
 
-/// Returns the first transaction of the segment in progress that has no successor.
+/// Returns the first transaction of the newest segment, if that segment is in progress.
 pub(super) fn newest_in_progress(segments: &[SegmentFacts]) -> Option<TxId> {
     let newest = segments.iter().max_by_key(|segment| segment.file.first)?.file.first;
     let is_finalized = |s: &&SegmentFacts| s.file.first == newest && !s.file.is_in_progress();

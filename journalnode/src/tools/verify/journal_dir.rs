@@ -14,7 +14,7 @@ use crate::storage::{JournalFiles, StorageError};
 use crate::tools::progress_bar::ProgressReader;
 use crate::types::{Epoch, SegmentFile, TxId};
 
-/// Longest small file that is read, in bytes; valid ones are far shorter.
+/// The maximum size of a metadata file that is read, in bytes. Valid files are much smaller.
 const SMALL_FILE_LIMIT_BYTES: usize = 4096;
 
 const INTERRUPTED: [&str; 4] =
@@ -107,7 +107,7 @@ impl<'a> Reading<'a> {
     fn version(&mut self) {
         match self.files.current_version() {
             Ok(info) => self.facts.layout_version = Some(info.layout_version),
-            // Whether that is a problem depends on the segments.
+            // Whether a missing VERSION file is a problem depends on the segments.
             Err(StorageError::Disk(error)) if error.is_not_found() => {}
             Err(StorageError::Disk(error)) => self.unreadable("current/VERSION", &error),
             Err(StorageError::NoClusterId { rest, .. }) => {
@@ -224,7 +224,7 @@ pub(super) enum FileName {
     Segment(SegmentFile),
     /// A file that every journal has.
     Expected,
-    /// The remains of an unfinished write or download.
+    /// A file left over from an unfinished write or download.
     Temporary,
     /// `.empty`, `.stale`, `.corrupt`, `.trash`
     PutAside,
@@ -258,7 +258,7 @@ impl FileName {
     }
 }
 
-/// Reads an epoch file, as strictly as it is written (`PersistentLongFile`).
+/// Parses an epoch file, accepting only the exact format of `PersistentLongFile`.
 pub(super) fn epoch(content: &[u8]) -> Result<Epoch, Problem> {
     let text = String::from_utf8_lossy(content);
     let value = text.strip_suffix('\n').and_then(|digits| digits.parse::<i64>().ok());
@@ -266,7 +266,7 @@ pub(super) fn epoch(content: &[u8]) -> Result<Epoch, Problem> {
     value.map(Epoch).ok_or_else(|| Problem::EpochFile(text.into_owned()))
 }
 
-/// Reads `committed-txid` (`BestEffortLongFile`). As in Java, an empty file has no value.
+/// Parses `committed-txid` (`BestEffortLongFile`). As in Hadoop, an empty file has no value.
 pub(super) fn committed(content: &[u8]) -> Result<Option<TxId>, Problem> {
     if content.is_empty() {
         return Ok(None);
@@ -302,7 +302,7 @@ pub(in crate::tools) fn holder(root: &Path) -> Option<i32> {
     Some(if lock.l_pid > 0 { lock.l_pid } else { named_in(&path).unwrap_or(0) })
 }
 
-/// Returns the process id in the `pid@host` that the lock holder wrote.
+/// Returns the PID from the `pid@host` text that the lock holder wrote.
 fn named_in(path: &Path) -> Option<i32> {
     fs::read_to_string(path).ok()?.split('@').next()?.parse().ok()
 }

@@ -1,4 +1,5 @@
-//! `journalnode verify`: checks all files of a journal's directory without other nodes. Read-only.
+//! `journalnode verify`: checks all files in a journal's directory. It is read-only and does not
+//! contact other nodes.
 
 mod journal;
 mod journal_dir;

@@ -15,7 +15,7 @@ pub enum Problem {
     /// A segment without a header, and therefore without operations.
     #[error("{0}")]
     Header(HeaderFault),
-    /// A segment in progress whose header was never written.
+    /// An in-progress segment whose header was never written.
     #[error("the segment was started but nothing was written to it")]
     NothingWritten,
     /// A layout version that Hadoop 3.4 or this tool does not support.
@@ -39,7 +39,7 @@ pub enum Problem {
         /// The kind of damage.
         reason: Damage,
     },
-    /// A segment in progress ends in a half-written operation.
+    /// An in-progress segment ends in a partially written operation.
     #[error("ends in a half-written operation at byte {offset}: {reason}")]
     TornTail {
         /// The offset of the operation.
@@ -95,60 +95,60 @@ pub enum Problem {
         /// The first such byte.
         at: u64,
     },
-    /// Transactions missing from all segments here.
+    /// Transactions that are missing from every segment on this node.
     #[error("transactions {first} to {last} are missing on this node")]
     Gap {
-        /// The first one missing.
+        /// The first missing transaction.
         first: TxId,
-        /// The last one missing.
+        /// The last missing transaction.
         last: TxId,
     },
-    /// Two finalized segments have the same transactions.
+    /// Two finalized segments overlap.
     #[error("begins at or before transaction {last}, the last transaction of {other}")]
     Overlap {
         /// The other segment.
         other: String,
-        /// Its last transaction.
+        /// The last transaction of the other segment.
         last: TxId,
     },
-    /// A segment in progress that has successors.
+    /// An in-progress segment that is followed by later segments.
     #[error("was never finalized, and later segments follow")]
     LeftInProgress,
-    /// An epoch file that is not a number and a newline.
+    /// An epoch file that does not consist of a number followed by a newline.
     #[error("is not a number and a newline: {0:?}")]
     EpochFile(String),
     /// The writer's epoch was never promised.
     #[error("the writer's epoch {writer} is higher than the promised epoch {promised}")]
     WriterAbovePromise {
-        /// last-writer-epoch.
+        /// The value in `last-writer-epoch`.
         writer: Epoch,
-        /// last-promised-epoch.
+        /// The value in `last-promised-epoch`.
         promised: Epoch,
     },
-    /// committed-txid is not 8 bytes long, or the number in it is impossible.
+    /// `committed-txid` is not 8 bytes long, or contains an invalid number.
     #[error("is not an 8-byte transaction ID: {0}")]
     CommittedFile(String),
-    /// Committed transactions are missing here.
+    /// Committed transactions are missing on this node.
     #[error("transaction {committed} is committed, but the last transaction on this node is \
         {}", or_none(*.last))]
     CommittedAhead {
-        /// committed-txid.
+        /// The value in `committed-txid`.
         committed: TxId,
-        /// The last transaction of all segments.
+        /// The highest transaction ID in any segment.
         last: Option<TxId>,
     },
     /// The committed transaction ID lags behind the start of the first segment.
     #[error("transaction {committed} is committed, but the first segment begins at {first}")]
     CommittedBehind {
-        /// committed-txid.
+        /// The value in `committed-txid`.
         committed: TxId,
-        /// The first transaction of all segments.
+        /// The lowest transaction ID in any segment.
         first: TxId,
     },
     /// VERSION is damaged.
     #[error("{0}")]
     VersionFile(String),
-    /// VERSION does not name the cluster.
+    /// VERSION has no cluster ID.
     #[error("clusterID is missing; a Hadoop 2 JournalNode drops it when the NameNodes upgrade")]
     ClusterIdMissing,
     /// VERSION is missing.
@@ -168,10 +168,10 @@ pub enum Problem {
     PaxosAbovePromise {
         /// The epoch in the record.
         accepted: Epoch,
-        /// last-promised-epoch.
+        /// The value in `last-promised-epoch`.
         promised: Epoch,
     },
-    /// A recovery of a segment that is not here.
+    /// A recovery record for a segment that this node does not have.
     #[error("refers to a segment that does not exist on this node")]
     PaxosWithoutSegment,
     /// The accepted recovery does not match the segment.
@@ -405,7 +405,7 @@ pub enum Severity {
     Unreadable,
 }
 
-/// A problem, and where it is.
+/// A problem and its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
     /// The path relative to the journal's directory; empty for the directory itself.

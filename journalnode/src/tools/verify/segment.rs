@@ -10,7 +10,7 @@ const MAX_LISTED: usize = 16;
 pub struct SegmentFacts {
     /// The file name.
     pub name: String,
-    /// The segment that the name stands for.
+    /// The segment that the file name denotes.
     pub file: SegmentFile,
     /// The version in the header; `None` if there is no header.
     pub layout_version: Option<LayoutVersion>,
@@ -195,8 +195,8 @@ mod tests {
     fn every_flipped_bit_of_a_segment_is_found() {
         let mut content = log(&[5, 6, 7]);
         content.resize(content.len() + 40, 0xFF);
-        // The low bits of the layout version can yield other known layouts. `check_journal` finds
-        // those with the help of VERSION.
+        // Corruption in the low bits of the layout version can produce another valid version.
+        // `check_journal` detects that by comparing with the VERSION file.
         for bit in 32..content.len() * 8 {
             let mut flipped = content.clone();
             flipped[bit / 8] ^= 1 << (bit % 8);
