@@ -13,15 +13,17 @@ use crate::types::locked;
 /// Smaller changes in the offset between the two clocks are noise from reading them separately.
 const SHORTEST_SUSPEND: Duration = Duration::from_millis(100);
 
-/// Returns the time since the host booted, including suspends. All processes of a host share it.
+/// Returns the time since boot, including time spent suspended. All processes on a host share this
+/// clock.
 pub(crate) fn since_boot() -> Duration {
     read(ClockId::Boottime)
 }
 
-/// Returns the time since `earlier`, including suspends of the host.
+/// Returns the time since `earlier`, including any time the host spent suspended.
 pub(crate) fn elapsed(earlier: Instant) -> Duration {
     static SUSPENDS: Mutex<Suspends> = Mutex::new(Suspends { total: None, last: None });
-    // In this order, a delay between the two reads is not mistaken for a suspend.
+    // Read the clocks in this order, so that a delay between the reads is not mistaken for a
+    // suspend.
     let total = since_boot().saturating_sub(read(ClockId::Monotonic));
     locked(&SUSPENDS).elapsed(earlier, Instant::now(), total)
 }
@@ -30,7 +32,7 @@ fn read(clock: ClockId) -> Duration {
     Duration::try_from(clock_gettime(clock)).unwrap_or_default()
 }
 
-/// The suspends of the host that this process has noticed.
+/// The system suspends that this process has detected.
 struct Suspends {
     /// The time that the host has spent suspended since it booted.
     total: Option<Duration>,

@@ -56,7 +56,7 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// Returns how the controller shuts down for this exit reason.
+    /// Returns the shutdown mode for this exit reason.
     fn stop(self) -> Stop {
         match self {
             Self::Replaced => Stop::Detach,
@@ -260,7 +260,7 @@ fn start_keeper(keeper: LeaseKeeper) -> Option<RunningKeeper> {
     started.inspect_err(|error| warn!("self-fencing is off, because it cannot start: {error}")).ok()
 }
 
-/// Runs this process as the lease watchdog of the controller that has started it.
+/// Runs this process as the lease watchdog for its parent controller.
 pub(crate) async fn run_watchdog(
     settings: ControllerSettings,
     secure: Option<Service>,

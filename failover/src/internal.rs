@@ -8,8 +8,8 @@ use crate::self_fencing::watchdog;
 use crate::settings::StartFailure;
 use crate::tools::doctor::clients;
 
-/// Does the same as [`crate::cli::run`], and lets the controller start this binary again as its lease
-/// watchdog. `generic_options` are the options from which `conf` was read.
+/// Like [`crate::cli::run`], but also lets the controller start a second instance of this binary as
+/// its lease watchdog. `generic_options` are the options from which `conf` was read.
 pub async fn run(
     conf: &Configuration,
     arguments: &Arguments,

@@ -14,11 +14,11 @@ use thiserror::Error;
 pub struct ActiveNode {
     /// The id of the NameNode.
     pub id: NameNodeId,
-    /// The host of its service address.
+    /// The host of the NameNode's service address.
     pub hostname: String,
-    /// The port of its service address.
+    /// The port of the NameNode's service address.
     pub port: i32,
-    /// The port that its controller's RPC server has bound.
+    /// The RPC port of the NameNode's controller.
     pub zkfc_port: i32,
 }
 
@@ -169,7 +169,7 @@ pub(crate) mod as_text {
     }
 }
 
-/// Locks a mutex, even if a task has panicked while it held it.
+/// Locks a mutex, ignoring poisoning by a task that panicked.
 pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -178,7 +178,7 @@ pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 mod tests {
     use super::*;
 
-    /// The bytes that Java wrote for this node.
+    /// The bytes that Hadoop's ZKFC wrote for this node.
     const JAVA: &str = "0a036e733112036e6e311a0f6e6e312e6578616d706c652e636f6d20d43e28d33e";
 
     fn nn1() -> ActiveNode {

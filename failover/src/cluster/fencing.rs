@@ -15,7 +15,7 @@ pub struct TargetCheck {
 }
 
 impl TargetCheck {
-    /// Whether a method would work: one without a bad row.
+    /// Whether at least one fencing method has no failed check.
     pub fn works(&self) -> bool {
         self.working_method().is_some()
     }

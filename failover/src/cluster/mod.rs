@@ -27,7 +27,7 @@ pub(crate) use view::{NameserviceSnapshot, count};
 pub(crate) const TOOL_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Opens a session with a nameservice's ensemble. If the user cannot read the controller's
-/// credentials, the error counts as a restriction of that user and not as a fault of ZooKeeper.
+/// credentials, the error is reported as a permission problem, not as a ZooKeeper failure.
 pub(crate) async fn open(settings: &NameserviceSettings) -> Polled<ZooKeeperSession> {
     let zookeeper = settings.first_zookeeper().map_err(|why| {
         let mut errors = settings.zookeeper.iter().filter_map(|(_, read)| read.as_ref().err());
@@ -45,7 +45,7 @@ pub(crate) async fn open(settings: &NameserviceSettings) -> Polled<ZooKeeperSess
     })
 }
 
-/// Classifies an error of ZooKeeper for the cluster model.
+/// Classifies a ZooKeeper error for the cluster model.
 pub(crate) fn error_kind(error: &LockError) -> PollErrorKind {
     match error {
         LockError::NoAuth | LockError::AuthFailed => PollErrorKind::Denied,
@@ -53,7 +53,7 @@ pub(crate) fn error_kind(error: &LockError) -> PollErrorKind {
     }
 }
 
-/// Returns the election and the recorded failovers, the latest first.
+/// Returns the election state and the recorded failovers, newest first.
 pub(crate) async fn read(
     session: &ZooKeeperSession,
 ) -> Result<(ElectionView, Vec<FailoverRecord>), LedgerError> {

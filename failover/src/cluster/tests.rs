@@ -1,4 +1,4 @@
-//! Views that tests of several modules use.
+//! Cluster snapshots shared by the tests of several modules.
 
 use std::time::Duration;
 
@@ -81,8 +81,8 @@ pub(crate) fn healthy() -> NameserviceSnapshot {
     }
 }
 
-/// Returns a nameservice in which the host of nn1 is gone and cannot be fenced, and a server of
-/// ZooKeeper is down.
+/// Returns a nameservice in which nn1's host is down and cannot be fenced, and one ZooKeeper server
+/// is down.
 pub(crate) fn nn1_down() -> NameserviceSnapshot {
     let mut view = healthy();
     let [nn1, nn2] = view.info.namenodes.as_mut_slice() else { unreachable!() };

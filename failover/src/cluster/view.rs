@@ -9,7 +9,7 @@ use crate::coordination::{AclEntry, SessionId};
 use crate::settings::ZOOKEEPER_PORT;
 use crate::types::ActiveNode;
 
-/// One nameservice, with the details of ZooKeeper that only the tools of `zkfc-rs` show.
+/// One nameservice, with the ZooKeeper details that only the `zkfc-rs` tools show.
 #[derive(Clone, Debug)]
 pub(crate) struct NameserviceSnapshot {
     pub(crate) info: NameserviceInfo,
@@ -21,9 +21,9 @@ pub(crate) struct NameserviceSnapshot {
 /// The state of an election in ZooKeeper.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ElectionView {
-    /// The paths of its znodes.
+    /// The paths of the election's znodes.
     pub paths: ElectionPaths,
-    /// The session timeout that the ensemble grants for the configured one.
+    /// The session timeout that the ensemble grants when the configured timeout is requested.
     pub negotiated_timeout: Duration,
     /// Whether the znode of the nameservice exists.
     pub is_formatted: bool,
@@ -31,11 +31,11 @@ pub struct ElectionView {
     pub lock: Option<NodeRecord>,
     /// The breadcrumb, if there is one.
     pub breadcrumb: Option<NodeRecord>,
-    /// A pause, if there is one.
+    /// Set while an operator has paused automatic failover.
     pub paused: Option<Pause>,
     /// An operator's confirmation that has not been used yet.
     pub confirmation: Option<Confirmation>,
-    /// The last failover that is known.
+    /// The most recent known failover.
     pub last_failover: Option<FailoverRecord>,
     /// The ACL of each existing znode.
     pub acls: Vec<(String, Vec<AclEntry>)>,
@@ -47,8 +47,9 @@ impl ElectionView {
         self.lock.as_ref()?.node.as_ref().ok()
     }
 
-    /// Returns the old active NameNode that must be fenced before another takes over. `are_active` has an
-    /// entry for each NameNode that reports its role. Without any, a NameNode may still be active.
+    /// Returns the old active NameNode that must be fenced before another takes over. `are_active`
+    /// has an entry for each NameNode that reports its role. If it is empty, this returns `None`,
+    /// because a NameNode may still be active.
     pub(crate) fn to_be_fenced(&self, are_active: &[bool]) -> Option<String> {
         let breadcrumb = self.breadcrumb.as_ref()?;
         let is_own =
@@ -61,11 +62,11 @@ impl ElectionView {
 /// A znode that names a NameNode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeRecord {
-    /// The NameNode it refers to, or the reason why its data is invalid.
+    /// The NameNode that the znode names, or the reason why the znode's data is invalid.
     pub node: Result<ActiveNode, String>,
-    /// The number of writes since it was created.
+    /// The number of writes since the znode was created.
     pub version: i32,
-    /// The transaction that wrote it.
+    /// The transaction that last wrote the znode.
     pub mzxid: i64,
     /// The time of that write, in milliseconds since 1970.
     pub written_ms: u64,
@@ -84,7 +85,7 @@ impl NodeRecord {
         }
     }
 
-    /// Returns the NameNode it refers to, as text.
+    /// Returns the NameNode that the znode names, as text.
     pub fn text(&self) -> String {
         self.node.as_ref().map_or_else(Clone::clone, ToString::to_string)
     }
@@ -101,14 +102,14 @@ pub struct Members {
 }
 
 impl Members {
-    /// Returns the number of servers that have a vote and answer.
+    /// Returns the number of voting servers that respond.
     pub fn voters_up(&self) -> usize {
         let roles = self.seen.iter().filter_map(|member| member.role.as_ref().ok());
         roles.filter(|role| role.has_vote()).count()
     }
 
-    /// Returns the number of servers with a vote. Observers have none. A server that does not
-    /// answer counts as a voter unless the ensemble reports otherwise.
+    /// Returns the number of voting servers, which excludes observers. A server that does not
+    /// respond counts as a voter unless the ensemble reports otherwise.
     pub fn voters(&self) -> usize {
         let has_no_vote =
             |member: &&Member| member.role.as_ref().is_ok_and(|role| !role.has_vote());
@@ -124,7 +125,7 @@ impl Members {
         })
     }
 
-    /// Returns the number of servers that make a majority.
+    /// Returns the number of servers needed for a majority.
     pub fn majority(&self) -> usize {
         self.voters() / 2 + 1
     }
@@ -152,9 +153,9 @@ pub fn servers_of(quorum: &str) -> Vec<HostPort> {
 pub struct Member {
     /// The address in the configuration.
     pub address: HostPort,
-    /// Its role, or the reason why it is unknown.
+    /// The server's role, or the reason why the role is unknown.
     pub role: Result<Role, MemberFault>,
-    /// Its release, if reported.
+    /// The server's version, if reported.
     pub version: Option<Version>,
 }
 
@@ -162,7 +163,8 @@ pub struct Member {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Version(pub String);
 
-/// The oldest release that has what the controller needs: transactions and SASL authentication.
+/// The oldest release that supports transactions and SASL authentication, which the controller
+/// needs.
 const OLDEST: [u32; 2] = [3, 4];
 
 /// The role of a ZooKeeper server.
@@ -170,7 +172,7 @@ const OLDEST: [u32; 2] = [3, 4];
 pub enum Role {
     /// The server that orders all changes.
     Leader,
-    /// A server with a vote.
+    /// A voting server that follows the leader.
     Follower,
     /// A server that serves clients and has no vote.
     Observer,
@@ -199,7 +201,7 @@ pub enum MemberFault {
     /// The server was not queried, because the client's credentials cannot be used.
     #[error("not queried: {0}")]
     NotAsked(String),
-    /// An unexpected answer.
+    /// The server sent an unexpected response.
     #[error("unexpected response {0:?}")]
     Odd(String),
 }
@@ -223,7 +225,7 @@ impl Role {
 }
 
 impl Version {
-    /// Reads the answer to `srvr` or `stat`.
+    /// Parses the response to `srvr` or `stat`.
     pub(super) fn from_answer(answer: &str) -> Option<Self> {
         let line = answer.lines().find_map(|line| line.strip_prefix("Zookeeper version:"))?;
         let release = line.trim().split(['-', ',']).next()?;
@@ -251,7 +253,7 @@ impl Member {
     }
 }
 
-/// Reads the answer to `srvr` or `stat`.
+/// Parses the response to `srvr` or `stat`.
 pub(super) fn role_of(answer: &str) -> Result<Role, MemberFault> {
     if let Some(mode) = answer.lines().find_map(|line| line.strip_prefix("Mode:")) {
         return Ok(match mode.trim() {

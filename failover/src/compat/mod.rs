@@ -52,8 +52,8 @@ pub(crate) mod tools {
     pub use crate::tools::operator as wishes;
 }
 
-// The first release had both traits automatically. They still hold, because the server never changes
-// the state that it shares through its trait objects.
+// In the first release, the compiler implemented both traits automatically. They are still valid,
+// because the server never changes the state that it shares through its trait objects.
 impl UnwindSafe for StatusServer {}
 impl RefUnwindSafe for StatusServer {}
 

@@ -1,4 +1,4 @@
-//! The released views of a nameservice. The tools themselves use the cluster model.
+//! The nameservice views of the public API. The tools themselves use the cluster model.
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{Health, NameNodeInfo, NameNodeState, Readiness};
@@ -15,7 +15,8 @@ pub async fn read_view(context: &Context, settings: &NameserviceSettings) -> Nam
     context.poll_nameservice(settings).await.into()
 }
 
-/// Returns the breadcrumb for a confirmation of this NameNode, or the reason to refuse it.
+/// Returns the breadcrumb to which a fencing confirmation for this NameNode would apply, or the
+/// reason to refuse the confirmation.
 pub fn check_target<'a>(
     view: &'a NameserviceView,
     namenode: &NameNodeId,
@@ -61,19 +62,19 @@ fn namenode_view(nameservice: &str, node: &NameNodeInfo) -> NameNodeView {
 /// The state of a nameservice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NameserviceView {
-    /// Its name.
+    /// The name of the nameservice.
     pub name: String,
     /// The NameNodes, in the order of the configuration.
     pub namenodes: Vec<NameNodeView>,
     /// The election in ZooKeeper, or the reason why it is unknown.
     pub election: Result<ElectionView, String>,
-    /// The servers of ZooKeeper.
+    /// The ZooKeeper servers.
     pub members: Members,
 }
 
 impl NameserviceView {
-    /// Returns the old active that must still be fenced while no NameNode is active. `None` if no
-    /// NameNode answers, as one may be active then.
+    /// Returns the old active NameNode that must still be fenced while no NameNode is active.
+    /// Returns `None` if no NameNode responds, because one of them may still be active.
     pub fn to_be_fenced(&self) -> Option<String> {
         let responsive = self.namenodes.iter().filter(|namenode| namenode.status.is_ok());
         let are_active: Vec<_> = responsive.map(NameNodeView::is_active).collect();
@@ -164,35 +165,35 @@ pub struct NameNodeView {
     pub id: NameNodeId,
     /// The address that was queried.
     pub address: HostPort,
-    /// Its reported state, or the reason why it is unknown.
+    /// The state that the NameNode reports, or the reason why the state is unknown.
     pub status: Result<ServiceStatus, String>,
-    /// Whether it is healthy; if not, the reason.
+    /// Whether the NameNode is healthy; if not, the reason.
     pub health: Result<(), String>,
-    /// Whether its controller listens at its port; if not, the reason.
+    /// Whether the NameNode's controller is listening on its port; if not, the reason.
     pub controller: Result<(), String>,
 }
 
 impl NameNodeView {
-    /// Whether it reports that it is active.
+    /// Whether the NameNode reports that it is active.
     pub fn is_active(&self) -> bool {
         self.status.as_ref().is_ok_and(|status| status.state == ServiceState::Active)
     }
 
-    /// Whether it reports that it is in safe mode. An active NameNode does not report it.
+    /// Whether the NameNode reports that it is in safe mode. An active NameNode never reports this.
     pub fn is_in_safe_mode(&self) -> bool {
         let reason = self.status.as_ref().ok().and_then(|status| status.not_ready_reason.as_ref());
         reason.is_some_and(|reason| reason.to_ascii_lowercase().contains("safemode"))
     }
 
-    /// Returns its state in one word.
+    /// Returns the NameNode's state as a single word.
     pub fn state_word(&self) -> String {
         self.status
             .as_ref()
             .map_or_else(|_| "unknown".to_owned(), |status| status.state.to_string())
     }
 
-    /// Returns whether it would become active: `yes`, `safe mode` or `no`; `None` if it is not a
-    /// standby or does not answer.
+    /// Returns whether the NameNode is ready to become active: `yes`, `safe mode` or `no`. Returns
+    /// `None` if the NameNode is not a standby or does not respond.
     pub fn ready_word(&self) -> Option<&'static str> {
         let status = self.status.as_ref().ok()?;
         match (status.state, &status.not_ready_reason) {

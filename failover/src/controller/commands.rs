@@ -21,11 +21,11 @@ use crate::engine::{
 use crate::namenode::ThreadDump;
 use crate::types::ServiceState;
 
-/// The timeout for the local NameNode to report its state. After it, the failover continues without
-/// that state.
+/// The timeout for the local NameNode to report its state. If the timeout expires, the failover
+/// continues without the state.
 const OWN_STATE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The executor of the engine's commands. Each call runs in its own task.
+/// Executes the engine's commands. Each call runs in its own task.
 pub(super) struct Executor {
     pub(super) sessions: Sessions,
     pub(super) requests: PendingRequests,

@@ -159,8 +159,7 @@ impl EventLoop {
         self.handle(EngineInput::Event(event));
     }
 
-    /// Passes an input to the engine. If there was a new contact with the ensemble, that is
-    /// reported first.
+    /// Passes an input to the engine, after reporting any new contact with the ensemble.
     fn handle(&mut self, input: EngineInput) {
         if let Some((session, at)) = self.executor.sessions.new_contact() {
             self.note_contact(at);
@@ -199,8 +198,8 @@ impl EventLoop {
         for reason in &output.step.reasons {
             self.note(now, call, reason);
         }
-        // This precedes the commands, because self-fencing must not rely on a lock that is being
-        // released.
+        // Update self-fencing before running the commands, so that it never relies on a lock that
+        // is being released.
         self.update_self_fencing();
         for command in output.step.commands {
             self.carry_out(command);
@@ -328,7 +327,7 @@ impl EventLoop {
     }
 }
 
-/// Converts the inputs of the loop to events of the engine.
+/// Converts the loop's inputs to engine events.
 impl EventLoop {
     fn session_opened(&mut self, no: SessionSeq, result: Result<Arc<dyn LockSession>, LockError>) {
         match result {
@@ -474,8 +473,8 @@ impl EventLoop {
         }
     }
 
-    /// Takes an operator's fencing confirmation, but only if this node needs it, because a
-    /// confirmation can be used only once.
+    /// Claims an operator's fencing confirmation. A confirmation can be used only once, so this
+    /// node claims it only when it is needed.
     fn use_confirmation(&mut self) {
         let Some(confirmation) = &self.ledger.operator_requests.confirmation else {
             return;

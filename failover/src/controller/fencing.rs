@@ -31,7 +31,7 @@ const GRACEFUL_STEP_NAME: &str = "transitionToStandby";
 /// respond.
 const RECONNECT_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Fencing of one old active (`ZKFailoverController.doFence`).
+/// Fences one old active NameNode (`ZKFailoverController.doFence`).
 ///
 /// The graceful step comes first: it queries the state and calls `transitionToStandby`, on a
 /// separate connection. The fencing methods run, in order, only if that step fails. A NameNode that
@@ -44,7 +44,7 @@ pub(super) struct Fencing {
     pub(super) force_starting: bool,
     /// The session that holds the lock.
     pub(super) session: Option<Arc<dyn LockSession>>,
-    /// The time by which outages have delayed the request for the lock.
+    /// How long outages have delayed the lock request.
     pub(super) delay: Duration,
 }
 
@@ -103,7 +103,7 @@ impl Fencing {
         }
     }
 
-    /// Runs the graceful step. The error is the reason why the fencing methods are needed.
+    /// Runs the graceful step. On failure, the error explains why the fencing methods are needed.
     async fn run_graceful_step(&self, old: &OldActive, peer: &Peer) -> Result<FenceOutcome, Fault> {
         let limit = self.namenodes.settings.transitions.graceful_fence_timeout;
         let namenode = peer.client_at(&old.namenode.service_address);
@@ -132,8 +132,8 @@ impl Fencing {
         }
     }
 
-    /// Repeats the graceful step when a partition heals. Otherwise the login that was waiting for the
-    /// host would kill a NameNode that is willing to step down.
+    /// Repeats the graceful step when a partition heals. Otherwise the pending SSH login would
+    /// succeed and kill a NameNode that could have stepped down.
     async fn retry_when_reachable(&self, old: &OldActive, peer: &Peer) -> FenceReport {
         let begun = Instant::now();
         loop {
@@ -262,7 +262,7 @@ impl ForcedFencing {
     }
 }
 
-/// Returns the outcome of the collected evidence, after all methods have failed.
+/// Derives the fencing outcome from the collected evidence, after all methods have failed.
 fn outcome_from_evidence(found: Result<Evidence, String>, tried: &str) -> (FenceOutcome, String) {
     match found {
         Ok(evidence) => {

@@ -24,7 +24,7 @@ pub struct ControllerHandle {
     own: NameNodeId,
 }
 
-/// The inputs that were sent before the controller runs.
+/// Holds the inputs that are sent before the controller starts.
 pub struct Mailbox {
     pub(super) inputs: Inputs,
     pub(super) received: mpsc::UnboundedReceiver<Input>,
@@ -45,18 +45,20 @@ impl ControllerHandle {
         self.latest.read().status.service_state
     }
 
-    /// Returns for how long this controller has known that no NameNode is active, which is a lower bound
-    /// of the outage. Returns `None` if a NameNode is active, or if an unreachable NameNode may be.
+    /// Returns how long this controller has known that no NameNode is active, which is a lower
+    /// bound on the outage. Returns `None` if a NameNode is active, or if an unreachable NameNode
+    /// may be.
     pub(crate) fn no_active_for(&self) -> Option<Duration> {
         self.latest.read().no_active_since.map(|since| since.elapsed())
     }
 
-    /// Passes a health check that has timed out to the engine.
+    /// Reports a health check timeout to the engine.
     pub(crate) fn report_timeout(&self, check: TimedOutCheck) {
         let _ = self.inputs.send(Input::CheckTimedOut(check));
     }
 
-    /// Returns the suspension of the local NameNode by another program, as the health monitor saw it.
+    /// Returns the suspension that the health monitor has observed, if another program has
+    /// suspended the local NameNode.
     pub(crate) fn foreign_suspension(&self) -> Option<Suspension> {
         let process = self.latest.read().stopped_process?;
         process.is_stopped().then(|| Suspension::by_other_program(process.identity().0))
@@ -82,7 +84,7 @@ impl ControllerHandle {
         self.send_request(|request| Event::ConfirmFenced { request, node, caller }).await
     }
 
-    /// Returns the failover to the local NameNode that is under way.
+    /// Returns the failover to the local NameNode, if one is in progress.
     pub fn ongoing_failover(&self) -> Option<OngoingFailover> {
         self.latest.read().ongoing()
     }
@@ -145,7 +147,7 @@ pub(super) enum Input {
     Request(Box<dyn FnOnce(RequestId) -> Event + Send>, Reply),
     /// A call has returned. Fencing adds a description of its attempts.
     Answered(CallId, Answer, Option<String>),
-    /// The holder that the lock names.
+    /// The lock holder, as read from the lock's data.
     LockRead(Option<ActiveNode>),
     /// The operators' requests have changed.
     OperatorRequests(OperatorRequests),
@@ -154,7 +156,8 @@ pub(super) enum Input {
     Confirmed(Confirmation),
     /// A failover that could not be recorded because ZooKeeper was unreachable.
     Unwritten(FailoverRecord),
-    /// A failover to which the history has added the report of the old active's controller.
+    /// A failover record, amended with the failure report from the old active NameNode's
+    /// controller.
     Amended(FailoverRecord),
     /// A health report, or `None` if the health monitor has terminated.
     Health(Option<HealthReport>),

@@ -20,7 +20,7 @@ const MAX_UNWRITTEN: usize = 16;
 /// The background tasks that read and write the ledger. Failures are logged and otherwise ignored.
 pub(super) struct LedgerWriter {
     inputs: Inputs,
-    /// The operators' requests that the engine knows.
+    /// The operator requests that have been passed to the engine.
     pub(super) operator_requests: OperatorRequests,
     /// The version of the breadcrumb that was read last.
     pub(super) breadcrumb: Option<i32>,
@@ -43,7 +43,7 @@ impl LedgerWriter {
         }
     }
 
-    /// Watches the operators' requests in this session from now on.
+    /// Starts watching for operator requests in this session.
     pub(super) fn follow(&mut self, ledger: Arc<dyn Ledger>) {
         let (inputs, mut seen) = (self.inputs.clone(), self.operator_requests.clone());
         let watch = tokio::spawn(async move {
@@ -72,7 +72,8 @@ impl LedgerWriter {
         self.keep(timeline.record.clone());
     }
 
-    /// Makes the next failed attempt count as new, because it belongs to another outage.
+    /// Forgets the previous record, so that the next failed attempt is recorded as part of a new
+    /// outage.
     pub(super) fn forget_last(&mut self) {
         self.last = None;
     }
@@ -119,8 +120,9 @@ impl LedgerWriter {
     }
 }
 
-/// Reads a failover back from the history, which adds what the old active's controller has reported.
-/// The log must not give a shorter outage or another cause than the history.
+/// Reads a failover back from the history, where it includes the failure report from the old active
+/// NameNode's controller. The log must not show a shorter outage or a different cause than the
+/// history.
 async fn report_amendment(ledger: &dyn Ledger, written: &FailoverRecord, inputs: &Inputs) {
     let Ok(history) = ledger.history().await else { return };
     let stored = history.into_iter().find(|one| one.at_ms == written.at_ms && one.to == written.to);

@@ -18,8 +18,8 @@ use crate::self_fencing::LeaseEnforcer;
 use crate::settings::{ControllerSettings, NameNodeSettings};
 use crate::types::{NameNodeId, ServiceState, locked};
 
-/// The maximum timeout for another NameNode to report its state, even if the configured timeout is
-/// unlimited.
+/// The upper limit on the timeout for another NameNode to report its state. It applies even if the
+/// configured timeout is unlimited.
 const MAX_STATE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The clients for the NameNodes of the nameservice and for their controllers.
@@ -30,7 +30,7 @@ pub struct NameNodes {
     peers: Peers,
     /// The NameNodes that a breadcrumb has named but that are not in the configuration.
     former: Mutex<Vec<Arc<Peer>>>,
-    /// The self-fencing of the local NameNode.
+    /// Enforces self-fencing for the local NameNode.
     pub(crate) enforcer: LeaseEnforcer,
     /// Whether the engine surveys the cluster before a failover.
     pub(super) has_surveys: bool,
@@ -104,7 +104,8 @@ impl NameNodes {
         survey(purpose, session, self.quorum.as_ref(), &self.own, &self.peers.0).await
     }
 
-    /// Checks again that a promotion could succeed. Fencing may have taken long since the survey.
+    /// Checks again that a promotion could succeed, because fencing may have taken a long time
+    /// since the survey.
     pub(super) async fn check_journal_quorum(&self) -> Result<(), String> {
         let Some(quorum) = &self.quorum else { return Ok(()) };
         quorum.before_takeover().await.map_err(|why| format!("a promotion would fail: {why}"))
@@ -120,7 +121,7 @@ impl NameNodes {
         AbortOnDropHandle::new(tokio::spawn(self.peers().watch()))
     }
 
-    /// Returns what the polls show about each of the other NameNodes.
+    /// Returns the poll summary for each of the other NameNodes.
     pub(super) fn activities(&self) -> Vec<(&NameNodeId, Activity)> {
         self.peers.0.iter().map(|peer| (&peer.namenode().id, peer.activity())).collect()
     }
@@ -155,7 +156,8 @@ impl NameNodes {
     }
 
     /// Calls `transitionToActive`, unless the session may have expired. The connection is opened
-    /// before that check, so that only the delivery of one message follows it.
+    /// before the session is checked, so that only a single message has to be delivered after the
+    /// check.
     async fn promote(
         &self,
         session: Option<Arc<dyn LockSession>>,

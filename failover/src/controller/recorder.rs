@@ -10,7 +10,7 @@ use crate::types::NameNodeId;
 /// The maximum number of timelines in memory.
 const MAX_TIMELINES: usize = 32;
 
-/// The recorder of failovers. It builds their timelines and the counters from the engine's reasons.
+/// Builds the failover timelines and the counters from the reasons that the engine emits.
 pub(super) struct Recorder {
     own: NameNodeId,
     /// The host of this controller.
@@ -55,7 +55,7 @@ impl Recorder {
         }
     }
 
-    /// Returns the failover to the local NameNode that is under way.
+    /// Returns the failover to the local NameNode, if one is in progress.
     pub(super) fn ongoing(&self, now: Time, unix_time_ms: u64) -> Option<OngoingFailover> {
         let running = self.running.as_ref().filter(|_| !self.has_left)?;
         let part = |from: Option<Time>, to: Option<Time>| Some(millis(from?, to?));
@@ -102,7 +102,8 @@ impl Recorder {
         Some(timeline)
     }
 
-    /// Replaces a record by its version in the history. Returns the timeline if it is still kept.
+    /// Replaces a record with its amended version from the history. Returns the timeline if it is
+    /// still in memory.
     pub(super) fn amend(&mut self, record: FailoverRecord) -> Option<&Timeline> {
         let timeline = self.timelines.iter_mut().rfind(|one| one.record.at_ms == record.at_ms)?;
         timeline.record = record;
@@ -114,8 +115,7 @@ impl Recorder {
         match reason {
             Reason::LockFree | Reason::Joining | Reason::FailoverAsked { .. } => {
                 if self.running.is_none() {
-                    // The earliest indication is kept, because a join follows when the lock becomes
-                    // free.
+                    // A join follows when the lock becomes free. Keep the earliest indication.
                     let text = reason.to_string();
                     self.sign.get_or_insert((now, text));
                 }

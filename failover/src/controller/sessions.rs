@@ -98,7 +98,8 @@ impl Sessions {
         Some((Arc::clone(&open.session), open.opened))
     }
 
-    /// Returns a contact that the engine does not know yet.
+    /// Returns the latest contact with the ensemble, unless it has already been reported to the
+    /// engine.
     pub(super) fn new_contact(&mut self) -> Option<(SessionSeq, Instant)> {
         let mut last = self.open.last_entry()?;
         let contact = last.get().session.last_contact();
@@ -125,10 +126,11 @@ impl Sessions {
 /// A request for the lock that can also take over the lock of an earlier session of this controller.
 ///
 /// A controller that was killed, or that left its session on purpose, still holds the lock until
-/// the session expires. So does a session that a ZooKeeper leader has reported as expired just before
-/// it lost its quorum. Hadoop's ZKFC then sees a foreign lock, transitions its active NameNode to
-/// standby, and there is no active until the session expires. Here the lock moves to the new session
-/// in one transaction, and the NameNode stays active, if all of this holds:
+/// the session expires. The same is true of a session that a ZooKeeper leader reported as expired
+/// just before the leader lost its quorum. Hadoop's ZKFC then treats the lock as another node's and
+/// transitions its active NameNode to standby, so no NameNode is active until the session expires.
+/// This controller instead moves the lock to the new session in one transaction, and the NameNode
+/// stays active, if all of these conditions hold:
 ///
 /// - The lock names this NameNode and the RPC port of this process, byte for byte. The process that
 ///   wrote it had this port bound, so it has exited or it is this process.
@@ -139,10 +141,10 @@ impl Sessions {
 ///   has already marked its lock, it had written the breadcrumb before, and the transaction fails
 ///   because of the breadcrumb's version.
 ///
-/// So the transaction never takes a lock from another node, and a node that read the breadcrumb
-/// before it can no longer write it. The usual activation follows: read and write the breadcrumb,
-/// then call `transitionToActive` on the NameNode, which is active already. If another node was
-/// faster, it fences this one as usual.
+/// The transaction therefore never takes a lock from another node, and a node that read the
+/// breadcrumb before the transaction can no longer write the breadcrumb. The usual activation
+/// follows: read and write the breadcrumb, then call `transitionToActive` on the NameNode, which is
+/// already active. If another node was faster, that node fences this NameNode as usual.
 pub(super) struct LockTakeover {
     pub(super) session: Arc<dyn LockSession>,
     pub(super) namenodes: Arc<NameNodes>,
@@ -158,7 +160,8 @@ impl LockTakeover {
         match self.take_over().await {
             Ok(true) => Ok(()),
             Ok(false) => Err(LockError::NodeExists),
-            // The lock may be ours: its owner is checked before the NameNode changes its state.
+            // This session may hold the lock. The owner is checked before the NameNode changes
+            // state.
             Err(LockError::ConnectionLoss) => Err(LockError::ConnectionLoss),
             Err(error) => {
                 warn!("cannot take over the lock of the previous session: {error}");
@@ -202,8 +205,8 @@ pub(super) async fn mark(session: Arc<dyn LockSession>, data: Bytes) {
     }
 }
 
-/// Converts a session event to the engine's type. Both types are released, and merging them would
-/// break a `match` on either: the engine's has no `LockCreated`.
+/// Converts a session event to the engine's type. Both types are in the public API, and merging
+/// them would break a `match` on either, because the engine's type has no `LockCreated`.
 fn converted(event: coordination::SessionEvent) -> SessionEvent {
     match event {
         coordination::SessionEvent::Disconnected => SessionEvent::Disconnected,

@@ -25,11 +25,11 @@ pub(super) struct Snapshot {
     /// The time when this controller last wrote the breadcrumb.
     pub(super) breadcrumb_written: Option<Instant>,
     pub(super) counters: Counters,
-    /// The last failovers, the latest first.
+    /// The most recent failovers, newest first.
     pub(super) failovers: Vec<FailoverSummary>,
     /// The failover that is under way.
     pub(super) ongoing: Option<OngoingFailover>,
-    /// The time since which no NameNode is known to have been active.
+    /// The time since which all NameNodes are known to have been inactive.
     pub(super) no_active_since: Option<Instant>,
 }
 

@@ -1,4 +1,4 @@
-//! The checks of other servers that the engine requests before it starts a failover.
+//! Checks other servers at the engine's request, before the engine starts a failover.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -25,13 +25,14 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// (`dfs.qjournal.write-txns.timeout.ms`).
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The timeout for each server's response before a step-down, for which a caller waits.
+/// The timeout for each server's response before a step-down. A caller is waiting for the
+/// step-down.
 const STEP_DOWN_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The timeout for the state of a NameNode.
+/// The timeout for querying a NameNode's state.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The time for which a successful check counts, so that a fast failover checks only once.
+/// How long a successful check stays valid, so that a fast failover checks only once.
 const QUORUM_CHECK_TTL: Duration = Duration::from_secs(1);
 
 /// Checks whether a majority of the nameservice's JournalNodes is reachable.
@@ -39,7 +40,7 @@ pub(super) struct QuorumCheck {
     journal: SharedJournal,
     nameservice: String,
     options: CallOptions,
-    /// The options that read the site files again.
+    /// The options needed to reload the site files.
     site_files: Option<(GenericOptions, Configuration)>,
     last_success: Mutex<Option<Instant>>,
 }
@@ -119,7 +120,7 @@ pub(super) async fn survey(
         let standbys = join_all(peers.iter().map(|peer| as_standby(peer.as_ref()))).await;
         (is_ready, standbys.into_iter().flatten().collect())
     };
-    // A session notices an outage only after seconds of silence.
+    // A session detects an outage only after several seconds without a response.
     let zookeeper = async {
         match (purpose, session) {
             (SurveyPurpose::Takeover, _) => true,

@@ -2,19 +2,21 @@ use std::time::{Duration, Instant};
 
 use crate::engine::Reason;
 
-/// The longest outage of ZooKeeper that counts as a delay.
+/// The longest ZooKeeper outage that counts as a delay.
 const MAX_OUTAGE: Duration = Duration::from_secs(60);
 
-/// The time by which outages have delayed this controller's request for the lock.
+/// Tracks how long outages have delayed this controller's lock request.
 ///
-/// The age of a lease record is measured when the lock is taken. If the lost host also ran ZooKeeper's
-/// leader or a JournalNode, that happens later, and the record must still count.
+/// The age of a lease record is measured when the lock is taken. If the failed host also ran the
+/// ZooKeeper leader or a JournalNode, the lock is taken later than usual, and the record must still
+/// be accepted.
 #[derive(Debug, Default)]
 pub(super) struct TakeoverDelay {
     last_contact: Option<Instant>,
-    /// The length of the recent gaps in the contact with ZooKeeper, and the time until which it counts.
+    /// The length of recent gaps in contact with ZooKeeper, and the time at which they stop
+    /// counting.
     outage: Option<(Duration, Instant)>,
-    /// Since when the lock has been free, and the outage that preceded that.
+    /// The time at which the lock became free, and the length of the preceding outage.
     lock_free: Option<(Instant, Duration)>,
 }
 

@@ -11,7 +11,7 @@ const TICKS_PER_TIMEOUT: u32 = 8;
 /// ticks between them.
 #[derive(Debug)]
 pub(super) struct Timers {
-    /// The start of the engine's clock. No time that the engine receives is older.
+    /// The origin of the engine's clock. The engine never receives an earlier time.
     start: Instant,
     set: BTreeMap<Timer, Time>,
     tick: Duration,

@@ -29,7 +29,7 @@ impl History {
     pub const MAX_RECORDS: usize = 100;
     /// The maximum size of all records, in bytes: half of ZooKeeper's default limit for a znode.
     pub const MAX_BYTES: usize = 512 << 10;
-    /// The maximum length of a text in a record, in bytes.
+    /// The maximum length of a text field in a record, in bytes.
     pub const MAX_TEXT_BYTES: usize = 2 << 10;
 
     /// Parses the data of the znode. Lines that cannot be parsed are kept, because a newer release
@@ -62,7 +62,7 @@ impl History {
         true
     }
 
-    /// Returns the failovers that can be read, the latest first.
+    /// Returns the failovers that can be parsed, newest first.
     pub fn latest_first(&self) -> Vec<FailoverRecord> {
         self.lines.iter().rev().filter_map(|line| serde_json::from_str(line).ok()).collect()
     }
@@ -105,8 +105,9 @@ impl FailoverRecord {
         self.from.as_ref() == Some(&self.to)
     }
 
-    /// Adds the cause and the duration of the outage as the old active's controller has reported them.
-    /// A report that begins long before the observed outage belongs to an earlier one, and is ignored.
+    /// Adds the cause and the duration of the outage, as reported by the old active NameNode's
+    /// controller. A report that begins long before the observed outage belongs to an earlier
+    /// outage, and is ignored.
     pub(crate) fn explain(&mut self, outage_ms: u64, mut cause: String) {
         let total_ms = self.phases.total_ms;
         if !self.is_lower_bound() && outage_ms > total_ms.saturating_add(MAX_REPORT_LEAD_MS) {
@@ -149,8 +150,8 @@ impl FailoverRecord {
         self.why.ends_with(LOWER_BOUND_SUFFIX)
     }
 
-    /// Subtracts from the wait for the lock the time during which the old active NameNode was still
-    /// serving.
+    /// Shortens the recorded wait for the lock, to exclude the time in which the old active
+    /// NameNode was still serving.
     pub(crate) fn limit(&mut self, outage_ms: u64) {
         let Phases { lock_ms: Some(lock_ms), total_ms, .. } = &mut self.phases else { return };
         let served_ms = total_ms.saturating_sub(outage_ms).min(*lock_ms);
@@ -158,7 +159,7 @@ impl FailoverRecord {
         *total_ms -= served_ms;
     }
 
-    /// Returns the record with its texts cut to this length, in bytes.
+    /// Returns the record with its text fields truncated to this length, in bytes.
     pub(crate) fn shortened(mut self, limit_bytes: usize) -> Self {
         let texts = [Some(&mut self.why), Some(&mut self.by), self.fencing.as_mut()];
         texts.into_iter().flatten().for_each(|text| shorten(text, limit_bytes));
@@ -192,7 +193,7 @@ pub struct Phases {
     pub breadcrumb_ms: Option<u64>,
     /// The time for the NameNode's transition.
     pub transition_ms: Option<u64>,
-    /// The total time: for how long no NameNode served.
+    /// The total time during which no NameNode served.
     pub total_ms: u64,
 }
 
@@ -203,7 +204,7 @@ pub enum Outcome {
     /// The NameNode is active.
     #[display("active")]
     Activated,
-    /// The NameNode is not active, for this reason.
+    /// The NameNode did not become active. The value is the reason.
     #[display("failed: {_0}")]
     Failed(String),
 }

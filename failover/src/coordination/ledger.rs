@@ -21,17 +21,17 @@ pub trait Ledger: Send + Sync + 'static {
     /// Recording the same failover again has no effect.
     fn record(&self, failover: FailoverRecord) -> BoxFuture<'_, Result<(), LedgerError>>;
 
-    /// Returns the recorded failovers, the latest first.
+    /// Returns the recorded failovers, newest first.
     fn history(&self) -> BoxFuture<'_, Result<Vec<FailoverRecord>, LedgerError>>;
 
     /// Pauses all `zkfc-rs` controllers of the nameservice until an operator resumes them. Replaces
     /// an existing pause.
     fn pause(&self, paused: Pause) -> BoxFuture<'_, Result<(), LedgerError>>;
 
-    /// Ends the pause. Returns whether there was one.
+    /// Resumes automatic failover. Returns whether it was paused.
     fn resume(&self) -> BoxFuture<'_, Result<bool, LedgerError>>;
 
-    /// Returns the pause, if there is one.
+    /// Returns the pause record, if automatic failover is paused.
     fn paused(&self) -> BoxFuture<'_, Result<Option<Pause>, LedgerError>>;
 
     /// Stores an operator's confirmation that a NameNode is down. Fails with
@@ -116,7 +116,7 @@ pub enum LedgerError {
         /// The path of the znode.
         path: String,
     },
-    /// The breadcrumb of a confirmation no longer exists.
+    /// The breadcrumb to which the confirmation refers no longer exists.
     #[error("the breadcrumb has changed; check it again before you confirm")]
     BreadcrumbChanged,
 }
@@ -126,19 +126,20 @@ impl LedgerError {
         Self::Znode { what, path: path.to_owned(), source }
     }
 
-    /// Whether ZooKeeper was unreachable: the request can be repeated in a later session.
+    /// Whether ZooKeeper was unreachable, in which case the request can be retried in a later
+    /// session.
     pub fn is_lost_contact(&self) -> bool {
         use LockError::{ConnectionLoss, SessionExpired};
         matches!(self, Self::Znode { source: ConnectionLoss | SessionExpired, .. })
     }
 }
 
-/// The current requests of the operators.
+/// The operator requests that are currently in effect.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OperatorRequests {
-    /// The pause, if there is one.
+    /// Set while an operator has paused automatic failover.
     pub paused: Option<Pause>,
-    /// The unused confirmation that an old active is gone, if any.
+    /// The unused confirmation that an old active NameNode is down, if any.
     pub confirmation: Option<Confirmation>,
 }
 
@@ -150,7 +151,7 @@ pub struct Confirmation {
     pub by: String,
     /// The time, in milliseconds since 1970.
     pub at_ms: u64,
-    /// The evidence that the operator names; may be empty.
+    /// The evidence that the operator gave; may be empty.
     pub why: String,
     /// The NameNode.
     #[serde(with = "as_text")]
@@ -176,7 +177,7 @@ pub struct NameNodeFailure {
     pub noticed_ms: u64,
 }
 
-/// A pause, with its author, time and reason.
+/// Records who paused automatic failover, when and why.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pause {
     /// The user and host.

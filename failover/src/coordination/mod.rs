@@ -52,13 +52,13 @@ pub trait LockSession: Send + Sync + 'static {
     /// by default), and may crash before it does.
     fn last_contact(&self) -> Instant;
 
-    /// Returns the time for which the session is guaranteed to stay valid. Until then, no other
-    /// session can take a lock that this session holds.
+    /// Returns how long the session is guaranteed to stay valid. During that time, no other session
+    /// can take a lock that this session holds.
     fn lease_left(&self) -> Duration {
         time::lease_left(self.timeout(), clock::elapsed(self.last_contact()))
     }
 
-    /// Whether the parent znode of lock and breadcrumb exists.
+    /// Whether the parent znode of the lock and the breadcrumb exists.
     fn parent_exists(&self) -> BoxFuture<'_, Result<bool, LockError>>;
 
     /// Takes the lock. Fails with `NodeExists` if the lock is already taken. The holder may be this
@@ -88,7 +88,7 @@ pub trait LockSession: Send + Sync + 'static {
         expected: Option<i32>,
     ) -> BoxFuture<'_, Result<(), LockError>>;
 
-    /// Deletes that version of the breadcrumb.
+    /// Deletes the breadcrumb if it has this version.
     fn delete_breadcrumb(&self, version: i32) -> BoxFuture<'_, Result<(), LockError>>;
 
     /// Marks this session's lock by writing the same data again. [`LockSession::take_over`] accepts
@@ -104,15 +104,15 @@ pub trait LockSession: Send + Sync + 'static {
         breadcrumb_version: i32,
     ) -> BoxFuture<'_, Result<(), LockError>>;
 
-    /// Returns the session's events. Only the first call returns a receiver with events.
+    /// Returns the session's events. Only the receiver from the first call gets any events.
     fn events(&self) -> mpsc::UnboundedReceiver<SessionEvent>;
 
     /// Returns the ledger of the nameservice. The ledger uses this session, and is unusable after
     /// the session ends.
     fn ledger(&self) -> Arc<dyn Ledger>;
 
-    /// Returns the znodes of self-fencing, if this is a session with ZooKeeper. This method is not
-    /// part of the supported API; only the daemon uses it.
+    /// Returns the self-fencing znodes, if this is a ZooKeeper session. This method is not part of
+    /// the supported API; only the daemon uses it.
     #[doc(hidden)]
     fn lease_store(&self) -> Option<zookeeper::lease_store::LeaseStore> {
         None

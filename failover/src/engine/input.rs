@@ -1,5 +1,5 @@
-//! The daemon's interface to the engine. It extends the released [`Event`] and [`Step`], which
-//! cannot get new variants or fields.
+//! The daemon's interface to the engine. It extends the public [`Event`] and [`Step`], which cannot
+//! gain variants or fields without a breaking change.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::types::NameNodeId;
 /// An input of the engine.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum EngineInput {
-    /// An event of the released interface.
+    /// An event of the public API.
     Event(Event),
     /// Self-fencing has suspended the local NameNode.
     Suspended,
@@ -27,7 +27,7 @@ pub(crate) enum EngineInput {
 /// The result of an input.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct EngineOutput {
-    /// The commands and decisions that the released interface can express.
+    /// The commands and decisions that the public API can express.
     pub(crate) step: Step,
     /// The surveys to start. Each is answered by [`EngineInput::Surveyed`].
     pub(crate) surveys: Vec<(CallId, SurveyPurpose)>,
@@ -64,7 +64,7 @@ pub(crate) struct Standby {
     pub(crate) is_ready: bool,
 }
 
-/// What the engine knows about the role of the local NameNode. Self-fencing depends on it.
+/// The role of the local NameNode, as far as the engine knows. Self-fencing depends on this role.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) enum LocalRole {
     /// The NameNode is active, this controller holds the lock, and the breadcrumb names it.

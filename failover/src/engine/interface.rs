@@ -21,8 +21,8 @@ pub enum Event {
         owner: SessionId,
         /// The negotiated session timeout.
         timeout: Duration,
-        /// The last time at which the ensemble confirmed the session. It lies in the past if this
-        /// process has stalled.
+        /// The last time at which the ensemble confirmed the session. This time is in the past if
+        /// the process has stalled.
         contact: Time,
         /// Whether the session was inherited from the previous process, and may hold the lock. This
         /// is only for other users of the engine: `zkfc-rs` opens a new session and takes over the
@@ -52,7 +52,7 @@ pub enum Event {
     /// An essential task has terminated: the health monitor, or a task that was executing a call.
     /// The text names the task. The controller exits, as Hadoop's ZKFC does.
     HealthMonitorFailed(String),
-    /// The local NameNode reported its state. Sent at every check, before the health.
+    /// The local NameNode reported its state. Sent at every check, before the health event.
     Reported(ServiceState),
     /// A request to give up the active role (`cedeActive`).
     CedeActive {
@@ -72,7 +72,7 @@ pub enum Event {
     },
     /// A timer has expired.
     Timer(Timer),
-    /// A regular event that reports the time.
+    /// A periodic event that reports the current time.
     Tick,
     /// Ignore all events until resumed.
     Pause {
@@ -180,7 +180,7 @@ pub enum Command {
     CloseSession(SessionSeq),
     /// Detach a session without ending it, so that the next process can resume it.
     DetachSession(SessionSeq),
-    /// Make a call. The response carries the same ID.
+    /// Start the given [`Call`]. Its response carries the same ID.
     Call(CallId, Call),
     /// Abort fencing and terminate its child processes. No response is expected.
     AbortFence(CallId),
@@ -242,7 +242,8 @@ pub enum Call {
     /// means that nothing was created, because the local NameNode is not active or is not the only
     /// active NameNode.
     RestoreLock(SessionSeq, Bytes),
-    /// Transition the local NameNode to active. The event loop checks the lease again just before.
+    /// Transition the local NameNode to active. The event loop checks the lease again just before
+    /// it sends the call.
     TransitionToActive,
     /// Transition the local NameNode to standby.
     TransitionToStandby,
@@ -283,7 +284,7 @@ pub struct Status {
     pub service_state: ServiceState,
     /// The last reported state.
     pub reported: Option<ServiceState>,
-    /// The remaining time for which this node stays out of the election.
+    /// How much longer this node stays out of the election.
     pub delay_left: Duration,
     /// Whether an operator has paused the controller.
     pub paused: bool,

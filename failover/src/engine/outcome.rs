@@ -24,14 +24,14 @@ pub enum FenceOutcome {
     Evident(Evidence),
     /// Nothing proved that the NameNode is down.
     Failed(String),
-    /// The breadcrumb contradicts the configuration in this way.
+    /// The breadcrumb contradicts the configuration. The text describes the difference.
     Mismatched(String),
 }
 
 /// Evidence that an old active NameNode is down, collected when no method could fence it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Evidence {
-    /// The time for which none of the host's ports has responded.
+    /// How long the host has been unresponsive on all ports.
     pub silent_for: Duration,
     /// The highest epoch that was promised before. No writer can have a higher epoch.
     pub written_epoch: i64,
@@ -57,7 +57,7 @@ impl fmt::Display for Evidence {
 pub struct Breadcrumb {
     /// An encoded [`ActiveNode`](crate::types::ActiveNode), if it is valid.
     pub data: Bytes,
-    /// The version of the znode, which the next write or delete requires.
+    /// The version of the znode, which the next write or delete must specify.
     pub version: i32,
 }
 
@@ -84,7 +84,7 @@ pub enum Refusal {
     /// The lock has invalid data.
     #[error("the lock in ZooKeeper names no known NameNode: {0}")]
     BadLock(String),
-    /// The active's controller did not leave the election.
+    /// The active NameNode's controller did not leave the election.
     #[error("the controller of the active {peer} did not leave the election: {fault}")]
     NotCeded {
         /// The NameNode of that controller.
@@ -119,7 +119,7 @@ pub enum Refusal {
     NothingToConfirm {
         /// The node that the operator named.
         node: NameNodeId,
-        /// The node that could be confirmed.
+        /// The node for which a confirmation would be accepted.
         waiting: Option<NameNodeId>,
     },
 }
@@ -146,13 +146,13 @@ pub struct Fault {
     pub message: String,
 }
 
-/// The failure of a request to the ensemble.
+/// A failed request to the ensemble.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Error)]
 pub enum LockError {
     /// The znode exists already.
     #[error("the znode already exists")]
     NodeExists,
-    /// The znode does not exist. For a creation: its parent does not exist.
+    /// The znode does not exist or, for a create request, its parent does not exist.
     #[error("the znode does not exist")]
     NoNode,
     /// The znode no longer has the version that the request names.
@@ -177,7 +177,7 @@ pub enum LockError {
          SASL login, and `getAcl` in zkCli"
     )]
     NoAuth,
-    /// Another error.
+    /// Any other error.
     #[error("{0}")]
     Other(String),
 }

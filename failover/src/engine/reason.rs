@@ -29,7 +29,7 @@ pub enum Reason {
     },
     /// The connection is lost.
     Disconnected,
-    /// The connection is back.
+    /// The connection is restored.
     Reconnected,
     /// The session has expired.
     Expired,
@@ -177,7 +177,7 @@ pub enum Reason {
         /// The operator.
         caller: String,
     },
-    /// Evidence replaces fencing.
+    /// Evidence that the old active NameNode is down is accepted in place of fencing.
     Evident {
         /// The old active.
         node: ActiveNode,
@@ -197,7 +197,7 @@ pub enum Reason {
     ActivationFailed(String),
     /// The lease has expired: another node may hold the lock.
     LeaseOut,
-    /// The lock was lost while the NameNode became active.
+    /// The lock was lost while the NameNode was becoming active.
     LostWhileActivating,
     /// The NameNode is being demoted.
     Demoting,
@@ -273,7 +273,7 @@ pub enum Reason {
         /// Whether this node hands over to another node because its NameNode is active.
         hand_over: bool,
     },
-    /// The stop took too long.
+    /// The shutdown has timed out.
     StopTimedOut,
     /// The session stays open for the next process.
     Detached,

@@ -5,9 +5,9 @@ use crate::types::{ActiveNode, NameNodeId};
 /// The engine's configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Settings {
-    /// This node's NameNode, as written into lock and breadcrumb.
+    /// This node's NameNode, as written into the lock and the breadcrumb.
     pub own: ActiveNode,
-    /// All other NameNodes of the nameservice, observers too, in the order of
+    /// All other NameNodes of the nameservice, including observers, in the order of
     /// `dfs.ha.namenodes.<nameservice>`.
     pub peers: Vec<NameNodeId>,
     /// The number of retries after a lost connection
@@ -18,14 +18,15 @@ pub struct Settings {
     pub graceful_fence_timeout: Duration,
     /// The timeout of `transitionToActive` (`ha.failover-controller.new-active.rpc-timeout.ms`).
     pub new_active_timeout: Duration,
-    /// The time after which a stop leaves the election even if the hand-over is not complete.
+    /// The time after which a stopping controller leaves the election even if the handover is not
+    /// complete.
     pub stop_timeout: Duration,
     /// The time for which an old active NameNode may report that it is still starting before the
     /// fencing methods are run.
     pub start_patience: Duration,
     /// The number of failed fencing attempts after which a failover counts as stuck.
     pub stuck_after: u32,
-    /// The limit of repeated activations.
+    /// The limit on repeated activations.
     pub flap_guard: FlapGuard,
     /// The policy for evidence that replaces fencing; off by default.
     pub evidence: Option<EvidencePolicy>,
@@ -43,12 +44,12 @@ pub struct Settings {
 /// acknowledged them, and the next active NameNode recovers them. After the promise, the old
 /// NameNode cannot write.
 ///
-/// The risk is that a host that is unreachable from here may still be reachable from elsewhere. An
-/// old active NameNode that is still running keeps serving *reads* from memory until it next tries
-/// to write and aborts. Its clients may see stale reads. No acknowledged write is lost.
+/// The risk is that a host that this controller cannot reach may still be reachable from elsewhere.
+/// An old active NameNode that is still running keeps serving *reads* from memory until it next
+/// tries to write and aborts. Its clients may see stale reads. No acknowledged write is lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct EvidencePolicy {
-    /// The time for which the host must have been silent.
+    /// How long the host must have been unresponsive.
     pub silent_for: Duration,
 }
 
@@ -90,7 +91,7 @@ impl Settings {
 /// graceful failover is requested by an operator, so it does not wait and is not counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FlapGuard {
-    /// The number of activations without a wait.
+    /// The number of activations that are allowed without a wait.
     pub activations: usize,
     /// The period in which activations count.
     pub window: Duration,

@@ -64,8 +64,8 @@ impl BackOff {
 /// The rest of the margin covers clock drift and the delivery of a call to the local NameNode.
 const MARGIN_DIVISOR: u32 = 3;
 
-/// Returns the time for which a session is guaranteed to stay valid after this long without
-/// contact. Until then, no other session can take its lock.
+/// Returns how much longer a session is guaranteed to stay valid after this long without contact.
+/// During that time, no other session can take its lock.
 pub(crate) fn lease_left(timeout: Duration, silence: Duration) -> Duration {
     timeout.saturating_sub(timeout / MARGIN_DIVISOR).saturating_sub(silence)
 }

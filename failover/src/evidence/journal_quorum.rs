@@ -19,8 +19,8 @@ const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtoco
 /// The timeout of each call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The part of the error message that marks a JournalNode that has promised a higher epoch
-/// meanwhile (`Journal.newEpoch`).
+/// The text in an error message that shows that the JournalNode has meanwhile promised a higher
+/// epoch (`Journal.newEpoch`).
 const STALE_EPOCH_ERROR: &str = "<= last promise";
 
 /// The number of attempts to get a higher epoch when another writer was faster.

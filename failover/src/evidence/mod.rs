@@ -33,7 +33,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(3500);
 /// The interval between two probes.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A watch stops if it is not renewed for this long, because another node has then taken over.
+/// A watch stops if it is not renewed for this long. By then, another node has taken over.
 const WATCH_TTL: Duration = Duration::from_secs(600);
 
 /// The maximum wait for the required silence. After it, the fencing methods are tried again.
@@ -69,13 +69,14 @@ impl HostWatch {
         self.endpoints == endpoints
     }
 
-    /// Extends the watch.
+    /// Extends the lifetime of the watch.
     pub(crate) fn renew(&self) {
         *locked(&self.renewed_at) = Instant::now();
     }
 
-    /// Waits until the host has been silent for `needed` or is found not to be silent, but for at
-    /// most a minute. The result includes at least one probe that started after this call.
+    /// Waits for at most a minute, until the host has been unresponsive for `needed` or the probes
+    /// show that it is not silent. The result includes at least one probe that started after this
+    /// call.
     pub(crate) async fn await_silence(&self, needed: Duration) -> Silence {
         let now = Instant::now();
         let mut silence = self.silence.clone();
@@ -120,7 +121,7 @@ fn log(endpoints: &[HostPort], probe: &ProbeResult) {
     }
 }
 
-/// The time for which a host has not responded, as far as probes prove it.
+/// How long a host has been unresponsive, as proved by probes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Silence {
     since: Option<Instant>,

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::settings::NameNodeSettings;
 
-/// The methods of `dfs.ha.fencing.methods`, ready to run. Java: `NodeFencer`.
+/// The methods of `dfs.ha.fencing.methods`, ready to run. Corresponds to Hadoop's `NodeFencer`.
 #[derive(Clone, Debug)]
 pub struct Fencer {
     methods: Vec<Method>,
@@ -44,7 +44,7 @@ impl Fencer {
         Self::parse(methods, FenceOptions::from_conf(conf)?)
     }
 
-    /// Returns warnings for the operator at start: the configuration is valid but suspicious.
+    /// Returns the startup warnings about settings that are valid but suspicious.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
     }
@@ -65,7 +65,7 @@ impl Fencer {
         missing.map(|why| format!("sshfence will always fail: {why}")).into_iter().collect()
     }
 
-    /// Returns the ports at which the methods log in.
+    /// Returns the SSH ports that the methods connect to.
     pub fn ssh_ports(&self) -> Vec<u16> {
         let port = |method: &Method| match method {
             Method::Ssh { login, .. } => Some(login.port),
@@ -83,7 +83,7 @@ impl Fencer {
         }
     }
 
-    /// As [`begin`](Self::begin), for a login that is kept until a failover: it also prepares the
+    /// Like [`begin`](Self::begin), for a login that is kept until a failover. Also prepares the
     /// target as far as possible.
     pub async fn begin_ahead(&self, target: &FenceTarget) -> PreparedLogin {
         match self.first_ssh() {
@@ -109,7 +109,7 @@ impl Fencer {
         self.fence_from(PreparedLogin::default(), target).await
     }
 
-    /// As [`fence`](Self::fence), with the login that [`begin`](Self::begin) has prepared.
+    /// Like [`fence`](Self::fence), but uses the login that [`begin`](Self::begin) has prepared.
     pub async fn fence_from(&self, head_start: PreparedLogin, target: &FenceTarget) -> FenceReport {
         self.fence_with(None, future::ready(head_start), target).await
     }

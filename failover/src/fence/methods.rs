@@ -15,8 +15,8 @@ pub(super) struct Methods {
 }
 
 impl Methods {
-    /// Parses the value. Java: `NodeFencer.parseMethods`. Unlike in Hadoop, an empty list is an
-    /// error, because it can never fence a NameNode.
+    /// Parses the value, like Hadoop's `NodeFencer.parseMethods`. Unlike in Hadoop, an empty list
+    /// is an error, because it can never fence a NameNode.
     pub(super) fn parse(value: &str) -> Result<Self, FenceConfigError> {
         let mut methods = Self { list: Vec::new(), warnings: Vec::new() };
         for whole in value.split('\n') {
@@ -57,7 +57,7 @@ pub(super) enum Method {
 }
 
 impl Method {
-    /// Parses a line without its comment. Java: `NodeFencer.createFenceMethod`.
+    /// Parses a line whose comment has been removed, like Hadoop's `NodeFencer.createFenceMethod`.
     fn parse(line: &str) -> Result<Self, FenceConfigError> {
         let unreadable = || FenceConfigError::Unreadable { line: line.to_owned() };
         let (name, argument) = match line.split_once('(') {
@@ -85,7 +85,8 @@ fn is_name(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(allowed)
 }
 
-/// Whether Java's pattern accepts the argument: its dot matches no line terminator.
+/// Whether Hadoop's regular expression accepts the argument. In Java, `.` does not match a line
+/// terminator.
 fn is_argument(text: &str) -> bool {
     !text.is_empty() && !text.contains(['\r', '\n', '\u{85}', '\u{2028}', '\u{2029}'])
 }
@@ -99,7 +100,7 @@ impl fmt::Display for Method {
     }
 }
 
-/// The default port, as in Java.
+/// The default SSH port, as in Hadoop.
 pub(super) const SSH_PORT: u16 = 22;
 
 /// The user and the port with which `sshfence` logs in.

@@ -19,17 +19,17 @@
 //! | `fuser` | the port after it | outcome |
 //! |---|---|---|
 //! | 0: processes killed | free within ten seconds | fenced |
-//! | 0 | in use, or no probe works | not fenced (Java: fenced) |
+//! | 0 | in use, or no probe works | not fenced (Hadoop: fenced) |
 //! | 1: no process, or no permission | free | fenced |
 //! | 1 | in use | not fenced; the reason names the user without permission |
-//! | 1 | no probe works: no tool, a name that does not resolve | not fenced (Java: fenced) |
-//! | 127: no `fuser` | in use, owner known to `ss -ltnp` or `lsof`, killed, then free | fenced (Java: not) |
-//! | 127 | free | fenced (Java: not) |
+//! | 1 | no probe works: no tool, a name that does not resolve | not fenced (Hadoop: fenced) |
+//! | 127: no `fuser` | in use, owner known to `ss -ltnp` or `lsof`, killed, then free | fenced (Hadoop: not) |
+//! | 127 | free | fenced (Hadoop: not) |
 //! | 127 | anything else | not fenced |
 //! | another status, a signal, a lost connection, the deadline | | not fenced |
 //!
-//! As in Java, only the service port is checked: a NameNode that hangs after it closed that port
-//! counts as gone.
+//! As in Hadoop, only the service port is checked. A NameNode that hangs after closing that port
+//! counts as fenced.
 
 mod fencer;
 mod methods;

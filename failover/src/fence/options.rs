@@ -26,14 +26,15 @@ const CONNECT_TIMEOUT: &str = "dfs.ha.fencing.ssh.connect-timeout";
 /// The key for the total timeout of the commands that run on the target after the login.
 const COMMAND_TIMEOUT: &str = "dfs.ha.zkfc.rs.fencing.ssh.command-timeout";
 
-/// The key for the check of host keys: `accept`, `accept-new` or `strict`.
+/// The key for host key verification: `accept`, `accept-new` or `strict`.
 const KNOWN_HOSTS: &str = "dfs.ha.zkfc.rs.fencing.ssh.known-hosts";
 
 /// The key for the `known_hosts` file of `accept-new` and `strict`. By default ssh uses its own
 /// files.
 const KNOWN_HOSTS_FILE: &str = "dfs.ha.zkfc.rs.fencing.ssh.known-hosts-file";
 
-/// The key for a configuration file of ssh (`ssh -F`); without it ssh reads none.
+/// The key for an ssh configuration file (`ssh -F`). If the key is not set, ssh reads no
+/// configuration file.
 const CLIENT_CONFIG: &str = "dfs.ha.zkfc.rs.fencing.ssh.config-file";
 
 /// The key for the directory of ssh's control sockets, which exist while a method runs.
@@ -46,8 +47,8 @@ const KEEP_LOGIN: &str = "dfs.ha.zkfc.rs.fencing.ssh.keep-login";
 /// The key for the timeout of a `shell` method; 0 disables the timeout.
 const SHELL_TIMEOUT: &str = "dfs.ha.zkfc.rs.fencing.shell.timeout";
 
-/// The key for the meaning of a comma: `java` or `whole-text`; without it every unambiguous command
-/// runs.
+/// The key that decides how a comma is interpreted: `java` or `whole-text`. If the key is not set,
+/// every unambiguous command runs.
 const SHELL_COMMA: &str = "dfs.ha.zkfc.rs.fencing.shell.comma";
 
 /// The key that decides whether scripts get passwords and other secrets in their environment.
@@ -71,7 +72,7 @@ pub(crate) fn keeps_logins(conf: &Configuration) -> bool {
 fn ssh_options(conf: &Configuration) -> Result<SshOptions, FenceConfigError> {
     let default = SshOptions::default();
     let connect_ms = conf.int_or(CONNECT_TIMEOUT, millis(SshOptions::DEFAULT_CONNECT_TIMEOUT))?;
-    // In Java, 0 waits indefinitely; here it selects the default.
+    // In Hadoop, 0 means no timeout; this controller uses the default instead.
     let connect = u64::try_from(connect_ms).ok().filter(|ms| *ms > 0);
     Ok(SshOptions {
         key_files: conf.strings(KEY_FILES)?.into_iter().map(Into::into).collect(),
@@ -132,7 +133,8 @@ impl From<ConfError> for FenceConfigError {
     }
 }
 
-/// An invalid fencing configuration. The controller does not start if its own NameNode has one.
+/// An invalid fencing configuration. The controller does not start if the fencing configuration of
+/// its own NameNode is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum FenceConfigError {
     /// No method is configured, or the value has only comments.
@@ -150,7 +152,7 @@ pub enum FenceConfigError {
         /// The line, without its comment.
         line: String,
     },
-    /// The method is a class for Java, or misspelled.
+    /// The method is a Java class, or is misspelled.
     #[error(
         "dfs.ha.fencing.methods: {name:?} is neither sshfence nor shell (names are \
          case-sensitive). Custom Java classes and powershell are not supported; call a script \
@@ -169,7 +171,7 @@ pub enum FenceConfigError {
          with a port from 1 to 65535"
     )]
     BadUserPort {
-        /// The text in the brackets.
+        /// The text in parentheses.
         argument: String,
     },
     /// A key whose value cannot be used.
@@ -177,7 +179,7 @@ pub enum FenceConfigError {
     BadValue {
         /// The key.
         key: &'static str,
-        /// Its value.
+        /// The invalid value.
         value: String,
         /// The expected form.
         expected: &'static str,
@@ -190,7 +192,8 @@ pub enum FenceConfigError {
 /// The options of `sshfence`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SshOptions {
-    /// The private keys without passphrase, tried in order; any type and format that ssh reads.
+    /// The private keys, tried in order. They must have no passphrase, and may be of any type and
+    /// format that ssh supports.
     pub key_files: Vec<PathBuf>,
     /// The timeout for connecting and logging in.
     pub connect_timeout: Duration,
@@ -200,7 +203,7 @@ pub struct SshOptions {
     pub known_hosts: KnownHosts,
     /// The configuration file for ssh. By default none is read, as with Hadoop's `sshfence`.
     pub client_config: Option<PathBuf>,
-    /// The directory in which a method creates the folder of its control socket.
+    /// The directory in which a method creates the subdirectory for its control socket.
     pub run_dir: PathBuf,
 }
 
@@ -208,7 +211,7 @@ impl SshOptions {
     /// Hadoop's default.
     pub const DEFAULT_CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
     /// The default timeout: long enough for a large process to exit, and for a slow host to verify
-    /// that.
+    /// the exit.
     pub const DEFAULT_COMMAND_DEADLINE: Duration = Duration::from_secs(30);
 }
 
@@ -229,7 +232,7 @@ impl Default for SshOptions {
 /// (`~/.ssh/known_hosts`, `/etc/ssh/ssh_known_hosts`).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum KnownHosts {
-    /// Any key is accepted and none is stored, as in Java.
+    /// Any key is accepted and none is stored, as in Hadoop.
     #[default]
     Accept,
     /// The key of an unknown host is accepted and stored; a changed key is refused.
@@ -257,7 +260,7 @@ impl KnownHosts {
         };
         let mut settings = vec![check.to_owned()];
         if let Some(file) = file {
-            // Quote the path, because a space would end it.
+            // Quote the path, because ssh would split it at a space.
             settings.push(format!("UserKnownHostsFile=\"{}\"", file.display()));
             settings.push("GlobalKnownHostsFile=/dev/null".to_owned());
         }

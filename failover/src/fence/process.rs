@@ -9,13 +9,12 @@ use tracing::{info, warn};
 
 use crate::types::locked;
 
-/// A child process in its own process group. Dropping this before the child has ended kills the
-/// whole group.
+/// A child process in its own process group. Dropping this value before the child has exited kills
+/// the whole group.
 #[derive(Debug)]
 pub(super) struct ProcessGroup {
     child: Child,
-    /// The process id; `None` once the child is reaped, because the id may then belong to another
-    /// process.
+    /// The PID; `None` once the child is reaped, because the PID may then be reused.
     leader: Option<Pid>,
     /// A shell in the group that kills the group when its standard input closes.
     reaper: Option<Child>,
@@ -74,8 +73,8 @@ const MAX_LINE_BYTES: u64 = 8 << 10;
 /// The maximum length of the command prefix of each log line, in characters.
 const PREFIX_CHARS: usize = 20;
 
-/// The output of a fencing command, which is logged line by line as in Java (`StreamPumper`). It
-/// keeps the last line for the report.
+/// Logs the output of a fencing command line by line, like Hadoop's `StreamPumper`. The last line
+/// is kept for the report.
 #[derive(Debug)]
 pub(super) struct OutputLog {
     prefix: String,
@@ -87,7 +86,7 @@ impl OutputLog {
         Self { prefix: abbreviate(command), last: Mutex::new(None) }
     }
 
-    /// Logs `stream` to its end.
+    /// Logs `stream` until EOF.
     pub(super) async fn pump(&self, stream: Option<impl AsyncRead + Unpin>, level: LogLevel) {
         let Some(stream) = stream else { return };
         let mut stream = BufReader::new(stream);
@@ -120,7 +119,7 @@ impl OutputLog {
     }
 }
 
-/// Shortens a command for the log. Java: `ShellCommandFencer.abbreviate`.
+/// Shortens a command for the log, like Hadoop's `ShellCommandFencer.abbreviate`.
 fn abbreviate(command: &str) -> String {
     const DOTS: &str = "...";
     let chars: Vec<char> = command.chars().collect();

@@ -61,9 +61,9 @@ impl Outcome {
 pub struct FenceTarget {
     /// The NameNode, as named in the breadcrumb.
     pub node: ActiveNode,
-    /// Its resolved service address, if the name could be resolved.
+    /// The NameNode's service address, if its host name could be resolved.
     pub address: Option<SocketAddr>,
-    /// Every property of the configuration as the target sees it, values not substituted.
+    /// All configuration properties as the target sees them, without variable substitution.
     pub properties: Vec<(String, String)>,
 }
 
@@ -112,7 +112,7 @@ fn java_ip(ip: IpAddr) -> String {
 pub struct CheckResult {
     /// The method, as it is configured.
     pub method: String,
-    /// The checked item: a key, the login, a tool, ….
+    /// The item that was checked, such as a key, the login or a tool.
     pub subject: String,
     /// Whether the item passed the check.
     pub state: CheckState,

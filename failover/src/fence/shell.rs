@@ -28,7 +28,8 @@ pub(super) struct ShellMethod<'a> {
 }
 
 impl ShellMethod<'_> {
-    /// Runs the command. Exit status 0 means fenced. Java: `ShellCommandFencer.tryFence`.
+    /// Runs the command, like Hadoop's `ShellCommandFencer.tryFence`. Exit status 0 means that the
+    /// NameNode is fenced.
     pub(super) async fn fence(self, target: &FenceTarget) -> Outcome {
         match self.run(target).await {
             Ok(()) => Outcome::Fenced("the command ended with exit status 0".to_owned()),
@@ -214,7 +215,7 @@ fn is_word(part: &str) -> bool {
 /// second part. Returns true if in doubt.
 fn may_be_commands(first: &str, second: &str) -> bool {
     let mut words = second.split([' ', '\t', ';', '&', '|', '<', '>']);
-    // Variables may be set in front of a command.
+    // Variable assignments may precede a command.
     let begin = words.find(|word| !word.is_empty() && !word.contains('='));
     let Some(begin) = begin else { return false };
     // A word that only a running shell can evaluate counts as a command.
@@ -249,15 +250,15 @@ struct Environment {
 }
 
 impl Environment {
-    /// Returns every property under Hadoop 3.4's name (`.` is `_`) and 3.5's (`-` is `_` too), and
-    /// the five variables that name the target.
+    /// Returns every property under two names: as in Hadoop 3.4 (`.` becomes `_`) and as in 3.5
+    /// (`-` also becomes `_`). Adds the five variables that identify the target.
     fn new(target: &FenceTarget, export_secrets: bool) -> Self {
         let exported = |(key, value): &&(String, String)| {
             is_portable(key, value) && (export_secrets || !is_secret(key))
         };
         let properties = || target.properties.iter().filter(exported);
         let mut variables = BTreeMap::new();
-        // The older spelling comes last: it wins if two keys have the same name.
+        // The older spelling comes last, so that it wins if two keys map to the same name.
         for (key, value) in properties() {
             variables.insert(key.replace(['.', '-'], "_"), value.clone());
         }
@@ -291,14 +292,15 @@ impl Environment {
         self.sizes().filter_map(over).collect()
     }
 
-    /// Returns the size of each variable, with the equals sign and the final zero, as the kernel
-    /// counts.
+    /// Returns the size that the kernel counts for each variable, including the equals sign and the
+    /// terminating NUL.
     fn sizes(&self) -> impl Iterator<Item = (usize, &str)> {
         self.variables.iter().map(|(name, value)| (name.len() + value.len() + 2, name.as_str()))
     }
 }
 
-/// Returns the variables that name the target. Java: `ShellCommandFencer.addTargetInfoAsEnvVars`.
+/// Returns the variables that identify the target, like Hadoop's
+/// `ShellCommandFencer.addTargetInfoAsEnvVars`.
 fn target_variables(target: &FenceTarget) -> [(String, String); 5] {
     let node = &target.node;
     [
@@ -329,7 +331,7 @@ pub struct ShellOptions {
     pub deadline: Option<Duration>,
     /// The meaning of a comma.
     pub comma: CommaRule,
-    /// Whether the command gets properties that look like secrets, as in Java.
+    /// Whether properties that look like secrets are passed to the command, as they are in Hadoop.
     pub export_secrets: bool,
 }
 

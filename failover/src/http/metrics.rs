@@ -294,7 +294,7 @@ mod tests {
         assert_eq!(starts("# TYPE "), 21);
     }
 
-    /// The reports of a controller that has collected the overview once.
+    /// The reports of a controller that has already collected an overview.
     struct Shown;
 
     impl Reports for Shown {
@@ -374,7 +374,7 @@ mod tests {
         }
     }
 
-    /// `UPDATE_EXPECT=1 cargo test -p failover --lib exit_status` writes the file again.
+    /// To regenerate the file, run `UPDATE_EXPECT=1 cargo test -p failover --lib exit_status`.
     #[test]
     fn metrics_and_exit_status_fit_each_state_of_a_cluster() {
         let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));

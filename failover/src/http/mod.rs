@@ -42,10 +42,10 @@ pub use status::{
     ControllerStatus, Counters, FailoverSummary, SessionStatus, StatusSource, StuckFencing,
 };
 
-/// The maximum number of connections that wait to be accepted.
+/// The maximum number of connections waiting to be accepted.
 const BACKLOG: u32 = 64;
 
-/// The maximum number of connections at a time, for monitoring and a few operators.
+/// The maximum number of concurrent connections, enough for monitoring and a few operators.
 const MAX_CONNECTIONS: usize = 64;
 
 /// The timeout for reading request headers, which is also the idle timeout between requests.
@@ -106,7 +106,7 @@ impl StatusServer {
         Self { login, ..self }
     }
 
-    /// Returns the address it listens on.
+    /// Returns the address on which the server listens.
     pub fn local_addr(&self) -> SocketAddr {
         self.address
     }
@@ -116,7 +116,8 @@ impl StatusServer {
         self.serve_pages(Some(source), shutdown).await;
     }
 
-    /// Like `serve`, but without a controller only the pages of [`Self::showing`] are served.
+    /// Like `serve`, but the controller is optional. Without a controller, only the pages added by
+    /// [`Self::showing`] are served.
     pub(crate) async fn serve_pages(
         self,
         controller: Option<Arc<dyn StatusSource>>,

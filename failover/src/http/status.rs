@@ -66,7 +66,7 @@ pub struct StuckFencing {
     pub since_seconds: f64,
     /// The number of failed attempts.
     pub attempts: u32,
-    /// The reason of the last failure.
+    /// The reason for the last failure.
     pub reason: String,
     /// The remedy, for an operator.
     pub what_to_do: String,
@@ -98,7 +98,7 @@ pub struct Counters {
     pub activations: u64,
     /// Failed transitions of the local NameNode to active.
     pub failed_activations: u64,
-    /// How often the controller has fenced an old active NameNode.
+    /// The number of times the controller has fenced an old active NameNode.
     pub fencings: u64,
     /// Failed fencing attempts.
     pub failed_fencings: u64,
@@ -110,7 +110,7 @@ pub struct Counters {
     pub expired_sessions: u64,
     /// Changes of the local NameNode's health.
     pub health_changes: u64,
-    /// How often the local NameNode was not in the expected HA state.
+    /// The number of times the local NameNode was not in the expected HA state.
     pub state_mismatches: u64,
 }
 

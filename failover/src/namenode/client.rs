@@ -32,8 +32,9 @@ impl BoundedClient {
         }
     }
 
-    /// Makes a call. A refused connection is retried as often as the options allow, but a call that
-    /// has been sent is never retried.
+    /// Calls an RPC method and waits at most `limit` for the response. A refused connection is
+    /// retried up to the configured number of times, but a request that has been sent is never
+    /// retried.
     pub(crate) async fn call<Req: Message, Resp: Required>(
         &self,
         limit: Duration,
@@ -72,7 +73,7 @@ impl BoundedClient {
     }
 }
 
-/// The key of the JournalNodes' principal.
+/// The configuration key for the JournalNodes' principal.
 const JOURNALNODE_PRINCIPAL: &str = "dfs.journalnode.kerberos.principal";
 
 /// The caller's identity and the connection settings. Each call also has its own timeout, which
@@ -81,14 +82,14 @@ const JOURNALNODE_PRINCIPAL: &str = "dfs.journalnode.kerberos.principal";
 pub struct CallOptions {
     /// The caller's identity for NameNodes and their controllers.
     pub identity: Identity,
-    /// The caller's identity for JournalNodes, which have other principals.
+    /// The caller's identity for JournalNodes, which have different principals.
     pub to_journalnodes: Identity,
     /// The connect timeout (`ipc.client.connect.timeout`).
     pub connect_timeout: Duration,
-    /// The number of retries after a refused or unreachable connect
-    /// (`ha.health-monitor.rpc.connect.max.retries`). Java's graceful fencing retries too, but
-    /// gains nothing from it if the node to fence refuses connections: use
-    /// [`without_retries`](Self::without_retries) there.
+    /// The number of retries if the connection is refused or the host is unreachable
+    /// (`ha.health-monitor.rpc.connect.max.retries`). Hadoop's graceful fencing retries too, but
+    /// retrying does not help if the node to fence refuses connections. Use
+    /// [`without_retries`](Self::without_retries) for graceful fencing.
     pub connect_retries: u32,
     /// The delay before each retry (`ipc.client.connect.retry.interval`).
     pub connect_retry_interval: Duration,
@@ -121,7 +122,7 @@ impl CallOptions {
         })
     }
 
-    /// Returns the same options without retries of a refused connect.
+    /// Returns the same options with connection retries disabled.
     pub fn without_retries(self) -> Self {
         Self { connect_retries: 0, ..self }
     }
@@ -137,7 +138,7 @@ impl CallOptions {
         })
     }
 
-    /// Returns the same options for calls of JournalNodes.
+    /// Returns the same options for calls to JournalNodes.
     pub fn for_journalnodes(self) -> Self {
         Self { identity: self.to_journalnodes.clone(), ..self }
     }

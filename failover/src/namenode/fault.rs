@@ -13,8 +13,8 @@ pub struct Fault {
     pub target: String,
     /// The kind of the failure.
     pub kind: FaultKind,
-    /// The message in one line: a Java exception's class and the first line of its message, or the
-    /// system's error.
+    /// A one-line message: a Java exception's class and the first line of its message, or the
+    /// operating system's error.
     pub message: String,
 }
 
@@ -37,7 +37,7 @@ pub enum FaultKind {
     /// The NameNode rejects the call because it is standby (`StandbyException`).
     #[display("standby")]
     Standby,
-    /// The server returned another exception.
+    /// The server returned some other exception.
     #[display("exception")]
     Remote,
     /// No process listens at the address.
@@ -88,7 +88,7 @@ impl Fault {
         Self { target: target.to_string(), kind, message }
     }
 
-    /// Whether the server may have carried out the call.
+    /// Whether the server may have executed the call.
     pub fn may_have_happened(&self) -> bool {
         use FaultKind::*;
         !matches!(
@@ -140,8 +140,8 @@ fn connect_cause(kind: FaultKind, error: &str) -> String {
     }
 }
 
-/// Returns the first line of a Java message. The rest is a stack trace, or advice for Java
-/// programmers.
+/// Returns the first line of a Java exception's message. The rest is a stack trace, or advice for
+/// Java programmers.
 fn first_line(remote: &RemoteException) -> String {
     let exception = &remote.exception;
     let line = exception.message.lines().next().unwrap_or_default();

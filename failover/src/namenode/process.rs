@@ -25,7 +25,7 @@ pub(crate) struct NameNodeProcess {
 }
 
 impl NameNodeProcess {
-    /// Finds the NameNode that listens at this address. The error says what to do about it.
+    /// Finds the NameNode that listens at this address. The error message includes the remedy.
     pub(crate) async fn find(address: &HostPort) -> Result<Self, String> {
         let address = address.clone();
         // This reads many files in /proc, and resolves a name.
@@ -56,7 +56,7 @@ impl NameNodeProcess {
         Some(Self { pid, started: Stat::of_process(pid)?.started })
     }
 
-    /// Returns its PID and its start time, which together identify it.
+    /// Returns the PID and the start time, which together identify the process.
     pub(crate) fn identity(&self) -> (i32, u64) {
         (self.pid, self.started)
     }
@@ -86,14 +86,14 @@ impl NameNodeProcess {
         self.stat().is_some_and(|stat| stat.state == 'T')
     }
 
-    /// Whether a SIGSTOP has taken effect. Under a debugger, or while it waits for a disk, the main
-    /// thread enters state `T` later, but runs no code of the NameNode until then.
+    /// Whether a SIGSTOP has taken effect. Under a debugger, or while waiting for disk I/O, the
+    /// main thread enters state `T` later, but runs no NameNode code in the meantime.
     pub(crate) fn is_halted(&self) -> bool {
         self.stat().is_some_and(|stat| matches!(stat.state, 'T' | 't' | 'D'))
     }
 
-    /// Whether it has an in-progress segment open in a local edits directory, as an active NameNode
-    /// does. If its files cannot be listed, it counts as having one.
+    /// Whether the process has an in-progress segment open in a local edits directory, as an active
+    /// NameNode does. Returns true if the open files cannot be listed.
     pub(crate) fn has_open_segment(&self) -> bool {
         let Ok(descriptors) = fs::read_dir(format!("/proc/{}/fd", self.pid)) else { return true };
         descriptors.flatten().filter_map(|entry| fs::read_link(entry.path()).ok()).any(|file| {
@@ -107,7 +107,7 @@ impl NameNodeProcess {
         Ok(kill_process(pid.ok_or(io::ErrorKind::NotFound)?, signal)?)
     }
 
-    /// Returns the CPU time that it has used; `None` if it has exited or is stopped.
+    /// Returns the CPU time that the process has used; `None` if it has exited or is stopped.
     pub(super) fn cpu_time(&self) -> Option<Duration> {
         let ticks = self.stat().filter(|stat| stat.state != 'T')?.used;
         Some(Duration::from_millis(ticks * 1000 / clock_ticks_per_second()))
@@ -133,7 +133,7 @@ impl Stat {
     }
 
     fn read(line: &str) -> Option<Self> {
-        // The name of the program may contain anything.
+        // The program name may contain any character.
         let (_, fields) = line.rsplit_once(')')?;
         let fields: Vec<_> = fields.split_whitespace().collect();
         let number = |at: usize| fields.get(at)?.parse::<u64>().ok();

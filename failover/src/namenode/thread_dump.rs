@@ -29,28 +29,28 @@ pub struct ThreadDump {
     pub timeout: Duration,
 }
 
-/// The reason for a missing thread dump.
+/// The reason why a thread dump could not be fetched.
 #[derive(Debug, Error)]
 pub enum ThreadDumpError {
-    /// The connect failed.
+    /// The connection attempt failed.
     #[error("cannot connect: {0}")]
     Connect(#[from] std::io::Error),
-    /// The answer did not arrive completely in time.
+    /// The complete response did not arrive in time.
     #[error("no answer within {0:?}")]
     TimedOut(Duration),
-    /// The answer is not HTTP, or is incomplete.
+    /// The response is not HTTP, or is incomplete.
     #[error("invalid response: {0}")]
     Http(#[from] hyper::Error),
-    /// The request is invalid because of its host.
+    /// The host name makes the request invalid.
     #[error("bad request: {0}")]
     Request(#[from] hyper::http::Error),
-    /// The server answered with another status.
+    /// The server returned an unexpected HTTP status.
     #[error("the server responded with {0}")]
     Status(StatusCode),
 }
 
 impl ThreadDump {
-    /// Fetches the dump and logs it completely at INFO; a failure is a warning.
+    /// Fetches the dump and logs all of it at INFO. A failure is logged as a warning.
     pub async fn log(&self) {
         Self::log_first(std::slice::from_ref(self)).await;
     }
@@ -106,7 +106,7 @@ impl ThreadDump {
         let mut exchange = std::pin::pin!(exchange);
         tokio::select! {
             answer = exchange.as_mut() => answer,
-            // The connection may end before the last part of the answer is read.
+            // The connection may close before the last part of the response is read.
             _ = connection => exchange.await,
         }
     }

@@ -1,5 +1,6 @@
-//! The deadline of `transitionToActive`. On a large cluster the call takes longer than its configured
-//! timeout, and a second attempt would be no faster. So the call stays open while the NameNode works.
+//! The deadline of `transitionToActive`. On a large cluster the call takes longer than its
+//! configured timeout, and a second attempt would be no faster. The controller therefore keeps
+//! waiting while the NameNode is busy.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,7 +12,7 @@ use tracing::warn;
 
 use super::NameNodeProcess;
 
-/// A transition may take this multiple of its configured timeout.
+/// A transition may take up to this many times its configured timeout.
 const MAX_TIMEOUTS: u32 = 10;
 
 /// The NameNode counts as working if it has used a tenth of a core during this window.
@@ -26,7 +27,7 @@ pub(crate) fn longest_transition(timeout: Duration) -> Duration {
 }
 
 /// Completes, with the reason, when the controller should stop waiting for a transition that begins
-/// now. If the NameNode's process is not visible, that is after `timeout`.
+/// now. If the NameNode's process is not visible, the future completes after `timeout`.
 pub(crate) async fn transition_deadline(address: &HostPort, timeout: Duration) -> String {
     let begun = Instant::now();
     sleep(timeout.saturating_sub(CPU_WINDOW)).await;
@@ -56,7 +57,8 @@ pub(crate) async fn transition_deadline(address: &HostPort, timeout: Duration) -
 /// Decides from samples of CPU time whether a transition is worth waiting for. It does no I/O.
 struct TransitionProgress {
     timeout: Duration,
-    /// The time since the start of the transition, and the NameNode's CPU time then.
+    /// Pairs of the time since the start of the transition and the NameNode's CPU time at that
+    /// point.
     samples: VecDeque<(Duration, Duration)>,
 }
 

@@ -1,4 +1,5 @@
-//! Polls all nameservices, and adds ZooKeeper and this host's processes to what the shared poller finds.
+//! Polls all nameservices, and adds the state of ZooKeeper and of local processes to the shared
+//! poller's results.
 
 use std::time::{Duration, Instant};
 
@@ -24,10 +25,11 @@ use crate::cluster::{ElectionView, Members, NameserviceSnapshot};
 use crate::namenode::{CallOptions, HealthSettings, NameNodeProcess};
 use crate::settings::NameserviceSettings;
 
-/// A health check timeout above this stands for no timeout.
+/// A health check timeout above this value is treated as unlimited.
 const MAX_HEALTH_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
-/// The time that a standby under Hadoop's ZKFC gets to become active after it has taken the lock.
+/// How long a standby under Hadoop's ZKFC may take to become active after its ZKFC has taken the
+/// lock.
 const TAKEOVER_TIMEOUT_MS: u64 = 60_000;
 
 /// The time for which a tool keeps polling while a NameNode may have stalled.
@@ -35,7 +37,7 @@ const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(20);
 
 const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(300);
 
-/// The collector of the overview. It keeps its connections between polls.
+/// Collects the overview. Connections stay open between polls.
 pub(crate) struct Collector {
     by: Text,
     nameservices: Vec<NameserviceClient>,
@@ -44,7 +46,7 @@ pub(crate) struct Collector {
 /// The result of one poll, including the verdicts.
 pub(crate) struct ClusterSnapshot {
     pub(crate) cluster: ClusterInfo,
-    /// The nameservices of `cluster`, each with its details of ZooKeeper.
+    /// The nameservices of `cluster`, each with its ZooKeeper details.
     pub(crate) nameservices: Vec<NameserviceSnapshot>,
 }
 
@@ -57,8 +59,8 @@ struct NameserviceClient {
 }
 
 impl Collector {
-    /// Creates the clients without calling any server. `files` is the configuration as it is in the site
-    /// files: the values of the local NameNode must not apply to other nameservices.
+    /// Creates the clients without calling any server. `files` is the unmodified configuration from
+    /// the site files, because the local NameNode's values must not apply to other nameservices.
     pub(crate) fn new(
         files: &Configuration,
         local_nameservice: Option<&str>,
@@ -157,7 +159,7 @@ fn lock_holder(election: &ElectionView) -> Option<(String, u16)> {
     Some((holder.id.namenode.clone(), port))
 }
 
-/// Looks in this host's `/proc` for the reason why a NameNode is silent.
+/// Checks this host's `/proc` for the reason why a NameNode does not respond.
 async fn explain_local_suspension(node: &mut NameNodeInfo) {
     if !node.is_silent() || matches!(node.condition, Some(Condition::Suspended(_))) {
         return;

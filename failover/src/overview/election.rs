@@ -21,18 +21,18 @@ use crate::settings::NameserviceSettings;
 /// The time after which an unused session is closed.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The number of failovers on the page; ZooKeeper has up to a hundred.
+/// The number of failovers shown on the page. ZooKeeper stores up to 100.
 const SHOWN_FAILOVERS: usize = 10;
 
-/// If the same NameNode becomes active again, that is shown as a failover only after an outage this
-/// long.
+/// If the same NameNode becomes active again, the event is shown as a failover only if the outage
+/// lasted this long.
 const MIN_OUTAGE_MS: u64 = 5000;
 
 /// The state of the election in ZooKeeper.
 #[derive(Clone)]
 pub(super) struct ElectionAnswer {
     pub(super) view: ElectionView,
-    /// The recorded failovers, the latest first.
+    /// The recorded failovers, newest first.
     pub(super) failovers: Vec<FailoverRecord>,
     /// The numbers of voters and observers in the ensemble.
     pub(super) voters_and_observers: Option<(usize, usize)>,
@@ -111,7 +111,7 @@ impl KeptSession {
     }
 }
 
-/// Returns the state that the servers of ZooKeeper report.
+/// Returns the state that the ZooKeeper servers report.
 pub(super) async fn servers(
     settings: &NameserviceSettings,
     request_timeout: Duration,
@@ -190,7 +190,7 @@ pub(super) fn election(view: &ElectionView) -> Election {
 }
 
 pub(super) fn failovers(records: Vec<FailoverRecord>) -> Vec<Failover> {
-    // A controller that restarts promotes its active NameNode again, which is no outage.
+    // A restarted controller promotes its active NameNode again, which is not an outage.
     let returns = |record: &FailoverRecord| {
         record.is_own() && record.outcome.is_activated() && record.phases.total_ms < MIN_OUTAGE_MS
     };
@@ -212,7 +212,7 @@ fn failover(record: FailoverRecord) -> Failover {
         },
         by: record.by.into(),
         phases: Phases {
-            // Only the log of the old active's controller has this time.
+            // This time appears only in the log of the old active NameNode's controller.
             noticed_ms: None,
             lock_ms,
             fence_ms,

@@ -27,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long to wait for a test that a tool has requested. The tool itself waits 5 s for the report.
 const REQUESTED_TEST_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// The minimum interval between tests, even on request. Hosts may lock out users that log in too
+/// The minimum interval between tests, even on request. Hosts may lock out users who log in too
 /// often.
 const MIN_TEST_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -41,12 +41,12 @@ struct Shared {
     latest: Mutex<BTreeMap<Text, FencingTest>>,
     /// Notified by callers that want a new test.
     wanted: Notify,
-    /// The end of the last test.
+    /// The time at which the last test finished.
     ended: watch::Sender<Option<Instant>>,
 }
 
 impl FencingTests {
-    /// Returns the last results by the name of the NameNode.
+    /// Returns the latest results, keyed by NameNode name.
     pub(crate) fn latest(&self) -> BTreeMap<Text, FencingTest> {
         locked(&self.0.latest).clone()
     }
@@ -113,7 +113,7 @@ impl FencingTests {
     }
 }
 
-/// Returns a random interval near this one, so that controllers that started together do not keep
+/// Adds random jitter to the interval, so that controllers that started together do not keep
 /// testing at the same time.
 fn jittered(interval: Duration) -> Duration {
     interval.mul_f64(rand::rng().random_range(0.9..1.1))
@@ -125,7 +125,7 @@ async fn failover_begins(controller: &ControllerHandle) {
     }
 }
 
-/// Returns the short result: the method that would work, or the problem of the first one.
+/// Summarizes the result: the method that would work, or the problem with the first method.
 fn result(check: &TargetCheck, tested_ms: u64) -> FencingTest {
     let test =
         FencingTest { ok: Some(check.works()), tested_ms: Some(tested_ms), ..Default::default() };

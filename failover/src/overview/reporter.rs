@@ -59,7 +59,7 @@ impl Reporter {
         Self { controller, fencing, enforcer, collector, probe, latest: PollCache::default() }
     }
 
-    /// Returns the parts of the report that the released [`ControllerReport`] cannot hold.
+    /// Returns the parts of the report that the public [`ControllerReport`] has no fields for.
     pub(crate) async fn additions(&self) -> FullControllerReport {
         let status = self.controller.status();
         let service_check = match (&self.probe, status.reported_state) {

@@ -33,7 +33,7 @@ pub trait ControllerCalls: Send + Sync + 'static {
     fn graceful_failover(&self, requester: Requester) -> BoxFuture<'_, Result<(), CallFailure>>;
 }
 
-/// The caller, with its address. Displays as in Java's log lines.
+/// The caller and its address, displayed in the same format as in Hadoop's logs.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 #[display("{} (auth:{authentication}) at {address}", user.as_deref().unwrap_or("null"))]
 pub struct Requester {
@@ -83,7 +83,7 @@ impl CallFailure {
         }
     }
 
-    /// Returns its Java exception class.
+    /// Returns the corresponding Java exception class.
     pub fn java_class(&self) -> &'static str {
         match self {
             Self::ServiceFailed(_) => class_name::SERVICE_FAILED,
@@ -135,7 +135,7 @@ impl PeerController {
         Ok(())
     }
 
-    /// Makes the controller test fencing again. Hadoop's ZKFC does not know this call.
+    /// Makes the controller repeat its fencing test. Hadoop's ZKFC does not support this call.
     pub(crate) async fn test_fencing(&self, timeout: Duration) -> Result<(), Fault> {
         let request = JsonProto { json: ControllerReport::TEST_FENCING.to_owned() };
         let JsonProto { .. } =
@@ -158,10 +158,12 @@ pub trait Reports: Send + Sync + 'static {
     /// Returns the data of the overview page.
     fn overview(&self) -> BoxFuture<'_, Response>;
 
-    /// Returns the last overview, for metrics; `None` until it was collected once. Must not block.
+    /// Returns the last overview, for metrics; `None` until an overview has been collected. Must
+    /// not block.
     fn last_overview(&self) -> Option<Arc<Overview>>;
 
-    /// Returns the last overview as the private cluster model, which has more facts. Unsupported.
+    /// Returns the last overview as the private cluster model, which has more detail. Not part of
+    /// the supported API.
     #[doc(hidden)]
     fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
         self.last_overview().map(|overview| Arc::new(ClusterInfo::from(&*overview)))

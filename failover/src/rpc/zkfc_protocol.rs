@@ -23,8 +23,8 @@ use super::calls::PROTOCOL;
 use super::{Admins, CallFailure, ControllerCalls, Reports, Requester};
 
 /// The maximum number of concurrent graceful failovers. Hadoop's ZKFC has this many handlers for
-/// all calls. A graceful failover may take over a minute, but here it never delays a `cedeActive`
-/// call, which another controller may be waiting for.
+/// all calls. A graceful failover may take over a minute, but in this server it never delays a
+/// `cedeActive` call, which another controller may be waiting for.
 const MAX_GRACEFUL_FAILOVERS: usize = 3;
 
 const DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
@@ -86,7 +86,7 @@ impl ZkfcProtocol {
         Self { reports: Some(reports), ..self }
     }
 
-    /// Adds the fields to the controller's report that [`Reports`] cannot provide.
+    /// Extends the controller's report with the fields that [`Reports`] cannot provide.
     pub(crate) fn with_report_additions(
         self,
         additions: impl Fn() -> BoxFuture<'static, FullControllerReport> + Send + Sync + 'static,
@@ -120,7 +120,7 @@ impl ZkfcProtocol {
         caller: &Caller,
     ) -> Result<Bytes, CallError> {
         let requester = self.admit(caller).await?;
-        // The field is unsigned, and -1 is sent in it.
+        // The protobuf field is unsigned, but callers send -1 in it.
         let millis = request.millis_to_cede as i32;
         self.controller.cede_active(millis, requester).await.map_err(thrown)?;
         Ok(CedeActiveResponseProto {}.encode_to_vec().into())
@@ -128,7 +128,7 @@ impl ZkfcProtocol {
 
     async fn graceful_failover(&self, caller: &Caller) -> Result<Bytes, CallError> {
         let requester = self.admit(caller).await?;
-        // The semaphore is never closed, so there is a permit sooner or later.
+        // The semaphore is never closed, so a permit eventually becomes available.
         let _turn = self.graceful_failovers.acquire().await.ok();
         self.controller.graceful_failover(requester).await.map_err(thrown)?;
         Ok(GracefulFailoverResponseProto {}.encode_to_vec().into())
@@ -154,14 +154,14 @@ fn thrown(failure: CallFailure) -> CallError {
     RpcException::from(failure).into()
 }
 
-/// The maximum number of calls that wait or run: Java's 3 handlers with a queue of 100 each, plus
-/// the calls in the handlers.
+/// The maximum number of queued or running calls. Hadoop's ZKFC queues 100 calls for each of its 3
+/// handlers, and each handler runs one more.
 const MAX_CALLS: usize = 3 + 300;
 
-/// Hadoop's default length of the listen queue, more than a controller ever needs.
+/// Hadoop's default listen backlog, which is more than a controller ever needs.
 const DEFAULT_BACKLOG: i32 = 256;
 
-/// The maximum request size, in bytes. Real requests have a few hundred bytes. Hadoop accepts 128
+/// The maximum request size, in bytes. Real requests are a few hundred bytes. Hadoop accepts 128
 /// MB.
 const MAX_REQUEST_BYTES: usize = 1 << 20;
 

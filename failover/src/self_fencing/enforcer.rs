@@ -16,7 +16,7 @@ use crate::engine::LocalRole;
 use crate::namenode::{NameNodeProcess, Suspension};
 use crate::types::locked;
 
-/// The time in which SIGSTOP must have taken effect.
+/// The time within which SIGSTOP must take effect.
 const SIGNAL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The part of the controller's state that self-fencing depends on.
@@ -73,7 +73,7 @@ struct EnforcerState {
     on_heartbeat: Option<HeartbeatSink>,
 }
 
-/// The receiver of the current lease, at every tick and before every suspension.
+/// A callback that receives the current lease at every tick and before every suspension.
 pub(super) type HeartbeatSink = Box<dyn FnMut(Option<&LeasedNameNode>) + Send>;
 
 struct SentSuspension {
@@ -97,7 +97,7 @@ impl LeaseEnforcer {
         locked(&self.state).on_heartbeat = Some(sink);
     }
 
-    /// Takes the state of the election after a step of the engine.
+    /// Updates the election state after an engine step.
     pub(crate) fn update(&self, election: ElectionState) {
         let summary = |state: &ElectionState| {
             let session = state.session.as_ref().map(|session| session.id());
@@ -175,7 +175,7 @@ impl LeaseEnforcer {
         locked(&self.state).end(why);
     }
 
-    /// Whether there is a lease that the lock does not renew at the moment.
+    /// Whether there is a lease that the lock is not currently renewing.
     pub(super) fn needs_epochs(&self) -> bool {
         let state = locked(&self.state);
         state.leased.is_some() && !state.election.holds_lock()
@@ -202,7 +202,7 @@ impl LeaseEnforcer {
         }
     }
 
-    /// Returns the process that has the lease.
+    /// Returns the process that holds the lease.
     pub(super) fn process(&self) -> Option<NameNodeProcess> {
         locked(&self.state).leased.as_ref().map(|leased| leased.process)
     }
@@ -236,8 +236,8 @@ impl LeaseEnforcer {
 
 impl EnforcerState {
     fn enforce(&mut self) {
-        // Read the clock first, so that the renewal is not dated later than the check of the
-        // session.
+        // Read the clock first, so that the renewal's timestamp is not later than the session
+        // check.
         let now = since_boot();
         let holds_lock = self.election.holds_lock();
         if self.election.role == LocalRole::SteppedDown {

@@ -28,7 +28,7 @@ use crate::namenode::{CallOptions, NameNode, NameNodeProcess, rpc_target};
 use crate::settings::ControllerSettings;
 use crate::types::{ActiveNode, ServiceState, locked};
 
-/// The longest time for which an expired lease stays unnoticed.
+/// The maximum delay in detecting an expired lease.
 const TICK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The interval between two polls of the JournalNodes while the lock does not renew the lease.
@@ -44,7 +44,7 @@ const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
 /// otherwise suspend the NameNode.
 const MAX_FAILED_RENEWALS: u32 = 3;
 
-/// The time that a stopping controller spends on withdrawing the lease.
+/// The timeout for withdrawing the lease at shutdown.
 const WITHDRAWAL_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Maintains the lease of the local NameNode while the NameNode is active.
@@ -110,7 +110,7 @@ impl LeaseKeeper {
         self.enforcer.adopt(LeasedNameNode { process, journal_nodes, lease });
     }
 
-    /// Runs the keeper in threads of its own, so that nothing in the controller can delay it.
+    /// Runs the keeper in dedicated threads, so that nothing in the controller can delay it.
     pub(crate) fn start(self) -> io::Result<RunningKeeper> {
         let (stop, stopped) = (CancellationToken::new(), CancellationToken::new());
         let running = RunningKeeper { stop: stop.clone(), stopped: stopped.clone() };
@@ -213,7 +213,8 @@ impl LeaseKeeper {
         Ok(())
     }
 
-    /// Ends the lease if no other controller can rely on it any more, and returns whether it did.
+    /// Ends the lease if no other controller can rely on it any more, and returns whether the lease
+    /// has ended.
     pub(super) async fn withdraw(&self, store: &LeaseStore, why: &str) -> bool {
         let withdrawn = store.withdraw(&self.own).await;
         match &withdrawn {
@@ -305,8 +306,8 @@ impl LeaseKeeper {
     }
 }
 
-/// Starts the thread that enforces the lease, until the guard is dropped. Its timer counts suspends of
-/// the host, so it fires as soon as the host wakes up.
+/// Starts the thread that enforces the lease until the guard is dropped. The thread's timer
+/// includes time that the host spends suspended, so it fires as soon as the host resumes.
 pub(super) fn start_ticker(enforcer: LeaseEnforcer) -> io::Result<DropGuard> {
     let timer = timerfd_create(TimerfdClockId::Boottime, TimerfdFlags::CLOEXEC)?;
     let interval = Timespec::try_from(TICK_INTERVAL).map_err(io::Error::other)?;
@@ -331,7 +332,7 @@ pub(crate) struct RunningKeeper {
 }
 
 impl RunningKeeper {
-    /// Withdraws the lease if possible, and stops the keeper. Does nothing the second time.
+    /// Withdraws the lease if possible, and stops the keeper. A second call has no effect.
     pub(crate) async fn stop(&self) {
         self.stop.cancel();
         if timeout(WITHDRAWAL_TIMEOUT * 2, self.stopped.cancelled()).await.is_err() {

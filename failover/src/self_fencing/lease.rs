@@ -1,4 +1,5 @@
-//! The decisions of self-fencing. All times count from the boot of the host, including suspends.
+//! The decision logic of self-fencing. All times are measured from boot, and include time that the
+//! host spent suspended.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::time::Duration;
@@ -27,7 +28,7 @@ pub(super) struct Lease {
     renewed_at: Duration,
     /// The promised epochs at a time when this controller held the lock.
     own_epochs: Epochs,
-    /// Whether a majority of JournalNodes has promised a higher epoch since.
+    /// Whether a majority of JournalNodes has since promised a higher epoch.
     is_superseded: bool,
     phase: Phase,
 }
@@ -101,7 +102,7 @@ impl Lease {
         }
     }
 
-    /// Returns what these epochs prove. Some responses may still be outstanding.
+    /// Returns the verdict for these epochs. Some responses may still be outstanding.
     pub(super) fn judge(&self, epochs: &Epochs) -> EpochVerdict {
         let majority = self.own_epochs.len() / 2 + 1;
         let pairs = || self.own_epochs.iter().zip(epochs).filter_map(|(own, new)| own.zip(*new));
@@ -127,7 +128,7 @@ impl Lease {
         self.phase = Phase::OnProbation { has_reported_active: false };
     }
 
-    /// Moves to the phase that is due, and returns the signal that this requires.
+    /// Advances to the phase that is due, and returns the signal to send.
     ///
     /// `has_open_segment` is only called for a superseded NameNode. Another controller may have made it
     /// standby just before the suspension, and a suspended process cannot report that. But only an

@@ -12,10 +12,10 @@
 //! - A majority of JournalNodes reports the same epochs as while this controller held the lock. The
 //!   renewal counts from the time of the request.
 //!
-//! The other controller takes the lock, makes a majority of JournalNodes promise a higher epoch, waits
-//! for [`expiry_wait`], and checks that it still holds the lock. Any two majorities share a node, so
-//! no renewal is younger than that promise, and the old active is suspended by then. This does not
-//! depend on the session timeout.
+//! The other controller takes the lock, makes a majority of JournalNodes promise a higher epoch,
+//! waits for [`expiry_wait`], and checks that it still holds the lock. Any two majorities share a
+//! node, so no renewal is more recent than that promise, and the old active NameNode is suspended
+//! by the end of the wait. This does not depend on the session timeout.
 //!
 //! # The parts
 //!

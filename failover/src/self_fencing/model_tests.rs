@@ -9,7 +9,7 @@ use super::expiry_wait;
 use super::lease::{Lease, LeaseAction};
 
 const STEP_MS: u64 = 1000;
-/// The keeper may be late by this many steps. This includes a clock that is slower by a tenth.
+/// The keeper may be late by this many steps. This includes a clock that runs 10% slow.
 const LATEST: u64 = 1;
 /// The length of a run in steps.
 const END: u64 = 7;

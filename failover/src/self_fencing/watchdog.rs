@@ -27,8 +27,8 @@ use super::lease::LEASE_TTL;
 use super::{LeaseEnforcer, LeaseKeeper};
 use crate::coordination::LockService;
 
-/// The name under which the binary runs as the watchdog. It has no part in common with the
-/// controller's name, so that `pkill` and process monitors see only the controller.
+/// The process name of the watchdog. It does not overlap with the controller's name, so that
+/// `pkill` and process monitors match only the controller.
 pub(crate) const PROGRAM_NAME: &str = "hdfs-lease-watchdog";
 
 /// The variable that passes Hadoop's generic options to the watchdog, as a JSON array.
@@ -40,7 +40,8 @@ const RESTART_INTERVAL: Duration = Duration::from_secs(10);
 /// The interval between two attempts to withdraw the lease record.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The controller's end of the watchdog. It starts the process when the first lease begins.
+/// The controller's handle to the watchdog. The watchdog process starts when the first lease
+/// begins.
 struct WatchdogProcess {
     generic_options: String,
     child: Option<Child>,
@@ -68,7 +69,7 @@ impl WatchdogProcess {
         self.keep_running();
         let Some(pipe) = self.child.as_mut().and_then(|child| child.stdin.as_mut()) else { return };
         let line = serde_json::to_string(&leased).unwrap_or_default() + "\n";
-        // The pipe does not block. If it is full or broken, the watchdog cannot help anyway.
+        // The pipe is non-blocking. If it is full or broken, the watchdog cannot help anyway.
         if let Err(problem) = pipe.write_all(line.as_bytes()) {
             debug!("cannot send a heartbeat to the lease watchdog: {problem}");
         }

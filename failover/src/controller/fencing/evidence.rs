@@ -14,9 +14,9 @@ use crate::settings::{EvidenceSettings, NameNodeSettings};
 
 /// Collects evidence that an old active NameNode is down, if this is configured.
 ///
-/// The host is probed from the time when the old active NameNode is slow to respond. Probing
-/// continues while the fencing methods run, and afterwards. Call [`EvidenceCollector::conclude`]
-/// when all methods have failed.
+/// Probing of the host starts as soon as the old active NameNode is slow to respond, and continues
+/// during and after the fencing methods. Call [`EvidenceCollector::conclude`] when all methods have
+/// failed.
 pub(super) struct EvidenceCollector {
     settings: EvidenceSettings,
     watch: Arc<HostWatch>,
@@ -54,8 +54,8 @@ impl EvidenceCollector {
 }
 
 /// Makes a majority of JournalNodes promise a new epoch, so that they reject edits from every
-/// earlier writer. This requires a valid lease on the lock. Otherwise it could fence the NameNode
-/// of another lock holder.
+/// earlier writer. The caller must have a valid lease on the lock; otherwise the new epoch could
+/// fence the NameNode of another lock holder.
 pub(super) async fn raise_epoch(
     namenodes: &NameNodes,
     journal: &QuorumJournalUri,

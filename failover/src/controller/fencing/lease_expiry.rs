@@ -14,18 +14,18 @@ use crate::self_fencing::expiry_wait;
 use crate::settings::self_fencing;
 use crate::types::ActiveNode;
 
-/// The time that the fencing methods get before the epoch is raised. On a running host they finish
-/// sooner, and then the JournalNodes are not contacted.
+/// How long the fencing methods may run before the epoch is raised. If the host is up, they finish
+/// sooner and the JournalNodes are not contacted.
 const HEAD_START: Duration = Duration::from_millis(400);
 
-/// The wait for the expiry of an old active's lease. See [`crate::self_fencing`].
+/// Waits for the old active NameNode's lease to expire. See [`crate::self_fencing`].
 pub(super) struct LeaseExpiry<'a> {
     pub(super) namenodes: &'a NameNodes,
     /// The session that holds the lock.
     pub(super) session: Option<&'a dyn LockSession>,
     pub(super) node: &'a ActiveNode,
     pub(super) peer: &'a Peer,
-    /// The time by which outages have delayed the request for the lock.
+    /// How long outages have delayed the lock request.
     pub(super) delay: Duration,
     /// Whether the old active's host has neither accepted nor refused a connection.
     pub(super) is_host_silent: bool,

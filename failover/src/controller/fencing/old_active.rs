@@ -51,7 +51,7 @@ impl OldActive {
     }
 
     /// Describes the NameNode that responds at an unconfigured address, if it belongs to another
-    /// namespace. Such a NameNode has taken over the address later, and must not be fenced.
+    /// namespace. Such a NameNode is reusing the old address, and must not be fenced.
     pub(super) async fn foreign_namenode(&self, namenodes: &NameNodes) -> Option<String> {
         self.difference.as_ref()?;
         let limit = namenodes.settings.transitions.graceful_fence_timeout;

@@ -1,4 +1,4 @@
-//! What the polls of one NameNode show about the time since it was last active.
+//! Tracks, from the polls of one NameNode, how long ago the NameNode was last active.
 
 use std::time::Instant;
 
@@ -12,7 +12,7 @@ pub(in crate::controller) enum Observation {
     Active,
     /// The NameNode reports another state.
     Inactive,
-    /// The local NameNode has failed its health check without a response.
+    /// The local NameNode did not respond to its health check.
     Down,
     /// The connection was refused. The NameNode is not running, unless a firewall has rejected the
     /// connection.
@@ -38,17 +38,18 @@ impl Observation {
     }
 }
 
-/// The summary of all polls of one NameNode. Each `_since` is the start of an unbroken series of polls
-/// that lasts until now.
+/// A summary of all polls of one NameNode. Each `_since` field is the start of an unbroken series
+/// of polls that continues to the present.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::controller) struct Activity {
     /// The last time at which the NameNode reported that it is active.
     pub(in crate::controller) last_active: Option<Instant>,
-    /// No poll has found the NameNode active.
+    /// Since this time, no poll has found the NameNode active.
     pub(super) unseen_since: Option<Instant>,
-    /// Every poll has proven that the NameNode is not active, or was refused.
+    /// Since this time, every poll has either been refused or proved that the NameNode is not
+    /// active.
     pub(super) refused_or_inactive_since: Option<Instant>,
-    /// Every poll has proven that the NameNode is not active.
+    /// Since this time, every poll has proved that the NameNode is not active.
     pub(super) inactive_since: Option<Instant>,
     /// The first conclusive observation after the NameNode was last active.
     pub(super) symptom: Option<Observation>,

@@ -1,9 +1,10 @@
-//! The duration and the cause of an outage, which is a time in which no NameNode is active.
+//! Determines the duration and the cause of an outage: a period in which no NameNode is active.
 //!
-//! The recorder times one attempt to take over. An outage begins before the lock is free, and it can
-//! span many attempts. Its start is the time since which every NameNode is known not to be active. A
-//! NameNode that responds proves that itself. For an unreachable NameNode, the evidence from ZooKeeper
-//! must exclude that it was active. Where evidence is missing, the duration is a lower bound.
+//! The recorder times a single takeover attempt. An outage begins before the lock is free, and it
+//! can span many attempts. It is dated from the time since which every NameNode is known to have
+//! been inactive. A NameNode that responds reports its own state. For an unreachable NameNode, the
+//! evidence from ZooKeeper must rule out that it was active. If evidence is missing, the duration
+//! is a lower bound.
 
 mod activity;
 #[cfg(test)]
@@ -20,7 +21,8 @@ use crate::coordination::ledger::FailoverRecord;
 use crate::engine::{Breadcrumb, Reason};
 use crate::types::{ActiveNode, Health, NameNodeId};
 
-/// If two polls are further apart than this, a change between them cannot be dated.
+/// If two polls are further apart than this, the time of a change between them is treated as
+/// unknown.
 pub(super) const MAX_POLL_GAP: Duration = Duration::from_secs(3);
 
 /// The activity of each of the other NameNodes.
@@ -84,7 +86,8 @@ impl OutageTracker {
 
     /// Records a health check of the local NameNode.
     pub(super) fn observe_own(&mut self, at: Instant, observation: Observation) {
-        // A check can overtake the response to the promotion, whose record still needs the outage.
+        // A health check can finish before the response to the promotion arrives, and the record of
+        // the promotion still needs the outage data.
         if !self.is_promoting {
             self.own_activity.observe(at, observation);
         }
@@ -144,11 +147,12 @@ impl OutageTracker {
         self.vacancy.note_read(read)
     }
 
-    /// Returns the time since which no NameNode is known to have been active. Returns `None` if a
-    /// NameNode is active or may be.
+    /// Returns the time since which all NameNodes are known to have been inactive. Returns `None`
+    /// if a NameNode is or may be active.
     pub(super) fn start(&self, now: Instant, peers: &PeerActivities<'_>) -> Option<Instant> {
         let failed_at = self.last_active(peers).and_then(|last| last.activity.unseen_since);
-        // The lock of a failed NameNode stays until the failure is detected, and excludes all others.
+        // The lock of a failed NameNode remains until the failure is detected, and keeps all other
+        // NameNodes from becoming active.
         let backdated = |time: Instant| {
             let is_detected = |at: &Instant| time.duration_since(*at) <= self.detection_timeout;
             failed_at.filter(is_detected).map_or(time, |at| at.min(time))
@@ -168,7 +172,8 @@ impl OutageTracker {
         (start < now).then_some(start)
     }
 
-    /// Returns `None` if no NameNode was seen active, or if another one was promoted unseen since then.
+    /// Returns `None` if no NameNode was seen active, or if another NameNode has since been
+    /// promoted without being observed.
     fn last_active<'a>(&'a self, peers: &PeerActivities<'a>) -> Option<LastActive<'a>> {
         let all = peers.iter().copied().chain([(&self.own.id, self.own_activity)]);
         let seen = all.filter_map(|(id, activity)| {
@@ -217,13 +222,14 @@ impl OutageTracker {
         record: &mut FailoverRecord,
     ) {
         let delays = self.delays_since(start);
-        // The first promotion of a new cluster ends no outage.
+        // The first promotion in a new cluster does not end an outage.
         if record.from.is_none() && delays.is_empty() {
             return;
         }
         let outage_ms = millis(now.duration_since(start));
         let locked_ms = record.phases.total_ms.saturating_sub(record.phases.lock_ms.unwrap_or(0));
-        // A NameNode that goes away later does so because it is fenced or asked to step down.
+        // If the old active NameNode goes down after the lock was taken, that is a result of
+        // fencing or of a request to step down, and not the cause of the outage.
         let is_cause = outage_ms >= locked_ms && self.requested_at.is_none_or(|at| start < at);
         if let Some(cause) = last.filter(|_| is_cause).and_then(|last| cause(&last)) {
             record.why = cause;

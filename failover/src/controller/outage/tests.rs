@@ -37,7 +37,7 @@ impl Harness {
         harness
     }
 
-    /// Creates a controller that has seen nn2 active until second 99, and failed at second 100.
+    /// Creates a controller that saw nn2 active until second 99, and saw nn2 fail at second 100.
     fn after_failure_of_nn2(symptom: Observation) -> Self {
         let mut harness = Self::new(&["nn2"]);
         harness.decide(Reason::LockElsewhere);

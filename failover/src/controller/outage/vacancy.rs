@@ -13,9 +13,9 @@ use crate::engine::Breadcrumb;
 /// The evidence from ZooKeeper that no other controller has promoted a NameNode.
 #[derive(Debug, Default)]
 pub(super) struct Vacancy {
-    /// The start of the time in which this controller has continuously seen no other lock holder.
+    /// The time since which this controller has continuously seen no other lock holder.
     free_since: Option<Instant>,
-    /// Whether another controller holds the lock, as far as this controller is watching.
+    /// Whether another controller holds the lock, according to this controller's watch.
     is_held_elsewhere: bool,
     /// The last time at which another controller was known to hold the lock.
     held_elsewhere_until: Option<Instant>,
@@ -23,7 +23,7 @@ pub(super) struct Vacancy {
     breadcrumb: Option<Breadcrumb>,
     /// The time since which no other controller has written that breadcrumb.
     unchanged_since: Option<Instant>,
-    /// Whether nothing since the last read suggests that the breadcrumb has changed.
+    /// True if there has been no sign of a change to the breadcrumb since the last read.
     is_breadcrumb_current: bool,
 }
 
@@ -44,7 +44,7 @@ impl Vacancy {
         self.free_since = None;
     }
 
-    /// Records that this controller can miss changes of the lock from now on.
+    /// Records that the watch is lost, so this controller may miss changes to the lock.
     pub(super) fn note_lost_watch(&mut self, now: Instant) {
         self.end_other_holder(now);
         (self.free_since, self.is_breadcrumb_current) = (None, false);

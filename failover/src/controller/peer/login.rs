@@ -19,8 +19,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 const MIN_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(300);
 
-/// The age at which a login counts as stable. A server that closes idle connections has done so by
-/// then.
+/// The age at which a login counts as stable. A server that closes idle connections would have
+/// closed the login by this age.
 const STABLE_LOGIN_AGE: Duration = Duration::from_secs(600);
 
 /// The age at which an open login is replaced. A login compares the clocks of the two hosts to
@@ -28,8 +28,7 @@ const STABLE_LOGIN_AGE: Duration = Duration::from_secs(600);
 /// third of a second.
 const MAX_LOGIN_AGE: Duration = Duration::from_secs(3600);
 
-/// The time for which the result of a failed login is reused. After that, the host may be reachable
-/// again.
+/// How long the result of a failed login is reused. After that, the host may be reachable again.
 const FAILED_LOGIN_TTL: Duration = Duration::from_secs(10);
 
 /// The delay before a second login starts, if a login is already open. The open login has usually
@@ -152,8 +151,8 @@ impl Peer {
             tokio::select! {
                 biased;
                 Some(login) = peer.login.take_begun(&target, || peer.silence().is_some()) => login,
-                // A new attempt detects a lost host sooner, because routers and neighboring hosts
-                // have noticed the loss by now.
+                // A new attempt detects a dead host sooner, because routers and neighboring hosts
+                // have noticed by now that the host is down.
                 Some(login) = begin_again(&fencer, &target) => login,
                 // The fencing method makes another attempt itself.
                 else => PreparedLogin::default(),

@@ -28,17 +28,17 @@ const MIN_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// address, even while DNS does not respond.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The time in which a running host accepts or refuses a connection.
+/// The time within which a running host is expected to accept or refuse a connection.
 const HOST_PROBE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The port of sshd. A response on this port shows that the host is up, even if no fencing method
 /// uses SSH.
 const SSH_PORT: u16 = 22;
 
-/// Another NameNode, with its known state and the preparations for a failover from it.
+/// Another NameNode: its last known state, and the resources prepared in advance for fencing it.
 ///
-/// The NameNode is polled for its state continuously. A failover therefore does not have to wait to
-/// find out that the old active NameNode hangs, and slow steps can start before the lock is free.
+/// The NameNode's state is polled continuously. If the active NameNode hangs, the hang is therefore
+/// already known when the failover begins, and slow steps can start before the lock is free.
 pub(crate) struct Peer {
     settings: Arc<ControllerSettings>,
     namenode: NameNodeSettings,
@@ -81,12 +81,12 @@ impl Peer {
         NameNode::new(self.namenode.id.clone(), rpc_target(address), &self.options)
     }
 
-    /// Returns for how long the NameNode has not responded.
+    /// Returns how long the NameNode has been unresponsive.
     pub(super) fn silence(&self) -> Option<Duration> {
         locked(&self.silent_since).map(|at| at.elapsed())
     }
 
-    /// Returns what the polls show about the time since this NameNode was last active.
+    /// Returns the summary of this NameNode's polls.
     pub(super) fn activity(&self) -> Activity {
         *locked(&self.activity)
     }
@@ -192,8 +192,8 @@ impl Peer {
             }
             let poll_start = Instant::now();
             let answer = if answers {
-                // A failure here may be caused by a stall of this process or by a stale connection.
-                // The next poll uses a new connection.
+                // This poll may fail because this process stalled or because the connection is
+                // stale. The next poll uses a new connection.
                 client.get_service_status(period).await
             } else {
                 let mut answer = pin!(client.get_service_status(limit));

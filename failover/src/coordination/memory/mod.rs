@@ -24,8 +24,8 @@ pub struct MemoryEnsemble {
 }
 
 impl MemoryEnsemble {
-    /// Creates an ensemble whose sessions report this [`LockSession::timeout`]. They expire only by
-    /// [`MemoryEnsemble::expire`].
+    /// Creates an ensemble whose sessions report this [`LockSession::timeout`]. Sessions expire
+    /// only through [`MemoryEnsemble::expire`].
     pub fn new(timeout: Duration) -> Self {
         Self { timeout, state: Arc::default() }
     }
@@ -209,7 +209,7 @@ struct State {
     faults: BTreeMap<Request, VecDeque<Fault>>,
 }
 
-/// The planned failure of a request, which may still be carried out.
+/// An injected failure of a request. The request may be executed despite the failure.
 #[derive(Clone, Debug)]
 struct Fault {
     error: LockError,
@@ -226,8 +226,8 @@ struct Session {
 }
 
 impl State {
-    /// Carries out a request, unless the session has ended or lost contact, or a planned fault
-    /// prevents it.
+    /// Executes a request, unless the session has ended or is disconnected, or an injected fault
+    /// prevents execution.
     fn carry_out<T>(
         &mut self,
         session: SessionId,
@@ -314,7 +314,7 @@ impl State {
         self.breadcrumb.as_ref().map(|_| self.breadcrumb_zxid)
     }
 
-    /// Ends a session in the ensemble without an event to its client.
+    /// Ends a session in the ensemble without notifying its client.
     fn end(&mut self, session: SessionId) {
         if self.lock.as_ref().is_some_and(|(owner, _)| owner.session == session) {
             self.delete_lock();

@@ -136,8 +136,8 @@ impl Drop for MemorySession {
     }
 }
 
-/// The ledger of a [`MemoryEnsemble`], over one session. Its requests fail as
-/// [`Request::Ledger`].
+/// The ledger of a [`MemoryEnsemble`], accessed through one session. Use [`Request::Ledger`] to
+/// make its requests fail.
 #[derive(Clone, Debug)]
 pub struct MemoryLedger {
     ensemble: MemoryEnsemble,

@@ -14,7 +14,7 @@ pub struct Administration {
     tries: u32,
 }
 
-/// The handling of ACLs of ancestors that already exist.
+/// What to do with the ACLs of ancestor znodes that already exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AncestorAcls {
     /// The ACLs are left unchanged, because other applications may have znodes below these
@@ -135,7 +135,8 @@ impl Administration {
         }
     }
 
-    /// Retries an operation after a lost connection, as often as Hadoop's `zkDoWithRetries`.
+    /// Retries an operation after a lost connection, up to the same number of times as Hadoop's
+    /// `zkDoWithRetries`.
     async fn retrying<T, F, A>(&self, mut attempt: F) -> Result<T, LockError>
     where
         F: FnMut() -> A,

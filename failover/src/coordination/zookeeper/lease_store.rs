@@ -1,4 +1,4 @@
-//! The znodes of self-fencing: the lease record of the active NameNode's controller, and one
+//! The self-fencing znodes: the lease record written by the active NameNode's controller, and one
 //! ephemeral znode for each controller that could rely on that record.
 
 use std::time::Duration;
@@ -12,7 +12,8 @@ use crate::coordination::LockError;
 use crate::coordination::ledger::LedgerError;
 use crate::types::{ActiveNode, NameNodeId, as_text};
 
-/// The interval at which the release 1aeaab30 renews its record. Its records do not state it.
+/// The interval at which release 1aeaab30 renews its record. That release does not store the
+/// interval in the record.
 const UNSTATED_RENEWAL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A controller's commitment to suspend its NameNode when the lease expires. It is valid for one
@@ -31,7 +32,7 @@ pub(crate) struct LeaseRecord {
     pub(crate) terms: Option<LeaseTerms>,
 }
 
-/// What a restarted controller needs to continue a lease.
+/// The data that a restarted controller needs to continue a lease.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LeaseTerms {
     pub(crate) renewal_interval_ms: u64,
@@ -47,9 +48,9 @@ impl LeaseRecord {
         self.namenode == node.id && self.hostname == node.hostname
     }
 
-    /// Returns the highest age that the record can have when the lock becomes free, if its controller
-    /// renewed it until it lost contact with ZooKeeper. One renewal may be late, and ZooKeeper expires
-    /// sessions at its next tick, which is at most half a session timeout later.
+    /// Returns the maximum age that the record can have when the lock becomes free, if its
+    /// controller renewed it until losing contact with ZooKeeper. One renewal may be late, and
+    /// ZooKeeper expires sessions at its next tick, which is at most half a session timeout later.
     fn max_age(&self, session_timeout: Duration) -> Duration {
         if mutant::is("trust-an-old-lease-record") {
             return Duration::from_secs(60) + session_timeout * 2;
@@ -60,7 +61,7 @@ impl LeaseRecord {
     }
 }
 
-/// Access to the znodes of self-fencing over one session.
+/// Accesses the self-fencing znodes through one session.
 #[derive(Clone, Debug)]
 pub struct LeaseStore {
     znodes: Znodes,
@@ -96,7 +97,8 @@ impl LeaseStore {
     }
 
     /// Withdraws the record, with or without the lock. Returns true if the lease may end: no other
-    /// NameNode has become active, and no other controller relies on the record or can begin to.
+    /// NameNode has become active, and no other controller relies on the record or can start
+    /// relying on it.
     pub(crate) async fn withdraw(&self, own: &ActiveNode) -> Result<bool, LedgerError> {
         let mut relied_on_mzxid = None;
         match self.find(own).await? {
@@ -130,8 +132,9 @@ impl LeaseStore {
         Ok(self.find(node).await?.map(|(record, _)| record))
     }
 
-    /// Marks the record of the old active as relied on, and returns whether it is valid. `delay` is the
-    /// time by which outages have delayed the caller's request for the lock, which it must hold.
+    /// Marks the old active NameNode's record as relied on, and returns whether the record is
+    /// valid. The caller must hold the lock. `delay` is how long outages delayed the caller's lock
+    /// request.
     pub(crate) async fn rely(
         &self,
         old: &ActiveNode,
@@ -152,7 +155,7 @@ impl LeaseStore {
             return Ok(false);
         }
         record.is_relied_on = true;
-        // The version decides a race with a withdrawal.
+        // The version check resolves a race with a concurrent withdrawal.
         match self.znodes.write(&self.path, encode(&record), Some(znode.version)).await {
             Ok(()) => Ok(true),
             Err(LockError::NoNode | LockError::BadVersion) => Ok(false),

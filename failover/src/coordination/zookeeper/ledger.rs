@@ -15,7 +15,7 @@ use crate::coordination::ledger::{
 };
 use crate::types::ActiveNode;
 
-/// The longest time for which a change stays unnoticed if its notification is lost.
+/// The maximum delay in detecting a change whose notification was lost.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The number of attempts to record a failover if other controllers write the history concurrently.
@@ -295,10 +295,10 @@ impl Ledger for ZooKeeperLedger {
     }
 }
 
-/// Whether a node may use the confirmation, given the result of its request to delete it. If the
-/// response was lost, the confirmation counts as taken, because it may have been deleted and then
-/// no other node can use it. If the confirmation still exists, that is harmless: it is valid for
-/// only one breadcrumb, which the node that uses it replaces.
+/// Whether a node may use the confirmation, given the result of the node's delete request. If the
+/// response was lost, the confirmation counts as taken: it may have been deleted, and then no other
+/// node can use it. If the confirmation still exists, no harm is done, because it is valid for only
+/// one breadcrumb, and the node that uses it replaces that breadcrumb.
 fn is_taken(deleted: Result<(), LockError>) -> Result<bool, LockError> {
     match deleted {
         Ok(()) | Err(LockError::ConnectionLoss | LockError::SessionExpired) => Ok(true),

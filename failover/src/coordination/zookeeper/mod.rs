@@ -44,11 +44,12 @@ pub struct Ensemble {
     sasl: Option<Sasl>,
     #[cfg(feature = "tls")]
     tls: Option<tls::Tls>,
-    /// Collects the refusals until there is a session. If this is `None`, they are logged instead.
+    /// Collects the servers' refusals until a session is open. If this is `None`, refusals are
+    /// logged instead.
     refusals: Option<Refusals>,
 }
 
-/// The reasons why servers granted no session, for the error message of a failed start.
+/// The reasons why servers refused a session, for the error message if startup fails.
 #[derive(Clone, Debug, Default)]
 pub struct Refusals(Arc<Mutex<Vec<String>>>);
 
@@ -133,7 +134,7 @@ impl Ensemble {
         Ok(Box::new(stream))
     }
 
-    /// Adds the remedy to a connection error, if it is known.
+    /// Appends a remedy to a connection error, if a remedy is known.
     fn explain(error: io::Error) -> io::Error {
         #[cfg(feature = "tls")]
         let error = tls::explain(error);

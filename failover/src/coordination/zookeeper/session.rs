@@ -49,7 +49,7 @@ impl ZooKeeperSession {
         })
     }
 
-    /// Returns access to any znodes over this session.
+    /// Returns a handle for accessing arbitrary znodes through this session.
     pub fn znodes(&self) -> Znodes {
         self.znodes.clone()
     }
@@ -129,7 +129,7 @@ impl LockSession for ZooKeeperSession {
             let (stays, mode) = (CreateMode::Persistent, CreateMode::Ephemeral);
             for ancestor in self.paths().components().into_iter().filter(|path| path != parent) {
                 match client.create(ancestor, b"", acl, stays).await {
-                    // We may lack permission to write above an existing znode.
+                    // This client may lack write permission on the ancestors of an existing znode.
                     Ok(()) | Err(LockError::NodeExists | LockError::NoAuth) => {}
                     Err(error) => return Err(error),
                 }

@@ -17,7 +17,7 @@ pub struct Znodes {
 }
 
 impl Znodes {
-    /// Returns the paths of lock and breadcrumb.
+    /// Returns the paths of the lock and the breadcrumb.
     pub fn paths(&self) -> &ElectionPaths {
         &self.paths
     }
@@ -53,7 +53,7 @@ impl Znodes {
         self.client.create(path, &data, &self.acl, CreateMode::Persistent).await
     }
 
-    /// Creates a child of the ledger's znode, and that znode too if it does not exist.
+    /// Creates a child of the ledger znode. The ledger znode is created too if it does not exist.
     pub(super) async fn create_in_ledger(
         &self,
         path: &str,
@@ -115,16 +115,16 @@ impl Znodes {
 pub struct Znode {
     /// The data of the znode.
     pub data: Bytes,
-    /// The number of writes since its creation.
+    /// The number of writes since the znode was created.
     pub version: i32,
     /// The transaction that created the znode.
     pub czxid: i64,
     /// The transaction that last wrote the znode.
     pub mzxid: i64,
-    /// The time of its last write, in milliseconds since 1970, by the clock of ZooKeeper's leader
-    /// at that time.
+    /// The time of the last write, in milliseconds since 1970, by the clock of the server that was
+    /// the ZooKeeper leader then.
     pub mtime_ms: u64,
-    /// The session of an ephemeral znode; `None` for a persistent one.
+    /// The session that owns the znode if it is ephemeral; otherwise `None`.
     pub owner: Option<SessionId>,
 }
 
@@ -153,7 +153,7 @@ pub struct ElectionPaths {
 }
 
 impl ElectionPaths {
-    /// Returns the paths of the nameservice with this znode.
+    /// Returns the election paths below the given nameservice znode.
     pub fn below(parent: &str) -> Self {
         Self {
             parent: parent.to_owned(),

@@ -22,7 +22,8 @@ pub(super) struct Activation {
     cleared: bool,
     /// Whether the breadcrumb names this node.
     written: bool,
-    /// Whether the breadcrumb named this node already, so that no other node was active in between.
+    /// Whether the breadcrumb already named this node, which means that no other node was active in
+    /// between.
     was_last_active: bool,
 }
 
@@ -230,8 +231,9 @@ impl Controller {
         }
     }
 
-    /// Releases the lock, and does not demote the NameNode: the call would wait for the end of the
-    /// transition and then undo it. The breadcrumb names this node, so the next holder fences it.
+    /// Releases the lock without demoting the NameNode, because a demotion would wait for the
+    /// transition to finish and then undo it. The breadcrumb names this node, so the next lock
+    /// holder fences it.
     pub(super) fn promotion_timed_out(&mut self, call: CallId, why: String) {
         let is_awaited =
             |task: &mut Task| matches!(task, Task::Activate(one) if one.waits_for(call));
@@ -305,8 +307,8 @@ impl Controller {
         self.out.explain(Reason::BreadcrumbFailed(fault.clone()));
         let why = format!("cannot read or write the breadcrumb: {fault}");
         let cut_off = self.elector.open().is_some_and(|open| !open.connected);
-        // Closing a disconnected session frees no lock. The session may outlive the outage, and
-        // then the owner of the lock is checked.
+        // Closing a disconnected session would not free the lock. The session may survive the
+        // outage, and then the lock's owner is checked.
         match fault {
             LockError::ConnectionLoss if cut_off => self.attempt_ended(Err(why)),
             _ => self.give_up(why, BackOff::FIRST),

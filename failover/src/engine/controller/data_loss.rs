@@ -31,8 +31,8 @@ impl Controller {
 
     /// Handles a missing breadcrumb. Either no NameNode was active, or ZooKeeper was cleared.
     pub(super) fn no_breadcrumb(&mut self, activation: Activation) {
-        // If two NameNodes are active, they must not both leave the lock to the other. The NameNode
-        // without the lock becomes standby.
+        // If two NameNodes are active, their controllers must not both yield the lock to each
+        // other. The NameNode without the lock becomes standby.
         if self.namenode.reported == Some(ServiceState::Active) {
             return self.no_node_to_fence(activation);
         }

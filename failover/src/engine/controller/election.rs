@@ -10,7 +10,7 @@ use crate::engine::{
 };
 use crate::types::ServiceState;
 
-/// The variables of `ActiveStandbyElector`.
+/// The state that corresponds to the fields of `ActiveStandbyElector`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Elector {
     pub(super) state: ElectorState,
@@ -22,7 +22,7 @@ pub(super) struct Elector {
     pub(super) session: Option<Session>,
     pub(super) create: Option<CallId>,
     pub(super) create_retries: u32,
-    /// Whether `create` restores what ZooKeeper has lost.
+    /// Whether `create` also restores the znodes that ZooKeeper has lost.
     pub(super) restoring: bool,
     /// The backoff while the znode of the nameservice is missing.
     pub(super) parent_retry: BackOff,
@@ -34,7 +34,7 @@ pub(super) struct Elector {
     pub(super) lock_retry: BackOff,
     /// The time until which this node stays out of the election.
     pub(super) delay_until: Option<Time>,
-    /// The times at which this node became active, as far as the flap guard needs them.
+    /// The recent times at which this node became active, for the flap guard.
     pub(super) activations: VecDeque<Time>,
     pub(super) outage: Outage,
     pub(super) checks: TakeoverChecks,
@@ -90,7 +90,7 @@ impl Elector {
         self.session.as_mut()?.open.as_mut()
     }
 
-    /// Returns the session that can be used.
+    /// Returns the current session, if it is open.
     pub(super) fn open_no(&self) -> Option<SessionSeq> {
         self.session.as_ref().filter(|session| session.open.is_some()).map(|session| session.no)
     }
@@ -113,8 +113,8 @@ impl OpenSession {
     /// stall of the process.
     const STALL_DIVISOR: u32 = 3;
 
-    /// Whether the lease is valid, so that the ensemble cannot have given the lock to another node
-    /// yet.
+    /// Whether the lease is still valid, which means that the ensemble cannot have given the lock
+    /// to another node yet.
     pub(super) fn holds_lease(&self, now: Time) -> bool {
         !time::lease_left(self.timeout, now.since(self.contact)).is_zero()
     }
@@ -237,7 +237,7 @@ impl Controller {
                 }
             }
             Err(LockError::NoNode) => self.parent_is_missing(),
-            // The event of the session is handled separately.
+            // The session's expiry event is handled separately.
             Err(LockError::SessionExpired) => {}
             Err(fault) => self.fail(format!("cannot create the lock in ZooKeeper: {fault}")),
         }

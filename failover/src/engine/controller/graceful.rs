@@ -75,8 +75,8 @@ impl Controller {
             || self.lifecycle.paused && self.namenode.reported == Some(ServiceState::Observer)
     }
 
-    /// Whether a pause prevents this node from acting. It no longer does once the active NameNode's
-    /// controller has been asked to cede to this node.
+    /// Whether a pause prevents this node from acting. The pause stops applying once the active
+    /// NameNode's controller has been asked to cede to this node.
     pub(super) fn is_held_by_pause(&self) -> bool {
         let phase = self.graceful.as_ref().map(|graceful| &graceful.phase);
         self.lifecycle.paused && !matches!(phase, Some(Phase::CedingActive { .. } | Phase::Waiting))
@@ -98,8 +98,8 @@ impl Controller {
         }
     }
 
-    /// Waits for a new session to read the lock again, because the response in the closed session
-    /// will never arrive.
+    /// Arranges to read the lock again in a new session, because the closed session will never
+    /// deliver the response.
     pub(super) fn failover_reads_again(&mut self) {
         if matches!(&self.graceful, Some(Graceful { phase: Phase::Reading(_), .. })) {
             self.set_phase(Phase::OpeningSession);
@@ -175,9 +175,9 @@ impl Controller {
     }
 
     /// Asks all other controllers to cede. Hadoop's ZKFC asks them one after another, and gives up
-    /// at the first controller that is down, even if it belongs to an observer. Here only the
-    /// controller of the active NameNode must respond. The others are asked concurrently, with a
-    /// timeout.
+    /// at the first controller that is down, even if it belongs to an observer. This controller
+    /// requires a response only from the active NameNode's controller. The others are asked
+    /// concurrently, with a timeout.
     fn ask_peers_to_cede(&mut self, active: ActiveNode) {
         let others: Vec<NameNodeId> =
             self.settings.peers.iter().filter(|peer| **peer != active.id).cloned().collect();

@@ -133,8 +133,9 @@ impl Controller {
 
     /// Transitions the local NameNode to standby; no other transition is sent meanwhile.
     ///
-    /// A suspended NameNode would execute the call whenever it is resumed, however outdated the call is
-    /// by then. So the owner of the lock is checked again after the suspension instead.
+    /// No call is sent to a suspended NameNode, which would execute the call when it is resumed,
+    /// however outdated the call is by then. Instead, the lock's owner is checked again after the
+    /// suspension.
     pub(super) fn demote(&mut self) {
         if self.namenode.is_suspended {
             self.elector.state = ElectorState::Neutral;

@@ -11,8 +11,8 @@ use crate::types::ServiceState;
 impl Controller {
     /// Leaves the election (`quitElection(true)`). The breadcrumb stays, so the next winner fences
     /// this node. Hadoop's ZKFC also quits without requiring fencing while its NameNode
-    /// initializes. At that point the NameNode is not confirmed to be standby, so here only a cede
-    /// avoids fencing.
+    /// initializes. At that point the NameNode is not confirmed to be standby, so this controller
+    /// avoids fencing only when it cedes.
     pub(super) fn quit(&mut self, why: LeaveReason) {
         let rejoining = self.out.cancel_timer(Timer::Rejoin);
         if self.elector.want || rejoining {
@@ -42,8 +42,8 @@ impl Controller {
         self.out.reply(request, Ok(()));
     }
 
-    /// Demotes the NameNode, then deletes the breadcrumb if that is confirmed, then releases the
-    /// lock.
+    /// Demotes the NameNode, deletes the breadcrumb if the demotion is confirmed, and then releases
+    /// the lock.
     pub(super) fn hand_over(&mut self, after: AfterRelease) {
         self.out.explain(Reason::Demoting);
         let call = self.out.call(Call::TransitionToStandby);
@@ -114,7 +114,7 @@ impl Controller {
         match after {
             AfterRelease::Stop => self.exit(),
             AfterRelease::Cede { request, period_ms } => {
-                // The request was checked to have a positive period.
+                // The period has already been checked to be positive.
                 let period = Duration::from_millis(u64::from(period_ms.unsigned_abs()));
                 self.elector.delay_until = Some(self.out.now.after(period));
                 self.namenode.service_state = ServiceState::Initializing;
@@ -141,11 +141,11 @@ impl Controller {
         self.stop_activation();
     }
 
-    /// Completes a stop after the running task has ended.
+    /// Completes the shutdown after the running task has finished.
     pub(super) fn end_stop(&mut self) {
         match self.lifecycle.stopping {
             Some(Stop::Detach) => self.detach(),
-            // The lock must outlive this process, so that the next one can resume the NameNode.
+            // The lock must outlive this process, so that the next process can resume the NameNode.
             _ if self.namenode.is_suspended => self.detach(),
             _ if self.elector.state == ElectorState::Active => {
                 self.request_step_down(AfterRelease::Stop);
@@ -157,8 +157,8 @@ impl Controller {
         }
     }
 
-    /// Ends a stop that took too long. Without a confirmed standby the breadcrumb stays, and the
-    /// next winner fences this node.
+    /// Ends a shutdown that has timed out. Unless the NameNode has confirmed that it is standby,
+    /// the breadcrumb stays, and the next winner fences this node.
     pub(super) fn stop_timed_out(&mut self) {
         self.out.explain(Reason::StopTimedOut);
         // If the lock were released, the NameNode would be fenced in the middle of its work.
@@ -214,7 +214,7 @@ impl Controller {
         self.out.explain(Reason::Paused { caller });
     }
 
-    /// Takes no action, but keeps a session open so that the end of the pause can be read.
+    /// Takes no action, but keeps a session open in order to detect the end of the pause.
     pub(super) fn stay_paused(&mut self) {
         self.out.explain(Reason::IdleWhilePaused);
         if self.elector.session.is_none() && self.lifecycle.stopping.is_none() {
@@ -232,7 +232,7 @@ impl Controller {
         self.catch_up();
     }
 
-    /// Acts on what has changed during a pause.
+    /// Acts on the changes that occurred during a pause.
     pub(super) fn catch_up(&mut self) {
         if self.work.task.is_some() {
             self.out.timers.insert(Timer::Recheck, self.out.now);

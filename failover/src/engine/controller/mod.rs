@@ -35,7 +35,7 @@ use crate::types::{Health, ServiceState};
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Controller {
     settings: Arc<Settings>,
-    /// The data that this node writes into lock and breadcrumb.
+    /// The data that this node writes into the lock and the breadcrumb.
     data: Bytes,
     out: Outbox,
     elector: Elector,
@@ -66,8 +66,8 @@ struct NameNodeState {
     has_stepped_down: bool,
     /// Whether self-fencing has suspended the NameNode.
     is_suspended: bool,
-    /// The end of the NameNode's last suspension or promotion. The timeout of a health check that
-    /// began earlier proves nothing.
+    /// The time at which the NameNode's last suspension or promotion ended. If a health check began
+    /// earlier, its timeout proves nothing.
     responsive_from: Time,
 }
 
@@ -329,8 +329,8 @@ impl Outbox {
         self.timers.contains_key(&timer)
     }
 
-    /// Cancels a timer and returns whether it was set. It still expires in the event loop, and is
-    /// then ignored.
+    /// Cancels a timer and returns whether it was set. The timer still fires in the event loop, and
+    /// is then ignored.
     fn cancel_timer(&mut self, timer: Timer) -> bool {
         self.timers.remove(&timer).is_some()
     }
@@ -342,7 +342,7 @@ impl Outbox {
     }
 }
 
-/// The task with exclusive use of the elector, and the events that wait for its end.
+/// The task with exclusive use of the elector, and the events that wait for the task to finish.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Work {
     task: Option<Task>,
@@ -374,7 +374,7 @@ impl Work {
 /// as they wait for a mutex in Hadoop's ZKFC.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Task {
-    /// The steps from the lock to an active NameNode.
+    /// Run the steps from taking the lock to promoting the NameNode.
     Activate(Activation),
     /// Transition the local NameNode to standby, and nothing else.
     Demote(CallId),

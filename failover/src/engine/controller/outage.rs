@@ -7,9 +7,9 @@ use crate::types::{NameNodeId, ServiceState};
 /// The interval between two checks of whether the other NameNode is still active.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The state of the recovery from an outage of ZooKeeper. After an outage, the lock may be free
-/// although a NameNode is active and healthy, because that NameNode's controller reconnects a
-/// moment later. This controller therefore leaves the lock to that controller for one session
+/// The state of the recovery from a ZooKeeper outage. After an outage, the lock may be free
+/// although a NameNode is active and healthy, because that NameNode's controller has not
+/// reconnected yet. This controller therefore leaves the lock to that controller for one session
 /// timeout.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Outage {
@@ -29,7 +29,7 @@ impl Controller {
         self.elector.outage.has_lost_session = false;
     }
 
-    /// Whether ZooKeeper has just come back.
+    /// Whether ZooKeeper has just recovered from an outage.
     fn is_after_outage(&self) -> bool {
         let Some(timeout) = self.elector.open().map(|open| open.timeout) else { return false };
         // The lock may remain for one session timeout after the outage, and is released with some

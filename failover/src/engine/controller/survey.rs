@@ -1,4 +1,4 @@
-//! The checks of other servers before this controller starts a failover.
+//! Checks other servers before this controller starts a failover.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::types::ServiceState;
 /// The interval between two surveys while no majority of JournalNodes is reachable.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The time for which a NameNode that is not ready leaves a free lock to a ready standby.
+/// How long the controller of a NameNode that is not ready leaves a free lock to a ready standby.
 const READY_STANDBY_HEAD_START: Duration = Duration::from_secs(3);
 
 /// The state of the checks that precede a request for the lock.
@@ -22,7 +22,7 @@ pub(super) struct TakeoverChecks {
     survey: Option<CallId>,
     /// Whether the missing quorum was logged.
     awaits_quorum: bool,
-    /// The end of the head start of a ready standby.
+    /// The time at which the ready standby's head start ends.
     yields_until: Option<Time>,
 }
 

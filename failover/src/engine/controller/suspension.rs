@@ -11,8 +11,8 @@ impl Controller {
     pub(super) fn suspension_began(&mut self) {
         self.namenode.is_suspended = true;
         self.namenode.has_stepped_down = false;
-        // A previous process has suspended it, so no health check can succeed. Only an active NameNode
-        // is ever suspended.
+        // A previous controller process has suspended the NameNode, so no health check can succeed.
+        // Only an active NameNode is ever suspended.
         if self.namenode.health == Health::Initializing {
             self.namenode.reported = Some(ServiceState::Active);
             self.receive(Event::Health(Health::Healthy));

@@ -11,8 +11,8 @@
 //! of calls and sessions only grow, so no run is cyclic. Each run reaches a final state, in which a
 //! NameNode must be active.
 //!
-//! `cargo test` runs the checks that take a second or two, mostly one fault per run,
-//! `scripts/test all` also `larger`, and `make model` all of them.
+//! `cargo test` runs the checks that take a second or two, mostly with one fault per run.
+//! `scripts/test all` also runs `larger`, and `make model` runs all checks.
 
 mod unresponsive;
 mod world;
@@ -300,7 +300,7 @@ impl Node {
         (idle && (differs || awaited)).then_some(is)
     }
 
-    /// Whether nothing is under way. Repeated checks for the parent znode do not count.
+    /// Whether the node is idle. Repeated checks for the parent znode do not count as activity.
     fn is_quiet(&self, parent_missing: bool) -> bool {
         let awaited = |timer: &Timer| !parent_missing || *timer != Timer::RetryLock;
         self.from_lock.is_empty()

@@ -35,7 +35,8 @@ pub(super) struct Faults {
     pub(super) slow_transitions: u8,
     /// Self-fencing suspends the active NameNode, whose controller has lost its connection.
     pub(super) suspensions: u8,
-    /// No majority of JournalNodes is reachable for a while. Only then are the engine's surveys on.
+    /// No majority of JournalNodes is reachable for a while. The engine's surveys are enabled only
+    /// with this fault.
     pub(super) journal_outages: u8,
 }
 
@@ -68,7 +69,7 @@ pub(super) struct World {
     lock: Option<(i64, Bytes)>,
     breadcrumb: Option<(Bytes, i32)>,
     parent_missing: bool,
-    /// Whether an active node may have no breadcrumb: after a loss of data, or by the mutant.
+    /// Whether an active node may lack a breadcrumb, after data loss or because of a mutant.
     cleared: bool,
     last_session: i64,
     /// The session of a controller that crashed.
@@ -145,7 +146,7 @@ impl World {
         after == *self
     }
 
-    /// Whether the holder of the lock has the only active NameNode.
+    /// Whether the lock holder's NameNode is the only active NameNode.
     pub(super) fn is_served(&self) -> bool {
         self.nodes.iter().any(|node| {
             let holds =

@@ -1,4 +1,4 @@
-//! The elector's table: each answer and each session event, in each state.
+//! Tests the elector's transition table: each response and each session event, in each state.
 
 use std::time::Duration;
 

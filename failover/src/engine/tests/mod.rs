@@ -42,7 +42,7 @@ fn crumb(node: &ActiveNode, version: i32) -> Breadcrumb {
 struct Sim {
     controller: Controller,
     now: Time,
-    /// The commands after the last event, in short form.
+    /// The commands that the last event produced, in short form.
     did: Vec<String>,
     logged: Vec<String>,
     replies: Vec<(RequestId, Result<(), String>)>,

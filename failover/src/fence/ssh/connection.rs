@@ -70,7 +70,7 @@ impl Connection {
     /// Starts a shell for the first script.
     pub(super) async fn start_shell(&mut self) {
         let starting = timeout(SHELL_START_TIMEOUT, WaitingShell::start(&self.session));
-        // If this fails, the script takes longer.
+        // A failure is not fatal; the script just takes longer.
         self.shell = starting.await.ok().and_then(Result::ok);
     }
 
@@ -82,7 +82,7 @@ impl Connection {
         }
     }
 
-    /// Runs a line in the login shell of the user.
+    /// Runs a command line in the user's login shell.
     pub(super) async fn run(&self, line: &str) -> CommandResult {
         let mut command = self.session.raw_command(line);
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -113,7 +113,7 @@ impl Connection {
     }
 }
 
-/// Returns the result of a command after reading both streams to their ends.
+/// Returns the result of a command after reading both streams to EOF.
 async fn result_of<S>(
     child: Child<S>,
     stdout: Option<impl AsyncRead + Unpin>,
@@ -134,7 +134,7 @@ async fn text_of(mut stream: Option<impl AsyncRead + Unpin>) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Reads a stream to its end.
+/// Reads a stream to EOF.
 async fn read_all(stream: &mut Option<impl AsyncRead + Unpin>, into: &mut Vec<u8>) {
     if let Some(stream) = stream {
         // Partial output is still useful; the exit status shows whether it is complete.
@@ -207,14 +207,16 @@ impl CommandResult {
 /// The last line of every script's output.
 pub(super) const END: &str = "zkfc-rs: end";
 
-/// The marker that the shell prints, after its host's uptime, once it has read its startup files.
+/// The marker that the remote shell prints once it has read its startup files. The host's uptime
+/// precedes the marker.
 const READY: &str = "zkfc-rs: ready";
 
 /// The maximum time that a script may take to reach a waiting shell. TCP still delivers the script
 /// after a network outage, and by then it could kill a NameNode that has been restarted.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Reads the uptime in seconds into `$up`; unlike the wall clock, it cannot be set. Linux only.
+/// Reads the uptime in seconds into `$up`. Unlike the wall clock, the uptime cannot be set. Linux
+/// only.
 const READ_UPTIME: &str = "{ read -r up _ </proc/uptime; } 2>/dev/null";
 
 /// A shell that is started on the target in advance and runs one script. Some startup files take a

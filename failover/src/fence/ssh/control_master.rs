@@ -141,7 +141,7 @@ impl ControlMaster {
         if lines.is_empty() { otherwise.to_owned() } else { lines.join(" / ") }
     }
 
-    /// Whether ssh still runs.
+    /// Whether ssh is still running.
     pub(super) fn is_running(&mut self) -> bool {
         matches!(self.group.child().try_wait(), Ok(None))
     }
@@ -149,7 +149,7 @@ impl ControlMaster {
     /// Terminates ssh, which closes the connection.
     pub(super) async fn close(mut self) {
         self.group.signal(Signal::TERM);
-        // If it does not exit, the drop kills it.
+        // If ssh does not exit, dropping the process group kills it.
         let _ = timeout(CLOSE_TIMEOUT, self.group.wait()).await;
     }
 }
@@ -287,7 +287,7 @@ impl ControlDir {
                 && let Err(error) = UnixStream::connect(entry.path().join(SOCKET)).await
                 && error.kind() == ConnectionRefused
             {
-                // The next start tries again.
+                // If this fails, the next startup tries again.
                 let _ = fs::remove_dir_all(entry.path());
             }
         }

@@ -1,4 +1,4 @@
-//! `sshfence`: log in on the target's machine and kill the owner of the port.
+//! `sshfence`: logs in to the target host and kills the process that owns the port.
 
 mod check;
 mod connection;
@@ -25,8 +25,8 @@ use super::{CheckResult, FenceTarget, Outcome};
 pub use super::options::{KnownHosts, SshOptions};
 pub(super) use control_master::ControlDir;
 
-/// How long an existing login gets to fence a host that new logins cannot reach. Such a host is
-/// dead, unless a firewall allows only established connections.
+/// How long an existing login may keep trying to fence a host that new logins cannot reach. Such a
+/// host is dead, unless a firewall allows only established connections.
 const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
 /// The error messages of ssh that mean that the host is unreachable.
@@ -40,7 +40,8 @@ pub(super) struct SshMethod<'a> {
 }
 
 impl SshMethod<'_> {
-    /// Logs in, kills the NameNode and verifies the result. Java: `SshFenceByTcpPort.tryFence`.
+    /// Logs in, kills the NameNode and verifies the result. Corresponds to Hadoop's
+    /// `SshFenceByTcpPort.tryFence`.
     pub(super) async fn fence(self, target: &FenceTarget) -> Outcome {
         self.fence_through(self.log_in(target).await, target).await
     }

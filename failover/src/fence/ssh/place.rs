@@ -20,12 +20,12 @@ pub(super) struct SshTarget<'a> {
 pub(super) enum KnownAs {
     /// `[host]:port`, or `host` at the standard port.
     HostAndPort,
-    /// `host`. ssh tries this too if the port is not the standard one.
+    /// `host`. ssh also tries this name on a nonstandard port.
     Host,
 }
 
 impl<'a> SshTarget<'a> {
-    /// Leaves everything to ssh, whose configuration may name another host or a proxy.
+    /// Lets ssh resolve the host, because its configuration may name another host or a proxy.
     pub(super) fn found_by_ssh(host: &'a str, port: u16) -> Self {
         Self { host, port, address: None }
     }
@@ -64,8 +64,8 @@ impl<'a> SshTarget<'a> {
     }
 }
 
-/// Whether ssh should be given `address` instead of `host`. That is not so if both are the same, or
-/// if the address is link-local (`fe80::1%eth0`), because its scope would be lost.
+/// Whether ssh should be given `address` instead of `host`. Returns false if the two are the same,
+/// or if the address is link-local (`fe80::1%eth0`), because its scope would be lost.
 fn is_other(host: &str, address: SocketAddr) -> bool {
     let is_of_link = matches!(address, SocketAddr::V6(address) if address.scope_id() != 0);
     !is_of_link && host != address.ip().to_string()

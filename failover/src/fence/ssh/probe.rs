@@ -30,7 +30,7 @@ pub(super) enum Listening {
     Yes(&'static str),
     /// The port is free, according to the named probe.
     No(&'static str),
-    /// No probe works; the text has the result of each.
+    /// No probe works. The text lists the result of each probe.
     Unknown(String),
 }
 
@@ -75,7 +75,7 @@ impl Probe {
             CommandResult::Exited { stdout, .. } => stdout.lines().next().unwrap_or_default(),
             _ => "",
         };
-        // No listener has port 0, so without a valid port of sshd the probe proves nothing.
+        // Nothing listens on port 0, so the probe proves nothing unless sshd's port is known.
         let sshd_port = server_of(variable).map_or(0, |(_, port)| port);
         self.in_table(Table::Ss, remote, sshd_port)
     }
@@ -232,7 +232,7 @@ pub(super) fn of_ss(table: &str) -> BTreeSet<u16> {
     table.lines().filter_map(listening_port).collect()
 }
 
-/// As [`of_ss`], from the lines of `/proc/net/tcp` and `tcp6` that listen.
+/// Like [`of_ss`], but parses the listening sockets in `/proc/net/tcp` and `tcp6`.
 pub(super) fn of_proc(table: &str) -> BTreeSet<u16> {
     let local = |line: &str| -> Option<u16> {
         let mut words = line.split_whitespace().skip(1);

@@ -1,4 +1,5 @@
-//! The health of a NameNode: [`watch`] decides, without I/O; [`HealthMonitor`] queries and reports.
+//! NameNode health monitoring. [`HealthMonitor`] queries the NameNode and reports its health, and
+//! [`watch`] makes the decisions without I/O.
 
 mod stopped_process;
 mod watch;
@@ -32,7 +33,7 @@ const MAX_WAITING_REPORTS: usize = 64;
 /// The timeout for a plain TCP connection probe. A probe that takes longer proves nothing.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The monitor of one NameNode, at its lifeline address if it has one (`HealthMonitor`).
+/// Monitors one NameNode, at its lifeline address if it has one (Hadoop's `HealthMonitor`).
 ///
 /// Each check queries the state, then the health, on one connection. Between two checks the
 /// connection itself is watched: it breaks when the NameNode is killed.
@@ -49,9 +50,10 @@ pub struct HealthMonitor {
     broken_peer: Option<SocketAddr>,
     /// The time of the first sign of the problem that is being checked.
     first_sign: Option<Instant>,
-    /// The receiver of timeouts, if the engine decides what they mean.
+    /// The callback for timeouts. It is set if the engine decides how to interpret them.
     on_timeout: Option<Box<dyn Fn(TimedOutCheck) + Send + Sync>>,
-    /// The start of the latest call, and the process if the call was abandoned because it is stopped.
+    /// The start time of the latest call. If the call was abandoned because the NameNode's process
+    /// is stopped, this also holds the process.
     last_call: Mutex<(Instant, Option<NameNodeProcess>)>,
 }
 
@@ -66,8 +68,8 @@ pub(crate) struct TimedOutCheck {
 }
 
 impl HealthMonitor {
-    /// Creates a monitor and the receiver of its reports. Give it a separate [`NameNode`] without
-    /// retries: the monitor decides how often a refused connect is repeated.
+    /// Creates a monitor and the receiver of its reports. Pass a separate [`NameNode`] without
+    /// retries, because the monitor itself retries refused connections.
     pub fn new(
         namenode: NameNode,
         settings: HealthSettings,
@@ -89,8 +91,8 @@ impl HealthMonitor {
         (monitor, receiver)
     }
 
-    /// Also watches the process that listens at this address of this host: a NameNode that a signal
-    /// has stopped counts as not responding before the timeout.
+    /// Also watches the local process that listens at this address. If a signal has stopped the
+    /// NameNode, it counts as not responding without waiting for the timeout.
     #[must_use]
     pub fn beside(self, process: HostPort) -> Self {
         Self { process: Some(process), ..self }
@@ -145,7 +147,7 @@ impl HealthMonitor {
             if let Some(ended) = self.wait(left.min(pause / POLLS_PER_INTERVAL)).await {
                 return Some(ended);
             }
-            // The check that follows asks for the state itself.
+            // The next check queries the state anyway.
             if Instant::now() >= until || self.reports.is_closed() {
                 return None;
             }
@@ -219,7 +221,7 @@ impl HealthMonitor {
         let limit = self.settings.rpc_timeout;
         self.status = None;
         let status = self.call(self.namenode.get_service_status(limit)).await?;
-        // If the health call gets no answer, Hadoop does not report this status either.
+        // Like Hadoop, do not report this status if the health call gets no response.
         let health = self.call(self.namenode.monitor_health(limit)).await;
         let answered = match &health {
             Ok(()) => true,
@@ -296,14 +298,14 @@ pub struct HealthReport {
     /// Whether the health differs from the previous report. Repeated checks of a NameNode that does
     /// not respond are not reported.
     pub changed: bool,
-    /// The state it reported, if any.
+    /// The state that the NameNode reported, if any.
     pub state: Option<ServiceState>,
     /// Why the NameNode is not ready to become active, if it gave a reason.
     pub not_ready_reason: Option<String>,
     /// Why the NameNode is not healthy, in one line; empty if it is healthy.
     pub why: String,
-    /// The time from the first sign (the connection broke, or the failing call began) to this
-    /// report.
+    /// The time from the first sign of the problem (the connection broke, or the failing call
+    /// began) to this report.
     pub detected_after: Duration,
 }
 
@@ -317,7 +319,7 @@ pub struct HealthSettings {
     /// The RPC timeout, including connecting (`ha.health-monitor.rpc-timeout.ms`). A slower
     /// NameNode counts as not responding, so keep this above the longest GC pause.
     pub rpc_timeout: Duration,
-    /// The number of retries after a refused connect that nothing else explains
+    /// The number of retries after a connection is refused for no known reason
     /// (`ha.health-monitor.rpc.connect.max.retries`).
     pub connect_retries: u32,
     /// The delay before each retry (`ipc.client.connect.retry.interval`).
@@ -365,7 +367,7 @@ mod tests {
         assert_eq!(read.rpc_timeout, Duration::from_secs(5));
     }
 
-    /// With a limit of zero, even a healthy NameNode would answer too late.
+    /// With a timeout of zero, even a healthy NameNode would respond too late.
     #[test]
     fn a_timeout_of_0_means_no_limit() {
         let mut conf = Configuration::empty(Environment::empty());

@@ -37,7 +37,7 @@ pub(super) struct HealthWatch {
     health: Health,
     /// The number of broken connections since the last complete check.
     breaks: u32,
-    /// The number of refused connects since the last complete check.
+    /// The number of refused connections since the last complete check.
     refusals: u32,
     /// The broken connection that is being checked.
     broken: Option<(HowClosed, String)>,
@@ -84,7 +84,7 @@ impl HealthWatch {
         WatchStep { settled: Some(HealthConclusion { health, changed, why }), then }
     }
 
-    /// Whether the NameNode has answered until now.
+    /// Whether the NameNode was responding until now.
     fn was_up(&self) -> bool {
         matches!(self.health, Health::Healthy | Health::Unhealthy)
     }
@@ -131,7 +131,7 @@ fn check_now() -> WatchStep {
 /// The next step of the health monitor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct WatchStep {
-    /// The conclusion; `None` while it needs more checks.
+    /// The conclusion; `None` if more checks are needed.
     pub(super) settled: Option<HealthConclusion>,
     pub(super) then: NextCheck,
 }
@@ -173,11 +173,11 @@ pub(super) enum Observation {
 /// The relevant kinds of failed checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Failure {
-    /// The connect was refused.
+    /// The connection was refused.
     Refused,
     /// The connection broke during the call.
     Broken(HowClosed),
-    /// Any other failure: there is no answer, but this proves nothing.
+    /// Any other failure. There was no response, but that proves nothing.
     Other,
 }
 

@@ -98,7 +98,8 @@ impl Connection {
         self.send(Record::default().int(xid).int(operation).record(body)).await
     }
 
-    /// Returns the next record. Nothing is lost if the future is dropped.
+    /// Returns the next record. This method is cancel safe: no data is lost if the future is
+    /// dropped.
     pub(super) async fn record(&mut self) -> io::Result<Fields> {
         let frame = self.frames.next().await;
         let frame = frame.ok_or_else(|| {

@@ -197,7 +197,7 @@ impl Client {
         self.shared.stop.cancel();
     }
 
-    /// Closes the session, and waits for it if the ensemble can be reached.
+    /// Closes the session, and waits until it is closed if the ensemble is reachable.
     pub async fn close(&self) {
         self.end();
         self.requests.closed().await;

@@ -3,7 +3,7 @@ use std::io;
 use super::record::{Fields, Record};
 use crate::coordination::{AclEntry, LockError};
 
-/// Codes of requests (`ZooDefs.OpCode`), none newer than ZooKeeper 3.4.
+/// Request opcodes (`ZooDefs.OpCode`). All of them exist in ZooKeeper 3.4.
 pub(super) mod code {
     pub(in crate::coordination::zookeeper) const CREATE: i32 = 1;
     pub(in crate::coordination::zookeeper) const DELETE: i32 = 2;
@@ -35,8 +35,8 @@ pub(super) mod fault {
     /// The server requires a login.
     pub(in crate::coordination::zookeeper) const LOGIN_REQUIRED: i32 = -124;
 
-    /// Converts the error code of a response. Every code that leaves it unknown whether the request
-    /// was executed becomes `ConnectionLoss`.
+    /// Converts the error code of a response. If the code does not show whether the request was
+    /// executed, the result is `ConnectionLoss`.
     pub(in crate::coordination::zookeeper) fn of_code(code: i32) -> LockError {
         let text = match code {
             NODE_EXISTS => return LockError::NodeExists,
@@ -104,7 +104,7 @@ pub enum Operation<'a> {
         /// The version; `None` for any.
         version: Option<i32>,
     },
-    /// Does nothing, and fails unless the znode has this version.
+    /// Fails unless the znode has this version. Changes nothing.
     Check {
         /// The path of the znode.
         path: &'a str,
@@ -113,7 +113,7 @@ pub enum Operation<'a> {
     },
 }
 
-/// The version in requests that accept any version.
+/// The version number that matches any version.
 pub(super) const ANY_VERSION: i32 = -1;
 
 impl Operation<'_> {
@@ -184,23 +184,23 @@ pub struct Stat {
     pub czxid: i64,
     /// The transaction that last wrote the znode.
     pub mzxid: i64,
-    /// The time of its creation, in milliseconds since 1970.
+    /// The creation time, in milliseconds since 1970.
     pub ctime: i64,
-    /// The time of its last write, in milliseconds since 1970.
+    /// The time of the last write, in milliseconds since 1970.
     pub mtime: i64,
-    /// The number of writes of its data.
+    /// The number of changes to the znode's data.
     pub version: i32,
-    /// The number of changes of its children.
+    /// The number of changes to the znode's children.
     pub cversion: i32,
-    /// The number of changes of its ACL.
+    /// The number of changes to the znode's ACL.
     pub aversion: i32,
-    /// The session of an ephemeral znode; 0 for a persistent one.
+    /// The session that owns the znode if it is ephemeral; otherwise 0.
     pub ephemeral_owner: i64,
-    /// The length of its data, in bytes.
+    /// The length of the data, in bytes.
     pub data_length: i32,
-    /// The number of its children.
+    /// The number of children.
     pub num_children: i32,
-    /// The transaction that changed its children last.
+    /// The transaction that last changed the znode's children.
     pub pzxid: i64,
 }
 

@@ -54,8 +54,8 @@ impl Record {
         self.0.into()
     }
 
-    /// Adds a length prefix. A length that overflows the prefix is clamped, because no server
-    /// accepts that much data anyway.
+    /// Adds a length prefix. A length that overflows the prefix is clamped; no server accepts that
+    /// much data anyway.
     fn length(self, length: usize) -> Self {
         self.int(i32::try_from(length).unwrap_or(i32::MAX))
     }

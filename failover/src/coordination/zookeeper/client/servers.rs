@@ -33,7 +33,7 @@ pub(super) struct Servers {
     left: Vec<Server>,
     /// The number of servers in this round.
     count: usize,
-    /// The rounds since [`Servers::found`].
+    /// The number of rounds since the last call to [`Servers::found`].
     rounds: u32,
     /// The server of the last session.
     last: Option<SocketAddr>,

@@ -113,7 +113,7 @@ impl Session {
         }
     }
 
-    /// Returns the error for attempts that took too long.
+    /// Returns the error to report when the connection attempts time out.
     pub(super) fn failure(&self) -> LockError {
         self.login_failure.clone().unwrap_or(LockError::ConnectionLoss)
     }

@@ -25,7 +25,7 @@ pub(super) struct Request {
     pub(super) operation: i32,
     pub(super) record: Record,
     pub(super) answer: oneshot::Sender<Result<Fields, LockError>>,
-    /// For a request that sets a watch: the znode, and the receiver of its change.
+    /// If the request sets a watch: the znode's path, and the channel on which to report a change.
     pub(super) watch: Option<(String, oneshot::Sender<Change>)>,
 }
 
@@ -153,7 +153,7 @@ impl Worker {
             answer = connection.answer() => self.take(answer?, sent),
             request = self.requests.recv() => match request {
                 Some(request) => self.send(connection, sent, request).await,
-                // The client has been dropped, and the signal to end was sent before.
+                // The client has been dropped, and has already sent the stop signal.
                 None => std::future::pending().await,
             },
             () = sleep_until(silent_at) => Err(connection.silence().into()),
@@ -269,12 +269,12 @@ impl Worker {
     }
 
     fn report(&self, event: SessionEvent) {
-        // Without a receiver, the owner of the session is gone.
+        // The send fails only if the session's owner has dropped the receiver.
         let _ = self.shared.events.send(event);
     }
 }
 
-/// The change of a znode.
+/// A change to a znode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::coordination::zookeeper) enum Change {
     Created,

@@ -11,7 +11,7 @@ use super::failure;
 
 /// The placeholder for the host in the servers' principal.
 const HOST: &str = "_HOST";
-/// The only SASL security layer that ZooKeeper supports, which is no layer.
+/// The SASL flag for "no security layer", which is the only option that ZooKeeper supports.
 const NO_LAYER: u8 = 1;
 
 /// The Kerberos identity with which the controller logs in to the servers.
@@ -22,7 +22,7 @@ pub(in crate::coordination::zookeeper) struct KerberosClient {
     names: SystemHostNames,
 }
 
-/// The client's side of RFC 4752, from its first token on.
+/// The client side of the RFC 4752 exchange, starting with the first token.
 pub(in crate::coordination::zookeeper) struct KerberosLogin(StartedContext);
 
 impl KerberosClient {

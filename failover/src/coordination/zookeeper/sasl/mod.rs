@@ -16,7 +16,7 @@ use crate::settings::{SaslLogin, StartFailure};
 #[cfg(feature = "kerberos")]
 use self::kerberos::{KerberosClient, KerberosLogin};
 
-/// The login method of sessions, used for each connection.
+/// The SASL mechanism with which a session authenticates on each connection.
 #[derive(Clone, Debug)]
 pub(super) enum Sasl {
     Password(Credentials),
@@ -108,7 +108,7 @@ fn failure(why: impl ToString) -> ServerRefusal {
 /// The service that ZooKeeper's clients log in to, whatever the server's name.
 const URI: &str = "zookeeper/zk-sasl-md5";
 
-/// A user and a password that the servers know too (DIGEST-MD5, RFC 2831).
+/// A user name and a password that are shared with the servers (DIGEST-MD5, RFC 2831).
 #[derive(Clone)]
 pub(in crate::coordination::zookeeper) struct Credentials {
     user: String,
@@ -180,7 +180,7 @@ fn quoted(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
-/// Encodes a text for hashing: in Latin-1 if that is possible (RFC 2831).
+/// Encodes a string for hashing, in Latin-1 if possible (RFC 2831).
 fn latin1_or_utf8(text: &str) -> Vec<u8> {
     let latin1: Option<_> =
         text.chars().map(|letter| u8::try_from(u32::from(letter)).ok()).collect();
