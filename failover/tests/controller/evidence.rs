@@ -105,7 +105,7 @@ async fn host_that_refuses_connections_is_not_silent_and_keeps_its_epoch() {
     let lost = LostActive::on_a_living_host().await.with_policy();
     let node = lost.world.run("nn1").await;
     let reason = lost.stays_stuck(&node, "no evidence yet that the NameNode is down").await;
-    assert!(reason.contains("answers: Connection refused"), "{reason}");
+    assert!(reason.contains("responds: Connection refused"), "{reason}");
     assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
 }
 

@@ -234,7 +234,9 @@ async fn a_namenode_that_is_not_configured_steps_down_unless_it_is_of_another_cl
     world.ensemble.set_breadcrumb(node("nn9", other.address, 1).encode());
     let running = world.run("nn1").await;
     let timeline = running.failover().await;
-    assert!(matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("of CID-2")));
+    assert!(
+        matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("with cluster ID CID-2"))
+    );
     assert!(other.transitions().is_empty() && !world.nn1.is_active());
     drop(running);
 

@@ -140,7 +140,7 @@ impl ModelWriter {
         let epoch = self.writer.status().epoch.unwrap_or_default();
         match (outcome, asked) {
             (Ok(()), PendingOperation { fenced: true, .. }) => {
-                news.push(Observation::FencedWriterServed)
+                news.push(Observation::FencedWriterServed);
             }
             (Ok(()), PendingOperation { batch: Some((txid, mark)), .. }) => {
                 news.push(Observation::Acknowledged(epoch, txid, mark));
