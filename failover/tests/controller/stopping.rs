@@ -97,7 +97,9 @@ async fn a_new_session_takes_over_the_lock_of_a_session_that_was_reported_as_exp
 #[tokio::test]
 async fn session_left_by_a_controller_on_another_port_is_not_taken_over() {
     let world = World::new(LONG_SESSION_TIMEOUT).await;
-    let (_, second) = left_behind(&world).await;
+    let (old_port, second) = left_behind(&world).await;
+    // The kernel must not give the next controller the port that was just freed.
+    let _old_port = std::net::TcpListener::bind(("127.0.0.1", old_port));
     let next = world.run_until("nn1", "STANDBY").await;
     let (ghost, _) = world.ensemble.lock().unwrap();
     world.ensemble.expire(ghost);
