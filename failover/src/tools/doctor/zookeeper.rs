@@ -2,7 +2,7 @@ use std::path::Path;
 
 use futures_util::future::join_all;
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{Health, NameNodeState, PollErrorKind};
+use hadoop_common::internal::cluster::PollErrorKind;
 
 use super::Finding;
 use crate::cluster::{
@@ -206,10 +206,7 @@ fn acl(path: &str, entries: &[AclEntry]) -> Finding {
 
 fn lock(view: &NameserviceSnapshot, election: &ElectionView) -> Finding {
     const SUBJECT: &str = "lock";
-    let mut standbys =
-        view.info.namenodes.iter().filter(|node| node.is(NameNodeState::Standby)).peekable();
-    let is_none_healthy = standbys.peek().is_some()
-        && standbys.all(|node| matches!(node.health, Ok(Health::Unhealthy(_))));
+    let is_none_healthy = view.info.is_every_standby_unhealthy();
     match (&election.lock, &view.info.to_be_fenced) {
         (None, _) if is_none_healthy && view.info.active().is_none() => Finding::bad(
             ZNODES,

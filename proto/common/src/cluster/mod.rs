@@ -34,6 +34,7 @@ pub use namenode::{
     NameNodeState, Readiness, SafeMode, SafeModeCause, SelfFencing, ServiceCheck, Stall, StallSign,
 };
 pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceInfo};
+pub(crate) use poll_error::is_restricted;
 pub use poll_error::{PollError, PollErrorKind, Polled};
 pub use reports::{ArchiveReport, ControllerReport, FullControllerReport};
 pub use sources::{SilentSource, Sources, record_poll};

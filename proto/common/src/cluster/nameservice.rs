@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::election::{Election, Failover, OngoingFailover};
 use super::journal::JournalInfo;
-use super::namenode::NameNodeInfo;
+use super::namenode::{Health, NameNodeInfo, NameNodeState};
 use super::poll_error::{PollError, Polled};
 use super::sources::SilentSource;
 use super::text::Text;
@@ -64,6 +64,14 @@ pub struct NameserviceInfo {
 }
 
 impl NameserviceInfo {
+    /// Whether there is at least one standby, and every standby fails its health check.
+    pub fn is_every_standby_unhealthy(&self) -> bool {
+        let mut standbys =
+            self.namenodes.iter().filter(|node| node.is(NameNodeState::Standby)).peekable();
+        standbys.peek().is_some()
+            && standbys.all(|node| matches!(node.health, Ok(Health::Unhealthy(_))))
+    }
+
     /// Creates a nameservice that has not been polled.
     pub fn new(name: Text) -> Self {
         Self {

@@ -62,7 +62,7 @@ impl PollError {
 }
 
 /// Whether a fact is missing because of a [restriction](PollError::is_restriction).
-pub(super) fn is_restricted<T>(polled: &Polled<T>) -> bool {
+pub(crate) fn is_restricted<T>(polled: &Polled<T>) -> bool {
     polled.as_ref().is_err_and(PollError::is_restriction)
 }
 

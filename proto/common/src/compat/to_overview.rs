@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use crate::cluster::{
     ClusterInfo, EnsembleInfo, Health, Implementation, JournalInfo, JournalNodeInfo, NameNodeInfo,
-    NameserviceInfo, PollError, PollErrorKind, Polled, Readiness, SyncState, Text,
-    ZooKeeperServerInfo,
+    NameserviceInfo, PollErrorKind, Polled, Readiness, SyncState, Text, ZooKeeperServerInfo,
+    is_restricted,
 };
 use crate::overview::{
     Journal, JournalNode, JournalNodeState, NameNode, Nameservice, Overview, Response, ZooKeeper,
@@ -37,10 +37,6 @@ pub(super) fn extended_json(overview: &Overview, cluster: &ClusterInfo) -> Strin
 
 fn items(array: &mut Value) -> impl Iterator<Item = &mut Value> {
     array.as_array_mut().into_iter().flatten()
-}
-
-fn is_restricted<T>(fact: &Polled<T>) -> bool {
-    fact.as_ref().is_err_and(PollError::is_restriction)
 }
 
 /// Returns the error text for a fact that was polled without success.

@@ -201,7 +201,7 @@ fn down(
         _ => (cause(situation, silent, run, old), Vec::new()),
     };
     // If no NameNode is healthy, the old active NameNode needs repair like the others.
-    let skips_old_active = !is_none_healthy(situation);
+    let skips_old_active = !situation.ns.is_every_standby_unhealthy();
     steps.extend(steps::repairs_without_active(situation, skips_old_active));
     Opinion {
         level: Some(Level::Trouble),
@@ -260,13 +260,6 @@ fn is_login_refused(reason: &str) -> bool {
     refusals.iter().any(|refusal| reason.contains(refusal))
 }
 
-/// Whether at least one NameNode responds, and every responding NameNode fails its health check.
-fn is_none_healthy(situation: &Situation<'_>) -> bool {
-    let mut candidates = not_serving::candidates(situation).peekable();
-    candidates.peek().is_some()
-        && candidates.all(|node| matches!(node.health, Ok(Health::Unhealthy(_))))
-}
-
 /// Returns the first cause that explains why no NameNode is active.
 fn cause(
     situation: &Situation<'_>,
@@ -285,7 +278,7 @@ fn cause(
     if election.is_some_and(|election| election.paused.is_some()) {
         return "Automatic failover is paused, so no standby will take over.".to_owned();
     }
-    if is_none_healthy(situation) {
+    if situation.ns.is_every_standby_unhealthy() {
         return not_serving::why_none_is_healthy(situation);
     }
     if let Some(run) = run {
