@@ -11,6 +11,7 @@ pub use crate::compat::overview_data;
 pub use crate::conf::own_journal::{JournalLookupError, own_journal};
 pub use crate::host::dns::is_name_absent;
 pub use crate::logging::without_error_codes;
+pub use crate::plural::counted;
 pub use crate::poll_cache::PollCache;
 
 /// The cluster model.

@@ -13,6 +13,7 @@ pub mod keystore;
 pub mod logging;
 pub mod mutant;
 pub mod overview;
+mod plural;
 mod poll_cache;
 mod process;
 pub mod prometheus;
