@@ -23,12 +23,16 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use system_tests::hadoop::JournalNodeKind::{self, Rust};
 use system_tests::hadoop::junit_suite;
-use system_tests::process::{Launcher, WorkDir, run_to_end};
+use system_tests::process::{Launcher, PortLease, WorkDir, run_to_end};
 
 use crate::kinds::or_java;
 
 const SUITE_TIMEOUT: Duration = Duration::from_secs(900);
 const PACKAGE: &str = "org.apache.hadoop.hdfs.qjournal.client";
+
+/// The number of ports that a suite uses in turn. A cluster needs six, so a port is reused only ten
+/// clusters later, when no client of its previous JournalNode is left.
+const PORT_COUNT: usize = 60;
 
 // JN-151
 #[test]
@@ -67,6 +71,9 @@ fn suite(root: &Path, class: &str, left_out: &[&str]) -> Result<()> {
     let mut junit = junit_suite(&conf, &format!("{PACKAGE}.{class}"), left_out)?;
     // Hadoop's suites write below the folder they start in.
     junit.current_dir(root).env("JOURNALNODE_COMMAND", journalnode_command()?);
+    let leases = (0..PORT_COUNT).map(|_| PortLease::take()).collect::<Result<Vec<_>>>()?;
+    let ports: Vec<_> = leases.iter().map(|lease| lease.port().to_string()).collect();
+    junit.env("JOURNALNODE_PORTS", ports.join(","));
     run_to_end(class, junit, &root.join("suite.log"), SUITE_TIMEOUT)
 }
 

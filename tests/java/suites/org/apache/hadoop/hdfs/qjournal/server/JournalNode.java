@@ -4,13 +4,13 @@ import java.io.File;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 
 import org.apache.hadoop.conf.Configurable;
 import org.apache.hadoop.conf.Configuration;
@@ -18,13 +18,16 @@ import org.apache.hadoop.hdfs.DFSConfigKeys;
 import org.apache.hadoop.net.NetUtils;
 
 /**
- * Stands in front of Hadoop's class of this name, so that Hadoop's test suites, unchanged, start, stop and
- * restart a JournalNode process instead of an object. Whose process it is, JOURNALNODE_COMMAND says: a word
- * per line, with @CONF@ for the folder of its site files.
+ * Shadows Hadoop's class of this name, so that Hadoop's unmodified test suites start, stop and restart a
+ * JournalNode process instead of an object. JOURNALNODE_COMMAND holds the command of the process, one word per
+ * line, with @CONF@ in place of the directory of its site files. JOURNALNODE_PORTS is a comma-separated list of
+ * the ports that are reserved for this suite.
  */
 public class JournalNode implements Configurable {
   private static final long START_LIMIT_MS = 60_000;
   private static final long POLL_MS = 10;
+  private static final String[] PORTS = System.getenv("JOURNALNODE_PORTS").split(",");
+  private static final AtomicInteger NEXT_PORT = new AtomicInteger();
 
   private Configuration conf;
   private Process process;
@@ -80,24 +83,30 @@ public class JournalNode implements Configurable {
     }
   }
 
-  /** What only an object in this JVM could offer. */
+  /** Not supported, because the journal is in another process. */
   public Journal getOrCreateJournal(String jid) throws IOException {
     throw new UnsupportedOperationException("this JournalNode is another process");
   }
 
-  /** Port 0 means any port, and nobody could ask another process which one it took. */
+  /** Replaces port 0 with a reserved port, because the other process cannot report which port it took. */
   private InetSocketAddress fixed(String key) throws IOException {
     int port = NetUtils.createSocketAddr(conf.get(key)).getPort();
     if (port == 0) {
-      try (ServerSocket free = new ServerSocket(0)) {
-        port = free.getLocalPort();
-      }
+      port = nextPort();
     }
     conf.set(key, "127.0.0.1:" + port);
     return new InetSocketAddress("127.0.0.1", port);
   }
 
-  /** Only what the test set: the daemon has the same defaults. */
+  /**
+   * Hands out the reserved ports in turn. Asking the kernel for a free port is not safe: it may return the same
+   * port twice, or give the port to an outgoing connection before the JournalNode has bound it.
+   */
+  private static int nextPort() {
+    return Integer.parseInt(PORTS[NEXT_PORT.getAndIncrement() % PORTS.length]);
+  }
+
+  /** Writes only the properties that the test has set, because the daemon has the same defaults. */
   private void writeSite(File confDir) throws IOException {
     Configuration site = new Configuration(false);
     for (Map.Entry<String, String> property : conf) {
