@@ -22,13 +22,21 @@ pub struct ClusterBuilder {
     pub(crate) root: PathBuf,
     kinds: Vec<JournalNodeKind>,
     namenodes: usize,
+    /// Whether Hadoop's timeouts and intervals are shortened.
+    pub(crate) is_accelerated: bool,
     extra: Site,
 }
 
 impl ClusterBuilder {
     fn new(root: &Path) -> Self {
         let kinds = vec![JournalNodeKind::Rust; 3];
-        Self { root: root.to_owned(), kinds, namenodes: 2, extra: Site::new() }
+        Self {
+            root: root.to_owned(),
+            kinds,
+            namenodes: 2,
+            is_accelerated: true,
+            extra: Site::new(),
+        }
     }
 
     /// Sets the number of NameNodes.
@@ -83,6 +91,9 @@ impl ClusterBuilder {
         let namenode = |index| NameNode::new(&format!("nn{}", index + 1), &self.root);
         let namenodes = (0..self.namenodes).map(namenode).collect::<Result<Vec<_>>>()?;
         let mut site = base_site(&journalnodes, &namenodes);
+        if self.is_accelerated {
+            site.extend(&test_pace());
+        }
         site.extend(&self.extra);
         let cluster = Cluster { root: self.root, site, journalnodes, namenodes, client: None };
         cluster.configure()?;
@@ -107,7 +118,6 @@ pub(crate) fn base_site(journalnodes: &[JournalNode], namenodes: &[NameNode]) ->
         site.set(of("rpc-address"), namenode.rpc_address());
         site.set(of("http-address"), namenode.http_address());
     }
-    site.extend(&test_pace());
     site
 }
 
@@ -117,7 +127,7 @@ fn shared_edits(journalnodes: &[JournalNode]) -> String {
 }
 
 /// Returns Hadoop's timeouts and intervals, shortened for a test on one machine.
-fn test_pace() -> Site {
+pub(crate) fn test_pace() -> Site {
     let mut site = Site::new();
     site.set("dfs.namenode.safemode.extension", 0)
         .set("dfs.ha.tail-edits.period", 1)

@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context, Result};
 
-use crate::cluster::{NAMESERVICE, base_site};
+use crate::cluster::{NAMESERVICE, base_site, test_pace};
 use crate::hadoop::{JournalNode, JournalNodeKind, NameNode, Release, Version};
 
 /// The lock file, which exists only while a daemon runs.
@@ -58,6 +58,7 @@ impl Formatted {
             journalnodes.push(JournalNode::new(&format!("jn-{kind}"), kind, root.path())?);
         }
         let mut site = base_site(&journalnodes, &namenodes);
+        site.extend(&test_pace());
         site.with_release(release);
         namenodes[0].configure(&site)?;
         journalnodes.iter().try_for_each(|node| node.configure(&site))?;

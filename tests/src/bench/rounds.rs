@@ -26,15 +26,8 @@ const CASES: [(Fault, Fencing); 6] = [
     (Fault::KillNameNode, Fencing::Shell),
 ];
 
-const SESSION_TIMEOUT_MS: u32 = 10_000;
-
-const HEALTH_TIMEOUT_MS: u32 = 5_000;
-
-/// Hadoop's default timeout for the thread dump of an unhealthy NameNode.
-const THREAD_DUMP_TIMEOUT_MS: u32 = 20_000;
-
-/// Hadoop's default retry interval after a refused connection.
-const CONNECT_RETRY_MS: u32 = 1_000;
+/// Hadoop's default for `ha.zookeeper.session-timeout.ms`.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The time for both controllers to find their NameNodes healthy and join the election.
 pub(super) const SETTLE: Duration = Duration::from_secs(3);
@@ -56,7 +49,7 @@ pub struct Selection {
     pub fencing: Option<Fencing>,
     /// The link to the host to fence delays everything by this, in each direction.
     pub link_delay: Option<Duration>,
-    /// Keys of the cluster and its clients that differ from the usual ones.
+    /// Keys of the cluster and its clients that differ from Hadoop's defaults.
     pub settings: Vec<(String, String)>,
     /// The settings of the client that writes while a host is lost.
     pub client: ClientSettings,
@@ -82,11 +75,7 @@ pub fn measure(
     if selection.fault == Some(Fault::LoseHost) {
         return lost_host::measure(root, kind, selection);
     }
-    let mut builder = HaCluster::builder(root, &[kind, kind])
-        .set("ha.zookeeper.session-timeout.ms", SESSION_TIMEOUT_MS)
-        .set("ha.health-monitor.rpc-timeout.ms", HEALTH_TIMEOUT_MS)
-        .set("dfs.ha.zkfc.nn.http.timeout.ms", THREAD_DUMP_TIMEOUT_MS)
-        .set("ipc.client.connect.retry.interval", CONNECT_RETRY_MS);
+    let mut builder = HaCluster::builder(root, &[kind, kind]).with_default_timeouts();
     for (key, value) in &selection.settings {
         builder = builder.set(key, value);
     }
@@ -143,7 +132,7 @@ fn use_fencing(cluster: &mut HaCluster, fencing: Fencing, active: usize) -> Resu
     cluster.controllers[active].kill()?;
     cluster.controllers[active].start()?;
     // The killed controller cannot release the lock, so wait until its session expires.
-    sleep(Duration::from_millis(SESSION_TIMEOUT_MS.into()) + SETTLE);
+    sleep(SESSION_TIMEOUT + SETTLE);
     cluster.await_active(active)?;
     cluster.controllers[standby].start()
 }

@@ -35,6 +35,12 @@ impl HaBuilder {
         }
     }
 
+    /// Leaves all of Hadoop's timeouts and intervals at their defaults, in daemons and clients.
+    pub fn with_default_timeouts(mut self) -> Self {
+        self.cluster.is_accelerated = false;
+        self
+    }
+
     /// Uses three ZooKeeper voters and an observer.
     pub fn with_ensemble(mut self) -> Self {
         self.has_ensemble = true;
@@ -96,8 +102,9 @@ impl HaBuilder {
         };
         let key = KeyPair::generate(&root.join("ssh"), "id", KeyKind::EcdsaPem)?;
         let sshd = Sshd::start(&root.join("sshd"), &[&key])?;
-        let mut site = failover_pace();
-        site.set("ha.zookeeper.quorum", coordination.quorum())
+        let mut site = if self.cluster.is_accelerated { failover_pace() } else { Site::new() };
+        site.set("dfs.ha.automatic-failover.enabled", true)
+            .set("ha.zookeeper.quorum", coordination.quorum())
             .set("dfs.ha.fencing.methods", format!("sshfence({}:{})", user(), sshd.port()))
             .set("dfs.ha.fencing.ssh.private-key-files", key.private().display());
         let mut controllers = Vec::new();
@@ -132,11 +139,11 @@ impl HaBuilder {
 /// Returns Hadoop's failover timeouts, shortened for a test on one machine.
 fn failover_pace() -> Site {
     let mut site = Site::new();
-    site.set("dfs.ha.automatic-failover.enabled", true)
-        .set("ha.zookeeper.session-timeout.ms", 4000)
+    site.set("ha.zookeeper.session-timeout.ms", 4000)
         .set("ha.health-monitor.rpc-timeout.ms", 4000)
         .set("dfs.ha.fencing.ssh.connect-timeout", 5000)
-        // A frozen NameNode dumps no threads; Java waits for it before it leaves the election.
+        // Hadoop's ZKFC waits for a thread dump before it leaves the election, and a suspended
+        // NameNode never sends one.
         .set("dfs.ha.zkfc.nn.http.timeout.ms", 2000);
     site
 }
