@@ -151,7 +151,7 @@ impl Daemon {
         let monitor = monitor.on_timeout(move |check| controller.report_timeout(check));
         let watchdog = Watchdog::of_process();
         let paused = session.ledger().paused().await.unwrap_or_else(|problem| {
-            warn!("cannot read whether the controllers are paused: {problem}");
+            warn!("cannot determine whether automatic failover is paused: {problem}");
             None
         });
         let own = settings.active_node(rpc.local_addr().port());
@@ -257,7 +257,9 @@ impl Daemon {
 
 fn start_keeper(keeper: LeaseKeeper) -> Option<RunningKeeper> {
     let started = keeper.start();
-    started.inspect_err(|error| warn!("self-fencing is off, because it cannot start: {error}")).ok()
+    started
+        .inspect_err(|error| warn!("self-fencing is off, because it failed to start: {error}"))
+        .ok()
 }
 
 /// Runs this process as the lease watchdog for its parent controller.
@@ -368,8 +370,8 @@ fn bind_local_pages() -> Option<StatusServer> {
     bound
         .inspect_err(|error| {
             warn!(
-                "no overview page at {LOCAL_PAGES}: {error}; set {STATUS_HTTP_ADDRESS} to a free \
-                 address, or to off"
+                "cannot serve the overview page on {LOCAL_PAGES}: {error}; set \
+                 {STATUS_HTTP_ADDRESS} to an unused address, or to `off` to disable the page"
             );
         })
         .ok()
@@ -378,7 +380,8 @@ fn bind_local_pages() -> Option<StatusServer> {
 async fn resolve(address: &HostPort, key: &'static str) -> Result<SocketAddr, StartFailure> {
     listen_address(address).await.map_err(|error| {
         let host = &address.host;
-        let reason = format!("{host} does not resolve: {error}; add it to DNS or /etc/hosts");
+        let reason =
+            format!("cannot resolve {host}: {error}; add the host name to DNS or /etc/hosts");
         StartFailure::Bind { address: address.to_string(), key, reason }
     })
 }

@@ -142,8 +142,9 @@ pub(crate) mod as_text {
 
     fn parse<E: Error>(text: &str) -> Result<NameNodeId, E> {
         let parts = text.split_once('/');
-        let (nameservice, namenode) =
-            parts.ok_or_else(|| E::custom(format!("{text:?} is not nameservice/namenode")))?;
+        let (nameservice, namenode) = parts.ok_or_else(|| {
+            E::custom(format!("{text:?} is not of the form nameservice/namenode"))
+        })?;
         Ok(NameNodeId::new(nameservice, namenode))
     }
 

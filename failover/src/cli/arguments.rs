@@ -31,16 +31,17 @@ pub(crate) fn format_command() -> Command {
     let non_interactive = "Do not prompt; exit with status 2 if the parent znode already exists";
     Command::new(FORMAT)
         .display_order(0)
-        .about("Prepare ZooKeeper for the nameservice of this host")
+        .about("Initialize ZooKeeper for this host's nameservice")
         .long_about(
-            "Prepare ZooKeeper for the nameservice of this host\n\nRun it once, on one NameNode \
-             host, before the first controller starts. If the parent znode already exists, the \
-             command prompts before it deletes the existing data.",
+            "Initialize ZooKeeper for this host's nameservice\n\nRun this command once, on one \
+             NameNode host, before the first controller starts. If the parent znode already \
+             exists, the command prompts before it deletes the existing data.",
         )
         .args([option(FORCE, force), option(NON_INTERACTIVE, non_interactive)])
         .after_help(
-            "Exit status:\n  0  ZooKeeper was formatted\n  2  The parent znode already exists, \
-             and nothing was changed\n  For other statuses, see the controller's in zkfc-rs --help",
+            "Exit status:\n  0  ZooKeeper was formatted\n  2  The parent znode already exists, and \
+             nothing was changed\n  For other values, see the controller's exit statuses in \
+             zkfc-rs --help",
         )
 }
 

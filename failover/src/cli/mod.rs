@@ -129,15 +129,15 @@ async fn format_now(
     let outcome = format(administration, request, ancestors, || confirm_format(parent)).await;
     let outcome = outcome.map_err(|error| failed_at(settings, error))?;
     match outcome {
-        FormatOutcome::Formatted => info!("{parent} is prepared in ZooKeeper"),
+        FormatOutcome::Formatted => info!("initialized {parent} in ZooKeeper"),
         // Start scripts match on Hadoop's wording "already exists".
         FormatOutcome::Denied => {
             error!("{parent} already exists in ZooKeeper; nothing was changed");
         }
         FormatOutcome::Locked(owner) => error!(
             "nothing was changed: {parent} already exists, and its lock is held by session {}, so \
-             a controller is running. Stop all controllers and NameNodes of the nameservice \
-             first. To format anyway, which makes the controllers exit, give -force twice",
+             a controller is running. Stop all controllers and NameNodes of the nameservice first. \
+             To format anyway, specify -force twice; the running controllers will then exit",
             owner.session
         ),
     }

@@ -25,8 +25,8 @@ pub(super) fn render(
     ticket_end: f64,
 ) -> String {
     let mut page = Page(Exposition::default());
-    let help = "Expiry of the Kerberos ticket as Unix time; 0 without a ticket. The ticket is \
-                renewed well before it expires.";
+    let help = "Expiry time of the Kerberos ticket, as Unix time; 0 if there is no ticket. The \
+                ticket is renewed well before it expires.";
     page.gauge("ticket_end_timestamp_seconds", help, &[], ticket_end);
     if let Some(reports) = reports {
         page.fencing_tests(&reports.report());
@@ -77,9 +77,19 @@ impl Page {
     fn session(&mut self, status: &ControllerStatus) {
         let session = status.session.as_ref();
         let connected = bit(session.is_some_and(|session| session.connected));
-        self.gauge("session_connected", "1 if connected to ZooKeeper.", &[], connected);
+        self.gauge(
+            "session_connected",
+            "1 if the controller is connected to ZooKeeper.",
+            &[],
+            connected,
+        );
         let age = session.map_or(0.0, |session| session.age_seconds);
-        self.gauge("session_age_seconds", "Age of the ZooKeeper session; 0 if none.", &[], age);
+        self.gauge(
+            "session_age_seconds",
+            "Age of the ZooKeeper session; 0 if there is no session.",
+            &[],
+            age,
+        );
         let lease = session.map_or(0.0, |session| session.lease_remaining_seconds);
         let help = "Minimum time until the ZooKeeper session can expire.";
         self.gauge("session_lease_remaining_seconds", help, &[], lease);
@@ -88,29 +98,30 @@ impl Page {
     fn election(&mut self, status: &ControllerStatus) {
         self.gauge(
             "in_election",
-            "1 if the controller is in the election.",
+            "1 if the controller is taking part in the election.",
             &[],
             bit(status.in_election),
         );
         self.gauge("paused", "1 if automatic failover is paused.", &[], bit(status.paused));
         let delay = status.delay_remaining_seconds;
-        let help = "Time until the controller may rejoin the election.";
+        let help = "Time until the controller is allowed to rejoin the election.";
         self.gauge("delay_remaining_seconds", help, &[], delay);
         if let Some(owner) = &status.lock_owner {
             let labels = [("namenode", owner.id.namenode.as_str())];
             self.gauge("lock_owner", "1 for the NameNode that holds the lock.", &labels, 1.0);
         }
         let stuck = status.stuck_fencing.as_ref();
-        let help = "Time for which fencing has been failing with no active NameNode; otherwise 0.";
+        let help = "How long fencing has been failing while no NameNode is active; 0 if fencing is \
+                    not failing.";
         let seconds = stuck.map_or(0.0, |stuck| stuck.since_seconds);
         self.gauge("fencing_stuck_seconds", help, &[], seconds);
         if let Some(age) = status.breadcrumb_age_seconds {
-            let help = "Time since this controller wrote the breadcrumb; only while its NameNode \
-                        is active.";
+            let help = "Time since this controller wrote the breadcrumb; exported only while the \
+                        local NameNode is active.";
             self.gauge("breadcrumb_age_seconds", help, &[], age);
         }
         if let Some(last) = status.failovers.first() {
-            let help = "End of the last failover, as Unix time.";
+            let help = "End time of the last failover, as Unix time.";
             self.gauge("last_failover_timestamp_seconds", help, &[], last.at_ms as f64 / 1e3);
             self.gauge(
                 "last_failover_seconds",
@@ -150,7 +161,7 @@ impl Page {
         for nameservice in &overview.nameservices {
             self.namenodes(nameservice);
             if let Some(archive) = &nameservice.journal.archive {
-                let help = "When the backup was last up to date, as Unix time.";
+                let help = "Time at which the backup was last up to date, as Unix time.";
                 let labels = [("nameservice", &*nameservice.name)];
                 self.gauge("backup_timestamp_seconds", help, &labels, archive.at_ms as f64 / 1e3);
             }
@@ -161,7 +172,7 @@ impl Page {
             let labels = [("nameservice", name), ("level", &level), ("sentence", &sentence)];
             self.gauge(
                 "verdict",
-                "Always 1; the labels hold the overview's verdict.",
+                "Always 1; the labels contain the verdict shown on the overview page.",
                 &labels,
                 1.0,
             );
@@ -171,8 +182,8 @@ impl Page {
             for (kind, margin) in kinds {
                 let Some(spare) = margin.spare else { continue };
                 let labels = [("nameservice", name), ("kind", kind)];
-                let help = "Number of further server failures that can be tolerated; negative if \
-                            too few are up.";
+                let help = "Number of additional server failures that can be tolerated; negative \
+                            if too few servers are up.";
                 self.gauge("spare_servers", help, &labels, spare as f64);
             }
         }
@@ -185,7 +196,7 @@ impl Page {
         // A role that this user may not read must not count as "not active".
         if nameservice.active().is_some() || !nodes.is_empty() && nodes.iter().all(is_polled) {
             let actives = nodes.iter().filter(|node| node.is_active()).count() as f64;
-            let help = "Number of NameNodes that report being active; also 0 if none responds.";
+            let help = "Number of NameNodes that report being active; 0 if no NameNode responds.";
             self.gauge("active_namenodes", help, &labels, actives);
         }
         let help = "1 if a restore is waiting for `journalnode restore --finish`.";
@@ -206,8 +217,8 @@ impl Page {
             self.gauge("namenode_safe_mode", help, &labels, bit(safe_mode.is_some()));
         }
         if node.is_active() {
-            let help =
-                "Time for which the active NameNode has been stalled; 0 while it serves requests.";
+            let help = "How long the active NameNode has been stalled; 0 while it is serving \
+                        requests.";
             let seconds = node.stall().map_or(0.0, |stall| stall.duration_ms as f64 / 1e3);
             self.gauge("namenode_stalled_seconds", help, &labels[..2], seconds);
         }
@@ -217,33 +228,49 @@ impl Page {
             self.gauge("namenode_lag_txns", help, &labels, lag as f64);
         }
         if let Some(at) = progress.checkpoint_ms {
-            let help = "When the last checkpoint was made, as Unix time.";
+            let help = "Time of the last checkpoint, as Unix time.";
             self.gauge("last_checkpoint_timestamp_seconds", help, &labels[..1], at as f64 / 1e3);
         }
         if let Some(txns) = progress.txns_since_checkpoint {
-            let help = "Transactions since the last checkpoint.";
+            let help = "Number of transactions since the last checkpoint.";
             self.gauge("txns_since_checkpoint", help, &labels[..1], txns as f64);
         }
     }
 
     fn counters(&mut self, status: &ControllerStatus) {
         let counted = status.counters;
-        self.counter("activations", "Successful transitions to active.", counted.activations);
+        self.counter(
+            "activations",
+            "Number of successful transitions to active.",
+            counted.activations,
+        );
         let failed = counted.failed_activations;
-        self.counter("failed_activations", "Failed transitions to active.", failed);
-        self.counter("fencings", "Times an old active NameNode was fenced.", counted.fencings);
-        self.counter("failed_fencings", "Failed fencing attempts.", counted.failed_fencings);
+        self.counter("failed_activations", "Number of failed transitions to active.", failed);
+        self.counter(
+            "fencings",
+            "Number of times an old active NameNode was fenced.",
+            counted.fencings,
+        );
+        self.counter(
+            "failed_fencings",
+            "Number of failed fencing attempts.",
+            counted.failed_fencings,
+        );
         self.counter(
             "cedes",
-            "Requests from other controllers to leave the election (cedeActive).",
+            "Number of requests from other controllers to leave the election (cedeActive).",
             counted.cedes,
         );
         let graceful = counted.graceful_failovers;
-        self.counter("graceful_failovers", "Requested graceful failovers.", graceful);
+        self.counter("graceful_failovers", "Number of graceful failover requests.", graceful);
         let expired = counted.expired_sessions;
-        self.counter("expired_sessions", "Expired ZooKeeper sessions.", expired);
-        self.counter("health_changes", "Changes of the NameNode's health.", counted.health_changes);
-        let help = "Times the NameNode was not in the expected HA state.";
+        self.counter("expired_sessions", "Number of expired ZooKeeper sessions.", expired);
+        self.counter(
+            "health_changes",
+            "Number of times the NameNode's health state changed.",
+            counted.health_changes,
+        );
+        let help = "Number of times the NameNode was not in the expected HA state.";
         self.counter("state_mismatches", help, counted.state_mismatches);
     }
 }

@@ -23,6 +23,7 @@ use axum::response::{IntoResponse, Redirect};
 use axum::routing::get;
 use hadoop_common::host::acceptor::{Acceptor, Overflow, Slot};
 use hadoop_common::internal::cluster::ClusterInfo;
+use hadoop_common::internal::without_error_codes;
 use hadoop_common::overview;
 use hadoop_ipc::kerberos::{Login, ticket_end_seconds};
 use hadoop_ipc::net::{TcpListener, TcpStream, listen};
@@ -123,7 +124,7 @@ impl StatusServer {
         controller: Option<Arc<dyn StatusSource>>,
         shutdown: impl Future<Output = ()>,
     ) {
-        info!("HTTP server listens on {}", self.address);
+        info!("HTTP server listening on {}", self.address);
         let open =
             router(Source { controller, reports: self.reports.clone(), login: self.login.clone() });
         let pages = Arc::new(self.for_others.clone().unwrap_or_default());
@@ -160,7 +161,7 @@ async fn serve_connection(stream: TcpStream, slot: Slot, router: Router) {
     match timeout(CONNECTION_TTL, served).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => debug!("HTTP connection ended: {error}"),
-        Err(_) => debug!("HTTP connection closed: it reached the maximum duration"),
+        Err(_) => debug!("closed an HTTP connection that reached its maximum lifetime"),
     }
 }
 
@@ -232,8 +233,9 @@ async fn refuse_others(
         return next.run(request).await;
     }
     let text = format!(
-        "{path} is only served to this host, because the cluster restricts its web pages and this \
-         port supports neither Kerberos nor TLS. {OPEN_PAGES} = {path} opens it to all hosts.\n"
+        "{path} is available only from the local host, because the cluster restricts access to its \
+         web pages and this port supports neither Kerberos nor TLS. To allow access from all \
+         hosts, add {path} to {OPEN_PAGES}.\n"
     );
     page(StatusCode::FORBIDDEN, TEXT, text)
 }
@@ -294,7 +296,7 @@ fn shown(overview: overview::Response) -> Response<Body> {
 
 fn json(code: StatusCode, value: &impl Serialize) -> Response<Body> {
     match serde_json::to_string_pretty(value) {
-        Ok(text) => page(code, JSON, text),
+        Ok(text) => page(code, JSON, without_error_codes(&text)),
         Err(error) => page(StatusCode::INTERNAL_SERVER_ERROR, TEXT, error.to_string()),
     }
 }

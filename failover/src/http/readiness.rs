@@ -65,12 +65,12 @@ fn session_fault(status: &ControllerStatus) -> Option<String> {
         return None;
     }
     let Some(session) = &status.session else {
-        return Some("no session with ZooKeeper".to_owned());
+        return Some("the controller has no ZooKeeper session".to_owned());
     };
     let left = session.lease_remaining_seconds;
     if left <= 0.0 {
         return Some(format!(
-            "session {} has had no response for a full session timeout",
+            "session {} has not received a response from ZooKeeper within the session timeout",
             session.id
         ));
     }
@@ -84,13 +84,18 @@ fn absence(status: &ControllerStatus) -> Option<String> {
     }
     let delay = status.delay_remaining_seconds;
     if delay > 0.0 {
-        return Some(format!("not in the election for another {delay:.1} s"));
+        return Some(format!(
+            "the controller is staying out of the election for another {delay:.1} s"
+        ));
     }
     let why = match status.health_reason.as_str() {
         "" => String::new(),
         reason => format!(" ({reason})"),
     };
-    Some(format!("not in the election: the NameNode is {}{why}", status.health))
+    Some(format!(
+        "the controller is not in the election, because the NameNode's health state is {}{why}",
+        status.health
+    ))
 }
 
 #[cfg(test)]
@@ -144,13 +149,16 @@ pub(super) mod tests {
     fn controller_without_a_session_is_not_ready() {
         assert_eq!(
             reasons(&ControllerStatus { session: None, ..standby() }),
-            ["no session with ZooKeeper"]
+            ["the controller has no ZooKeeper session"]
         );
         let mut lost = standby();
         lost.session.as_mut().unwrap().connected = false;
         assert_eq!(reasons(&lost), ["session 0x1f is not connected and may expire in 9.0 s"]);
         lost.session.as_mut().unwrap().lease_remaining_seconds = 0.0;
-        assert_eq!(reasons(&lost), ["session 0x1f has had no response for a full session timeout"]);
+        assert_eq!(
+            reasons(&lost),
+            ["session 0x1f has not received a response from ZooKeeper within the session timeout"]
+        );
     }
 
     #[test]
@@ -163,10 +171,14 @@ pub(super) mod tests {
         };
         assert_eq!(
             reasons(&unhealthy),
-            ["not in the election: the NameNode is SERVICE_NOT_RESPONDING (nn1:8020: refused)"]
+            ["the controller is not in the election, because the NameNode's health state is \
+                 SERVICE_NOT_RESPONDING (nn1:8020: refused)"]
         );
         let banned = ControllerStatus { delay_remaining_seconds: 7.25, ..unhealthy };
-        assert_eq!(reasons(&banned), ["not in the election for another 7.2 s"]);
+        assert_eq!(
+            reasons(&banned),
+            ["the controller is staying out of the election for another 7.2 s"]
+        );
     }
 
     #[test]

@@ -63,7 +63,7 @@ impl KeptSession {
         let read = read.unwrap_or_else(|_| {
             Err(PollError::new(
                 PollErrorKind::Silent,
-                format!("no answer within {request_timeout:?}"),
+                format!("no response within {request_timeout:?}"),
             ))
         });
         if read.is_err() {

@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use hadoop_common::internal::without_error_codes;
 use hadoop_common::overview::{FencingTest, Text};
 use hadoop_common::tools::time::now_ms;
 use rand::Rng;
@@ -67,7 +68,7 @@ impl FencingTests {
     /// Tests at the configured interval, and never during a failover.
     pub(crate) async fn run(self, settings: Arc<ControllerSettings>, controller: ControllerHandle) {
         let interval = fencing_test_interval(&settings.conf).unwrap_or_else(|error| {
-            warn!("fencing is not tested: {error}");
+            warn!("periodic fencing tests are disabled: {error}");
             None
         });
         let Some(interval) = interval else { return };
@@ -104,9 +105,10 @@ impl FencingTests {
             return;
         }
         match &test.found {
-            None => info!("fencing test: {} could be fenced", check.id),
+            None => info!("fencing test passed: {} can be fenced", check.id),
             Some(found) => warn!(
-                "fencing test: {} could NOT be fenced: {found}; see zkfc-rs check-fence",
+                "fencing test failed: {} CANNOT be fenced: {found}; run `zkfc-rs check-fence` for \
+                 details",
                 check.id
             ),
         }
@@ -140,11 +142,12 @@ fn result(check: &TargetCheck, tested_ms: u64) -> FencingTest {
         return FencingTest { method: Some(method.into()), ..test };
     }
     let Some(obstacle) = rows.iter().find(|row| row.state == CheckState::Bad) else {
-        return FencingTest { found: Some("no method is configured".into()), ..test };
+        return FencingTest { found: Some("no fencing method is configured".into()), ..test };
     };
+    let found = format!("{}: {}", obstacle.subject, obstacle.found);
     FencingTest {
         method: Some(obstacle.method.as_str().into()),
-        found: Some(format!("{}: {}", obstacle.subject, obstacle.found).into()),
+        found: Some(without_error_codes(&found).into()),
         remedy: obstacle.remedy.as_deref().map(Into::into),
         ..test
     }
@@ -197,6 +200,6 @@ mod tests {
         assert_eq!((fails.ok, fails.tested_ms), (Some(false), Some(7)));
         assert_eq!(fails.found.as_deref(), Some("login: denied"));
         assert_eq!(fails.remedy.as_deref(), Some("add the key"));
-        assert_eq!(tested(&[]).found.as_deref(), Some("no method is configured"));
+        assert_eq!(tested(&[]).found.as_deref(), Some("no fencing method is configured"));
     }
 }

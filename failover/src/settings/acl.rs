@@ -46,7 +46,7 @@ pub enum BadAcl {
         entry: String,
     },
     /// An entry has an unknown permission.
-    #[error("{letter:?} in {entry:?} is not a permission; use r, w, c, d or a")]
+    #[error("{letter:?} in {entry:?} is not a valid permission; use r, w, c, d or a")]
     Permission {
         /// The letter.
         letter: char,
@@ -86,13 +86,13 @@ impl AclEntry {
     pub(super) fn objection(&self) -> Option<String> {
         let id = self.id.as_str();
         match self.scheme.as_str() {
-            "world" if id != "anyone" => {
-                Some(format!("world has no id {id:?}: write world:anyone:PERMISSIONS"))
-            }
-            "ip" if !is_network(id) => {
-                Some(format!("{id:?} is not an address such as 10.0.0.1 or 10.0.0.0/8"))
-            }
-            "sasl" if id.is_empty() => Some("a sasl entry needs the name of a user".to_owned()),
+            "world" if id != "anyone" => Some(format!(
+                "{id:?} is not a valid ID for the world scheme; use world:anyone:PERMISSIONS"
+            )),
+            "ip" if !is_network(id) => Some(format!(
+                "{id:?} is not a valid IP address or network, such as 10.0.0.1 or 10.0.0.0/8"
+            )),
+            "sasl" if id.is_empty() => Some("a sasl entry must include a user name".to_owned()),
             DIGEST => match id.split_once(':') {
                 Some((_, hash)) if is_hash(hash) => None,
                 Some((user, _)) => {
@@ -100,7 +100,7 @@ impl AclEntry {
                     let right = Self { id: format!("{user}:{hash}"), ..self.clone() };
                     Some(format!(
                         "the entry for {user} has no valid password hash after the user name; if \
-                         that field is the plain password, write {right}"
+                         that field is the plaintext password, replace the entry with {right}"
                     ))
                 }
                 None => Some(
@@ -254,7 +254,7 @@ mod tests {
     fn a_password_in_the_place_of_its_hash_gets_the_right_entry_and_is_not_shown() {
         let message = objection("digest:hdfs:secret:rwcda").unwrap();
         assert!(
-            message.ends_with("write digest:hdfs:Rqc/eU/YLg4bkzNvY5214ox3UMs=:rwcda"),
+            message.ends_with("with digest:hdfs:Rqc/eU/YLg4bkzNvY5214ox3UMs=:rwcda"),
             "{message}"
         );
         let cut = AclEntry::parse_list("digest:hdfs:secret").unwrap_err().to_string();

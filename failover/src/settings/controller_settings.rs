@@ -183,8 +183,8 @@ impl ControllerSettings {
     pub fn changed_default(&self) -> Option<String> {
         self.conf.is_default(keys::SESSION_TIMEOUT).then(|| {
             format!(
-                "{} is not set: {} ms, where Hadoop 2.7 had 5000; a lost host therefore keeps the \
-                 lock longer than with Hadoop 2.7",
+                "{} is not set; using the default, {} ms. The default in Hadoop 2.7 was 5000 ms, \
+                 so the lock of a failed host takes longer to expire than it did in that version",
                 keys::SESSION_TIMEOUT,
                 self.zookeeper.session_timeout.as_millis()
             )
@@ -197,8 +197,8 @@ impl ControllerSettings {
         let wanted = self.zookeeper.acl.iter().any(|entry| entry.scheme == "sasl");
         (wanted && self.zookeeper.sasl.is_none()).then(|| {
             format!(
-                "{} admits only clients that log in by SASL, but this controller has no SASL \
-                 login. Set {} to the file that Hadoop's ZKFC gets through \
+                "{} requires clients to authenticate with SASL, but no SASL login is configured \
+                 for this controller. Set {} to the file that is passed to Hadoop's ZKFC with \
                  -Djava.security.auth.login.config, or set {} to true",
                 keys::ACL,
                 keys::JAAS_FILE,
@@ -213,8 +213,8 @@ impl ControllerSettings {
         }
         let problem = self.conf.password(keys::AUTH).err()?;
         Some(format!(
-            "{problem}; if that provider holds the ZooKeeper credentials, put them into a file \
-             that only this user can read, and set {} to @FILE",
+            "{problem}; if that provider holds the ZooKeeper credentials, put them in a file that \
+             only this user can read, and set {} to @FILE",
             keys::AUTH
         ))
     }
@@ -269,7 +269,7 @@ pub enum UnknownNode {
         node: ActiveNode,
     },
     /// The name is configured with a different address.
-    #[error("ZooKeeper names {node}, but the configuration has {} at {configured}", node.id)]
+    #[error("ZooKeeper refers to {node}, but {} is configured at {configured}", node.id)]
     Elsewhere {
         /// The NameNode in ZooKeeper.
         node: ActiveNode,

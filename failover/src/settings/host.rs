@@ -80,7 +80,8 @@ fn nameservice(
     }
     let mut nameservices = nameservices(conf)?;
     if nameservices.len() <= 1 {
-        let reason = "dfs.nameservices is empty; list the nameservices there".to_owned();
+        let reason = "dfs.nameservices is empty; set it to the names of the cluster's nameservices"
+            .to_owned();
         return nameservices.pop().ok_or(StartFailure::NoNameservice { reason });
     }
     let candidates: Vec<_> = addresses

@@ -92,15 +92,15 @@ impl Reader<'_> {
                     escape => {
                         let escape = escape.unwrap_or('\n');
                         return Err(format!(
-                            "line {line}: \\{escape} in a quoted value is not supported; write \
-                             the character itself"
+                            "line {line}: \\{escape} in a quoted value is not supported; use the \
+                             literal character instead"
                         ));
                     }
                 },
                 Some(end) if end == quote => return Ok(Token::Text(text)),
                 Some('{') if text.ends_with('$') => {
                     return Err(format!(
-                        "line {line}: only a JVM can expand ${{…}}; write the value itself"
+                        "line {line}: ${{…}} can only be expanded by a JVM; use the literal value"
                     ));
                 }
                 Some(other) => text.push(other),
@@ -150,7 +150,7 @@ pub(super) fn find(text: &str, wanted: &str) -> Result<Module, String> {
         };
     }
     let others = if others.is_empty() { "none".to_owned() } else { others.join(", ") };
-    Err(format!("the file has no section {wanted}; it has {others}"))
+    Err(format!("the file has no section named {wanted} (sections found: {others})"))
 }
 
 struct Parser {
@@ -160,24 +160,24 @@ struct Parser {
 
 impl Parser {
     fn section(&mut self) -> Result<(String, Vec<Module>), String> {
-        let name = self.text("the name of a section")?;
-        self.mark('{', "{")?;
+        let name = self.text("a section name")?;
+        self.mark('{', "an opening brace")?;
         let mut modules = Vec::new();
         while !self.has(&Token::Mark('}')) {
             modules.push(self.module()?);
         }
-        self.mark(';', "; after }")?;
+        self.mark(';', "a semicolon after the closing brace")?;
         Ok((name, modules))
     }
 
     fn module(&mut self) -> Result<Module, String> {
-        let class = self.text("the class of a login module")?;
-        self.text("required")?;
+        let class = self.text("a login module class name")?;
+        self.text("a control flag such as `required`")?;
         let mut options = Vec::new();
         while !self.has(&Token::Mark(';')) {
-            let name = self.text("an option, or ; at the end of the module")?;
-            self.mark('=', "= after an option")?;
-            options.push((name, self.text("the value of an option")?));
+            let name = self.text("an option or a semicolon at the end of the module")?;
+            self.mark('=', "an equals sign after the option name")?;
+            options.push((name, self.text("an option value")?));
         }
         Ok(Module { class, options })
     }
@@ -203,7 +203,10 @@ impl Parser {
 
     fn missing(&self, expected: &str) -> String {
         let line = self.line;
-        format!("line {line}: {expected} is missing; see Java's documentation of JAAS login files")
+        format!(
+            "line {line}: expected {expected}; see the Java documentation on JAAS login \
+             configuration files"
+        )
     }
 
     fn next(&mut self) -> Option<Token> {
@@ -244,7 +247,8 @@ impl LoginModule {
                  which is not supported; set useKeyTab=true, keyTab=\"…\" and principal=\"…\""
             )),
             _ => Err(format!(
-                "{} cannot be used: write com.sun.security.auth.module.Krb5LoginModule or \
+                "login module {} is not supported; use \
+                 com.sun.security.auth.module.Krb5LoginModule or \
                  org.apache.zookeeper.server.auth.DigestLoginModule",
                 module.class
             )),
@@ -254,7 +258,7 @@ impl LoginModule {
 
 fn needed(module: &Module, name: &str, option: &str) -> Result<String, String> {
     let value = module.option(option).map(str::to_owned);
-    value.ok_or_else(|| format!("{name} needs {option}=\"…\""))
+    value.ok_or_else(|| format!("{name} requires the option {option}=\"…\""))
 }
 
 #[cfg(test)]
@@ -286,13 +290,18 @@ mod tests {
     #[test]
     fn syntax_errors_are_reported_with_their_line() {
         let failure = |text: &str| find(text, "Client").unwrap_err();
-        assert!(failure("Server { a.B required; };").contains("no section Client; it has Server"));
-        assert!(failure("").contains("it has none"));
+        assert!(failure("Server { a.B required; };").contains("Client (sections found: Server)"));
+        assert!(failure("").contains("sections found: none"));
         assert!(failure("Client {\n a.B required x=\"1\n\";};").starts_with("line 2: a quoted"));
-        assert!(failure("Client {\n a.B required x=\"${home}/k\";};").contains("only a JVM"));
+        assert!(failure("Client {\n a.B required x=\"${home}/k\";};").contains("by a JVM"));
         assert!(failure("Client { a.B required x=\"\\n\"; };").contains("\\n in a quoted value"));
-        assert!(failure("Client {\n a.B required x=1 }").starts_with("line 2: an option, or ;"));
-        assert!(failure("Client { a.B required; }").contains("; after }"));
+        assert!(
+            failure("Client {\n a.B required x=1 }")
+                .starts_with("line 2: expected an option or a semicolon")
+        );
+        assert!(
+            failure("Client { a.B required; }").contains("a semicolon after the closing brace")
+        );
         assert!(failure("Client { };").contains("has 0 login modules"));
         assert!(find(FILE, "Two").unwrap_err().contains("has 2 login modules"));
     }
@@ -329,8 +338,13 @@ mod tests {
         let failure = |module: &str| read(module).err().unwrap();
         assert!(failure("x.Krb5LoginModule required useTicketCache=true").contains("useKeyTab"));
         let no_keytab = failure("x.Krb5LoginModule required useKeyTab=true principal=\"a@R\"");
-        assert!(no_keytab.contains("needs keyTab"));
-        assert!(failure("x.DigestLoginModule required username=a").contains("needs password"));
-        assert!(failure("a.JndiLoginModule required").contains("a.JndiLoginModule cannot be used"));
+        assert!(no_keytab.contains("requires the option keyTab"));
+        assert!(
+            failure("x.DigestLoginModule required username=a")
+                .contains("requires the option password")
+        );
+        assert!(
+            failure("a.JndiLoginModule required").contains("a.JndiLoginModule is not supported")
+        );
     }
 }

@@ -17,8 +17,8 @@ pub(super) fn kerberos_options(
     if !is_secure(conf)? {
         return Ok(None);
     }
-    let why = "hadoop.security.authentication = kerberos, and the controller logs in as its \
-               NameNode; set this key to the value that the NameNode uses";
+    let why = "hadoop.security.authentication is kerberos, so the controller must log in with the \
+               NameNode's credentials; set this key to the value that the NameNode uses";
     let principal = required(conf, keys::KERBEROS_PRINCIPAL, why)?;
     // Hadoop takes the host from the client RPC address, even if there is a service RPC address.
     let address = conf.optional_address(keys::RPC_ADDRESS, 0)?;

@@ -80,7 +80,7 @@ fn lifeline(conf: &Configuration, id: &NameNodeId) -> Result<Option<HostPort>, S
     let lifeline = address(conf, keys::LIFELINE_RPC_ADDRESS, id, 0)?;
     match lifeline {
         Some(HostPort { host, port: 0 }) => {
-            let reason = format!("the address for {id} needs a port: host:port");
+            let reason = format!("the address for {id} must include a port (host:port)");
             Err(StartFailure::value(keys::LIFELINE_RPC_ADDRESS, host, reason))
         }
         lifeline => Ok(lifeline),

@@ -118,8 +118,8 @@ pub(super) fn settings(
     let bad = |reason: &str| StartFailure::value(keys::EVIDENCE_SILENCE, &value, reason);
     if silent_for < session_timeout {
         return Err(bad(&format!(
-            "must be at least the {} ms of ha.zookeeper.session-timeout.ms; 60s is a good start, \
-             and 0 disables fencing by evidence",
+            "must be at least ha.zookeeper.session-timeout.ms ({} ms); 60s is a reasonable \
+             starting value, and 0 disables fencing by evidence",
             session_timeout.as_millis()
         )));
     }
@@ -130,9 +130,13 @@ pub(super) fn settings(
             let _ = SharedJournal::new(conf, journal.clone()).resolve();
             Ok(Some(EvidenceSettings { silent_for, journal }))
         }
-        Ok(None) => {
-            Err(bad("needs JournalNodes: dfs.namenode.shared.edits.dir is not set; set this to 0"))
-        }
-        Err(error) => Err(bad(&format!("needs JournalNodes: {error}; set this to 0"))),
+        Ok(None) => Err(bad(
+            "fencing by evidence requires JournalNodes, but dfs.namenode.shared.edits.dir is not \
+             set; set this key to 0 to disable fencing by evidence",
+        )),
+        Err(error) => Err(bad(&format!(
+            "fencing by evidence requires JournalNodes: {error}; set this key to 0 to disable \
+             fencing by evidence"
+        ))),
     }
 }

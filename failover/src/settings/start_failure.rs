@@ -41,8 +41,8 @@ pub enum StartFailure {
     },
     /// The nameservice has fewer than two NameNodes.
     #[error(
-        "HA is not enabled for nameservice {nameservice}: it needs two or more NameNodes in \
-         dfs.ha.namenodes.{nameservice}, each with a dfs.namenode.rpc-address.{nameservice}.<id>"
+        "HA is not enabled for nameservice {nameservice}: dfs.ha.namenodes.{nameservice} must list \
+         two or more NameNodes, each with a dfs.namenode.rpc-address.{nameservice}.<id>"
     )]
     NotHighlyAvailable {
         /// The nameservice.
@@ -50,7 +50,7 @@ pub enum StartFailure {
     },
     /// No NameNode of the nameservice, or more than one, is on this host.
     #[error(
-        "cannot tell which NameNode of {nameservice} this host runs: {reason}; set \
+        "cannot determine which NameNode of {nameservice} runs on this host: {reason}; set \
          dfs.ha.namenode.id, and run the controller on the host of its NameNode"
     )]
     NoNameNode {
@@ -87,8 +87,8 @@ pub enum StartFailure {
     Security(SecurityError),
     /// The ensemble does not respond.
     #[error(
-        "cannot connect to ZooKeeper at {quorum}: {reason}; check ha.zookeeper.quorum and that \
-         ZooKeeper is running"
+        "cannot connect to ZooKeeper at {quorum}: {reason}; check ha.zookeeper.quorum, and make \
+         sure that ZooKeeper is running"
     )]
     NoZooKeeper {
         /// `ha.zookeeper.quorum`.
@@ -105,7 +105,9 @@ pub enum StartFailure {
         reason: String,
     },
     /// ZooKeeper was never formatted.
-    #[error("{parent} is not in ZooKeeper: run `zkfc-rs -formatZK` once, on one NameNode host")]
+    #[error(
+        "{parent} does not exist in ZooKeeper; run `zkfc-rs -formatZK` once, on one NameNode host"
+    )]
     NoParentZnode {
         /// The path.
         parent: String,
@@ -132,7 +134,7 @@ pub enum StartFailure {
         reason: String,
     },
     /// The access rules cannot be read.
-    #[error("service-level authorization: {0}")]
+    #[error("cannot set up service-level authorization: {0}")]
     Authorization(#[from] SecurityError),
     /// The signal handlers cannot be installed.
     #[error("cannot install signal handlers: {0}")]

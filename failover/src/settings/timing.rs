@@ -47,7 +47,8 @@ pub(crate) fn millis(
     default: i32,
 ) -> Result<Duration, ConfError> {
     let millis = conf.int_or(key, default)?;
-    let negative = |_| conf.bad_value(key, &millis.to_string(), "milliseconds, not negative");
+    let negative =
+        |_| conf.bad_value(key, &millis.to_string(), "a non-negative number of milliseconds");
     u64::try_from(millis).map(Duration::from_millis).map_err(negative)
 }
 

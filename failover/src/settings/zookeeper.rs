@@ -80,13 +80,13 @@ pub(super) fn read_secret(key: &'static str, path: &Path) -> Result<String, Star
         key,
         path: path.to_owned(),
         reason: format!(
-            "{reason}; it must be a UTF-8 file that the user of the controller can read"
+            "{reason}; the file must be UTF-8 text and readable by the controller's user"
         ),
     };
     let unread = |error| failure(files::explain(path, error).to_string());
     let length = fs::metadata(path).map_err(unread)?.len();
     if length > MAX_SECRET_BYTES {
-        return Err(failure(format!("longer than {MAX_SECRET_BYTES} bytes")));
+        return Err(failure(format!("the file is larger than {MAX_SECRET_BYTES} bytes")));
     }
     fs::read_to_string(path).map_err(unread)
 }
@@ -94,7 +94,7 @@ pub(super) fn read_secret(key: &'static str, path: &Path) -> Result<String, Star
 fn quorum(conf: &Configuration) -> Result<String, StartFailure> {
     let quorum = conf.required(keys::QUORUM)?;
     if quorum.is_empty() {
-        let reason = "must list the ZooKeeper servers: host:2181,host:2181,host:2181";
+        let reason = "must list the ZooKeeper servers, for example host:2181,host:2181,host:2181";
         return Err(StartFailure::value(keys::QUORUM, quorum, reason));
     }
     let quorum = without_blanks(&quorum);
@@ -107,7 +107,7 @@ fn check_servers(quorum: &str) -> Result<(), StartFailure> {
     let servers = quorum.split('/').next().unwrap_or_default().split(',');
     for server in servers {
         let reason = match HostPort::parse(server, ZOOKEEPER_PORT) {
-            Ok(HostPort { port: 0, .. }) => "the port is 0",
+            Ok(HostPort { port: 0, .. }) => "the port must not be 0",
             Ok(_) => continue,
             Err(error) => error.reason,
         };
@@ -180,7 +180,8 @@ fn pem(key: &'static str, location: String) -> Result<PathBuf, StartFailure> {
         }
         _ => "keytool -list -rfc -keystore STORE > truststore.pem",
     };
-    let reason = format!("only PEM files (*.pem) can be read; convert it: {convert}");
+    let reason =
+        format!("only PEM files (*.pem) are supported; to convert this file, run: {convert}");
     Err(StartFailure::File { key, path, reason })
 }
 
@@ -224,7 +225,8 @@ pub(super) fn sasl(conf: &Configuration) -> Result<Option<SaslLogin>, StartFailu
 
 fn of_namenode(conf: &Configuration) -> Result<SaslLogin, StartFailure> {
     let Some(namenode) = kerberos_options(conf)? else {
-        let reason = "the NameNode has no principal: hadoop.security.authentication is simple";
+        let reason = "the NameNode has no Kerberos principal, because \
+                      hadoop.security.authentication is simple";
         return Err(StartFailure::value(keys::ZOOKEEPER_KERBEROS, true, reason));
     };
     kerberos(conf, namenode.principal, namenode.keytab)

@@ -18,8 +18,9 @@ pub use crate::cluster::{TargetCheck, check_fencing as check};
 
 /// Check whether fencing would work against every other NameNode.
 ///
-/// Checks the SSH keys, the login, the required tools and the permissions. It kills no process and
-/// runs no fencing script. Run it on each controller host, as the controller's user.
+/// Checks the SSH keys, the login, the required tools and the permissions. This command does not
+/// kill any process or run any fencing script. Run it on each controller host, as the controller's
+/// user.
 ///
 /// Exit status: 0 if every other NameNode can be fenced, 1 if at least one cannot, 2 if there is no
 /// NameNode to check.
@@ -40,7 +41,7 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
         checks.extend(check(&context.conf, settings, local.as_ref()).await);
     }
     if checks.is_empty() {
-        bail!("there is nothing to fence: no NameNode on another host has an address");
+        bail!("there is nothing to fence: no address is configured for a NameNode on another host");
     }
     notify_controller(context).await;
     let exit = match checks.iter().all(TargetCheck::works) {
@@ -75,7 +76,7 @@ fn render(checks: &[TargetCheck], style: OutputStyle) -> String {
             true => ("can be fenced", Tone::Good),
             false => ("CANNOT BE FENCED", Tone::Bad),
         };
-        text += &format!("{}: {} from here\n", check.id, style.paint(Some(tone), verdict));
+        text += &format!("{}: {} from this host\n", check.id, style.paint(Some(tone), verdict));
         match &check.rows {
             Err(why) => text += &line(format_args!("  {why}")),
             Ok(rows) => {
@@ -145,11 +146,11 @@ mod tests {
         let id = NameNodeId::new("nsd1907", "nn2");
         let none = TargetCheck { id: id.clone(), rows: Err("no method".to_owned()) };
         let expected = "\
-nsd1907/nn2: CANNOT BE FENCED from here
+nsd1907/nn2: CANNOT BE FENCED from this host
   METHOD    WHAT   STATE  FOUND
   sshfence  login  BAD    Permission denied
   ! login: add the public key
-nsd1907/nn2: CANNOT BE FENCED from here
+nsd1907/nn2: CANNOT BE FENCED from this host
   no method
 ";
         let checks = [TargetCheck { id, rows: Ok(vec![row]) }, none];

@@ -6,7 +6,7 @@ use hadoop_cluster::web::Credentials;
 use hadoop_common::conf::nameservices::internal_nameservices;
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
 use hadoop_common::internal::cluster::NameserviceInfo;
-use hadoop_common::internal::simple_user;
+use hadoop_common::internal::{simple_user, without_error_codes};
 use hadoop_common::security::Authentication;
 use hadoop_ipc::kerberos::{KerberosError, Login};
 
@@ -41,8 +41,8 @@ impl Context {
                 None => "dfs.nameservices".to_owned(),
             };
             bail!(
-                "there is nothing to check, because no nameservice in dfs.nameservices has two \
-                 NameNodes in dfs.ha.namenodes.<nameservice>; {}",
+                "there is nothing to check, because no nameservice in dfs.nameservices has two or \
+                 more NameNodes in dfs.ha.namenodes.<nameservice>; {}",
                 conf.advice_on(&missing)
             );
         }
@@ -71,7 +71,11 @@ impl Context {
         // Continue without a Kerberos ticket, because ZooKeeper and the web pages may still
         // respond.
         let calls = self.calls().unwrap_or_else(|why| {
-            eprintln!("zkfc-rs: NameNodes and JournalNodes will refuse to answer: {why}");
+            let why = without_error_codes(&why);
+            eprintln!(
+                "zkfc-rs: cannot authenticate, so NameNodes and JournalNodes will reject requests: \
+                 {why}"
+            );
             self.plain_calls()
         });
         let local = self.local().map(|local| local.nameservice);
@@ -97,7 +101,9 @@ impl Context {
             info: NameserviceInfo::new(settings.name.as_str().into()),
             election: Err(match cluster.foreign.first() {
                 Some(foreign) => foreign.to_string(),
-                None => format!("{} is not in the site files", settings.name),
+                None => {
+                    format!("nameservice {} is not configured in the site files", settings.name)
+                }
             }),
             members: Members::default(),
         })
@@ -146,7 +152,10 @@ impl Context {
         let (nameservice, namenode) = match name.split_once('/') {
             Some((nameservice, namenode)) => (Some(nameservice), namenode),
             None if self.nameservices.len() > 1 => {
-                bail!("there are several nameservices; name the NameNode as NAMESERVICE/{name}")
+                bail!(
+                    "multiple nameservices are configured; specify the NameNode as \
+                     NAMESERVICE/{name}"
+                )
             }
             None => (None, name),
         };
@@ -163,11 +172,16 @@ impl Context {
         match (name, self.nameservices.as_slice()) {
             (None, [only]) => Ok(only),
             (None, _) => {
-                bail!("there are several nameservices; pass --nameservice with one of {}", names())
+                bail!(
+                    "multiple nameservices are configured; use --nameservice to select one of: {}",
+                    names()
+                )
             }
             (Some(name), all) => match all.iter().find(|settings| settings.name == name) {
                 Some(found) => Ok(found),
-                None => bail!("{name:?} is not one of {}", names()),
+                None => {
+                    bail!("{name:?} is not a configured HA nameservice; choose one of: {}", names())
+                }
             },
         }
     }
@@ -185,9 +199,10 @@ pub(super) async fn with_ledger<T>(
     Ok(answer?)
 }
 
-/// Writes to standard output. Unlike `print!`, it returns the error of a closed pipe.
+/// Writes to standard output, without the numeric codes of operating system errors. Unlike
+/// `print!`, it returns the error of a closed pipe.
 pub(super) fn write_output(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    out.write_all(text.as_bytes())?;
+    out.write_all(without_error_codes(text).as_bytes())?;
     out.flush()
 }

@@ -43,7 +43,7 @@ Example:
 pub(super) struct FailoverOptions {
     /// The NameNode to make active: nn2, or nameservice/nn2.
     namenode: String,
-    /// The longest time to wait for the standby to catch up. The failover then starts anyway.
+    /// The maximum time to wait for the standby to catch up before failing over anyway.
     #[arg(long, value_name = "SECONDS", default_value_t = 300)]
     wait: u64,
     /// Print one JSON object on standard output.
@@ -57,7 +57,7 @@ pub(super) async fn run(context: &Context, options: &FailoverOptions) -> anyhow:
     let names = || settings.good_namenodes().map(|one| one.id.namenode.as_str());
     let target = find(&target).with_context(|| {
         format!(
-            "{target} is not configured; choose one of {}",
+            "NameNode {target} is not configured; choose one of: {}",
             names().collect::<Vec<_>>().join(", ")
         )
     })?;
@@ -68,7 +68,7 @@ pub(super) async fn run(context: &Context, options: &FailoverOptions) -> anyhow:
     let result = match check_target(&context.poll_nameservice(settings).await.info, &target.id) {
         Ok(active) => match active.and_then(|active| find(&active)) {
             Some(active) => fail_over(context, options, &calls, active, target).await?,
-            None => Ok(format!("{} is active already", target.id)),
+            None => Ok(format!("{} is already active", target.id)),
         },
         Err(refusal) => Err(refusal),
     };
@@ -91,20 +91,20 @@ fn check_target(
 ) -> Result<Option<NameNodeId>, String> {
     let refuse = |why: String| Err(format!("not failing over to {target}: {why}"));
     let Some(standby) = nameservice.namenode(&target.namenode) else {
-        return refuse("it is not in the site files".to_owned());
+        return refuse("the NameNode is not configured in the site files".to_owned());
     };
     match (&standby.role, &standby.readiness, &standby.controller.listens) {
-        (Err(why), ..) => refuse(format!("its state is unknown: {why}")),
+        (Err(why), ..) => refuse(format!("the NameNode's state is unknown: {why}")),
         (Ok(NameNodeState::Active), ..) => Ok(None),
-        (Ok(NameNodeState::Observer), ..) => {
-            refuse("it is an observer. Run `hdfs haadmin -transitionToStandby` first".to_owned())
-        }
+        (Ok(NameNodeState::Observer), ..) => refuse(
+            "the NameNode is an observer. Run `hdfs haadmin -transitionToStandby` first".to_owned(),
+        ),
         (_, Ok(Readiness::NotReady(why)), _) => refuse(format!(
-            "it is not ready, so writes would fail: {}. Try again when `zkfc-rs status` shows it \
-             as ready",
+            "the NameNode is not ready, so writes would fail: {}. Try again when `zkfc-rs status` \
+             shows it as ready",
             why.trim().trim_end_matches('.')
         )),
-        (_, _, Err(why)) => refuse(format!("its controller is unreachable: {why}")),
+        (_, _, Err(why)) => refuse(format!("the NameNode's controller is unreachable: {why}")),
         _ => match nameservice.active() {
             Some(active) => Ok(Some(NameNodeId::new(&target.nameservice, &*active.id))),
             None => refuse("no other NameNode is active. See `zkfc-rs status`".to_owned()),
@@ -156,10 +156,11 @@ async fn warm_up(
     });
     let (name, begun, mut rolled) = (&target.id.namenode, Instant::now(), None::<Instant>);
     loop {
-        let lag =
-            lag_of(&pages).await.map_err(|why| format!("cannot read the lag of {name}: {why}"))?;
+        let lag = lag_of(&pages)
+            .await
+            .map_err(|why| format!("cannot determine the lag of {name}: {why}"))?;
         if lag < MAX_LAG_TXNS {
-            progress(format_args!("{name} has caught up; its lag in transactions is {lag}"));
+            progress(format_args!("{name} has caught up (transaction lag: {lag})"));
             return Ok(());
         }
         if begun.elapsed() >= wait {
@@ -186,7 +187,7 @@ async fn lag_of([active, target]: &[NameNodePages; 2]) -> Result<u64, String> {
     let lag = last_txid(&active)
         .zip(last_txid(&target))
         .map(|(active, target)| active.saturating_sub(target));
-    lag.ok_or_else(|| "a NameNode does not report its last transaction".to_owned())
+    lag.ok_or_else(|| "one of the NameNodes did not report its last transaction ID".to_owned())
 }
 
 /// Progress goes to standard error, so that standard output holds only the result.

@@ -15,8 +15,8 @@ use crate::coordination::ledger::{FailoverRecord, Outcome};
 ///
 /// Each entry shows the time, the cause, the old and the new active NameNode, the duration of each
 /// phase, and how the old active NameNode was fenced. TOTAL is the time without an active NameNode,
-/// including earlier failed attempts. It says "at least" if the controller did not see the outage
-/// begin.
+/// including earlier failed attempts. The value is marked "at least" if the controller did not
+/// observe the start of the outage.
 ///
 /// Exit status: 0 if the latest failover succeeded or none is recorded, 1 if the latest failover
 /// failed, 2 if ZooKeeper could not be read.
@@ -66,7 +66,7 @@ const HEAD: [&str; 9] =
 /// Returns the failovers of a nameservice as text.
 fn render(nameservice: &str, history: &[FailoverRecord], style: OutputStyle) -> String {
     if history.is_empty() {
-        return line(format_args!("{nameservice}: no failover is recorded"));
+        return line(format_args!("{nameservice}: no failovers have been recorded"));
     }
     let rows: Vec<_> = history.iter().map(row).collect();
     let mut text = line(format_args!("{nameservice}, newest first"));
@@ -76,7 +76,7 @@ fn render(nameservice: &str, history: &[FailoverRecord], style: OutputStyle) -> 
         text += &line(format_args!("  {} by {by}: {why}", utc(record.at_ms)));
         if record.is_own() {
             text += &line(format_args!(
-                "    {to} was also the previous active NameNode: nothing to fence"
+                "    {to} was also the previous active NameNode, so there was nothing to fence"
             ));
         }
         if let Outcome::Failed(why) = &record.outcome {
@@ -175,13 +175,13 @@ nsd1907, newest first
   2025-11-25 04:19:50Z by nn02: the lock was free
     failed: not fenced
   2025-11-25 04:19:40Z by nn02: the lock was free
-    nsd1907/nn2 was also the previous active NameNode: nothing to fence
+    nsd1907/nn2 was also the previous active NameNode, so there was nothing to fence
 ";
         let render = |name, history: &[_]| render(name, history, OutputStyle::default());
         let mut unobserved = done.clone();
         unobserved.mark_as_lower_bound();
         assert_eq!(total(&unobserved), "at least 655 ms");
         assert_eq!(render("nsd1907", &[done, failed, again]), expected);
-        assert_eq!(render("a", &[]), "a: no failover is recorded\n");
+        assert_eq!(render("a", &[]), "a: no failovers have been recorded\n");
     }
 }

@@ -62,14 +62,14 @@ tool name.";
 
 const AFTER_HELP: &str = "\
 Environment:
-  HADOOP_CONF_DIR            Directory of the site files
+  HADOOP_CONF_DIR            Directory that contains the site files
   HADOOP_HOME                If HADOOP_CONF_DIR is unset, $HADOOP_HOME/etc/hadoop is read;
                              if both are unset, /etc/hadoop/conf is read
-  HADOOP_CREDSTORE_PASSWORD  Password of credential providers' keystores
+  HADOOP_CREDSTORE_PASSWORD  Password for credential provider keystores
   HADOOP_USER_NAME           User name for calls to NameNodes without Kerberos
   KRB5_CONFIG                Kerberos configuration file (default: /etc/krb5.conf)
   RUST_LOG                   Log levels, for example info,failover::fence=debug
-  ZKFC_RS_LOG_FORMAT         json: log one JSON object per line
+  ZKFC_RS_LOG_FORMAT         Set to json to log one JSON object per line
 
 Exit status of the controller:
   1    Startup failed, a fatal error occurred, or an argument is unknown

@@ -16,19 +16,19 @@ use crate::settings::{NameserviceSettings, pages_for_others};
 /// Serve the overview page and metrics for any running HA cluster.
 ///
 /// This command also works with the Java daemons of Hadoop 2.7 or later. It reads the site files,
-/// sends only requests that any client may send, and changes nothing. The page is at /overview, and
-/// the Prometheus metrics are at /metrics. Values that only journalnode and zkfc-rs report are
+/// sends only requests that any client may send, and makes no changes. The page is at /overview,
+/// and the Prometheus metrics are at /metrics. Values that only journalnode and zkfc-rs report are
 /// shown as unknown if those daemons are not in use.
 ///
-/// Exit status: 0 after SIGINT or SIGTERM, 2 if it could not start.
+/// Exit status: 0 after SIGINT or SIGTERM, 2 if the server could not start.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
   zkfc-rs observe --config /etc/hadoop/conf
   zkfc-rs observe --listen 0.0.0.0:8029")]
 pub struct Options {
-    /// The address to listen on. To allow other hosts, use an external address of this host or
-    /// 0.0.0.0.
+    /// The address to listen on. To allow access from other hosts, use an external address of this
+    /// host or 0.0.0.0.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:8029")]
     listen: String,
 }
@@ -36,8 +36,9 @@ pub struct Options {
 pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
     let server = bind(&options.listen).await.map_err(|error| {
         let other =
-            "choose another address with --listen. A controller on this host serves the same page";
-        anyhow::anyhow!("cannot listen at {}: {error}; {other}", options.listen)
+            "choose another address with --listen. If a controller is running on this host, it \
+             already serves the same page";
+        anyhow::anyhow!("cannot listen on {}: {error}; {other}", options.listen)
     })?;
     let server = match pages_for_others(&context.conf)? {
         Some(pages) => server.open_to_others(pages),
@@ -47,7 +48,10 @@ pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<
     let observer = Observer::new(context.collector(nameservices, Reader::Page));
     let (mut terminate, mut interrupt) =
         (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
-    println!("http://{}/overview shows the cluster; press Ctrl-C to stop", server.local_addr());
+    println!(
+        "serving the cluster overview at http://{}/overview (press Ctrl-C to stop)",
+        server.local_addr()
+    );
     let server = server.showing(observer.clone());
     let stop = async {
         tokio::select! {

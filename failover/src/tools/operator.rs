@@ -20,12 +20,12 @@ use crate::coordination::ledger::{Confirmation, Pause};
 use crate::namenode::{NameNode, ServiceStatus};
 use crate::types::{NameNodeId, ServiceState};
 
-/// Pause automatic failover until `resume`.
+/// Pause automatic failover until `resume` is run.
 ///
 /// NameNodes keep their HA state, even if the active NameNode fails. Hadoop's ZKFC ignores the
 /// pause.
 ///
-/// Exit status: 0 if automatic failover is paused now, 2 if ZooKeeper could not be updated.
+/// Exit status: 0 if automatic failover is now paused, 2 if ZooKeeper could not be updated.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Example:
@@ -34,7 +34,7 @@ pub struct PauseOptions {
     /// The reason for the pause, shown to other operators.
     #[arg(long, value_name = "TEXT", default_value = "")]
     reason: String,
-    /// The nameservice, if there are several.
+    /// The nameservice. Required if more than one is configured.
     #[arg(long, value_name = "NAME")]
     nameservice: Option<String>,
     /// Print the result as one JSON object.
@@ -44,10 +44,11 @@ pub struct PauseOptions {
 
 /// Resume automatic failover after `pause`.
 ///
-/// Exit status: 0 if automatic failover is not paused now, 2 if ZooKeeper could not be updated.
+/// Exit status: 0 if automatic failover was resumed or was not paused, 2 if ZooKeeper could not be
+/// updated.
 #[derive(Clone, Debug, Args)]
 pub struct ResumeOptions {
-    /// The nameservice, if there are several.
+    /// The nameservice. Required if more than one is configured.
     #[arg(long, value_name = "NAME")]
     nameservice: Option<String>,
     /// Print the result as one JSON object.
@@ -64,7 +65,7 @@ pub(super) async fn pause(context: &Context, options: &PauseOptions) -> anyhow::
     })
     .await?;
     let text = format!(
-        "automatic failover of {} is paused; run `zkfc-rs resume` to resume it",
+        "automatic failover of {} is paused; run `zkfc-rs resume` to re-enable it",
         settings.name
     );
     print(options.json, json!({ "nameservice": settings.name, "paused": paused }), &text);
@@ -80,7 +81,7 @@ pub(super) async fn resume(context: &Context, options: &ResumeOptions) -> anyhow
     .await?;
     let text = match &was {
         Some(was) => format!(
-            "automatic failover of {} is resumed; {} had paused it at {}",
+            "automatic failover of {} has been resumed; it was paused by {} at {}",
             settings.name,
             was.by,
             time::utc(was.at_ms)
@@ -99,11 +100,11 @@ fn print(as_json: bool, value: serde_json::Value, text: &str) {
     }
 }
 
-/// Confirm that an old active NameNode is gone and needs no fencing.
+/// Confirm that an old active NameNode is down and does not need to be fenced.
 ///
 /// Another NameNode can then become active. Use this command if the old NameNode's host is powered
 /// off and no fencing method can reach it. The confirmation applies only to the current breadcrumb
-/// in ZooKeeper, and is used once.
+/// in ZooKeeper, and can be used only once.
 ///
 /// Exit status: 0 if the confirmation was stored, 1 if it was refused or you declined at the
 /// prompt, 2 if ZooKeeper could not be updated.
@@ -164,7 +165,8 @@ pub(super) async fn confirm_fenced(
     } else {
         let namenode = confirmation.namenode;
         println!(
-            "{namenode} counts as fenced; the next controller to take the lock skips fencing it"
+            "{namenode} is now considered fenced; the next controller to acquire the lock will not \
+             try to fence it"
         );
     }
     Ok(ToolExit::Clean)
@@ -173,7 +175,8 @@ pub(super) async fn confirm_fenced(
 /// Queries the NameNode at the address in the breadcrumb, which may differ from the configured one.
 async fn query_status(context: &Context, breadcrumb: &NodeRecord) -> Result<ServiceStatus, String> {
     let node = breadcrumb.node.as_ref().map_err(Clone::clone)?;
-    let port = u16::try_from(node.port).map_err(|_| format!("{} is not a port", node.port))?;
+    let port = u16::try_from(node.port)
+        .map_err(|_| format!("{} is not a valid port number", node.port))?;
     let target = Target::new(&node.hostname, port);
     let namenode = NameNode::new(node.id.clone(), target, &context.calls()?);
     namenode.get_service_status(TOOL_REQUEST_TIMEOUT).await.map_err(|fault| fault.message)
@@ -182,22 +185,24 @@ async fn query_status(context: &Context, breadcrumb: &NodeRecord) -> Result<Serv
 /// Describes the effect and the risk of the confirmation, for the prompt.
 fn risk(breadcrumb: &NodeRecord, answer: &Result<ServiceStatus, String>) -> String {
     let answer = match answer {
-        Ok(status) => format!("it responds and reports the state {}", status.state),
+        Ok(status) => {
+            format!("the NameNode is responding and reports its state as {}", status.state)
+        }
         Err(why) => printable(why).into_owned(),
     };
     format!(
-        "The breadcrumb names {}, written {}.\nCurrent status: {answer}.\nIf this NameNode is \
-         still running, it serves stale reads until it tries to write and the\nJournalNodes \
-         reject the write. If the shared edits are not on JournalNodes, both NameNodes\nwould \
-         write and the namespace would be lost.\nMake sure that the process has exited or its \
-         host is powered off.",
+        "The breadcrumb refers to {} and was written at {}.\nCurrent status: {answer}.\nIf this \
+         NameNode is still running, it will serve stale reads until the JournalNodes reject\nits \
+         next write. If the shared edits are not stored on JournalNodes, both NameNodes \
+         would\nwrite and the namespace would be lost.\nMake sure that the process has exited or \
+         its host is powered off.",
         printable(&breadcrumb.text()),
         time::utc(breadcrumb.written_ms),
     )
 }
 
 fn is_confirmed(namenode: &NameNodeId) -> bool {
-    let question = format!("Is {namenode} certainly gone?");
+    let question = format!("Are you sure that {namenode} is down?");
     confirm(&question, stdin().lock(), stderr()).unwrap_or(false)
 }
 
@@ -206,18 +211,18 @@ fn is_confirmed(namenode: &NameNodeId) -> bool {
 pub enum Refusal {
     /// The NameNode is active.
     #[error(
-        "{0} responds and says that it is active. Stop it first; confirming it as fenced now \
-         would leave two active NameNodes (split-brain)"
+        "{0} is responding and reports that it is active. Stop the NameNode first; confirming it \
+         as fenced now would leave two active NameNodes (split-brain)"
     )]
     Active(NameNodeId),
     /// There is no breadcrumb, so no NameNode needs fencing.
-    #[error("there is no breadcrumb: no NameNode has to be fenced")]
+    #[error("there is no breadcrumb, so no NameNode needs to be fenced")]
     NoBreadcrumb,
     /// The breadcrumb names another NameNode.
-    #[error("the breadcrumb names {0}; only that NameNode has to be fenced")]
+    #[error("the breadcrumb refers to {0}; only that NameNode needs to be fenced")]
     AnotherOne(String),
     /// The NameNode's controller holds the lock, so it is alive.
-    #[error("the controller of {0} holds the lock: it is alive, and need not be fenced")]
+    #[error("{0} does not need to be fenced, because its controller is running and holds the lock")]
     HoldsLock(NameNodeId),
     /// ZooKeeper could not be read.
     #[error("{0}")]

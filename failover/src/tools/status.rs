@@ -8,6 +8,7 @@ use clap::Args;
 use hadoop_common::internal::cluster::{
     Archive, Condition, Health, Level, NameNodeInfo, NameserviceInfo, PollError, Polled, Readiness,
 };
+use hadoop_common::internal::without_error_codes;
 use hadoop_common::tools::table::{Cell, shown};
 use hadoop_common::tools::terminal::{OutputStyle, Tone, can_erase, line};
 use hadoop_common::tools::time::{ago, utc};
@@ -75,7 +76,7 @@ impl Options {
     fn print(&self, snapshot: &ClusterSnapshot) -> io::Result<()> {
         let mut out = io::stdout().lock();
         if self.json {
-            writeln!(out, "{}", to_json(snapshot))?;
+            writeln!(out, "{}", without_error_codes(&to_json(snapshot).to_string()))?;
             return out.flush();
         }
         if self.watch.is_some() && can_erase(&out) {
@@ -84,7 +85,7 @@ impl Options {
         let (now_ms, style) = (time::now_ms(), OutputStyle::of_stdout());
         let tables: Vec<_> =
             snapshot.nameservices.iter().map(|one| render(one, now_ms, style)).collect();
-        writeln!(out, "{}", tables.join("\n"))?;
+        writeln!(out, "{}", without_error_codes(&tables.join("\n")))?;
         // The overview page shows the same messages.
         write!(out, "{}", snapshot.cluster)?;
         out.flush()
@@ -109,7 +110,7 @@ fn render(snapshot: &NameserviceSnapshot, now_ms: u64, style: OutputStyle) -> St
     if let Some(Archive { at_ms, last_txid, place, .. }) = &info.journal.archive {
         let (age, last) = (ago(*at_ms, now_ms), last_txid.unwrap_or(0));
         text += &line(format_args!(
-            "  backup at {place}: up to date as of {age}, up to transaction {last}"
+            "  backup at {place}: up to date as of {age} (last transaction: {last})"
         ));
     }
     text.extend(errors(snapshot).iter().map(|error| line(format_args!("  {error}"))));
@@ -203,10 +204,10 @@ fn namenode_row(node: &NameNodeInfo, holds_lock: bool) -> [Cell; 8] {
         readiness,
         shown(node.known_progress().lag_txns).into(),
         match node.controller.listens {
-            Ok(()) => Cell::state("listens", Tone::Good),
+            Ok(()) => Cell::state("listening", Tone::Good),
             Err(_) => Cell::state("UNREACHABLE", Tone::Bad),
         },
-        if holds_lock { "holds it" } else { "" }.into(),
+        if holds_lock { "held" } else { "" }.into(),
     ]
 }
 
@@ -215,7 +216,8 @@ fn election_lines(election: &ElectionView, now_ms: u64) -> Vec<String> {
         named.as_ref().map_or_else(|| none.to_owned(), |named| described(named, now_ms))
     };
     let (parent, timeout) = (&election.paths.parent, election.negotiated_timeout);
-    let breadcrumb = "none: the last active NameNode stopped cleanly, or none has been active";
+    let breadcrumb =
+        "none (the last active NameNode stopped cleanly, or no NameNode has been active yet)";
     let mut lines = vec![
         format!("  {parent} (session timeout {timeout:?})"),
         format!("    lock        {}", znode(&election.lock, "free")),
@@ -227,7 +229,7 @@ fn election_lines(election: &ElectionView, now_ms: u64) -> Vec<String> {
     }
     if let Some(word) = &election.confirmation {
         let (namenode, by, at) = (&word.namenode, &word.by, utc(word.at_ms));
-        lines.push(format!("    confirmed   {namenode} is gone, according to {by} at {at}"));
+        lines.push(format!("    confirmed   {namenode} was reported as down by {by} at {at}"));
     }
     if let Some(last) = &election.last_failover {
         let (at, to, outcome) = (utc(last.at_ms), &last.to.namenode, &last.outcome);
@@ -245,7 +247,7 @@ fn described(named: &NodeRecord, now_ms: u64) -> String {
 fn members(members: &Members) -> String {
     let seen = members.seen.iter().map(|member| format!("{} {}", member.address, member.word()));
     format!(
-        "  ZooKeeper   {}; {} of {} voters answer, {} needed",
+        "  ZooKeeper   {}; {} of {} voters responding, {} needed",
         seen.collect::<Vec<_>>().join(", "),
         members.voters_up(),
         members.voters(),
@@ -376,12 +378,12 @@ mod tests {
         let expected = "\
 nsd1907: nn1 is active; all is well
   NAMENODE  ADDRESS    STATE    HEALTH   READY  BEHIND  CONTROLLER  LOCK
-  nn1       nn01:8020  active   healthy  -      -       listens     holds it
-  nn2       nn02:8020  standby  healthy  yes    12      listens
+  nn1       nn01:8020  active   healthy  -      -       listening   held
+  nn2       nn02:8020  standby  healthy  yes    12      listening
   /hadoop-ha/nsd1907 (session timeout 10s)
     lock        nsd1907/nn1 at nn01:8020, session 0x10, written 2025-11-25 04:20:00Z (2 min 5 s ago)
     breadcrumb  nsd1907/nn1 at nn01:8020, written 2025-11-25 04:20:00Z (2 min 5 s ago)
-  ZooKeeper   node1:2181 leader, node2:2181 follower, node3:2181 follower, nn01:2181 observer; 3 of 3 voters answer, 2 needed
+  ZooKeeper   node1:2181 leader, node2:2181 follower, node3:2181 follower, nn01:2181 observer; 3 of 3 voters responding, 2 needed
 ";
         assert_eq!(rendered(&healthy(), Some(Level::Ok), "nn1 is active."), expected);
     }
@@ -392,11 +394,11 @@ nsd1907: nn1 is active; all is well
 nsd1907: No NameNode is active; see below
   NAMENODE  ADDRESS    STATE    HEALTH     READY      BEHIND  CONTROLLER   LOCK
   nn1       nn01:8020  unknown  UNHEALTHY  -          -       UNREACHABLE
-  nn2       nn02:8020  standby  healthy    safe mode  12      listens
+  nn2       nn02:8020  standby  healthy    safe mode  12      listening
   /hadoop-ha/nsd1907 (session timeout 10s)
     lock        free
     breadcrumb  nsd1907/nn1 at nn01:8020, written 2025-11-25 04:20:00Z (2 min 5 s ago)
-  ZooKeeper   node1:2181 leader, node2:2181 unreachable, node3:2181 follower, nn01:2181 observer; 2 of 3 voters answer, 2 needed
+  ZooKeeper   node1:2181 leader, node2:2181 unreachable, node3:2181 follower, nn01:2181 observer; 2 of 3 voters responding, 2 needed
   nn1: cannot connect: refused
   controller of nn1: nothing listens at nn01:8019: refused
   nn2 is not ready: The NameNode is in safemode.

@@ -384,9 +384,9 @@ fn evidence_is_off_unless_a_silence_is_set() {
 #[test]
 fn evidence_that_can_prove_nothing_is_refused_at_start() {
     let short = value_failure(&[(SILENCE, "9999"), ("ha.zookeeper.session-timeout.ms", "10000")]);
-    assert!(short.contains("at least the 10000 ms"), "{short}");
+    assert!(short.contains("at least ha.zookeeper.session-timeout.ms (10000 ms)"), "{short}");
     let shared = |dir| value_failure(&[(SILENCE, "90s"), ("dfs.namenode.shared.edits.dir", dir)]);
-    assert!(shared("file:///mnt/shared").contains("needs JournalNodes"));
+    assert!(shared("file:///mnt/shared").contains("requires JournalNodes"));
 }
 
 #[test]
@@ -415,7 +415,8 @@ fn hadoop_2_defaults_are_tried_too_or_the_missing_setting_is_reported() {
     let web: Vec<_> = settings.local.web_addresses().cloned().collect();
     assert_eq!(web, ["nn01:9870", "nn01:50070"].map(address));
     assert!(settings.peers[0].addresses.contains(&address("nn02:50070")));
-    assert!(settings.changed_default().unwrap().contains("10000 ms, where Hadoop 2.7 had 5000"));
+    let changed = settings.changed_default().unwrap();
+    assert!(changed.contains("10000 ms. The default in Hadoop 2.7 was 5000 ms"), "{changed}");
 
     conf.set("ha.zookeeper.session-timeout.ms", "5000", "test");
     conf.set("dfs.http.address", "0.0.0.0:9870", "test");
@@ -458,9 +459,9 @@ fn a_login_configuration_gives_the_controllers_identity_to_zookeeper() {
     assert_eq!(read, Some(SaslLogin::Kerberos { principal, keytab, servers }));
     assert!(value_failure(&[(key, "/no/such")]).contains("/no/such"));
     let own = ("dfs.ha.zkfc.rs.zookeeper.kerberos", "true");
-    assert!(value_failure(&[own]).contains("has no principal"));
+    assert!(value_failure(&[own]).contains("has no Kerberos principal"));
     jaas("Server { };");
-    assert!(value_failure(&[(key, &path)]).contains("no section Client"));
+    assert!(value_failure(&[(key, &path)]).contains("no section named Client"));
     let lonely = settings(&[("ha.zookeeper.acl", "sasl:nn:rwcda")]).warning();
     assert!(lonely.unwrap().contains(key));
 }

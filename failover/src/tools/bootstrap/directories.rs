@@ -51,9 +51,12 @@ impl Directories {
                 // different directory from the one checked here.
                 let path =
                     path.filter(|path| path.is_absolute() && !text.contains(['%', '#', '?', '$']));
-                paths.push(
-                    path.with_context(|| format!("{key}: {text} is not a plain, absolute path"))?,
-                );
+                paths.push(path.with_context(|| {
+                    format!(
+                        "{key}: {text} must be an absolute local path without the characters %, #, \
+                         ? or $"
+                    )
+                })?);
             }
         }
         Ok(Self(paths))
@@ -64,8 +67,12 @@ impl Directories {
     pub(super) fn open_lock(&self) -> Result<File> {
         let path = self.0.first().with_context(|| format!("{} is empty", DIRECTORY_KEYS[0]))?;
         let file = fs::create_dir_all(path).and_then(|()| File::open(path));
-        let file =
-            file.with_context(|| format!("{}: run this as the NameNode's user", path.display()))?;
+        let file = file.with_context(|| {
+            format!(
+                "cannot create or open {} (run this command as the NameNode's user)",
+                path.display()
+            )
+        })?;
         fcntl_setfd(&file, FdFlags::empty())?;
         Ok(file)
     }

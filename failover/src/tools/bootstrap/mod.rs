@@ -45,7 +45,7 @@ const ATTEMPTS: u32 = 3;
 /// a namespace, and never formats storage that contains data. If it is killed, the next run
 /// completes the work.
 ///
-/// In a federation, a new nameservice takes the cluster ID of the other nameservices. If all
+/// In a federation, a new nameservice adopts the cluster ID of the other nameservices. If all
 /// nameservices are new, they agree on one cluster ID through ZooKeeper.
 #[derive(Debug, Args)]
 #[command(after_help = "\
@@ -58,10 +58,10 @@ Examples:
   zkfc-rs bootstrap -clusterId CID-production
   zkfc-rs bootstrap --hdfs /opt/hadoop/bin/hdfs -D dfs.ha.namenode.id=nn1")]
 pub(super) struct BootstrapOptions {
-    /// The path of Hadoop's hdfs command
+    /// The path to Hadoop's hdfs command
     #[arg(long, value_name = "PROGRAM", default_value = "hdfs")]
     hdfs: PathBuf,
-    /// The cluster ID to use if this run formats. Hadoop's spelling -clusterId works too
+    /// The cluster ID to use if a new namespace is formatted. Hadoop's -clusterId is also accepted
     #[arg(long, value_name = "ID", value_parser = parse_cluster_id)]
     cluster_id: Option<String>,
 }
@@ -98,7 +98,8 @@ pub(super) async fn run(
     let explain = |failure: StartFailure| anyhow!("{}", failure.explain(&context.conf));
     let settings = ControllerSettings::from_conf(&context.conf).map_err(explain)?;
     let journal = shared_journal(&settings.conf, Some(&settings.local.id.nameservice))?;
-    let journal = journal.with_context(|| format!("{SHARED_EDITS} names no JournalNodes"))?;
+    let journal =
+        journal.with_context(|| format!("{SHARED_EDITS} does not list any JournalNodes"))?;
     let survey = Survey {
         settings: &settings,
         zookeeper: ZooKeeperLock::new(&settings.zookeeper).map_err(explain)?,
@@ -109,17 +110,19 @@ pub(super) async fn run(
     let lock = directories.open_lock()?;
     if lock.try_lock().is_err() {
         log("waiting for an earlier run on this host to finish");
-        lock.lock()
-            .context("cannot lock the NameNode's directory; list a local directory first")?;
+        lock.lock().context(
+            "cannot lock the NameNode's storage directory; the first entry of \
+             dfs.namenode.name.dir must be a local directory",
+        )?;
     }
     let hadoop = Hadoop { program: &options.hdfs, settings: &settings, generic };
     let federation = Federation { context, survey: &survey, requested: options.cluster_id.clone() };
     obtain_namespace(&survey, &federation, &directories, &hadoop).await?;
     // A ZooKeeper outage must not keep a NameNode from starting.
     if let Err(error) = survey.lock(LockChange::Spend).await {
-        log(format_args!("the znodes were not checked: {error:#}"));
+        log(format_args!("skipping the znode check: {error:#}"));
     }
-    println!("{} has a namespace, and can start", settings.local.id);
+    println!("{} has a namespace and is ready to start", settings.local.id);
     Ok(ToolExit::Clean)
 }
 
@@ -153,7 +156,7 @@ async fn obtain_namespace(
                 ClusterIdStep::Refuse(why) => bail!(why),
             },
             Step::CopyFrom(peer) => {
-                log(format_args!("copying the fsimage of {peer}"));
+                log(format_args!("copying the fsimage from {peer}"));
                 directories.remove_empty_previous()?;
                 hadoop.run(&["-bootstrapStandby"]).and_then(|()| directories.check_new_images())
             }
@@ -191,8 +194,9 @@ fn was_interrupted(directories: &Directories) -> Result<Option<bool>> {
     match directories.content()? {
         Content::Namespace => Ok(None),
         Content::Remains(file) => bail!(
-            "{} may be data, but the fsimage or VERSION is missing, so nothing was changed. Mount \
-             all disks, or move that directory aside to copy the fsimage from another NameNode",
+            "{} may contain data, but the fsimage or the VERSION file is missing, so nothing was \
+             changed. Mount all disks, or move that directory aside to copy the fsimage from \
+             another NameNode",
             file.display()
         ),
         content => Ok(Some(content == Content::Beginning)),
@@ -243,11 +247,11 @@ impl Hadoop<'_> {
             command.args(action).args(["-force", "-nonInteractive"]).stdin(Stdio::null()).status();
         let (program, action) = (self.program.display(), action.join(" "));
         let status = status.with_context(|| {
-            format!("cannot run {program}; give the path of Hadoop's hdfs with --hdfs")
+            format!("cannot run {program}; specify the path to Hadoop's hdfs command with --hdfs")
         })?;
         ensure!(
             status.success(),
-            "{program} namenode {action} failed ({status}); see its log above"
+            "{program} namenode {action} failed ({status}); see the output above"
         );
         Ok(())
     }

@@ -47,8 +47,9 @@ pub(super) enum Step {
 
 pub(super) fn next_step(facts: Facts) -> Step {
     let copy_later = || {
-        let why = "a NameNode that has the namespace: the cluster was formatted before and will \
-                   not be formatted again. If no NameNode has the namespace, see docs/restore.md";
+        let why = "another NameNode to start so that its fsimage can be copied. The cluster has \
+                   already been formatted and will not be formatted again. If no NameNode has the \
+                   namespace, see docs/restore.md";
         Step::Wait(why.to_owned())
     };
     if let Some(peer) = facts.peer {
@@ -56,8 +57,10 @@ pub(super) fn next_step(facts: Facts) -> Step {
     }
     match (facts.lock, facts.journals) {
         (FormatLock::Spent, _) | (_, Journals::Used) => copy_later(),
-        (FormatLock::Held(holder), _) => Step::Wait(format!("{holder} to format and start")),
-        (_, Journals::Unknown(why)) => Step::Wait(format!("all JournalNodes: {why}")),
+        (FormatLock::Held(holder), _) => {
+            Step::Wait(format!("{holder} to format the namespace and start"))
+        }
+        (_, Journals::Unknown(why)) => Step::Wait(format!("all JournalNodes to respond: {why}")),
         (FormatLock::Ours, _) => Step::Format,
         // Someone has formatted the journals manually from another host.
         (FormatLock::Free, Journals::Unused) if !facts.was_interrupted => copy_later(),
@@ -144,18 +147,22 @@ impl OtherNameservice {
             return None;
         }
         match (&self.journal, self.znodes) {
-            (OtherJournal::Unknown(why), _) => Some(format!("its journal cannot be read: {why}")),
-            (_, OtherZnodes::Formatted) => {
-                Some("it was formatted, but none of its NameNodes responds".to_owned())
+            (OtherJournal::Unknown(why), _) => {
+                Some(format!("that nameservice's journal cannot be read: {why}"))
             }
+            (_, OtherZnodes::Formatted) => Some(
+                "that nameservice has been formatted, but none of its NameNodes is responding"
+                    .to_owned(),
+            ),
             _ if !self.is_ha && self.is_in_cluster() => {
-                Some("its NameNode does not respond".to_owned())
+                Some("that nameservice's NameNode is not responding".to_owned())
             }
             // If the nameservices share no znodes, the one whose name sorts first chooses the
             // cluster ID.
-            (_, OtherZnodes::Inaccessible) if self.name.as_str() < local_nameservice => {
-                Some("its znodes are not accessible, so it must be formatted first".to_owned())
-            }
+            (_, OtherZnodes::Inaccessible) if self.name.as_str() < local_nameservice => Some(
+                "that nameservice must be formatted first, because its znodes are not accessible"
+                    .to_owned(),
+            ),
             _ => None,
         }
     }
@@ -219,8 +226,9 @@ pub(super) fn choose_cluster_id(facts: &FederationFacts) -> ClusterIdStep {
     }
     if let Some((id, name)) = doubtful {
         return ClusterIdStep::Refuse(format!(
-            "cannot choose a cluster ID: {name} has the ID {id}, but may be a remote cluster. List \
-             the nameservices of this cluster in dfs.internal.nameservices, or pass -clusterId"
+            "cannot choose a cluster ID: nameservice {name} has the ID {id}, but may belong to a \
+             remote cluster. List the nameservices of this cluster in dfs.internal.nameservices, \
+             or pass -clusterId"
         ));
     }
     let awaited = others().find_map(|other| {
@@ -246,8 +254,8 @@ fn adopt(existing: &BTreeMap<&str, &str>, requested: Option<&str>) -> ClusterIdS
              dfs.internal.nameservices"
         )),
         (None, _) => ClusterIdStep::Refuse(format!(
-            "cannot choose a cluster ID, because the other nameservices differ: {found}. Pass the ID \
-             of your DataNodes with -clusterId"
+            "cannot choose a cluster ID, because the other nameservices have different IDs: \
+             {found}. Specify the cluster ID that your DataNodes use with -clusterId"
         )),
     }
 }
@@ -259,9 +267,9 @@ fn agree(facts: &FederationFacts) -> ClusterIdStep {
         (None, requested) => ClusterIdStep::Propose(requested.clone()),
         (Some(Proposal { nameservice, cluster_id, .. }), Some(id)) if cluster_id != id => {
             ClusterIdStep::Refuse(format!(
-                "cannot format with -clusterId {id}: {nameservice} has already chosen {cluster_id} in \
-                 ZooKeeper. Omit -clusterId. If no nameservice was formatted yet, you can instead run \
-                 `zkfc-rs -formatZK` for each nameservice and start again"
+                "cannot format with -clusterId {id}: {nameservice} has already chosen {cluster_id} \
+                 in ZooKeeper. Omit -clusterId. If no nameservice has been formatted yet, you can \
+                 instead run `zkfc-rs -formatZK` for each nameservice and start again"
             ))
         }
         (Some(oldest), _) if has_proposed => ClusterIdStep::Format(Some(oldest.cluster_id.clone())),

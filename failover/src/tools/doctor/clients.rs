@@ -156,8 +156,8 @@ impl ClientTimeouts {
             ms => seconds(ms),
         };
         let mut text = format!(
-            "with these site files, a connected client waits {call} for a lost host, and a new \
-             client waits {connect}"
+            "with these site files, a connected client waits {call} for an unreachable NameNode \
+             host, and a new client waits {connect}"
         );
         if generation == ClientGeneration::PingOnly && self.rpc_timeout_ms.is_some() {
             text += &format!("; this version ignores {RPC_TIMEOUT_KEY} for HDFS");
@@ -252,8 +252,9 @@ fn remedy(generation: ClientGeneration) -> String {
     let settings = generation.recommended_settings();
     let settings: Vec<_> = settings.iter().map(|(key, value)| format!("{key}={value}")).collect();
     format!(
-        "to limit the wait to about {}, set {} in the clients' site files. Keep {RPC_TIMEOUT_KEY} \
-         out of the NameNodes' site files, where it also limits journal recovery",
+        "to limit the wait to about {}, set {} in the clients' site files. Do not set \
+         {RPC_TIMEOUT_KEY} in the NameNodes' site files, where it would also apply to journal \
+         recovery",
         seconds(RECOMMENDED_CALL_TIMEOUT_MS),
         settings.join(", ")
     )

@@ -56,7 +56,7 @@ async fn clock_offset(client: &HttpClient, server: &str) -> Result<i64, String> 
     let url = format!("{server}/").parse().map_err(|error| format!("{server}: {error}"))?;
     let answer = timeout(TOOL_REQUEST_TIMEOUT, client.get(url)).await;
     let answer =
-        answer.map_err(|_| format!("{server}: no answer within {TOOL_REQUEST_TIMEOUT:?}"))?;
+        answer.map_err(|_| format!("{server}: no response within {TOOL_REQUEST_TIMEOUT:?}"))?;
     let answer = answer.map_err(|error| format!("{server}: {error}"))?;
     let now = i64::try_from(time::now_ms() / 1000).unwrap_or(i64::MAX);
     let date = answer.headers().get("date").and_then(|date| seconds(date.to_str().ok()?));
@@ -77,7 +77,7 @@ pub(super) fn check(clocks: &[Clock]) -> Vec<Finding> {
             Finding::doubtful(
                 AREA,
                 name,
-                format!("{} s {how} this host", ahead.abs()),
+                format!("the clock is {} s {how} this host", ahead.abs()),
                 "synchronize all clocks with chrony or ntpd; clock skew makes logs hard to \
                  compare, and Kerberos rejects a skew of more than five minutes",
             )

@@ -30,7 +30,10 @@ fn check_this_host(settings: &NameserviceSettings, local: Option<&NameNodeId>) -
         None => Finding::good(
             AREA,
             "this host",
-            format!("runs no NameNode of {}; checking it remotely", settings.name),
+            format!(
+                "does not run a NameNode of {}; checking the nameservice remotely",
+                settings.name
+            ),
         ),
     }
 }
@@ -47,8 +50,9 @@ fn automatic_failover(settings: &NameserviceSettings) -> Finding {
         off => Finding::bad(
             AREA,
             AUTOMATIC_FAILOVER,
-            format!("off for {}", off.join(", ")),
-            "set it to true in hdfs-site.xml of all NameNodes and controllers, and restart both",
+            format!("disabled for {}", off.join(", ")),
+            "set this key to true in hdfs-site.xml on all NameNode hosts, then restart the \
+             NameNodes and the controllers",
         ),
     }
 }
@@ -61,7 +65,7 @@ fn namenodes(settings: &NameserviceSettings) -> Vec<Finding> {
                 AREA,
                 id,
                 error,
-                "correct the value; all NameNodes and controllers read the same files",
+                "correct the value in the site files, which all NameNodes and controllers share",
             )),
             Ok(namenode) => {
                 findings.push(Finding::good(AREA, id, format!("at {}", namenode.service_address)));
@@ -70,9 +74,9 @@ fn namenodes(settings: &NameserviceSettings) -> Vec<Finding> {
                         AREA,
                         format!("dfs.ha.fencing.methods of {}", id.namenode),
                         "not set",
-                        "set it, for example to sshfence, with \
-                         dfs.ha.fencing.ssh.private-key-files; a controller does not start \
-                         without a fencing method",
+                        "configure a fencing method, for example sshfence with \
+                         dfs.ha.fencing.ssh.private-key-files; the controller will not start \
+                         without one",
                     ));
                 }
             }
@@ -91,7 +95,7 @@ fn zookeeper(settings: &NameserviceSettings) -> Vec<Finding> {
                 AREA,
                 format!("ZooKeeper for {}", id.namenode),
                 error,
-                "correct the value; otherwise the controller does not start",
+                "correct the value; otherwise the controller will not start",
             )),
             (Ok(zookeeper), None) => first = Some((id, zookeeper)),
             (Ok(zookeeper), Some((other, its))) => {
@@ -122,7 +126,7 @@ fn lock_location(settings: &ZooKeeperSettings) -> (Vec<&str>, String) {
     let mut all: Vec<_> = servers.split(',').collect();
     all.sort_unstable();
     all.extend([chroot, settings.parent.as_str()]);
-    (all, format!("{} below {}", settings.parent, settings.quorum))
+    (all, format!("{} at {}", settings.parent, settings.quorum))
 }
 
 /// Checks that this host can resolve every host name in a nameservice.
@@ -131,8 +135,8 @@ pub(super) async fn check_names(context: &Context, settings: &NameserviceSetting
     for namenode in settings.good_namenodes() {
         let id = &namenode.id.namenode;
         hosts.add(&namenode.service_address.host, id.as_str());
-        hosts.add(&namenode.health_address().host, format!("lifeline of {id}"));
-        hosts.add(&namenode.http_address.host, format!("web of {id}"));
+        hosts.add(&namenode.health_address().host, format!("{id} lifeline"));
+        hosts.add(&namenode.http_address.host, format!("{id} web server"));
     }
     for (_, zookeeper) in &settings.zookeeper {
         let quorum = zookeeper.as_ref().map_or("", |zookeeper| zookeeper.quorum.as_str());
@@ -172,7 +176,7 @@ mod tests {
     #[test]
     fn each_fault_is_named_with_its_fix() {
         let off = only_bad(&[("dfs.ha.automatic-failover.enabled", "false")]);
-        assert_eq!(off.found, "off for nn1, nn2");
+        assert_eq!(off.found, "disabled for nn1, nn2");
         let unfenced = only_bad(&[("dfs.ha.fencing.methods.ns.nn2", " ")]);
         assert_eq!(unfenced.subject, "dfs.ha.fencing.methods of nn2");
         let apart = only_bad(&[("ha.zookeeper.quorum.ns.nn2", "node3:2181")]);

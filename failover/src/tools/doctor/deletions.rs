@@ -64,14 +64,15 @@ fn judge(nameservice: &str, protections: Protections) -> Finding {
     ];
     let present: Vec<_> = all.into_iter().filter_map(|(has, name)| has.then_some(name)).collect();
     if !present.is_empty() {
-        return Finding::good(AREA, nameservice, format!("has {}", present.join(", ")));
+        return Finding::good(AREA, nameservice, format!("protected by: {}", present.join(", ")));
     }
     Finding::doubtful(
         AREA,
         nameservice,
-        "no trash, no protected directories and no snapshots that this user can see: an \
-         accidental `rm` destroys the data within seconds",
-        "set fs.trash.interval, and run `journalnode archive` with --snapshot DIRECTORY (docs/restore.md)",
+        "trash is disabled, no directories are protected, and no snapshots are visible to this \
+         user, so an accidental `rm` would destroy data within seconds",
+        "set fs.trash.interval, and run `journalnode archive` with --snapshot DIRECTORY (see \
+         docs/restore.md)",
     )
 }
 

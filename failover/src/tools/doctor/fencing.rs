@@ -26,7 +26,7 @@ pub(super) fn check_fencing(check: &TargetCheck) -> Finding {
         Some(row) if row.state != CheckState::Good => {
             Finding::doubtful(AREA, &check.id, found(row), remedy(row))
         }
-        _ => Finding::good(AREA, &check.id, "login, tools and permissions are in order"),
+        _ => Finding::good(AREA, &check.id, "the login, tool and permission checks passed"),
     }
 }
 
@@ -35,24 +35,31 @@ fn found(row: &CheckResult) -> String {
 }
 
 fn remedy(row: &CheckResult) -> String {
-    row.remedy.clone().unwrap_or_else(|| "see `zkfc-rs check-fence`".to_owned())
+    row.remedy.clone().unwrap_or_else(|| "run `zkfc-rs check-fence` for details".to_owned())
 }
 
 /// Reports what happens if the host of the active NameNode is lost.
 pub(super) fn check_self_fencing(overview: &NameserviceInfo) -> Option<Finding> {
     let active = overview.active()?;
-    let subject = format!("{} if its host is lost", active.id);
+    let subject = format!("failure of {}'s host", active.id);
     Some(match (active.controller.has_self_fencing(), active.controller.self_fencing_error()) {
-        (Some(true), _) => {
-            Finding::good(AREA, subject, "its controller suspends it, and a standby takes over")
-        }
+        (Some(true), _) => Finding::good(
+            AREA,
+            subject,
+            "the controller would suspend the NameNode, and a standby would take over",
+        ),
         (_, Some(why)) => Finding::doubtful(
             AREA,
             subject,
             format!("self-fencing is off: {why}"),
-            "fix the cause; until then, a failover from a lost host needs `zkfc-rs confirm-fenced`",
+            "fix the reported problem; until then, failing over from an unreachable host requires \
+             `zkfc-rs confirm-fenced`",
         ),
-        _ => Finding::unknown(AREA, subject, "its controller does not report self-fencing"),
+        _ => Finding::unknown(
+            AREA,
+            subject,
+            "the controller does not report its self-fencing status",
+        ),
     })
 }
 
@@ -66,7 +73,7 @@ pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> 
     for ((id, policy), _) in readable {
         match policy {
             Err(error) => {
-                let remedy = "correct the value; otherwise the controller does not start";
+                let remedy = "correct the value; otherwise the controller will not start";
                 return Some(Finding::bad(
                     AREA,
                     format!("{EVIDENCE_SILENCE} of {}", id.namenode),
@@ -82,13 +89,13 @@ pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> 
 
 fn described(silence: Option<Duration>) -> String {
     match silence {
-        None => "off: if no fencing method reaches a host, the failover waits for `zkfc-rs \
-                 confirm-fenced`"
+        None => "off: if no fencing method can reach the old active NameNode's host, the failover \
+                 waits for `zkfc-rs confirm-fenced`"
             .to_owned(),
         Some(silence) => format!(
-            "on: if every fencing method fails, the old active NameNode counts as fenced after {} \
-             s of silence and an epoch promise by the JournalNodes; if it is still running, it \
-             may serve stale reads until it tries to write",
+            "on: if every fencing method fails, the old active NameNode is considered fenced once \
+             its host has been silent for {} s and the JournalNodes have promised a new epoch. If \
+             that NameNode is still running, it may serve stale reads until it tries to write",
             silence.as_secs_f64()
         ),
     }
@@ -111,7 +118,7 @@ mod tests {
         assert!(off.found.starts_with("off: ") && off.found.contains("confirm-fenced"));
         let on = finding(&[(EVIDENCE_SILENCE, "90s")]).unwrap();
         assert_eq!(on.verdict, Verdict::Good);
-        assert!(on.found.starts_with("on: ") && on.found.contains("90 s of silence"), "{on:?}");
+        assert!(on.found.starts_with("on: ") && on.found.contains("silent for 90 s"), "{on:?}");
         assert!(on.found.contains("stale reads"), "{on:?}");
     }
 
@@ -125,7 +132,7 @@ mod tests {
         assert!(short.found.contains("ha.zookeeper.session-timeout.ms"));
         let elsewhere =
             finding(&[(EVIDENCE_SILENCE, "90s"), ("dfs.namenode.shared.edits.dir", "file:///mnt")]);
-        assert!(elsewhere.unwrap().found.contains("needs JournalNodes"));
+        assert!(elsewhere.unwrap().found.contains("requires JournalNodes"));
     }
 
     #[test]

@@ -23,9 +23,9 @@ pub(super) fn check(
         }
         Ok(Some(uri)) => check_nodes(&uri.journal_id, login, &journal.nodes),
         Ok(None) => {
-            let remedy = "set it to qjournal://host:8485;host:8485;host:8485/NAME, unless the edits \
-                          are shared by other means";
-            vec![Finding::doubtful(AREA, KEY, "not set here", remedy)]
+            let remedy = "set this key to qjournal://host:8485;host:8485;host:8485/NAME, unless \
+                          the edits are shared by other means";
+            vec![Finding::doubtful(AREA, KEY, "not set on this host", remedy)]
         }
         Err(why) => {
             let remedy =
@@ -48,7 +48,8 @@ fn check_nodes(name: &str, login: Result<(), &String>, nodes: &[JournalNodeInfo]
         .filter_map(|node| node.state.as_ref().err())
         .find(|error| PollError::is_restriction(error))
     {
-        let found = format!("{denial}. To check the JournalNodes, run this as the NameNodes' user");
+        let found =
+            format!("{denial}. To check the JournalNodes, run this command as the NameNode user");
         return vec![Finding::unknown(AREA, majority_of(name), found)];
     }
     let newest = nodes.iter().filter_map(|node| node.promised_epoch).max();
@@ -62,23 +63,29 @@ fn check_node(node: &JournalNodeInfo, newest: Option<u64>) -> Finding {
     match (&node.state, node.promised_epoch) {
         (Err(error), _) => doubtful(
             error.to_string(),
-            "check the JournalNode's log and start it; a failover needs a majority of JournalNodes",
+            "check the JournalNode's log, then start the JournalNode; failover requires a majority \
+             of JournalNodes",
         ),
         (Ok(SyncState::NotFormatted), _) => {
             let how = node.reason.as_deref().map(|how| format!(": {how}")).unwrap_or_default();
-            let remedy = "check that its disk is mounted, and run `journalnode status`";
+            let remedy =
+                "check that the JournalNode's disk is mounted, and run `journalnode status`";
             doubtful(format!("not formatted{how}"), remedy)
         }
-        (Ok(SyncState::OutOfService), _) => {
-            doubtful(why(), "repair its disk or free up space; see `journalnode status`")
-        }
+        (Ok(SyncState::OutOfService), _) => doubtful(
+            why(),
+            "repair the JournalNode's disk or free up space; see `journalnode status`",
+        ),
         (_, Some(epoch)) if Some(epoch) < newest => doubtful(
-            format!("promised epoch {epoch}, but the highest is {}", newest.unwrap_or(0)),
-            "this JournalNode missed the last failover and learns the epoch at the next one; \
-             `journalnode status` shows its lag",
+            format!(
+                "promised epoch {epoch}, but the highest promised epoch is {}",
+                newest.unwrap_or(0)
+            ),
+            "this JournalNode missed the last failover and will learn the current epoch during the \
+             next failover; `journalnode status` shows its lag",
         ),
         (_, Some(epoch)) => Finding::good(AREA, &node.address, format!("promised epoch {epoch}")),
-        (_, None) => Finding::good(AREA, &node.address, "answers"),
+        (_, None) => Finding::good(AREA, &node.address, "responding"),
     }
 }
 
@@ -91,13 +98,16 @@ fn majority(name: &str, nodes: &[JournalNodeInfo]) -> Finding {
     let answers = |node: &&JournalNodeInfo| node.state.is_ok() && !node.is(SyncState::NotFormatted);
     let (all, up) = (nodes.len(), nodes.iter().filter(answers).count());
     let needed = all / 2 + 1;
-    let (subject, found) = (majority_of(name), format!("{up} of {all} answer, {needed} needed"));
+    let (subject, found) =
+        (majority_of(name), format!("{up} of {all} responding, {needed} needed"));
     if up < needed {
-        let remedy = "start JournalNodes; without a majority no NameNode can become active";
+        let remedy =
+            "start the missing JournalNodes; no NameNode can become active without a majority";
         return Finding::bad(AREA, subject, found, remedy);
     }
     if all < 3 {
-        let remedy = "run three JournalNodes; fewer cannot tolerate any failure";
+        let remedy =
+            "run at least three JournalNodes; a smaller quorum cannot tolerate any failure";
         return Finding::doubtful(AREA, subject, found, remedy);
     }
     Finding::good(AREA, subject, found)

@@ -34,10 +34,10 @@ pub use hadoop_common::tools::finding::{Finding, Verdict};
 /// Check everything that automatic failover needs.
 ///
 /// Checks the configuration, DNS, ZooKeeper, znodes, the breadcrumb, JournalNodes, NameNodes,
-/// clocks, fencing, and the protection against accidental deletion. Run it on each controller host,
-/// as the controller's user. It changes nothing.
+/// clocks, fencing, and the protection against accidental deletion. Run this command on each
+/// controller host, as the controller's user. It makes no changes.
 ///
-/// Exit status: 0 if no check is bad, 1 if at least one check is bad, 2 if the configuration
+/// Exit status: 0 if no check is reported as BAD, 1 if at least one is, 2 if the configuration
 /// contains nothing to check.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
@@ -147,7 +147,7 @@ async fn check_login(context: &Context, options: KerberosOptions) -> Finding {
     let keytab = options.keytab.display().to_string();
     match Service::log_in(options).await {
         Ok(service) => {
-            let found = format!("has the key of {}", service.login().principal());
+            let found = format!("contains the key for {}", service.login().principal());
             Finding::good(AREA, keytab, found)
         }
         Err(KerberosError::Keytab { source, .. })

@@ -11,7 +11,7 @@ const MAX_LAG_TXNS: u64 = 200_000;
 pub(super) fn check_service(info: &NameserviceInfo) -> impl Iterator<Item = Finding> {
     info.namenodes.iter().filter_map(|node| {
         let subject = format!("{}/{}", info.name, node.id);
-        let remedy = "`zkfc-rs status` shows the next steps";
+        let remedy = "run `zkfc-rs status` to see the next steps";
         if let Some(Condition::Suspended(suspension)) = &node.condition {
             return Some(Finding::bad(
                 AREA,
@@ -21,9 +21,15 @@ pub(super) fn check_service(info: &NameserviceInfo) -> impl Iterator<Item = Find
             ));
         }
         if node.stall().is_some() {
-            return Some(Finding::bad(AREA, subject, "it is active, but has stalled", remedy));
+            return Some(Finding::bad(
+                AREA,
+                subject,
+                "the NameNode is active but has stalled",
+                remedy,
+            ));
         }
-        let found = format!("it is in safe mode. {}", node.known_safe_mode()?.explanation);
+        let found =
+            format!("the NameNode is in safe mode. {}", node.known_safe_mode()?.explanation);
         Some(match node.is_active() {
             true => Finding::bad(AREA, subject, found, remedy),
             false => Finding::doubtful(AREA, subject, found, remedy),
@@ -39,10 +45,14 @@ pub(super) fn check_lag(overview: &NameserviceInfo) -> impl Iterator<Item = Find
         Some(Finding::doubtful(
             AREA,
             format!("{}/{}", overview.name, standby.id),
-            format!("it lags by {lag} transactions, which it must replay before it can take over"),
+            format!(
+                "the standby lags by {lag} transactions, which it must replay before it can take \
+                 over"
+            ),
             "with Hadoop 3.4 or later, set dfs.ha.tail-edits.in-progress to true and \
-             dfs.ha.tail-edits.period to 100ms; with earlier versions, lower dfs.ha.log-roll.period \
-             and dfs.ha.tail-edits.period. Use `zkfc-rs failover` for planned failovers",
+             dfs.ha.tail-edits.period to 100ms; with earlier versions, lower \
+             dfs.ha.log-roll.period and dfs.ha.tail-edits.period. Use `zkfc-rs failover` for \
+             planned failovers",
         ))
     })
 }

@@ -40,7 +40,7 @@ pub(super) fn check_ensemble(
                 .as_ref()
                 .is_err_and(|error| error.kind == PollErrorKind::Denied) =>
         {
-            let found = format!("{why}. Run this as the controller's user");
+            let found = format!("{why}. Run this command as the controller's user");
             findings.push(Finding::unknown(ENSEMBLE, "session", found));
         }
         (Err(why), _) => findings.push(Finding::bad(
@@ -81,7 +81,8 @@ pub(super) fn check_data_dirs(dirs: &[DataDir]) -> Vec<Finding> {
             None => Finding::unknown(
                 ENSEMBLE,
                 subject,
-                "unknown, because conf is not in 4lw.commands.whitelist; see the server's zoo.cfg",
+                "unknown, because the conf command is not in 4lw.commands.whitelist; check the \
+                 server's zoo.cfg",
             ),
             Some(dir) if Path::new(dir).starts_with("/tmp") => Finding::doubtful(
                 ENSEMBLE,
@@ -108,7 +109,7 @@ fn member(member: &Member) -> Finding {
                     ENSEMBLE,
                     address,
                     format!("{found}, which zkfc-rs does not support"),
-                    "upgrade the server: ZooKeeper 3.4 or newer is needed",
+                    "upgrade the server to ZooKeeper 3.4 or later",
                 ),
             }
         }
@@ -119,8 +120,8 @@ fn member(member: &Member) -> Finding {
             ENSEMBLE,
             address,
             fault,
-            "check the server's log and start it; the ensemble stays available while a majority \
-             of the voters is running",
+            "check the server's log, then start the server; the ensemble remains available as long \
+             as a majority of voters are running",
         ),
     }
 }
@@ -128,7 +129,8 @@ fn member(member: &Member) -> Finding {
 /// Checks whether there is a majority. Observers do not count.
 fn majority(members: &Members, has_session: bool) -> Finding {
     let (voters, up, needed) = (members.voters(), members.voters_up(), members.majority());
-    let found = format!("{up} of {voters} voters answer, {needed} needed; observers do not count");
+    let found =
+        format!("{up} of {voters} voters responding, {needed} needed (observers are not counted)");
     let are_roles_known =
         members.seen.iter().all(|seen| !matches!(seen.role, Err(MemberFault::Disabled)));
     let doubtful = |found: &str, remedy| Finding::doubtful(ENSEMBLE, "majority", found, remedy);
@@ -136,17 +138,22 @@ fn majority(members: &Members, has_session: bool) -> Finding {
     if has_session && (!are_roles_known || up < needed) {
         Finding::good(ENSEMBLE, "majority", "a session was opened, so a majority is running")
     } else if !has_session && up < needed {
-        let remedy = "start a majority of the voters: no NameNode can become active without it";
+        let remedy =
+            "start the missing voters; no NameNode can become active until a majority is running";
         Finding::bad(ENSEMBLE, "majority", found, remedy)
     } else if voters == 1 {
-        let found = "a single server: no failover works while it is down";
+        let found =
+            "the ensemble has only one voter; failover is impossible while that server is down";
         doubtful(found, "run three voters on separate hosts")
     } else if voters % 2 == 0 {
-        let found =
-            format!("{found}; {voters} voters tolerate no more failures than {}", voters - 1);
-        doubtful(&found, "make one of them an observer, or add a voter")
+        let found = format!(
+            "{found}; an ensemble of {voters} voters tolerates no more failures than an ensemble \
+             of {}",
+            voters - 1
+        );
+        doubtful(&found, "convert one voter to an observer, or add another voter")
     } else if up == needed {
-        let found = format!("{found}; if one more voter fails, ZooKeeper becomes unavailable");
+        let found = format!("{found}; if one more voter fails, ZooKeeper will become unavailable");
         doubtful(&found, "start the missing voters")
     } else {
         Finding::good(ENSEMBLE, "majority", found)
@@ -162,8 +169,9 @@ fn timeout(requested: std::time::Duration, negotiated: std::time::Duration) -> F
         SESSION_TIMEOUT,
         format!("{requested:?} is configured, but the servers negotiated {negotiated:?}"),
         format!(
-            "a lost host is detected after {negotiated:?}; change this key, or tickTime, \
-             minSessionTimeout or maxSessionTimeout in the servers' zoo.cfg"
+            "a host failure is detected after {negotiated:?}; to make the timeouts match, change \
+             this key, or adjust tickTime, minSessionTimeout or maxSessionTimeout in the servers' \
+             zoo.cfg"
         ),
     )
 }
@@ -198,7 +206,7 @@ fn acl(path: &str, entries: &[AclEntry]) -> Finding {
     Finding::doubtful(
         ZNODES,
         path,
-        format!("{text}: every client that reaches ZooKeeper can take the lock or delete it"),
+        format!("{text}: any client that can connect to ZooKeeper can acquire or delete the lock"),
         "set ha.zookeeper.acl and ha.zookeeper.auth, stop all controllers, and run \
          `zkfc-rs -formatZK` again",
     )
@@ -211,23 +219,23 @@ fn lock(view: &NameserviceSnapshot, election: &ElectionView) -> Finding {
         (None, _) if is_none_healthy && view.info.active().is_none() => Finding::bad(
             ZNODES,
             SUBJECT,
-            "free, because no NameNode passes its health check",
-            "`zkfc-rs status` shows the cause",
+            "not held, because no NameNode is passing its health check",
+            "run `zkfc-rs status` to see the cause",
         ),
         (_, Some(old)) => Finding::bad(
             ZNODES,
             SUBJECT,
             format!("no NameNode is active: {old} must be fenced first"),
-            "fix fencing (see below), or stop that NameNode. If you are sure that its host is \
-             powered off, run `zkfc-rs confirm-fenced`",
+            "fix the fencing problem (see below), or stop the old active NameNode. If you are sure \
+             that its host is powered off, run `zkfc-rs confirm-fenced`",
         ),
         (Some(lock), None) => Finding::good(ZNODES, SUBJECT, format!("held for {}", lock.text())),
         (None, None) => Finding::bad(
             ZNODES,
             SUBJECT,
             "free",
-            "start the controllers; if they are running, their logs show why none joins the \
-             election",
+            "start the controllers; if they are already running, check their logs to see why they \
+             are not joining the election",
         ),
     }
 }
@@ -236,7 +244,7 @@ fn pause(election: &ElectionView) -> Option<Finding> {
     let paused = election.paused.as_ref()?;
     let found = format!("paused by {}: {}", paused.by, paused.why);
     let remedy =
-        "run `zkfc-rs resume` when you are done; until then there is no automatic failover";
+        "run `zkfc-rs resume` when you are done; until then, automatic failover is disabled";
     Some(Finding::doubtful(ZNODES, "pause", found, remedy))
 }
 
@@ -256,9 +264,11 @@ pub(super) fn check_breadcrumb(
         .map(|lock| compare_with_settings(settings, &election.paths.lock, lock));
     let breadcrumb = match &election.breadcrumb {
         Some(breadcrumb) => compare_with_settings(settings, &election.paths.breadcrumb, breadcrumb),
-        None => {
-            Finding::good(BREADCRUMB, &election.paths.breadcrumb, "none: no NameNode needs fencing")
-        }
+        None => Finding::good(
+            BREADCRUMB,
+            &election.paths.breadcrumb,
+            "not present, so no NameNode needs to be fenced",
+        ),
     };
     lock.into_iter().chain([breadcrumb]).collect()
 }
@@ -279,7 +289,7 @@ fn compare_with_settings(
     let Some(namenode) = settings.good_namenodes().find(|namenode| namenode.id == node.id) else {
         let known: Vec<_> = settings.namenodes.iter().map(|(id, _)| id.namenode.as_str()).collect();
         let (name, known) = (&settings.name, known.join(", "));
-        let found = format!("names {node}, but dfs.ha.namenodes.{name} lists {known}");
+        let found = format!("refers to {node}, but dfs.ha.namenodes.{name} lists {known}");
         return Finding::doubtful(BREADCRUMB, path, found, mismatch_remedy(path, node));
     };
     let configured = &namenode.service_address;
@@ -288,16 +298,17 @@ fn compare_with_settings(
     }
     // This is only a warning: Hadoop compares IP addresses, and both names may resolve to the same
     // one.
-    let found = format!("names {node}, but the configured address is {configured}");
+    let found = format!("refers to {node}, but the configured address is {configured}");
     Finding::doubtful(BREADCRUMB, path, found, mismatch_remedy(path, node))
 }
 
 fn mismatch_remedy(path: &str, node: &ActiveNode) -> String {
     let ActiveNode { id, hostname, port, .. } = node;
     format!(
-        "the next failover runs the fencing methods for {hostname}:{port}. If they fail, make \
-         sure that no NameNode runs there, and run `zkfc-rs confirm-fenced {id}`. Hadoop's ZKFC \
-         does not fail over (\"Mismatched address\") until {path} is deleted or rewritten"
+        "the next failover will run the fencing methods against {hostname}:{port}. If they fail, \
+         make sure that no NameNode is running at that address, then run `zkfc-rs confirm-fenced \
+         {id}`. Hadoop's ZKFC refuses to fail over (\"Mismatched address\") until {path} is \
+         deleted or rewritten"
     )
 }
 
@@ -320,7 +331,7 @@ mod tests {
         two_down.seen[2].role = two_down.seen[1].role.clone();
         let lost = majority(&two_down, false);
         assert_eq!(lost.verdict, Verdict::Bad);
-        assert!(lost.found.starts_with("1 of 3 voters answer, 2 needed"), "{}", lost.found);
+        assert!(lost.found.starts_with("1 of 3 voters responding, 2 needed"), "{}", lost.found);
         let by_one_name = majority(&two_down, true);
         assert_eq!(by_one_name.verdict, Verdict::Good);
         assert_eq!(by_one_name.found, "a session was opened, so a majority is running");
@@ -425,7 +436,7 @@ mod tests {
         assert_eq!(renamed.verdict, Verdict::Doubtful);
         assert_eq!(
             renamed.found,
-            "names nsd1907/nn1 at nn01:8020, but dfs.ha.namenodes.nsd1907 lists nn3, nn2"
+            "refers to nsd1907/nn1 at nn01:8020, but dfs.ha.namenodes.nsd1907 lists nn3, nn2"
         );
         assert!(renamed.remedy.unwrap().contains("ActiveBreadCrumb"));
     }
