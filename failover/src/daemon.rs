@@ -77,7 +77,8 @@ impl Exit {
 }
 
 /// Installs handlers for SIGTERM, SIGINT, SIGHUP and SIGUSR2, and returns a future that completes
-/// on the first signal. Call this before reporting readiness, because a signal may follow at once.
+/// on the first signal. Call this before reporting readiness, because a signal may follow
+/// immediately.
 pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;

@@ -55,7 +55,7 @@ fn start(arguments: Vec<String>) -> anyhow::Result<u8> {
         own.remove(0);
     }
     let arguments = Arguments(own);
-    // Print the usage error at once. As in Hadoop's ZKFC, the startup checks still run, and a
+    // Print the usage error immediately. As in Hadoop's ZKFC, the startup checks still run, and a
     // failed check decides the exit status.
     if let Err(StartFailure::Usage { argument }) = arguments.action() {
         let meant = Tools::meant_by(&argument);

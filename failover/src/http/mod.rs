@@ -240,12 +240,12 @@ async fn refuse_others(
     page(StatusCode::FORBIDDEN, TEXT, text)
 }
 
-/// Answers `/live` with 200.
+/// Responds to `/live` with 200.
 async fn live() -> Response<Body> {
     page(StatusCode::OK, TEXT, "ok".to_owned())
 }
 
-/// Answers `/ready` with 200, or with 503 and the reasons.
+/// Responds to `/ready` with 200, or with 503 and the reasons.
 async fn ready(State(source): State<Source>) -> Response<Body> {
     let status = source.status();
     // Only a paused controller and `observe` need the overview. Other probes must not poll any

@@ -77,13 +77,13 @@ pub struct StuckFencing {
 pub struct FailoverSummary {
     /// When the failover ended, as Unix time in milliseconds.
     pub at_ms: u64,
-    /// The previous active, if any.
+    /// The previous active NameNode, if any.
     pub from: Option<String>,
     /// The NameNode that was to become active.
     pub to: String,
     /// The reason for the failover.
     pub reason: String,
-    /// The method that fenced the old active; `None` if there was nothing to fence.
+    /// The method that fenced the old active NameNode; `None` if there was nothing to fence.
     pub fenced_by: Option<String>,
     /// The duration of the failover, in seconds.
     pub seconds: f64,

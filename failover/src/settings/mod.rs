@@ -36,7 +36,7 @@ pub use zookeeper::{SaslLogin, TlsFiles, ZooKeeperSettings};
 
 pub use crate::compat::settings::StrangeNode;
 
-/// Returns the trimmed value of a key. An empty one counts as not set.
+/// Returns the trimmed value of a key. An empty value counts as not set.
 pub(crate) fn non_empty(conf: &Configuration, key: &str) -> Result<Option<String>, ConfError> {
     Ok(conf.trimmed(key)?.filter(|value| !value.is_empty()))
 }

@@ -28,7 +28,7 @@ pub(super) enum Journals {
 /// The state of the cluster.
 #[derive(Clone, Debug)]
 pub(super) struct Facts {
-    /// Whether the local directories have a VERSION file but no fsimage.
+    /// Whether the local directories contain the files of an interrupted format or fsimage copy.
     pub(super) was_interrupted: bool,
     /// The ID of another NameNode that is running.
     pub(super) peer: Option<String>,
