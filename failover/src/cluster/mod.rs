@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{PollError, PollErrorKind, Polled};
+use hadoop_common::internal::without_error_codes;
 use hadoop_ipc::net::resolve;
 use tokio::time::timeout;
 use view::role_of;
@@ -121,13 +122,13 @@ async fn query_with_command(
     request_timeout: Duration,
 ) -> (Member, String) {
     let answer = match resolve(&address.host, address.port).await {
-        Err(error) => Err(error.to_string()),
+        Err(error) => Err(without_error_codes(&error.to_string())),
         // The timeout starts after the DNS lookup.
         Ok(_) => {
             match timeout(request_timeout, ensemble.ask(&address.host, address.port, command)).await
             {
-                Err(_) => Err(format!("no answer within {request_timeout:?}")),
-                Ok(answer) => answer.map_err(|error| error.to_string()),
+                Err(_) => Err(format!("no response within {request_timeout:?}")),
+                Ok(answer) => answer.map_err(|error| without_error_codes(&error.to_string())),
             }
         }
     };

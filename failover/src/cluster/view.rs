@@ -190,12 +190,12 @@ pub enum MemberFault {
     #[error("unreachable: {0}")]
     Unreachable(String),
     /// The server is running, but is not part of a quorum.
-    #[error("not serving: the server has lost the quorum, or is still starting")]
+    #[error("not serving requests: the server has lost quorum or is still starting")]
     NotServing,
     /// The server serves clients, but the four-letter commands `srvr` and `stat` are disabled.
     #[error(
-        "up, but does not report its role: srvr and stat are not in 4lw.commands.whitelist of its \
-         zoo.cfg"
+        "the server is up but does not report its role, because 4lw.commands.whitelist in zoo.cfg \
+         includes neither srvr nor stat"
     )]
     Disabled,
     /// The server was not queried, because the client's credentials cannot be used.
@@ -266,7 +266,7 @@ pub(super) fn role_of(answer: &str) -> Result<Role, MemberFault> {
     }
     match answer.trim() {
         "" => Err(MemberFault::Unreachable(
-            "it accepted the connection but did not answer".to_owned(),
+            "the server accepted the connection but did not respond".to_owned(),
         )),
         text if text.contains("not currently serving requests") => Err(MemberFault::NotServing),
         text if text.contains("not in the whitelist") => Err(MemberFault::Disabled),

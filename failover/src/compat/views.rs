@@ -100,7 +100,7 @@ impl NameserviceView {
                 }
             }
             if let Err(why) = &namenode.controller {
-                problems.push(format!("the controller of {id}: {why}"));
+                problems.push(format!("cannot reach the controller of {id}: {why}"));
             }
         }
         problems.extend(self.members.faults());
@@ -110,24 +110,27 @@ impl NameserviceView {
     fn election_problems(&self, election: &ElectionView, problems: &mut Vec<String>) {
         if !election.is_formatted {
             let parent = &election.paths.parent;
-            problems.push(format!("{parent} is not in ZooKeeper: run `zkfc-rs -formatZK` once"));
+            problems.push(format!(
+                "znode {parent} does not exist in ZooKeeper; run `zkfc-rs -formatZK` once"
+            ));
             return;
         }
         if let Some(paused) = &election.paused {
             problems.push(format!(
-                "automatic failover is paused by {}{}; `zkfc-rs resume` ends that",
+                "automatic failover was paused by {}{}; run `zkfc-rs resume` to resume it",
                 paused.by,
                 because(&paused.why)
             ));
         }
         if let Some(old) = self.to_be_fenced() {
             problems.push(format!(
-                "no NameNode is active: {old} has to be fenced first; see `zkfc-rs check-fence`, \
-                 or \
-                 `zkfc-rs confirm-fenced` if it is certainly off"
+                "no NameNode is active: {old} must be fenced first. Run `zkfc-rs check-fence`, or \
+                 run `zkfc-rs confirm-fenced` if you are sure that {old} is down"
             ));
         } else if election.lock.is_none() {
-            problems.push("the lock is free: are the controllers running?".to_owned());
+            problems.push(
+                "no controller holds the lock; check that the controllers are running".to_owned(),
+            );
         }
         self.actives(election, problems);
     }
@@ -137,19 +140,22 @@ impl NameserviceView {
             self.namenodes.iter().filter(|namenode| namenode.is_active()).collect();
         if active.len() > 1 {
             let ids: Vec<_> = active.iter().map(|namenode| namenode.id.namenode.as_str()).collect();
-            problems.push(format!("{} all say they are active", ids.join(" and ")));
+            problems.push(format!(
+                "more than one NameNode reports that it is active: {}",
+                ids.join(" and ")
+            ));
         }
         let holder = election.holder();
         if let (Some(holder), [active]) = (holder, active.as_slice())
             && holder.id != active.id
         {
-            problems.push(format!("{} is active, and {} has the lock", active.id, holder.id));
+            problems.push(format!("{} is active, but {} holds the lock", active.id, holder.id));
         }
         let all_answered = self.namenodes.iter().all(|namenode| namenode.status.is_ok());
         if let (Some(holder), true, true) = (holder, active.is_empty(), all_answered)
             && self.to_be_fenced().is_none()
         {
-            problems.push(format!("{} has the lock and is not active", holder.id));
+            problems.push(format!("{} holds the lock but is not active", holder.id));
         }
     }
 }
@@ -220,9 +226,12 @@ mod tests {
     fn two_actives_and_a_lock_elsewhere_are_found() {
         use NameNodeState::{Active, Standby};
         assert_eq!(with_roles([Active, Standby]).problems(), [""; 0]);
-        assert_eq!(with_roles([Active; 2]).problems(), ["nn1 and nn2 all say they are active"]);
+        assert_eq!(
+            with_roles([Active; 2]).problems(),
+            ["more than one NameNode reports that it is active: nn1 and nn2"]
+        );
         let other = with_roles([Standby, Active]);
-        assert_eq!(other.problems(), ["nsd1907/nn2 is active, and nsd1907/nn1 has the lock"]);
+        assert_eq!(other.problems(), ["nsd1907/nn2 is active, but nsd1907/nn1 holds the lock"]);
     }
 
     #[test]
@@ -233,6 +242,6 @@ mod tests {
         assert!(down.namenodes[1].is_in_safe_mode());
         let idle = with_roles([NameNodeState::Standby; 2]);
         assert_eq!(idle.to_be_fenced(), None, "the holder's own breadcrumb");
-        assert_eq!(idle.problems(), ["nsd1907/nn1 has the lock and is not active"]);
+        assert_eq!(idle.problems(), ["nsd1907/nn1 holds the lock but is not active"]);
     }
 }

@@ -1,6 +1,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use hadoop_common::internal::counted;
 use hadoop_common::tools::time::now_ms;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{sleep_until, timeout};
@@ -265,7 +266,11 @@ impl EventLoop {
 
     fn amend(&mut self, record: FailoverRecord) {
         if let Some(timeline) = self.recorder.amend(record) {
-            info!(namenode = %self.own.id, "with the report of the old active's controller: {timeline}");
+            info!(
+                namenode = %self.own.id,
+                "updated the failover record with the report from the old active NameNode's \
+                 controller: {timeline}"
+            );
             self.latest.change(|snapshot| snapshot.copy_failovers(&self.recorder));
         }
     }
@@ -321,7 +326,7 @@ impl EventLoop {
         // Dropping the calls cancels fencing and transitions, and terminates their child processes.
         self.executor.calls.clear();
         if timeout(SHUTDOWN_TIMEOUT, self.executor.sessions.closed()).await.is_err() {
-            warn!("ZooKeeper did not confirm in time that the session is closed");
+            warn!("timed out waiting for ZooKeeper to confirm that the session is closed");
         }
         ended
     }
@@ -357,7 +362,8 @@ impl EventLoop {
     fn give_up_on_ensemble(&mut self) {
         let failed = self.failed_sessions;
         if self.session_tries.is_some_and(|tries| failed >= tries.max(1)) {
-            let text = format!("no session with ZooKeeper in {failed} attempts");
+            let attempts = counted(failed, "attempt");
+            let text = format!("cannot open a ZooKeeper session; giving up after {attempts}");
             self.ended = Some(ControllerExit { code: 1, text });
         }
     }
@@ -468,7 +474,7 @@ impl EventLoop {
             Some(paused) if !was_paused => {
                 self.step(Event::Pause { caller: caller_of(&paused) });
             }
-            None if was_paused => self.step(Event::Resume { caller: "the ledger".to_owned() }),
+            None if was_paused => self.step(Event::Resume { caller: "an operator".to_owned() }),
             _ => self.use_confirmation(),
         }
     }

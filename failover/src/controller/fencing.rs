@@ -163,10 +163,10 @@ impl Fencing {
 
 fn describe(outcome: &FenceOutcome) -> String {
     match outcome {
-        FenceOutcome::Harmless(state) => format!("it is {state}"),
-        FenceOutcome::StillStarting => "it is still starting".to_owned(),
+        FenceOutcome::Harmless(state) => format!("the NameNode is already {state}"),
+        FenceOutcome::StillStarting => "the NameNode is still starting".to_owned(),
         FenceOutcome::Mismatched(why) => why.clone(),
-        _ => "it is standby now".to_owned(),
+        _ => "the NameNode has transitioned to standby".to_owned(),
     }
 }
 
@@ -243,7 +243,8 @@ impl ForcedFencing {
         let Some(report) = expiry.fence_or_await_lease(methods).await else {
             self.peer.stop_watching_host();
             let text =
-                "the lease has expired, so the old active NameNode's controller has suspended it"
+                "the lease has expired, so the old active NameNode has been suspended by its \
+                 controller"
                     .to_owned();
             return (FenceOutcome::Fenced { by: "self-fencing".to_owned() }, text);
         };
@@ -270,7 +271,8 @@ fn outcome_from_evidence(found: Result<Evidence, String>, tried: &str) -> (Fence
             (FenceOutcome::Evident(evidence), text)
         }
         Err(missing) => {
-            let text = format!("{tried}; no evidence yet that the NameNode is down: {missing}");
+            let text =
+                format!("{tried}; there is no evidence yet that the NameNode is down: {missing}");
             (FenceOutcome::Failed(text.clone()), text)
         }
     }

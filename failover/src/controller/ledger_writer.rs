@@ -99,7 +99,7 @@ impl LedgerWriter {
                 match ledger.record(record.clone()).await {
                     Ok(()) => report_amendment(ledger.as_ref(), &record, &inputs).await,
                     Err(problem) if problem.is_lost_contact() => {
-                        debug!("cannot add the failover to the history yet, will retry: {problem}");
+                        debug!("cannot add the failover to the history: {problem}; will retry");
                         let _ = inputs.send(Input::Unwritten(record));
                     }
                     Err(problem) => warn!("cannot add the failover to the history: {problem}"),
@@ -138,7 +138,7 @@ pub(super) async fn take_confirmation(ledger: Arc<dyn Ledger>, version: i32, inp
         Ok(Some(confirmation)) => {
             let _ = inputs.send(Input::Confirmed(confirmation));
         }
-        Ok(None) => debug!("there is no confirmation for the breadcrumb"),
+        Ok(None) => debug!("there is no fencing confirmation for the current breadcrumb"),
         Err(problem) => warn!("cannot use the operator's fencing confirmation: {problem}"),
     }
 }

@@ -108,7 +108,10 @@ impl NameNodes {
     /// since the survey.
     pub(super) async fn check_journal_quorum(&self) -> Result<(), String> {
         let Some(quorum) = &self.quorum else { return Ok(()) };
-        quorum.before_takeover().await.map_err(|why| format!("a promotion would fail: {why}"))
+        quorum
+            .before_takeover()
+            .await
+            .map_err(|why| format!("the transition to active would fail: {why}"))
     }
 
     /// Returns the other NameNodes.
@@ -167,7 +170,8 @@ impl NameNodes {
             self.check_journal_quorum().await.map_err(PromotionError::Failed)?;
         }
         if session.is_none_or(|session| session.lease_left().is_zero()) {
-            let why = "not promoted: ZooKeeper has not confirmed the session for too long";
+            let why = "the transition was not started, because ZooKeeper has not confirmed the \
+                       session recently enough";
             return Err(PromotionError::Failed(why.to_owned()));
         }
         Ok(self.own.transition_to_active(limit).await?)
@@ -246,7 +250,7 @@ impl NameNodes {
             address.port = port;
         }
         if address.port == 0 {
-            return Err(format!("the port of the controller of {peer} is unknown"));
+            return Err(format!("the controller port for {peer} is unknown"));
         }
         Ok(rpc_target(&address))
     }

@@ -164,7 +164,7 @@ impl LockTakeover {
             // state.
             Err(LockError::ConnectionLoss) => Err(LockError::ConnectionLoss),
             Err(error) => {
-                warn!("cannot take over the lock of the previous session: {error}");
+                warn!("cannot take over the lock from the previous session: {error}");
                 Err(LockError::NodeExists)
             }
         }
@@ -183,7 +183,8 @@ impl LockTakeover {
         match self.session.take_over(data, breadcrumb.version).await {
             Ok(()) => {
                 info!(
-                    "took over the lock of the previous process or session; the NameNode stays active"
+                    "took over the lock from the previous process or session; the NameNode stays \
+                     active"
                 );
                 Ok(true)
             }
@@ -199,9 +200,12 @@ pub(super) async fn mark(session: Arc<dyn LockSession>, data: Bytes) {
     match session.mark_lock(data).await {
         // The lock is already marked, or has been lost. A loss is reported as an event.
         Ok(()) | Err(LockError::BadVersion | LockError::NoNode) => {}
-        Err(error) => warn!(
-            "cannot mark the lock, so a restart of this controller may cause a failover: {error}"
-        ),
+        Err(error) => {
+            warn!(
+                "cannot mark the lock for takeover, so restarting this controller may cause a \
+                 failover: {error}"
+            )
+        }
     }
 }
 

@@ -140,8 +140,8 @@ impl Snapshot {
             attempts: stuck.attempts,
             reason: self.stuck_reason.clone(),
             what_to_do: format!(
-                "make sure that it is not running (power it off), then run `zkfc-rs \
-                 confirm-fenced {}`",
+                "make sure that the old active NameNode is not running (power off its host), then \
+                 run `zkfc-rs confirm-fenced {}`",
                 stuck.node.id.namenode
             ),
         })

@@ -95,7 +95,10 @@ pub trait Ledger: Send + Sync + 'static {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum LedgerError {
     /// The znode of the nameservice does not exist.
-    #[error("{parent} is not in ZooKeeper: run `zkfc-rs -formatZK` once, on one NameNode host")]
+    #[error(
+        "znode {parent} does not exist in ZooKeeper; run `zkfc-rs -formatZK` once, on one of the \
+         NameNode hosts"
+    )]
     NotFormatted {
         /// The path of the znode.
         parent: String,
@@ -117,7 +120,7 @@ pub enum LedgerError {
         path: String,
     },
     /// The breadcrumb to which the confirmation refers no longer exists.
-    #[error("the breadcrumb has changed; check it again before you confirm")]
+    #[error("the breadcrumb has changed; check which NameNode it names before confirming again")]
     BreadcrumbChanged,
 }
 

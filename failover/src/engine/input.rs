@@ -82,22 +82,23 @@ pub(crate) enum LocalRole {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub(crate) enum Note {
     #[display(
-        "not taking over, because a promotion would fail: {_0}. The failover continues when a \
-         majority of JournalNodes is reachable"
+        "not taking over, because the transition to active would fail: {_0}. The failover will \
+         continue when a majority of JournalNodes is reachable"
     )]
     NoJournalQuorum(String),
     #[display(
-        "the NameNode is not ready to become active, so {peer} may take the lock first for {} ms",
+        "the NameNode is not ready to become active; waiting {} ms so that {peer} can acquire the \
+         lock first",
         wait.as_millis()
     )]
     YieldingToReadyStandby { peer: NameNodeId, wait: Duration },
-    #[display("the NameNode stays active: {_0}")]
+    #[display("keeping the NameNode active: {_0}")]
     NotSteppingDown(String),
     #[display("ignoring a health check that timed out, because {_0}")]
     TimeoutExcused(&'static str),
     #[display(
         "releasing the lock: the NameNode is suspended, and another NameNode may have been active \
-         since then"
+         in the meantime"
     )]
     SuspendedAndPossiblyStale,
 }

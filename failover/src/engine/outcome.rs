@@ -43,8 +43,8 @@ impl fmt::Display for Evidence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "its host has been silent for {} s, and a majority of JournalNodes has promised epoch \
-             {}, after {}",
+            "the NameNode's host has been unreachable for {} s, and a majority of JournalNodes has \
+             promised epoch {} (previously {})",
             self.silent_for.as_secs(),
             self.promised_epoch,
             self.written_epoch
@@ -65,7 +65,10 @@ pub struct Breadcrumb {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Error)]
 pub enum Refusal {
     /// The NameNode is not healthy.
-    #[error("{node} is not healthy: it is {health}. Repair it, or choose another node")]
+    #[error(
+        "{node} is not healthy: its health state is {health}. Fix that NameNode, or choose another \
+         one"
+    )]
     NotHealthy {
         /// This node's NameNode.
         node: NameNodeId,
@@ -76,16 +79,16 @@ pub enum Refusal {
     #[error("{0} is an observer and cannot become active. Transition it to standby first")]
     Observer(NameNodeId),
     /// No NameNode is active.
-    #[error("no other node is active: there is nothing to fail over from")]
+    #[error("no other node is active, so there is nothing to fail over from")]
     NobodyActive,
     /// The lock could not be read.
     #[error("cannot read the lock in ZooKeeper: {0}")]
     LockUnreadable(String),
     /// The lock has invalid data.
-    #[error("the lock in ZooKeeper names no known NameNode: {0}")]
+    #[error("the lock in ZooKeeper does not name a known NameNode: {0}")]
     BadLock(String),
     /// The active NameNode's controller did not leave the election.
-    #[error("the controller of the active {peer} did not leave the election: {fault}")]
+    #[error("the controller of active NameNode {peer} did not leave the election: {fault}")]
     NotCeded {
         /// The NameNode of that controller.
         peer: NameNodeId,
@@ -159,7 +162,7 @@ pub enum LockError {
     #[error("the znode was changed concurrently")]
     BadVersion,
     /// There was no response. The request may have been executed, or may still be executed.
-    #[error("no answer from ZooKeeper")]
+    #[error("no response from ZooKeeper")]
     ConnectionLoss,
     /// The session has ended. A [`SessionEvent`](super::SessionEvent) reports this too.
     #[error("the session has ended")]
@@ -173,8 +176,8 @@ pub enum LockError {
     AuthFailed,
     /// The ACL of the znode does not permit the request.
     #[error(
-        "the ACL of the znode does not allow it: check ha.zookeeper.acl, ha.zookeeper.auth, the \
-         SASL login, and `getAcl` in zkCli"
+        "the znode's ACL does not allow this operation; check ha.zookeeper.acl, ha.zookeeper.auth \
+         and the SASL login, and inspect the ACL with `getAcl` in zkCli.sh"
     )]
     NoAuth,
     /// Any other error.

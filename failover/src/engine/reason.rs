@@ -1,6 +1,8 @@
 use std::fmt;
 use std::time::Duration;
 
+use hadoop_common::internal::counted;
+
 use super::{CallId, LockError, SessionId, SessionSeq};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
@@ -287,45 +289,61 @@ impl fmt::Display for Reason {
         match self {
             Self::SessionOpened { owner, timeout, resumed } => {
                 let how = if *resumed { "resumed" } else { "opened" };
-                write!(f, "{how} ZooKeeper session {owner}, timeout {}", ms(*timeout))
+                write!(f, "{how} ZooKeeper session {owner} with a timeout of {}", ms(*timeout))
             }
             Self::SessionNotOpened { fault, again_in } => write!(
                 f,
-                "cannot open a ZooKeeper session ({fault}); not in the election, retrying in {}",
+                "cannot open a ZooKeeper session ({fault}); staying out of the election and \
+                 retrying in {}",
                 ms(*again_in)
             ),
             Self::Disconnected => f.write_str(
-                "disconnected from ZooKeeper: entering neutral mode, in which the NameNode \
-                 keeps its state",
+                "disconnected from ZooKeeper; entering neutral mode, in which the NameNode keeps \
+                 its current state",
             ),
             Self::Reconnected => f.write_str("connected to ZooKeeper"),
             Self::Expired => {
-                f.write_str("the ZooKeeper session has expired: entering neutral mode")
+                f.write_str("the ZooKeeper session has expired; entering neutral mode")
             }
             Self::StaleSession(SessionSeq(no)) => {
-                write!(f, "ignored an event of old session number {no}")
+                write!(f, "ignored an event from an earlier ZooKeeper session (number {no})")
             }
             Self::StaleAnswer(CallId(no)) => write!(f, "ignored a late response to call {no}"),
-            Self::HealthChanged { from, to } => write!(f, "health: {from} -> {to}"),
-            Self::Joining => f.write_str("joining the election"),
-            Self::AlreadyJoined => f.write_str("already in the election"),
-            Self::JoinDelayed { left } => {
-                write!(f, "healthy, but not joining the election for another {}", ms(*left))
+            Self::HealthChanged { from, to } => {
+                write!(f, "the NameNode's health changed from {from} to {to}")
             }
-            Self::ObserverStaysOut => f.write_str("an observer does not join the election"),
-            Self::StateUnknown => f.write_str("not joining until the NameNode reports its state"),
+            Self::Joining => f.write_str("joining the election"),
+            Self::AlreadyJoined => f.write_str("this node is already in the election"),
+            Self::JoinDelayed { left } => {
+                write!(
+                    f,
+                    "the NameNode is healthy, but this node will not join the election for another \
+                     {}",
+                    ms(*left)
+                )
+            }
+            Self::ObserverStaysOut => {
+                f.write_str("not joining the election, because the NameNode is an observer")
+            }
+            Self::StateUnknown => {
+                f.write_str("not joining the election until the NameNode reports its state")
+            }
             Self::Leaving { why, fence: true } => {
-                write!(f, "leaving the election: {why}; the next active fences this node")
+                write!(f, "leaving the election: {why}; the next active node will fence this node")
             }
             Self::Leaving { why, fence: false } => {
-                write!(f, "leaving the election: {why}; no need to fence this node")
+                write!(f, "leaving the election: {why}; this node does not need to be fenced")
             }
             Self::BreadcrumbKept(why) => {
-                write!(f, "kept the breadcrumb ({why}); the next active fences that node")
+                write!(
+                    f,
+                    "did not delete the breadcrumb ({why}); the next active node will fence any \
+                     node that the breadcrumb names"
+                )
             }
             Self::BreadcrumbDeleted => f.write_str("deleted this node's breadcrumb"),
-            Self::LockTaken => f.write_str("took the lock"),
-            Self::LockOurs => f.write_str("the lock is ours"),
+            Self::LockTaken => f.write_str("acquired the lock"),
+            Self::LockOurs => f.write_str("this node holds the lock"),
             Self::LockElsewhere => f.write_str("another node holds the lock"),
             Self::LockFree => f.write_str("the lock is free"),
             Self::LockUnknown { fault, again_in } => {
@@ -337,65 +355,70 @@ impl fmt::Display for Reason {
             }
             Self::Flapping { recent, wait } => write!(
                 f,
-                "this node is flapping (recent activations: {recent}), so it lets others go first \
-                 for {}. Find out why its NameNode does not stay active",
+                "this node is flapping (recent activations: {recent}), so it is waiting {} to let \
+                 another node acquire the lock first. Find out why its NameNode does not stay \
+                 active",
                 ms(*wait)
             ),
             Self::RestoringLock => f.write_str(
-                "ZooKeeper has lost its data, and this NameNode is active: creating the znode of \
-                 the nameservice again, with breadcrumb and lock",
+                "ZooKeeper has lost its data, and this NameNode is active; recreating the \
+                 nameservice's znode, the breadcrumb and the lock",
             ),
             Self::ParentMissing { again_in } => write!(
                 f,
-                "ZooKeeper has lost its data, including the record of which NameNode is active: \
-                 waiting for the controller of the active NameNode. If that controller has \
-                 exited, or if no NameNode is active, make sure that every unresponsive NameNode \
-                 is down, run `zkfc-rs -formatZK`, and start the controllers that have exited; \
-                 next check in {}",
+                "ZooKeeper has lost its data, including the record of which NameNode is active; \
+                 waiting for the controller of the active NameNode. If that controller has exited, \
+                 or if no NameNode is active, make sure that every unresponsive NameNode is down, \
+                 run `zkfc-rs -formatZK`, and start the controllers that have exited. Checking \
+                 again in {}",
                 ms(*again_in)
             ),
             Self::OtherActive { node, again_in } => write!(
                 f,
-                "there is no breadcrumb, but {node} says that it is active: leaving the lock to \
-                 its controller. Start that controller if it is not running; retrying in {}",
+                "there is no breadcrumb, but {node} reports that it is active; leaving the lock to \
+                 its controller. Start that controller if it is not running. Retrying in {}",
                 ms(*again_in)
             ),
-            Self::NoBreadcrumb => f.write_str("no breadcrumb: no previous active to fence"),
+            Self::NoBreadcrumb => {
+                f.write_str("there is no breadcrumb, so no NameNode needs to be fenced")
+            }
             Self::OwnBreadcrumb { differs: false } => {
-                f.write_str("the breadcrumb names this node: no previous active to fence")
+                f.write_str("the breadcrumb names this node, so no NameNode needs to be fenced")
             }
             Self::OwnBreadcrumb { differs: true } => f.write_str(
-                "the breadcrumb names this node with different data: no previous active to fence, \
-                 rewriting it",
+                "the breadcrumb names this node but contains outdated data, so no NameNode needs \
+                 to be fenced; rewriting the breadcrumb",
             ),
             Self::Namesake(node) => write!(
                 f,
-                "the breadcrumb names {node}, which has the same NameNode ID as this node: \
-                 checking whether that is this host"
+                "the breadcrumb names {node}, which has the same NameNode ID as this node; \
+                 checking whether it refers to this host"
             ),
             Self::ForeignBreadcrumb(node) => {
-                write!(f, "the breadcrumb names {node}: fencing it before anything else")
+                write!(f, "the breadcrumb names {node}; fencing that NameNode before taking over")
             }
             Self::BadBreadcrumb { mismatch, again_in } => write!(
                 f,
-                "cannot fence the NameNode that the breadcrumb names: {mismatch}. Add that \
-                 NameNode to the configuration again. Alternatively, make sure that it is not \
-                 running, then run `zkfc-rs confirm-fenced` for it or delete the ActiveBreadCrumb \
-                 znode; retrying in {}",
+                "cannot fence the NameNode named in the breadcrumb: {mismatch}. Add that NameNode \
+                 back to the configuration. Alternatively, make sure that it is not running, then \
+                 run `zkfc-rs confirm-fenced` for it or delete the ActiveBreadCrumb znode. \
+                 Retrying in {}",
                 ms(*again_in)
             ),
             Self::UnreadableBreadcrumb { why, again_in } => write!(
                 f,
                 "cannot determine which NameNode to fence: {why}. Make sure that no NameNode is \
-                 active, then delete the ActiveBreadCrumb znode (`zkfc-rs confirm-fenced` needs a \
-                 NameNode ID); retrying in {}",
+                 active, then delete the ActiveBreadCrumb znode (`zkfc-rs confirm-fenced` cannot \
+                 be used without a NameNode ID). Retrying in {}",
                 ms(*again_in)
             ),
-            Self::Fenced { node, by } => write!(f, "fenced {node} by {by}"),
-            Self::Harmless { node, state } => write!(f, "{node} is {state}: no need to fence it"),
+            Self::Fenced { node, by } => write!(f, "fenced {node} using {by}"),
+            Self::Harmless { node, state } => {
+                write!(f, "{node} is {state} and does not need to be fenced")
+            }
             Self::StillStarting { node, patience } => write!(
                 f,
-                "{node} is still starting and cannot be active: the fencing methods will not run \
+                "{node} is still starting and cannot be active; the fencing methods will not run \
                  for another {}",
                 ms(*patience)
             ),
@@ -405,18 +428,19 @@ impl fmt::Display for Reason {
             Self::Stuck { node, stuck_for, attempts } => write!(
                 f,
                 "FAILOVER STUCK for {}: {node} could not be fenced (attempts: {attempts}) and no \
-                 NameNode is active. Make sure that this old active NameNode is not running \
-                 (power it off), then run `zkfc-rs confirm-fenced {}`",
+                 NameNode is active. Make sure that the old active NameNode is not running (power \
+                 off its host), then run `zkfc-rs confirm-fenced {}`",
                 ms(*stuck_for),
                 node.id.namenode
             ),
             Self::FencingAborted(node) => {
-                write!(f, "gave up fencing {node}: this node may have lost the lock")
+                write!(f, "stopped fencing {node}, because this node may have lost the lock")
             }
             Self::Confirmed { node, caller } => {
                 write!(
                     f,
-                    "{caller} has confirmed that {node} is not running, so it counts as fenced"
+                    "{caller} has confirmed that {node} is not running, so that NameNode is \
+                     considered fenced"
                 )
             }
             Self::Evident { node } => write!(
@@ -431,63 +455,67 @@ impl fmt::Display for Reason {
             }
             Self::Activating => f.write_str("transitioning the NameNode to active"),
             Self::Activated { took } => {
-                write!(f, "the NameNode is active, {} after this node acquired the lock", ms(*took))
+                write!(
+                    f,
+                    "the NameNode is active ({} after this node acquired the lock)",
+                    ms(*took)
+                )
             }
             Self::ActivationFailed(why) => {
                 write!(f, "the NameNode did not become active: {why}")
             }
             Self::LeaseOut => f.write_str(
-                "ZooKeeper has not confirmed the session for too long: waiting until the owner \
-                 of the lock is known",
+                "ZooKeeper has not confirmed the session recently enough; waiting until the lock \
+                 holder is known",
             ),
             Self::LostWhileActivating => {
                 f.write_str("the lock was lost while the NameNode was becoming active")
             }
             Self::Demoting => f.write_str("transitioning the NameNode to standby"),
-            Self::Demoted => f.write_str("the NameNode is standby"),
+            Self::Demoted => f.write_str("the NameNode is now standby"),
             Self::NotDemoted(why) => {
                 write!(f, "the NameNode did not confirm that it is standby: {why}")
             }
-            Self::Rejoining { wait } => write!(f, "rejoining in {}", ms(*wait)),
+            Self::Rejoining { wait } => write!(f, "rejoining the election in {}", ms(*wait)),
             Self::Stalled { gap } => write!(
                 f,
-                "this process was stalled for {}: staying in neutral mode until the owner of the \
-                 lock is known",
+                "this process was stalled for {}; staying in neutral mode until the lock holder is \
+                 known",
                 ms(*gap)
             ),
             Self::Mismatch { expected, reported, again: false } => {
-                write!(f, "the NameNode is {reported}, expected {expected}; checking again")
+                write!(f, "the NameNode is {reported} but should be {expected}; checking again")
             }
             Self::Mismatch { expected, reported, again: true } => write!(
                 f,
-                "the NameNode is {reported} again, expected {expected}: another program has \
+                "the NameNode is still {reported} but should be {expected}; another program has \
                  changed its state"
             ),
             Self::CedeAsked { caller, period_ms } => {
-                write!(f, "{caller} asks this node to leave the election for {period_ms} ms")
+                write!(f, "{caller} asked this node to leave the election for {period_ms} ms")
             }
             Self::FailoverAsked { caller } => {
-                write!(f, "{caller} requests a graceful failover to this node")
+                write!(f, "{caller} requested a graceful failover to this node")
             }
             Self::FailoverNotNeeded => f.write_str("this node is already active"),
+            Self::AskingToCede { active, others: 0 } => {
+                write!(f, "asking active NameNode {active} to leave the election")
+            }
             Self::AskingToCede { active, others } => {
-                write!(
-                    f,
-                    "asking the other nodes ({others}) and then the active {active} to leave the \
-                     election"
-                )
+                let others = counted(others, "other node");
+                write!(f, "asking {others} and then active NameNode {active} to leave the election")
             }
             Self::PeerNotCeded { peer, why } => {
                 write!(f, "continuing without {peer}, which did not leave the election: {why}")
             }
             Self::ActiveCeded(peer) => write!(f, "{peer} has left the election"),
-            Self::FailoverEnded(Ok(())) => f.write_str("graceful failover done"),
+            Self::FailoverEnded(Ok(())) => f.write_str("graceful failover completed"),
             Self::FailoverEnded(Err(why)) => write!(f, "graceful failover failed: {why}"),
             Self::Paused { caller } => {
                 write!(
                     f,
-                    "paused by {caller}: this node neither joins nor leaves the election until it \
-                     is resumed"
+                    "paused by {caller}: this node will neither join nor leave the election until \
+                     it is resumed"
                 )
             }
             Self::Resumed { caller } => write!(f, "resumed by {caller}"),
@@ -495,11 +523,12 @@ impl fmt::Display for Reason {
                 f.write_str("taking no action, because this controller is paused")
             }
             Self::Stopping { hand_over: true } => {
-                f.write_str("stopping: handing over to another node")
+                f.write_str("handing over to another node before stopping")
             }
             Self::Stopping { hand_over: false } => f.write_str("stopping"),
             Self::StopTimedOut => f.write_str(
-                "stopping without having handed over to another node: the stop timeout has expired",
+                "stopping without handing over to another node, because the stop timeout has \
+                 expired",
             ),
             Self::Detached => {
                 f.write_str("stopping; the ZooKeeper session stays open for the next process")
@@ -517,7 +546,7 @@ fn ms(duration: Duration) -> String {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum LeaveReason {
     /// The node's NameNode is not healthy.
-    #[display("the NameNode is {_0}")]
+    #[display("the NameNode's health state is {_0}")]
     Health(Health),
     /// The node's NameNode is an observer.
     #[display("the NameNode is an observer")]
@@ -526,7 +555,7 @@ pub enum LeaveReason {
     #[display("the NameNode is not in the expected state")]
     Mismatch,
     /// The node was asked to cede.
-    #[display("asked to leave the election")]
+    #[display("this node was asked to leave")]
     Ceding,
     /// The process is exiting.
     #[display("the controller is stopping")]

@@ -192,7 +192,7 @@ impl JournalQuorum {
         }
         let faults: Vec<_> = faults.iter().map(Fault::to_string).collect();
         Err(format!(
-            "{method} succeeded on {} of {} JournalNodes, {needed} needed: {}",
+            "{method} succeeded on {} of {} JournalNodes, but a quorum requires {needed}: {}",
             answers.len(),
             self.clients.len(),
             faults.join("; ")

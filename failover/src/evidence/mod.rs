@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::without_error_codes;
 use hadoop_ipc::net::resolve;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
@@ -113,10 +114,10 @@ fn log(endpoints: &[HostPort], probe: &ProbeResult) {
     let host = endpoints.first().map_or("no host", |endpoint| endpoint.host.as_str());
     match probe {
         ProbeResult::Silent => {
-            info!("{host} does not respond on any port (ports probed: {})", endpoints.len());
+            info!("{host} is not responding on any port (ports probed: {})", endpoints.len());
         }
         ProbeResult::Answered(why) | ProbeResult::Unclear(why) => {
-            info!("{host} no longer counts as unreachable: {why}");
+            info!("{host} is no longer considered unreachable: {why}");
         }
     }
 }
@@ -139,7 +140,7 @@ impl Silence {
     fn note(&mut self, begun: Instant, probe: ProbeResult) {
         let gap = self.last_probe.map(|last_probe| begun.saturating_duration_since(last_probe));
         if let Some(gap) = gap.filter(|gap| *gap > Self::MAX_GAP) {
-            self.interrupt(format!("no probe ran for {} s", gap.as_secs()));
+            self.interrupt(format!("the host was not probed for {} s", gap.as_secs()));
         }
         self.last_probe = Some(begun);
         match probe {
@@ -201,7 +202,7 @@ fn worst(probes: impl IntoIterator<Item = ProbeResult>) -> ProbeResult {
             _ => {}
         }
     }
-    all.unwrap_or_else(|| ProbeResult::Unclear("no address to probe".to_owned()))
+    all.unwrap_or_else(|| ProbeResult::Unclear("there is no address to probe".to_owned()))
 }
 
 /// Resolves the name for each probe, because a host may have moved.
@@ -211,7 +212,7 @@ async fn probe(endpoint: &HostPort, probe_timeout: Duration) -> ProbeResult {
             let probes = addresses.into_iter().map(|address| probe_address(address, probe_timeout));
             worst(join_all(probes).await)
         }
-        Ok(Err(error)) => ProbeResult::Unclear(error.to_string()),
+        Ok(Err(error)) => ProbeResult::Unclear(without_error_codes(&error.to_string())),
         Err(_) => ProbeResult::Unclear(format!("the DNS lookup of {} timed out", endpoint.host)),
     }
 }
@@ -225,14 +226,15 @@ async fn probe_address(address: SocketAddr, probe_timeout: Duration) -> ProbeRes
 }
 
 fn failed(address: SocketAddr, error: &io::Error) -> ProbeResult {
+    let cause = without_error_codes(&error.to_string());
     match error.kind() {
         ErrorKind::TimedOut | ErrorKind::HostUnreachable | ErrorKind::NetworkUnreachable => {
             ProbeResult::Silent
         }
         ErrorKind::ConnectionRefused | ErrorKind::ConnectionReset => {
-            ProbeResult::Answered(format!("{address} responds: {error}"))
+            ProbeResult::Answered(format!("{address} responded: {cause}"))
         }
-        _ => ProbeResult::Unclear(format!("cannot probe {address}: {error}")),
+        _ => ProbeResult::Unclear(format!("cannot probe {address}: {cause}")),
     }
 }
 

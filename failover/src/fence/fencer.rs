@@ -3,6 +3,7 @@ use std::net::IpAddr;
 use std::time::Instant;
 
 use hadoop_common::conf::Configuration;
+use hadoop_common::internal::without_error_codes;
 use tracing::{info, warn};
 
 use super::methods::{Method, Methods, SshLogin};
@@ -128,7 +129,7 @@ impl Fencer {
         let mut attempts = Vec::new();
         for (index, method) in self.methods.iter().enumerate() {
             info!(
-                "fencing {}: method {} of {}: {method}",
+                "fencing {}: trying method {} of {}, {method}",
                 target.node,
                 index + 1,
                 self.methods.len()
@@ -184,6 +185,11 @@ impl Fencer {
                     }
                 }
             }
+        };
+        // The reason is stored in the failover history and shown on the status pages.
+        let outcome = match outcome {
+            Outcome::NotFenced(why) => Outcome::NotFenced(without_error_codes(&why)),
+            fenced @ Outcome::Fenced(_) => fenced,
         };
         let attempt =
             MethodAttempt { method: method.to_string(), outcome, took: started.elapsed() };

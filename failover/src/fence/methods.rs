@@ -16,7 +16,7 @@ pub(super) struct Methods {
 
 impl Methods {
     /// Parses the value, like Hadoop's `NodeFencer.parseMethods`. Unlike in Hadoop, an empty list
-    /// is an error, because it can never fence a NameNode.
+    /// is an error, because it cannot fence a NameNode.
     pub(super) fn parse(value: &str) -> Result<Self, FenceConfigError> {
         let mut methods = Self { list: Vec::new(), warnings: Vec::new() };
         for whole in value.split('\n') {
@@ -32,8 +32,8 @@ impl Methods {
     fn suspect(&mut self, whole: &str, line: &str) {
         if matches!(self.list.last(), Some(Method::Shell { .. })) && whole.contains('#') {
             self.warnings.push(format!(
-                "dfs.ha.fencing.methods: only {line:?} of {whole:?} is run, since '#' starts a \
-                 comment; if the '#' is part of the command, put the command into a script"
+                "dfs.ha.fencing.methods: in the line {whole:?}, only {line:?} is run, because '#' \
+                 starts a comment. If the '#' is part of the command, put the command in a script"
             ));
         }
     }
@@ -209,7 +209,7 @@ mod tests {
         for value in ["", " \n\t", "# sshfence"] {
             assert_eq!(refused(value), FenceConfigError::NoMethods);
         }
-        assert!(FenceConfigError::NoMethods.to_string().contains("can never fence"));
+        assert!(FenceConfigError::NoMethods.to_string().contains("cannot fence"));
     }
 
     #[test]

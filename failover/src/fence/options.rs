@@ -64,7 +64,7 @@ impl FenceOptions {
 /// Whether logins are kept open for `sshfence`. This is the default.
 pub(crate) fn keeps_logins(conf: &Configuration) -> bool {
     conf.boolean_or(KEEP_LOGIN, true).unwrap_or_else(|error| {
-        warn!("no login is kept open for fencing: {error}");
+        warn!("not keeping an SSH connection open for fencing: {error}");
         false
     })
 }
@@ -139,14 +139,14 @@ impl From<ConfError> for FenceConfigError {
 pub enum FenceConfigError {
     /// No method is configured, or the value has only comments.
     #[error(
-        "dfs.ha.fencing.methods lists no method, so this controller can never fence an old active \
-         NameNode or take over after a crash; set it, for example to sshfence"
+        "dfs.ha.fencing.methods lists no method, so this controller cannot fence an old active \
+         NameNode or take over after a crash; configure a method such as sshfence"
     )]
     NoMethods,
     /// A line that is not `NAME` or `NAME(ARGUMENT)`.
     #[error(
-        "dfs.ha.fencing.methods: {line:?} is not NAME or NAME(ARGUMENT); write one method per \
-         line, and do not use '#' in an argument, because it starts a comment"
+        "dfs.ha.fencing.methods: {line:?} is not of the form NAME or NAME(ARGUMENT); write one \
+         method per line, and do not use '#' in an argument, because it starts a comment"
     )]
     Unreadable {
         /// The line, without its comment.
@@ -163,12 +163,14 @@ pub enum FenceConfigError {
         name: String,
     },
     /// `shell` has no command.
-    #[error("dfs.ha.fencing.methods: shell needs a command: shell(/path/to/script)")]
+    #[error(
+        "dfs.ha.fencing.methods: the shell method needs a command, as in shell(/path/to/script)"
+    )]
     NoCommand,
     /// The argument of `sshfence` is invalid.
     #[error(
-        "dfs.ha.fencing.methods: sshfence({argument}): the argument is USER, :PORT or USER:PORT, \
-         with a port from 1 to 65535"
+        "dfs.ha.fencing.methods: the argument of sshfence({argument}) must be USER, :PORT or \
+         USER:PORT, with a port from 1 to 65535"
     )]
     BadUserPort {
         /// The text in parentheses.

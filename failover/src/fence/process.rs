@@ -115,7 +115,7 @@ impl OutputLog {
     /// Returns the last non-blank line, formatted for appending to an error message.
     pub(super) fn last_line(&self) -> String {
         let last = locked(&self.last).clone();
-        last.map(|line| format!("; its last line: {line}")).unwrap_or_default()
+        last.map(|line| format!("; last line of output: {line}")).unwrap_or_default()
     }
 }
 
@@ -166,6 +166,6 @@ mod tests {
     async fn last_non_blank_line_is_kept() {
         let log = OutputLog::new("x");
         log.pump(Some(&b"first\nsecond\n\n"[..]), LogLevel::Info).await;
-        assert_eq!(log.last_line(), "; its last line: second");
+        assert_eq!(log.last_line(), "; last line of output: second");
     }
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 use itertools::Itertools;
 
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::without_error_codes;
 use hadoop_ipc::net::resolve;
 
 use crate::settings::NameNodeSettings;
@@ -125,7 +126,9 @@ pub struct CheckResult {
 impl CheckResult {
     pub(super) fn good(method: &str, subject: &str, found: impl Into<String>) -> Self {
         let (method, subject) = (method.to_owned(), subject.to_owned());
-        Self { method, subject, state: CheckState::Good, found: found.into(), remedy: None }
+        let found: String = found.into();
+        let found = without_error_codes(&found);
+        Self { method, subject, state: CheckState::Good, found, remedy: None }
     }
 
     pub(super) fn doubtful(

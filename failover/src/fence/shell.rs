@@ -32,7 +32,7 @@ impl ShellMethod<'_> {
     /// NameNode is fenced.
     pub(super) async fn fence(self, target: &FenceTarget) -> Outcome {
         match self.run(target).await {
-            Ok(()) => Outcome::Fenced("the command ended with exit status 0".to_owned()),
+            Ok(()) => Outcome::Fenced("the command exited with status 0".to_owned()),
             Err(why) => Outcome::NotFenced(why),
         }
     }
@@ -43,7 +43,7 @@ impl ShellMethod<'_> {
             Ok(command) => command,
             Err(why) => {
                 let remedy = "write a script and configure shell(/path/to/script)";
-                let found = format!("nothing would run: {why}");
+                let found = format!("the command would not be run: {why}");
                 return vec![CheckResult::bad(method, "command", found, remedy)];
             }
         };
@@ -51,7 +51,8 @@ impl ShellMethod<'_> {
         rows.extend(program(method, command));
         let environment = Environment::new(target, self.options.export_secrets);
         rows.extend(environment.too_large().into_iter().map(|name| {
-            let found = format!("{name} has more than {MAX_STRING_BYTES} bytes; bash cannot start");
+            let found =
+                format!("{name} is longer than {MAX_STRING_BYTES} bytes, so bash cannot start");
             CheckResult::bad(method, "environment", found, "shorten the value of that property")
         }));
         rows
@@ -67,7 +68,10 @@ impl ShellMethod<'_> {
         let mut group =
             ProcessGroup::spawn(&mut command).map_err(|error| environment.explain(text, &error))?;
         if let Err(problem) = group.die_with_parent() {
-            tracing::warn!("the fencing script would outlive a crash of the controller: {problem}");
+            tracing::warn!(
+                "cannot ensure that the fencing script is killed if the controller crashes: \
+                 {problem}"
+            );
         }
         let log = OutputLog::new(self.argument);
         let status = self.await_end(group, &log).await?;
@@ -76,7 +80,7 @@ impl ShellMethod<'_> {
         {
             return Ok(());
         }
-        Err(format!("the command ended with {status}{}", log.last_line()))
+        Err(format!("the command failed with {status}{}", log.last_line()))
     }
 
     async fn await_end(
@@ -139,9 +143,14 @@ async fn syntax(method: &str, command: &str) -> CheckResult {
         }
         Ok(Err(error)) => {
             let found = format!("cannot start bash: {error}");
-            CheckResult::bad(method, "command", found, "install bash on this machine")
+            CheckResult::bad(method, "command", found, "install bash on this host")
         }
-        Err(_) => CheckResult::doubtful(method, "command", "bash timed out", "check the load"),
+        Err(_) => CheckResult::doubtful(
+            method,
+            "command",
+            "the syntax check timed out",
+            "check the load on this host",
+        ),
     }
 }
 
@@ -154,7 +163,7 @@ fn program(method: &str, command: &str) -> Option<CheckResult> {
     Some(match rustix::fs::access(path, rustix::fs::Access::EXEC_OK) {
         Ok(()) => CheckResult::good(method, "program", format!("{path} is executable")),
         Err(error) => {
-            let remedy = "install it on this machine and make it executable for this user";
+            let remedy = "install the program on this host and make it executable by this user";
             CheckResult::bad(method, "program", format!("{path}: {error}"), remedy)
         }
     })
@@ -187,20 +196,20 @@ impl CommaRule {
             (_, [one]) => Ok(one),
             (Self::Java, []) => Err("the command consists only of commas".to_owned()),
             (Self::Java, parts) => Err(format!(
-                "commas split {argument:?} into {} commands. Hadoop picks a command by the node's \
-                 target HA state, which a controller does not set; put the command into a script \
-                 and call the script without a comma",
+                "{argument:?} is split at its commas into {} commands. Hadoop selects one based on \
+                 the node's target HA state, which a controller does not set. Put the command in a \
+                 script and call the script without a comma",
                 parts.len()
             )),
             (_, [first, second]) if is_word(first) && is_word(second) => Err(format!(
                 "{argument:?} looks like two commands separated by a comma, and a controller \
-                 cannot choose between them; put the fencing command into a script"
+                 cannot choose between them; put the fencing command in a script"
             )),
             (Self::Unambiguous, [first, second]) if may_be_commands(first, second) => Err(format!(
-                "the comma in {argument:?} may separate two commands, one per target HA state, \
-                 and a controller cannot choose between them. If it is one command, set \
-                 dfs.ha.zkfc.rs.fencing.shell.comma=whole-text, or put it into a script and call \
-                 the script without a comma"
+                "the comma in {argument:?} may separate two commands, one per target HA state, and \
+                 a controller cannot choose between them. If it is one command, set \
+                 dfs.ha.zkfc.rs.fencing.shell.comma=whole-text, or put it in a script and call the \
+                 script without a comma"
             )),
             _ => Ok(argument),
         }
@@ -280,9 +289,9 @@ impl Environment {
         let total: usize = sizes.iter().map(|(bytes, _)| bytes).sum();
         let (bytes, largest) = sizes.into_iter().max().unwrap_or_default();
         format!(
-            "the environment is too large for the kernel: {total} bytes, of which {bytes} are \
-             {largest} (the limit per string is {MAX_STRING_BYTES}). Shorten that value, or set \
-             it only in the site files of the daemons that need it"
+            "the environment ({total} bytes) is too large for the kernel: {largest} takes up \
+             {bytes} bytes, and the limit per string is {MAX_STRING_BYTES}. Shorten that value, or \
+             set it only in the site files of the daemons that need it"
         )
     }
 

@@ -75,11 +75,11 @@ impl Fault {
                 (FaultKind::AccessDenied, error.to_string())
             }
             ClientError::Timeout { after, .. } => {
-                (FaultKind::TimedOut, format!("no answer within {after:?}"))
+                (FaultKind::TimedOut, format!("no response within {after:?}"))
             }
             ClientError::Closed(closed) => {
                 let cause = without_error_codes(&closed.to_string());
-                (FaultKind::Broken(closed.how), format!("the connection broke: {cause}"))
+                (FaultKind::Broken(closed.how), format!("the connection was lost: {cause}"))
             }
             ClientError::Frame(_) | ClientError::Malformed(_) => {
                 (FaultKind::Malformed, error.to_string())

@@ -3,6 +3,7 @@ use std::{fs, io};
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{Daemon, Kind, PortOwner};
+use hadoop_common::internal::without_error_codes;
 use hadoop_common::mutant;
 use rustix::param::clock_ticks_per_second;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
@@ -38,7 +39,10 @@ impl NameNodeProcess {
         let process = match PortOwner::of(listens) {
             Some(PortOwner::Process(process)) if process.kind(NAMENODE) == Kind::Javas => process,
             Some(PortOwner::Process(other)) => {
-                return Err(format!("{} listens at {address}", other.describe(NAMENODE)));
+                return Err(format!(
+                    "{} is listening on {address} instead of the NameNode",
+                    other.describe(NAMENODE)
+                ));
             }
             Some(PortOwner::User(user)) => {
                 return Err(format!(
@@ -46,7 +50,7 @@ impl NameNodeProcess {
                      both as the same user and in the same PID namespace"
                 ));
             }
-            None => return Err(format!("no process of this host listens at {address}")),
+            None => return Err(format!("no process on this host is listening on {address}")),
         };
         Self::with_pid(process.pid.cast_signed())
             .ok_or_else(|| "the NameNode has exited".to_owned())
@@ -73,7 +77,11 @@ impl NameNodeProcess {
         }
         let pid = Pid::from_raw(self.pid).ok_or("the NameNode has no valid PID")?;
         test_kill_process(pid).map_err(|error| {
-            format!("the controller may not signal the NameNode ({error}); run both as one user")
+            let error = without_error_codes(&error.to_string());
+            format!(
+                "the controller is not allowed to send signals to the NameNode ({error}); run both \
+                 as the same user"
+            )
         })
     }
 
@@ -213,7 +221,7 @@ mod tests {
         let address =
             HostPort { host: "127.0.0.1".to_owned(), port: server.local_addr().unwrap().port() };
         let why = NameNodeProcess::find_blocking(&address).unwrap_err();
-        assert!(why.contains(&format!("listens at {address}")), "{why}");
+        assert!(why.contains(&format!("is listening on {address}")), "{why}");
         drop(server);
         assert!(NameNodeProcess::find_blocking(&address).is_err());
     }

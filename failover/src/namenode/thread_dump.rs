@@ -36,7 +36,7 @@ pub enum ThreadDumpError {
     #[error("cannot connect: {0}")]
     Connect(#[from] std::io::Error),
     /// The complete response did not arrive in time.
-    #[error("no answer within {0:?}")]
+    #[error("no response within {0:?}")]
     TimedOut(Duration),
     /// The response is not HTTP, or is incomplete.
     #[error("invalid response: {0}")]
@@ -61,7 +61,7 @@ impl ThreadDump {
         for server in servers {
             match server.fetch().await {
                 Ok(dump) => {
-                    info!("threads of the NameNode at {}:", server.address);
+                    info!("thread dump of the NameNode at {}:", server.address);
                     return dump.lines().for_each(|line| info!("{line}"));
                 }
                 Err(error) => {

@@ -61,7 +61,7 @@ pub enum CallFailure {
     /// A peer's controller is not listening.
     #[error("{0}")]
     PeerRefused(String),
-    /// A peer's controller did not answer in time.
+    /// A peer's controller did not respond in time.
     #[error("{0}")]
     PeerTimedOut(String),
     /// The lock names a NameNode that is not configured.

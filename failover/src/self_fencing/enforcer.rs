@@ -148,7 +148,10 @@ impl LeaseEnforcer {
             }
             None => {
                 state.end("the NameNode was restarted");
-                info!("the NameNode is guarded: it is suspended if this host is partitioned");
+                info!(
+                    "self-fencing is enabled: the NameNode will be suspended if this host is \
+                     partitioned"
+                );
                 let lease = Lease::new(since_boot(), epochs);
                 state.leased = Some(LeasedNameNode { process, journal_nodes, lease });
             }
@@ -162,7 +165,8 @@ impl LeaseEnforcer {
         let mut state = locked(&self.state);
         if leased.lease.is_suspended() {
             warn!(
-                "the previous controller has suspended the NameNode; checking whether it may serve"
+                "the previous controller suspended the NameNode; checking whether the NameNode can \
+                 be resumed safely"
             );
             let is_verified = leased.process.is_halted();
             state.suspension = Some(SentSuspension { at: since_boot(), is_verified });
@@ -267,7 +271,7 @@ impl EnforcerState {
         self.send_heartbeat();
         self.notify(true);
         send(process, Signal::STOP);
-        warn!("the lease has expired: sent SIGSTOP to the NameNode");
+        warn!("the lease has expired; sent SIGSTOP to the NameNode");
     }
 
     /// Checks that a suspended process is in the stopped state. The kernel drops some signals silently.
@@ -279,11 +283,12 @@ impl EnforcerState {
                 suspension.is_verified = true;
                 error!(
                     "the NameNode is suspended: neither ZooKeeper nor a majority of JournalNodes \
-                     confirms that it is still the active one. It is resumed as soon as either does"
+                     confirms that it is still the active NameNode. It will be resumed as soon as \
+                     either of them confirms this"
                 );
             }
             (true, false) => {
-                warn!("another program has resumed the NameNode; it may serve stale reads");
+                warn!("another program has resumed the NameNode, which may now serve stale reads");
                 self.leased.iter_mut().for_each(|one| one.lease.record_resumed_by_operator());
                 self.suspension = None;
                 self.notify(false);
@@ -294,7 +299,7 @@ impl EnforcerState {
             (false, false) => {
                 error!(
                     "SIGSTOP did not suspend the NameNode, so it may serve stale reads. If another \
-                     NameNode is active, stop this NameNode by hand"
+                     NameNode is active, stop this NameNode manually"
                 );
                 self.unsuspendable = Some(process);
                 self.end("the NameNode cannot be suspended");
@@ -306,7 +311,7 @@ impl EnforcerState {
         let Some(suspension) = self.suspension.take() else { return };
         if process.is_running() && send(process, Signal::CONT) {
             let length = since_boot().saturating_sub(suspension.at);
-            warn!("the NameNode is resumed after {:.1} s", length.as_secs_f32());
+            warn!("resumed the NameNode after {:.1} s", length.as_secs_f32());
         }
         self.notify(false);
     }
@@ -314,7 +319,7 @@ impl EnforcerState {
     fn kill(&mut self, process: NameNodeProcess) {
         error!(
             "killing the NameNode: the JournalNodes have promised a higher epoch, so another \
-             NameNode has superseded it. Start it again; it comes back as a standby"
+             NameNode has superseded it. Restart the NameNode; it will come back as a standby"
         );
         send(process, Signal::KILL);
         self.leased = None;
@@ -327,7 +332,7 @@ impl EnforcerState {
         let Some(leased) = self.leased.take() else { return };
         self.resume(leased.process);
         self.send_heartbeat();
-        info!("the NameNode is no longer guarded by self-fencing: {why}");
+        info!("the NameNode is no longer protected by self-fencing: {why}");
     }
 
     fn notify(&self, is_suspended: bool) {

@@ -162,7 +162,7 @@ impl LeaseKeeper {
             None => return,
             Some(Obstacle::NoJournalQuorum) if *failures < MAX_FAILED_RENEWALS => return,
             Some(Obstacle::NoJournalQuorum) => {
-                ("no majority of JournalNodes responds to the controller".to_owned(), true)
+                ("the controller cannot reach a majority of JournalNodes".to_owned(), true)
             }
             Some(Obstacle::Unenforceable(why)) => (why, true),
             Some(Obstacle::Unneeded(why)) => (why.to_owned(), false),
@@ -172,9 +172,12 @@ impl LeaseKeeper {
             self.withdraw(store, &why).await;
         }
         if is_new && is_fault {
-            warn!("self-fencing is off, so a failover from a lost host needs an operator: {why}");
+            warn!(
+                "self-fencing is off, so a failover will require operator action if this host is \
+                 lost: {why}"
+            );
         } else if is_new {
-            info!("self-fencing is off for now: {why}");
+            info!("self-fencing is temporarily off: {why}");
         }
     }
 
@@ -185,7 +188,7 @@ impl LeaseKeeper {
         if !candidates.contains(&Ok(true)) && !mutant::is("suspend-next-to-hadoops-zkfc") {
             return match candidates.iter().all(Result::is_ok) {
                 true => Err(Obstacle::Unneeded(
-                    "no other NameNode is in the election with a zkfc-rs that could rely on it",
+                    "no other zkfc-rs controller in the election could rely on the lease",
                 )),
                 false => Ok(()),
             };
@@ -219,7 +222,7 @@ impl LeaseKeeper {
         let withdrawn = store.withdraw(&self.own).await;
         match &withdrawn {
             Ok(true) => self.enforcer.end(why),
-            Ok(false) => debug!("the lease continues, because another controller may rely on it"),
+            Ok(false) => debug!("keeping the lease, because another controller may rely on it"),
             Err(problem) => debug!("cannot withdraw the lease: {problem}"),
         }
         withdrawn == Ok(true)
@@ -336,7 +339,7 @@ impl RunningKeeper {
     pub(crate) async fn stop(&self) {
         self.stop.cancel();
         if timeout(WITHDRAWAL_TIMEOUT * 2, self.stopped.cancelled()).await.is_err() {
-            warn!("the thread that keeps the NameNode's lease did not stop in time");
+            warn!("the thread that maintains the NameNode's lease did not stop in time");
         }
     }
 }

@@ -77,7 +77,7 @@ impl WatchdogProcess {
 
     fn keep_running(&mut self) {
         if let Some(Ok(Some(status))) = self.child.as_mut().map(Child::try_wait) {
-            warn!("the lease watchdog has exited ({status}); starting it again");
+            warn!("the lease watchdog has exited ({status}); restarting it");
             self.child = None;
         }
         if self.child.is_some() || self.started.is_some_and(|at| at.elapsed() < RESTART_INTERVAL) {
@@ -121,7 +121,7 @@ pub(crate) async fn run(keeper: LeaseKeeper, lock: Arc<dyn LockService>) -> io::
             Ok(Err(_closed)) => break,
             Err(_) if heartbeats.borrow().is_none() => {}
             Err(_) => {
-                warn!("the controller does not respond; withdrawing the NameNode's lease");
+                warn!("the controller is not responding; withdrawing the NameNode's lease");
                 let withdraw = async {
                     while !withdraw(&keeper, lock.as_ref()).await {
                         sleep(RETRY_INTERVAL).await;
@@ -136,7 +136,7 @@ pub(crate) async fn run(keeper: LeaseKeeper, lock: Arc<dyn LockService>) -> io::
         }
     }
     let Some(leased) = heartbeats.borrow().clone() else { return Ok(()) };
-    info!("the controller has exited; the lease watchdog guards the NameNode meanwhile");
+    info!("the controller has exited; the lease watchdog is now enforcing the NameNode's lease");
     keeper.enforcer.adopt(leased);
     let _ticker = start_ticker(keeper.enforcer.clone())?;
     let withdraw = async {

@@ -45,7 +45,8 @@ impl EvidenceCollector {
         if silent_for < self.settings.silent_for {
             return Err(not_silent(&silence, self.settings.silent_for));
         }
-        let silent = format!("its host has been silent for {} s", silent_for.as_secs());
+        let silent =
+            format!("the NameNode's host has been unreachable for {} s", silent_for.as_secs());
         let promise = raise_epoch(namenodes, &self.settings.journal, session).await;
         let promise = promise.map_err(|why| format!("{silent}, but {why}"))?;
         let (written_epoch, promised_epoch) = (promise.before, promise.epoch);
@@ -71,15 +72,18 @@ pub(super) async fn raise_epoch(
     let quorum = JournalQuorum::new(&journal, &local.id.nameservice, options);
     let holds_lock = || match session {
         Some(session) if !session.lease_left().is_zero() => Ok(()),
-        _ => Err("ZooKeeper has not confirmed the session for too long".to_owned()),
+        _ => Err("ZooKeeper has not confirmed the session recently enough".to_owned()),
     };
     quorum.promise(&namespace, holds_lock).await
 }
 
 fn not_silent(silence: &Silence, needed: Duration) -> String {
     let (lasted, needed) = (silence.lasted().as_secs(), needed.as_secs());
+    let progress = format!(
+        "the NameNode's host has been unreachable for only {lasted} s of the required {needed} s"
+    );
     match silence.broken() {
-        Some(why) => format!("its host has been silent for {lasted} s of {needed} s; {why}"),
-        None => format!("its host has been silent for {lasted} s of {needed} s"),
+        Some(why) => format!("{progress}; {why}"),
+        None => progress,
     }
 }

@@ -61,7 +61,7 @@ impl LeaseExpiry<'_> {
                     }
                 }
                 Ok(()) => {}
-                Err(why) => info!("cannot rely on the self-fencing of {}: {why}", self.node),
+                Err(why) => info!("cannot rely on self-fencing for {}: {why}", self.node),
             }
         }
         methods.as_mut().await;
@@ -79,10 +79,12 @@ impl LeaseExpiry<'_> {
             .ok_or("the ZooKeeper session has ended")?;
         let port = u16::try_from(self.node.zkfc_port).ok();
         if !self.is_host_silent && self.peer.has_dead_controller(port).await {
-            return Err("its host is up, and its controller is not running".to_owned());
+            return Err("the NameNode's host is up, but its controller is not running".to_owned());
         }
         if !store.rely(self.node, self.delay).await.map_err(|error| error.to_string())? {
-            return Err("its controller has no current lease record in ZooKeeper".to_owned());
+            return Err(
+                "the NameNode's controller has no current lease record in ZooKeeper".to_owned()
+            );
         }
         let promise = raise_epoch(self.namenodes, &journal, self.session).await?;
         info!(

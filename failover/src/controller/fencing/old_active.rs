@@ -41,7 +41,8 @@ impl OldActive {
                 // configuration.
                 if let Some(name) = names.into_iter().find(|name| !is_plain_host(name)) {
                     return Err(format!(
-                        "{name:?} is not a valid name; find out what wrote the breadcrumb"
+                        "{name:?} is not a valid name; find out which ZooKeeper client wrote the \
+                         breadcrumb"
                     ));
                 }
                 let namenode = settings.target_elsewhere(node).map_err(|why| why.to_string())?;
@@ -63,7 +64,7 @@ impl OldActive {
         let is_ours = (&ours.cluster_id, ours.namespce_id) == (&its.cluster_id, its.namespce_id);
         (!is_ours).then(|| {
             format!(
-                "the NameNode at {there} belongs to another namespace, with cluster ID {}",
+                "the NameNode at {there} belongs to a different namespace (cluster ID {})",
                 its.cluster_id
             )
         })

@@ -31,13 +31,13 @@ pub(super) type PeerActivities<'a> = [(&'a NameNodeId, Activity)];
 /// A condition that keeps this controller from taking over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 enum Delay {
-    #[display("a pause of automatic failover")]
+    #[display("a pause in automatic failover")]
     Pause,
     #[display("a lost connection to ZooKeeper")]
     ZooKeeper,
-    #[display("the wait for this NameNode to become healthy")]
+    #[display("waiting for this NameNode to become healthy")]
     LocalNameNode,
-    #[display("the wait for a quorum of JournalNodes")]
+    #[display("waiting for a quorum of JournalNodes")]
     JournalQuorum,
 }
 
@@ -271,7 +271,7 @@ fn cause(last: &LastActive<'_>) -> Option<String> {
         Observation::Inactive => "left the active state",
         Observation::Down => "stopped responding",
         Observation::Refused => "refused connections",
-        Observation::Silent => "did not answer",
+        Observation::Silent => "did not respond",
         Observation::Active | Observation::Inconclusive => return None,
     };
     Some(format!("{} {symptom}", last.id.namenode))

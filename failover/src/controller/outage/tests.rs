@@ -3,7 +3,7 @@ use super::*;
 use crate::controller::recorder::{Recorder, Timeline};
 use crate::engine::{LeaveReason, Time};
 
-const QUORUM_WAIT: &str = "the wait for a quorum of JournalNodes";
+const QUORUM_WAIT: &str = "waiting for a quorum of JournalNodes";
 
 fn node(namenode: &str) -> ActiveNode {
     let id = NameNodeId::new("ns", namenode);
@@ -122,7 +122,7 @@ fn assert_lower_bound(timeline: &Timeline, seconds: u64) {
 
 #[test]
 fn the_time_before_the_lock_is_free_counts() {
-    for (symptom, why) in [(Silent, "nn2 did not answer"), (Refused, "nn2 refused connections")] {
+    for (symptom, why) in [(Silent, "nn2 did not respond"), (Refused, "nn2 refused connections")] {
         let mut nn1 = Harness::after_failure_of_nn2(symptom);
         nn1.at(110).decide(Reason::LockFree);
         let timeline = nn1.take_lock(breadcrumb("nn2", 4)).promote();
@@ -140,7 +140,7 @@ fn failed_attempts_count_while_the_breadcrumb_is_unchanged() {
     nn1.at(130).decide(Reason::LockElsewhere);
     nn1.at(400).take_lock(breadcrumb("nn2", 4)).at(410).fail_fencing();
     let timeline = nn1.at(433).take_lock(breadcrumb("nn2", 4)).promote();
-    assert_outage(&timeline, 334, "nn2 did not answer (delayed by 2 failed attempts)");
+    assert_outage(&timeline, 334, "nn2 did not respond (delayed by 2 failed attempts)");
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn a_failed_promotion_does_not_hide_the_old_active() {
     nn1.at(110).take_lock(breadcrumb("nn2", 4)).decide(Reason::Activating);
     nn1.at(170).fail(Reason::ActivationFailed("no quorum".to_owned()));
     let timeline = nn1.at(200).take_lock(breadcrumb("nn1", 5)).promote();
-    assert_outage(&timeline, 101, "nn2 did not answer (delayed by 1 failed attempt)");
+    assert_outage(&timeline, 101, "nn2 did not respond (delayed by 1 failed attempt)");
     assert_eq!(timeline.record.from, Some(node("nn2").id));
 }
 
@@ -171,7 +171,7 @@ fn the_restart_of_the_only_running_namenode_counts() {
     nn1.decide(Reason::Leaving { why, fence: true });
     nn1.at(533).decide(Reason::HealthChanged { from: Health::NotResponding, to: Health::Healthy });
     let timeline = nn1.see("nn1", Inactive).take_lock(breadcrumb("nn1", 0)).promote();
-    let why = "nn1 stopped responding (delayed by the wait for this NameNode to become healthy)";
+    let why = "nn1 stopped responding (delayed by waiting for this NameNode to become healthy)";
     assert_outage(&timeline, 34, why);
 }
 
@@ -251,7 +251,7 @@ fn a_planned_failover_keeps_its_reason() {
     let mut nn1 = Harness::new(&["nn2"]);
     nn1.at(99).see("nn2", Active).decide(Reason::FailoverAsked { caller: "ann".to_owned() });
     let timeline = nn1.at(100).see("nn2", Inactive).take_lock(None).promote();
-    assert_outage(&timeline, 2, "ann requests a graceful failover to this node");
+    assert_outage(&timeline, 2, "ann requested a graceful failover to this node");
 }
 
 #[test]

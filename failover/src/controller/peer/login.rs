@@ -66,7 +66,7 @@ impl PeerLogin {
             let began = Instant::now();
             let mut login = log_in(conf, peer).await;
             let is_open = login.is_open();
-            debug!(peer = %peer.id, is_open, "logged in ahead of a failover");
+            debug!(peer = %peer.id, is_open, "attempted an SSH login in case of a failover");
             // If the login has failed, the fencing test reports the reason, and a failover tries
             // again.
             let has_failed = !is_open || {
@@ -90,7 +90,7 @@ impl PeerLogin {
         }
         info!(
             peer = %peer.id,
-            "the NameNode does not respond: logging in to its host, in case it must be fenced"
+            "the NameNode is not responding; logging in to its host in case it has to be fenced"
         );
         let (conf, peer) = (conf.clone(), peer.clone());
         // As with an open login, the remote shell does not run a kill command that arrives late.

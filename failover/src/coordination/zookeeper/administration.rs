@@ -111,7 +111,7 @@ impl Administration {
             );
             return Ok(());
         }
-        info!("{path} has ACL {shown}; replacing it with ha.zookeeper.acl");
+        info!("{path} has ACL {shown}; replacing it with the ACL from ha.zookeeper.acl");
         self.client().set_acl(path, wanted, Some(stat.aversion)).await
     }
 
@@ -169,8 +169,8 @@ fn without_root(path: &str, root: &str) -> LockError {
     match root {
         "" => at(path, "create", LockError::NoNode),
         root => LockError::Other(format!(
-            "cannot create {root}{path}: {root}, the chroot path in ha.zookeeper.quorum, does not \
-             exist. Create it in zkCli.sh, or correct the key"
+            "cannot create {root}{path}: the chroot path {root} in ha.zookeeper.quorum does not \
+             exist. Create it with zkCli.sh, or correct the setting"
         )),
     }
 }
@@ -196,7 +196,7 @@ mod tests {
     fn a_missing_chroot_is_named_in_the_error() {
         let message = without_root("/hadoop-ha", "/prod").to_string();
         assert!(
-            message.starts_with("cannot create /prod/hadoop-ha: /prod, the chroot"),
+            message.starts_with("cannot create /prod/hadoop-ha: the chroot path /prod in"),
             "{message}"
         );
     }

@@ -166,7 +166,8 @@ impl ZooKeeperLedger {
         };
         if breadcrumb.mzxid != confirmation.breadcrumb_mzxid {
             warn!(
-                "{} confirmed the fencing for an older breadcrumb; ignoring that confirmation",
+                "ignoring the fencing confirmation from {}, because it refers to an older \
+                 breadcrumb",
                 confirmation.by
             );
             return Ok(None);

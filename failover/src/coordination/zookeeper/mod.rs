@@ -72,7 +72,8 @@ impl Ensemble {
             return Err(StartFailure::File {
                 key: "hadoop.zk.ssl.enabled",
                 path: files.keystore.clone(),
-                reason: "this zkfc-rs was built without TLS; build it with --features tls"
+                reason: "this zkfc-rs binary was built without TLS support; rebuild it with \
+                         --features tls"
                     .to_owned(),
             });
         }
@@ -106,12 +107,12 @@ impl Ensemble {
         let client = Client::open(self.clone(), events).await?;
         let (id, asked, negotiated) = (client.id(), self.session_timeout, client.timeout());
         if asked == negotiated {
-            debug!("session {id} with ZooKeeper: timeout {asked:?}");
+            debug!("ZooKeeper session {id} has a timeout of {asked:?}");
         } else {
             warn!(
-                "session {id} with ZooKeeper: its timeout is {negotiated:?}, not the {asked:?} of \
-                 ha.zookeeper.session-timeout.ms, because of the servers' tickTime and \
-                 min/maxSessionTimeout; this changes how long a failover takes"
+                "ZooKeeper session {id} has a timeout of {negotiated:?} instead of the {asked:?} \
+                 set in ha.zookeeper.session-timeout.ms, because of the servers' tickTime and \
+                 min/maxSessionTimeout settings. This affects how long a failover takes"
             );
         }
         Ok(client)
@@ -120,7 +121,7 @@ impl Ensemble {
     /// Wraps a TCP connection to a server in TLS, if TLS is configured.
     #[cfg_attr(
         not(feature = "tls"),
-        expect(unused_variables, reason = "only TLS knows servers by their names")
+        expect(unused_variables, reason = "only TLS needs the host name")
     )]
     async fn open_transport(
         &self,

@@ -62,7 +62,7 @@ impl Tls {
             Some(_) => error,
             None => io::Error::new(
                 error.kind(),
-                format!("no TLS: {error}; check that this is the server's TLS port"),
+                format!("TLS connection failed: {error}; check that this is the server's TLS port"),
             ),
         })?;
         check_name(&stream, &name, address).await?;
@@ -102,13 +102,13 @@ pub(super) fn explain(error: io::Error) -> io::Error {
     let text = certificate(cause, TRUSTSTORE).unwrap_or_else(|| {
         let remedy = match cause {
             Error::AlertReceived(_) => {
-                "check that the server trusts the certificate of hadoop.zk.ssl.keystore.location"
+                "check that the server trusts the certificate in hadoop.zk.ssl.keystore.location"
             }
             _ => "check that this is the server's TLS port",
         };
         format!("{cause}; {remedy}")
     });
-    io::Error::new(error.kind(), format!("no TLS: {text}"))
+    io::Error::new(error.kind(), format!("TLS connection failed: {text}"))
 }
 
 fn cause(error: &io::Error) -> Option<&Error> {

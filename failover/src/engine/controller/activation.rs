@@ -109,7 +109,7 @@ impl Controller {
                 self.breadcrumb_written(activation, expected, result);
             }
             (Stage::Promoting(_), answer) => self.promoted(&activation, transition_result(answer)),
-            (_, other) => self.fail(format!("unexpected type of response to a call: {other:?}")),
+            (_, other) => self.fail(format!("received an unexpected type of response: {other:?}")),
         }
     }
 
@@ -202,7 +202,7 @@ impl Controller {
         if self.elector.open_no() != Some(activation.session) {
             Some("this session does not hold the lock")
         } else if !activation.cleared {
-            Some("the old active is not fenced")
+            Some("the old active NameNode has not been fenced")
         } else if !activation.written {
             Some("the breadcrumb does not name this node")
         } else {

@@ -46,7 +46,7 @@ impl Controller {
     ) {
         let Some(node) = other.cloned() else { return self.no_node_to_fence(activation) };
         let again_in = self.fencing.mismatched();
-        let why = format!("{node} says that it is active");
+        let why = format!("{node} reports that it is active");
         self.out.explain(Reason::OtherActive { node, again_in });
         self.give_up(why, again_in);
     }

@@ -109,12 +109,17 @@ impl Controller {
     /// checked before anything is written.
     pub(super) fn evidence_rejection(&self, evidence: &Evidence) -> Option<String> {
         let Some(policy) = self.settings.evidence else {
-            return Some("evidence cannot replace fencing: the policy is off".to_owned());
+            return Some(
+                "cannot rely on evidence, because fencing by evidence is disabled".to_owned(),
+            );
         };
         let Evidence { silent_for, written_epoch, promised_epoch } = evidence;
         if *silent_for < policy.silent_for {
             let (silent, needed) = (silent_for.as_secs(), policy.silent_for.as_secs());
-            return Some(format!("its host has been silent for {silent} s of {needed} s"));
+            return Some(format!(
+                "the NameNode's host has been unreachable for only {silent} s of the required \
+                 {needed} s"
+            ));
         }
         (promised_epoch <= written_epoch).then(|| {
             format!(

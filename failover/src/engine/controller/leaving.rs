@@ -78,7 +78,7 @@ impl Controller {
                     self.work.task = Some(Task::DeleteBreadcrumb(call, after));
                     return;
                 }
-                "its data differs from the data of this node".to_owned()
+                "the breadcrumb does not match this node".to_owned()
             }
             (Answer::Breadcrumb(Ok(None)), _) => "no breadcrumb was found".to_owned(),
             (Answer::Breadcrumb(Err(fault)), _) => fault.to_string(),

@@ -95,13 +95,15 @@ impl Controller {
 
     fn step_down_surveyed(&mut self, survey: Survey, after: AfterRelease) {
         let obstacle = match (survey.journal_quorum, after) {
-            (Err(why), _) => format!("it would abort during the transition to standby: {why}"),
+            (Err(why), _) => {
+                format!("the NameNode would abort during the transition to standby: {why}")
+            }
             _ if !survey.has_zookeeper && !mutant::is("step-down-without-zookeeper") => {
-                "ZooKeeper does not respond, so no other NameNode could take over".to_owned()
+                "ZooKeeper is not responding, so no other NameNode could take over".to_owned()
             }
             // The caller of `cedeActive` is the successor.
             (Ok(()), AfterRelease::Stop) if survey.standbys.is_empty() => {
-                "no other NameNode is standby and has a running controller".to_owned()
+                "there is no standby NameNode with a running controller".to_owned()
             }
             _ => return self.hand_over(after),
         };

@@ -46,7 +46,7 @@ impl Controller {
         } else if self.is_promoting() && !mutant::is("report-a-slow-transition-as-a-hang") {
             Some("the NameNode is becoming active")
         } else if since < self.namenode.responsive_from {
-            Some("it began while the NameNode was suspended or becoming active")
+            Some("the check began while the NameNode was suspended or becoming active")
         } else {
             None
         }

@@ -25,7 +25,9 @@ fn fences_again(sim: &mut Sim, wait: Duration) {
 #[test]
 fn fc_038_this_nodes_breadcrumb_needs_no_fencing_whatever_its_bytes() {
     let other_port = ActiveNode { zkfc_port: 18019, ..node("nn1") };
-    for (own, text) in [(node("nn1"), "names this node:"), (other_port, "with different data")] {
+    for (own, text) in
+        [(node("nn1"), "names this node, so"), (other_port, "rewriting the breadcrumb")]
+    {
         let mut sim = Sim::joining();
         sim.created(Ok(()));
         sim.crumb(Ok(Some(crumb(&own, 3)))).does(["write crumb 3"]).logs(text);
@@ -38,10 +40,13 @@ fn a_node_with_the_same_id_on_another_host_is_checked() {
     let looking = || {
         let mut sim = Sim::joining();
         sim.created(Ok(()));
-        sim.crumb(Ok(Some(crumb(&moved, 3)))).does(["fence ns1/nn1"]).logs("is this host");
+        sim.crumb(Ok(Some(crumb(&moved, 3)))).does(["fence ns1/nn1"]).logs("refers to this host");
         sim
     };
-    looking().fenced(FenceOutcome::Ourselves).does(["write crumb 3"]).logs("with different data");
+    looking()
+        .fenced(FenceOutcome::Ourselves)
+        .does(["write crumb 3"])
+        .logs("rewriting the breadcrumb");
     let mut elsewhere = looking();
     elsewhere.fenced(FenceOutcome::Mismatched("another host".to_owned()));
     elsewhere.does(["close 0", "Rejoin in 1000 ms"]).logs("confirm-fenced");
@@ -50,15 +55,15 @@ fn a_node_with_the_same_id_on_another_host_is_checked() {
         node: moved.id.clone(),
         caller: "ann".to_owned(),
     });
-    elsewhere.logs("counts as fenced");
+    elsewhere.logs("is considered fenced");
 }
 
 #[test]
 fn fc_039_a_foreign_breadcrumb_is_fenced_and_replaced_by_its_version() {
     let mut sim = Sim::fencing();
-    sim.logs("the breadcrumb names ns1/nn2 at nn2.example.com:8020: fencing it before");
+    sim.logs("the breadcrumb names ns1/nn2 at nn2.example.com:8020; fencing that NameNode");
     sim.fenced(FenceOutcome::Fenced { by: "sshfence".to_owned() }).does(["write crumb 4"]);
-    sim.logs("fenced ns1/nn2 at nn2.example.com:8020 by sshfence");
+    sim.logs("fenced ns1/nn2 at nn2.example.com:8020 using sshfence");
     sim.wrote(Ok(())).does(["to active"]);
 }
 
@@ -66,7 +71,9 @@ fn fc_039_a_foreign_breadcrumb_is_fenced_and_replaced_by_its_version() {
 fn an_old_active_that_is_standby_or_observer_needs_no_force() {
     for state in [ServiceState::Standby, ServiceState::Observer] {
         let mut sim = Sim::fencing();
-        sim.fenced(FenceOutcome::Harmless(state)).does(["write crumb 4"]).logs("no need to fence");
+        sim.fenced(FenceOutcome::Harmless(state))
+            .does(["write crumb 4"])
+            .logs("does not need to be fenced");
     }
 }
 
@@ -179,7 +186,7 @@ fn events_during_an_activation_are_deferred_in_order() {
     sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks"]);
     sim.transitioned(Ok(()))
         .does(["stat", "to standby"])
-        .logs("asks this node to leave the election");
+        .logs("asked this node to leave the election");
     sim.transitioned(Ok(())).does(["read crumb"]);
     sim.crumb(Ok(Some(crumb(&node("nn1"), 0)))).does(["delete crumb 0"]);
     sim.deleted(Ok(()));

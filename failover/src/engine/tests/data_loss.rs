@@ -58,7 +58,7 @@ fn without_a_breadcrumb_the_lock_is_left_to_an_active_namenode() {
     sim.fires(Timer::Rejoin, SECOND);
     sim.opened(false);
     sim.created(Ok(()));
-    sim.crumb(Ok(None)).does(["write crumb"]).logs("no previous active to fence");
+    sim.crumb(Ok(None)).does(["write crumb"]).logs("no NameNode needs to be fenced");
 }
 
 #[test]

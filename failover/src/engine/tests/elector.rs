@@ -36,8 +36,8 @@ fn fc_034_second_join_is_a_no_op() {
 #[test]
 fn fc_023_activation_steps_run_in_order() {
     let mut sim = Sim::joining();
-    sim.created(Ok(())).does(["read crumb"]).logs("took the lock");
-    sim.crumb(Ok(None)).does(["write crumb"]).logs("no previous active to fence");
+    sim.created(Ok(())).does(["read crumb"]).logs("acquired the lock");
+    sim.crumb(Ok(None)).does(["write crumb"]).logs("no NameNode needs to be fenced");
     sim.wrote(Ok(())).does(["to active"]).is(ElectorState::Init);
     sim.transitioned(Ok(())).does(["stat"]).logs("is active").is(ElectorState::Active);
     sim.owner(Ok(Some(US))).does([]).is(ElectorState::Active);
@@ -48,7 +48,7 @@ fn fc_024_an_existing_lock_makes_standby() {
     let mut sim = Sim::joining();
     sim.created(Err(LockError::NodeExists)).does(["to standby", "stat"]);
     sim.logs("another node holds the lock").is(ElectorState::Standby);
-    sim.transitioned(Ok(())).logs("the NameNode is standby");
+    sim.transitioned(Ok(())).logs("the NameNode is now standby");
     sim.owner(Ok(Some(OTHER))).does([]).is(ElectorState::Standby);
 }
 
@@ -73,7 +73,7 @@ fn fc_025_own_lock_is_recognized_after_a_lost_response() {
     let mut sim = Sim::joining();
     sim.created(loses());
     sim.created(Err(LockError::NodeExists)).does(["stat"]).is(ElectorState::Init);
-    sim.owner(Ok(Some(US))).does(["read crumb"]).logs("the lock is ours");
+    sim.owner(Ok(Some(US))).does(["read crumb"]).logs("this node holds the lock");
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn fc_019_zookeeper_outage_is_retried_with_backoff() {
     sim.session(SessionEvent::Expired);
     for (seconds, session) in [(1, 2), (2, 3), (4, 4), (8, 5), (16, 6), (30, 7), (30, 8)] {
         sim.not_opened().does([&format!("Reopen in {seconds}000 ms")]);
-        sim.logs("not in the election, retrying");
+        sim.logs("staying out of the election and retrying");
         sim.fires(Timer::Reopen, Duration::from_secs(seconds)).does([&format!("open {session}")]);
     }
     sim.opened(false).does(["create"]);
@@ -205,7 +205,7 @@ fn fc_022_events_of_an_old_session_are_dropped() {
     sim.session(SessionEvent::Expired);
     sim.created(Ok(())).does([]).logs("ignored a late response");
     sim.on(Event::Session(SessionSeq::FIRST, SessionEvent::LockDeleted)).does([]);
-    sim.logs("old session");
+    sim.logs("an earlier ZooKeeper session");
     let contact = sim.now;
     sim.on(Event::SessionOpened {
         session: SessionSeq::FIRST,
@@ -221,7 +221,7 @@ fn fc_022_events_of_an_old_session_are_dropped() {
 fn fc_037_quit_frees_the_lock_and_keeps_the_breadcrumb() {
     let mut sim = Sim::active();
     sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks", "close 0"]);
-    sim.logs("the next active fences this node").is(ElectorState::Init);
+    sim.logs("the next active node will fence this node").is(ElectorState::Init);
 }
 
 #[test]
@@ -267,7 +267,7 @@ fn looking() -> [Sim; 3] {
 #[test]
 fn fc_032_the_winner_of_the_race_activates_from_every_state() {
     for (mut sim, state) in racing() {
-        sim.is(state).created(Ok(())).does(["read crumb"]).logs("took the lock").is(state);
+        sim.is(state).created(Ok(())).does(["read crumb"]).logs("acquired the lock").is(state);
     }
 }
 

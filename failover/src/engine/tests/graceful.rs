@@ -44,7 +44,7 @@ fn waiting() -> Sim {
 #[test]
 fn fc_076_fc_077_fc_080_standbys_cede_first_the_active_last_and_all_rejoin() {
     let mut sim = waiting();
-    sim.transitioned(Ok(())).logs("graceful failover done").is(ElectorState::Active);
+    sim.transitioned(Ok(())).logs("graceful failover completed").is(ElectorState::Active);
     sim.does(["cede ns1/nn3 -1", "cede ns1/nn2 -1", "reply", "stat"]);
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
     sim.ceded("nn3", Ok(())).does([]);
@@ -63,7 +63,10 @@ fn fc_073_an_active_node_answers_at_once() {
 fn fc_074_an_unhealthy_node_or_an_observer_is_refused() {
     let mut sim = Sim::init();
     sim.on(failover_request(1));
-    refused(&sim, "ServiceFailedException: ns1/nn1 is not healthy: it is INITIALIZING");
+    refused(
+        &sim,
+        "ServiceFailedException: ns1/nn1 is not healthy: its health state is INITIALIZING",
+    );
     let mut sim = Sim::standby();
     sim.on(Event::Reported(ServiceState::Observer));
     sim.on(failover_request(1));
@@ -118,8 +121,11 @@ fn fc_075_without_an_active_there_is_nothing_to_fail_over_from() {
     let cases = [
         (Ok(None), "ServiceFailedException: no other node is active"),
         (Err(LockError::ConnectionLoss), "IOException: cannot read the lock"),
-        (Ok(Some(Bytes::from_static(b"\xff"))), "RuntimeException: the lock in ZooKeeper names"),
-        (Ok(Some(data("nn9"))), "RuntimeException: the lock in ZooKeeper names"),
+        (
+            Ok(Some(Bytes::from_static(b"\xff"))),
+            "RuntimeException: the lock in ZooKeeper does not name",
+        ),
+        (Ok(Some(data("nn9"))), "RuntimeException: the lock in ZooKeeper does not name"),
     ];
     for (lock, text) in cases {
         let mut sim = Sim::standby();
@@ -138,7 +144,8 @@ fn fc_078_the_actives_controller_must_cede() {
     sim.ceded("nn2", Err(down())).does(["cede ns1/nn3 -1", "cede ns1/nn2 -1", "reply"]);
     refused(
         &sim,
-        "ConnectException: the controller of the active ns1/nn2 did not leave the election: refused",
+        "ConnectException: the controller of active NameNode ns1/nn2 did not leave the \
+         election: refused",
     );
     sim.is(ElectorState::Standby);
 }
@@ -169,7 +176,10 @@ fn bad_health_or_a_timeout_ends_a_graceful_failover() {
     sim.on(failover_request(1));
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.on(Event::Health(Health::Unhealthy));
-    refused(&sim, "ServiceFailedException: ns1/nn1 is not healthy: it is SERVICE_UNHEALTHY");
+    refused(
+        &sim,
+        "ServiceFailedException: ns1/nn1 is not healthy: its health state is SERVICE_UNHEALTHY",
+    );
     let mut sim = Sim::standby();
     sim.on(failover_request(1));
     sim.lock_data(Ok(Some(data("nn2"))));

@@ -16,7 +16,7 @@ fn no_breadcrumb_without_a_lease() {
     let mut sim = Sim::fencing();
     sim.is_cut_off(seconds(9));
     sim.fenced(FenceOutcome::Fenced { by: "x".to_owned() }).does(["stat"]);
-    sim.logs("ZooKeeper has not confirmed the session for too long").is(ElectorState::Neutral);
+    sim.logs("ZooKeeper has not confirmed the session recently enough").is(ElectorState::Neutral);
     sim.contact();
     sim.owner(Ok(Some(US))).does(["read crumb"]);
 }
@@ -60,7 +60,7 @@ fn session_loss_during_promotion_undoes_the_promotion() {
 fn session_loss_during_fencing_aborts_the_fencing() {
     let mut sim = Sim::fencing();
     sim.session(SessionEvent::Expired).does(["close 0", "abort fence", "open 1"]);
-    sim.logs("gave up fencing ns1/nn2");
+    sim.logs("stopped fencing ns1/nn2");
     sim.fenced(FenceOutcome::Fenced { by: "x".to_owned() }).does([]).logs("late response");
 }
 
@@ -102,7 +102,7 @@ fn an_operator_can_confirm_a_failed_or_a_running_fencing() {
     sim.on(confirm("nn2"))
         .does(["abort fence", "write crumb 4", "reply"])
         .logs("root has confirmed");
-    assert!(!sim.logged.iter().any(|line| line.contains("gave up")), "{:?}", sim.logged);
+    assert!(!sim.logged.iter().any(|line| line.contains("stopped fencing")), "{:?}", sim.logged);
 
     let mut sim = Sim::fencing();
     sim.fenced(FenceOutcome::Failed("x".to_owned()));
@@ -149,11 +149,11 @@ fn evidence_counts_only_with_the_policy_a_higher_epoch_and_long_silence() {
         sim
     };
     let given_up = ["close 0", "Rejoin in 1000 ms"];
-    on(None, 6, 99).does(given_up).logs("the policy is off");
+    on(None, 6, 99).does(given_up).logs("fencing by evidence is disabled");
     on(Some(30), 5, 99).does(given_up).logs("may still write with epoch 5");
-    on(Some(30), 6, 29).does(given_up).logs("has been silent for 29 s of 30 s");
+    on(Some(30), 6, 29).does(given_up).logs("unreachable for only 29 s of the required 30 s");
     on(Some(30), 6, 30).does(["write crumb 4"]).logs("may serve stale reads");
-    on(Some(30), 6, 30).logs("by evidence: its host has been silent for 30 s");
+    on(Some(30), 6, 30).logs("using evidence: the NameNode's host has been unreachable for 30 s");
 }
 
 #[test]

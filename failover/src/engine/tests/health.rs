@@ -14,7 +14,8 @@ fn fc_057_bad_health_quits_with_fencing() {
         for given in [Sim::standby, Sim::active, Sim::joining, Sim::neutral] {
             let mut sim = given();
             sim.on(Event::Health(health)).does(["dump stacks", "close 0"]).is(ElectorState::Init);
-            sim.logs(&format!("leaving the election: the NameNode is {health}; the next active"));
+            let why = format!("the NameNode's health state is {health}");
+            sim.logs(&format!("leaving the election: {why}; the next active"));
             let state = sim.controller.status().service_state;
             assert_eq!(state, ServiceState::Initializing);
         }
@@ -41,7 +42,9 @@ fn bad_health_ends_the_wait_for_the_next_attempt() {
 #[test]
 fn a_node_joins_only_when_its_state_is_known() {
     let mut sim = Sim::init();
-    sim.on(Event::Health(Health::Healthy)).does([]).logs("not joining until the NameNode reports");
+    sim.on(Event::Health(Health::Healthy))
+        .does([])
+        .logs("not joining the election until the NameNode reports");
     sim.on(report(ServiceState::Standby)).does(["create"]);
 }
 
@@ -49,7 +52,7 @@ fn a_node_joins_only_when_its_state_is_known() {
 fn an_observer_never_joins() {
     let mut sim = Sim::init();
     sim.on(report(ServiceState::Observer)).does(["close 0"]);
-    sim.on(Event::Health(Health::Healthy)).does([]).logs("an observer does not join");
+    sim.on(Event::Health(Health::Healthy)).does([]).logs("because the NameNode is an observer");
     sim.on(report(ServiceState::Observer)).does([]);
     assert!(sim.logged.is_empty(), "{:?}", sim.logged);
 }
@@ -87,12 +90,12 @@ fn fc_061_an_observer_that_becomes_standby_joins_again() {
 #[test]
 fn fc_062_two_mismatches_quit_and_join_again() {
     let mut sim = Sim::active();
-    sim.on(report(ServiceState::Standby)).does([]).logs("is standby, expected active");
+    sim.on(report(ServiceState::Standby)).does([]).logs("is standby but should be active");
     sim.on(report(ServiceState::Standby))
         .does(["close 0"])
         .logs("another program has changed its state");
     sim.on(report(ServiceState::Standby)).does(["Recheck in 1000 ms"]);
-    sim.logs("not joining the election for another 1000 ms");
+    sim.logs("will not join the election for another 1000 ms");
     sim.fires(Timer::Recheck, Duration::from_secs(1)).does(["open 1"]);
 }
 
@@ -131,6 +134,6 @@ fn a_report_during_a_demotion_is_enough_to_join_after_it() {
     sim.on(Event::Health(Health::NotResponding));
     sim.on(report(ServiceState::Standby)).does([]);
     sim.on(Event::Health(Health::Healthy)).does([]);
-    sim.transitioned(Ok(())).does([]).logs("not joining until");
+    sim.transitioned(Ok(())).does([]).logs("not joining the election until");
     sim.on(report(ServiceState::Standby)).does(["open 1"]);
 }

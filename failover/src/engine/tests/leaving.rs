@@ -12,14 +12,14 @@ fn ceding() -> Sim {
     let mut sim = Sim::active();
     sim.on(cede(10_000))
         .does(["to standby"])
-        .logs("nn2 asks this node to leave the election for 10000 ms");
+        .logs("nn2 asked this node to leave the election for 10000 ms");
     sim
 }
 
 #[test]
 fn fc_035_fc_069_a_cede_deletes_the_breadcrumb_and_frees_the_lock() {
     let mut sim = ceding();
-    sim.transitioned(Ok(())).does(["read crumb"]).logs("no need to fence this node");
+    sim.transitioned(Ok(())).does(["read crumb"]).logs("this node does not need to be fenced");
     sim.crumb(Ok(Some(crumb(&node("nn1"), 3)))).does(["delete crumb 3"]);
     sim.deleted(Ok(())).does(["close 0", "Recheck in 10000 ms", "reply"]).is(ElectorState::Init);
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
@@ -32,7 +32,7 @@ fn fc_036_breadcrumb_of_another_node_is_never_deleted() {
     for other in [node("nn2"), renamed] {
         let mut sim = ceding();
         sim.transitioned(Ok(()));
-        sim.crumb(Ok(Some(crumb(&other, 3)))).logs("kept the breadcrumb");
+        sim.crumb(Ok(Some(crumb(&other, 3)))).logs("did not delete the breadcrumb");
         sim.does(["close 0", "Recheck in 10000 ms", "reply"]);
     }
 }
@@ -47,10 +47,11 @@ fn cede_succeeds_and_keeps_the_breadcrumb_if_it_cannot_be_deleted() {
     let mut sim = ceding();
     sim.transitioned(Ok(()));
     sim.crumb(Ok(Some(crumb(&node("nn1"), 3))));
-    sim.deleted(Err(LockError::BadVersion)).logs("kept the breadcrumb");
+    sim.deleted(Err(LockError::BadVersion)).logs("did not delete the breadcrumb");
     let mut sim = ceding();
     sim.transitioned(Ok(()));
-    sim.session(SessionEvent::Expired).logs("kept the breadcrumb (the session has ended)");
+    sim.session(SessionEvent::Expired)
+        .logs("did not delete the breadcrumb (the session has ended)");
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
 }
 
@@ -58,7 +59,7 @@ fn cede_succeeds_and_keeps_the_breadcrumb_if_it_cannot_be_deleted() {
 fn fc_070_refused_transition_to_standby_keeps_the_breadcrumb_but_still_cedes() {
     let mut sim = ceding();
     sim.transitioned(Err("no")).does(["close 0", "Recheck in 10000 ms", "reply"]);
-    sim.logs("the next active fences this node");
+    sim.logs("the next active node will fence this node");
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
 }
 
@@ -84,7 +85,7 @@ fn fc_071_fc_072_the_last_cede_counts() {
 fn a_stop_of_the_active_hands_over_at_once() {
     let mut sim = Sim::active();
     sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms", "to standby"]);
-    sim.logs("stopping: handing over");
+    sim.logs("handing over to another node before stopping");
     sim.transitioned(Ok(())).does(["read crumb"]);
     sim.crumb(Ok(Some(crumb(&node("nn1"), 0)))).does(["delete crumb 0"]);
     sim.deleted(Ok(())).does(["close 0", "exit 0"]);
@@ -98,7 +99,7 @@ fn fc_055_a_stop_without_confirmation_keeps_the_breadcrumb() {
     let mut sim = Sim::active();
     sim.on(Event::Stop(Stop::HandOver));
     sim.fires(Timer::Stop, Duration::from_secs(4)).does(["close 0", "exit 0"]);
-    sim.logs("without having handed over");
+    sim.logs("without handing over");
 }
 
 #[test]

@@ -97,7 +97,7 @@ fn the_active_namenode_does_not_cede_without_a_journal_quorum() {
     let mut sim = Sim::active().with_surveys();
     let cede = Event::CedeActive { request: RequestId(1), period_ms: 9, caller: String::new() };
     sim.on(cede.clone()).surveyed(survey(false, true, Some(true))).does(["reply"]);
-    sim.is(ElectorState::Active).logs("the NameNode stays active");
+    sim.is(ElectorState::Active).logs("keeping the NameNode active");
     assert!(sim.replies[0].1.as_ref().unwrap_err().contains("2 of 3 are down"));
     sim.on(cede).surveyed(survey(true, true, None)).does(["to standby"]);
 }

@@ -23,7 +23,7 @@ impl Check {
 
     pub(super) async fn keys(&mut self, files: &[PathBuf]) {
         if files.is_empty() {
-            let remedy = "set dfs.ha.fencing.ssh.private-key-files to a key without passphrase";
+            let remedy = "set dfs.ha.fencing.ssh.private-key-files to a key without a passphrase";
             self.bad("keys", "no key file is configured", remedy);
         }
         for file in files {
@@ -48,14 +48,15 @@ impl Check {
     /// Reports a forced command. The check does not run it, because it might kill the NameNode.
     pub(super) fn forced_command(&mut self) {
         let found =
-            "the key has a command of its own (command=) in authorized_keys; it was not run";
-        let remedy = "make sure that it kills the NameNode and exits with 0, or remove command=";
+            "the key has a forced command (command=) in authorized_keys; the command was not run";
+        let remedy = "make sure that the forced command kills the NameNode and exits with status \
+                      0, or remove the command= option";
         self.doubtful("target", found, remedy);
     }
 
     pub(super) fn hangs(&mut self, limit: Duration) {
-        let found = format!("commands did not finish within {} ms", limit.as_millis());
-        self.bad("target", &found, "check the load and the login scripts of the target");
+        let found = format!("the remote commands did not finish within {} ms", limit.as_millis());
+        self.bad("target", &found, "check the load and the login scripts on the target");
     }
 
     /// Checks the tools, and the permission to kill the owner of the port.
@@ -83,7 +84,7 @@ impl Check {
             }
             other => {
                 let remedy = "install psmisc on the target";
-                let found = format!("{}; ss -ltnp or lsof is used instead", other.summary());
+                let found = format!("{}; ss -ltnp or lsof will be used instead", other.summary());
                 self.doubtful("fuser", &found, remedy);
                 owners(connection, port).await.map(|(owners, _)| owners)
             }
@@ -98,14 +99,19 @@ impl Check {
         listening: &Listening,
         seen: Option<BTreeSet<u32>>,
     ) {
-        let remedy = "log in as root or as the NameNode's own user: sshfence(USER)";
+        let remedy = "use sshfence(USER) to log in as root or as the user that runs the NameNode";
         match (seen, listening) {
             (Some(pids), _) => {
                 let list: Vec<String> = pids.iter().map(u32::to_string).collect();
                 let list = list.join(" ");
                 match connection.run(&format!("kill -0 {list}")).await {
                     CommandResult::Exited { status: 0, .. } => {
-                        self.good("permission", format!("{user} may kill {list} on port {port}"));
+                        self.good(
+                            "permission",
+                            format!(
+                                "{user} is allowed to kill the process on port {port} (PID {list})"
+                            ),
+                        );
                     }
                     other => {
                         let found = format!("kill -0 {list}: {}", other.summary());
@@ -114,13 +120,14 @@ impl Check {
                 }
             }
             (None, Listening::Yes(by)) => {
-                let found =
-                    format!("{by} shows port {port} in use, but {user} cannot see the process");
+                let found = format!(
+                    "{by} shows that port {port} is in use, but {user} cannot see the process"
+                );
                 self.bad("permission", &found, remedy);
             }
             (None, _) => {
-                let found = format!("no process seems to listen on port {port}");
-                let remedy = "check again while the NameNode runs";
+                let found = format!("no process appears to be listening on port {port}");
+                let remedy = "check again while the NameNode is running";
                 self.doubtful("permission", &found, remedy);
             }
         }

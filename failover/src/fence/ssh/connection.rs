@@ -63,7 +63,7 @@ impl Connection {
                 Ok(Self { shell: None, session: Arc::new(session), master })
             }
             Ok(Err(message)) => Err(message + &key_problems(options).await),
-            Err(_) => Err(format!("no login within {} ms", limit.as_millis())),
+            Err(_) => Err(format!("the login timed out after {} ms", limit.as_millis())),
         }
     }
 
@@ -123,7 +123,7 @@ async fn result_of<S>(
     match child.wait().await.map(|status| status.code()) {
         Ok(Some(NO_SUCH_COMMAND)) => CommandResult::NoSuchCommand,
         Ok(Some(status)) => CommandResult::Exited { status, stdout, stderr },
-        Ok(None) => CommandResult::Lost("terminated by a signal".to_owned()),
+        Ok(None) => CommandResult::Lost("the command was terminated by a signal".to_owned()),
         Err(error) => CommandResult::of_failure(&error),
     }
 }
@@ -176,10 +176,10 @@ impl CommandResult {
     fn of_failure(error: &openssh::Error) -> Self {
         match error {
             openssh::Error::Remote(_) => Self::NoSuchCommand,
-            openssh::Error::RemoteProcessTerminated => {
-                Self::Lost("terminated by a signal, or the connection broke".to_owned())
-            }
-            error => Self::Lost(format!("the connection broke: {error}")),
+            openssh::Error::RemoteProcessTerminated => Self::Lost(
+                "the command was terminated by a signal, or the connection was lost".to_owned(),
+            ),
+            error => Self::Lost(format!("the connection was lost: {error}")),
         }
     }
 
@@ -198,7 +198,7 @@ impl CommandResult {
                 Some(line) => format!("exit status {status} ({})", line.trim()),
                 None => format!("exit status {status}"),
             },
-            Self::NoSuchCommand => "not there (exit status 127)".to_owned(),
+            Self::NoSuchCommand => "command not found (exit status 127)".to_owned(),
             Self::Lost(why) => why.clone(),
         }
     }
@@ -260,7 +260,7 @@ impl WaitingShell {
         let lines = format!("{guard}{{ {script}\n}} </dev/null\nexit\n");
         let sent = stdin.write_all(lines.as_bytes()).await;
         if let Err(error) = sent {
-            return CommandResult::Lost(format!("the connection broke: {error}"));
+            return CommandResult::Lost(format!("the connection was lost: {error}"));
         }
         let mut output = stdout.take(MAX_OUTPUT_BYTES);
         let (mut message, mut errors) = (Vec::new(), Vec::new());
@@ -279,7 +279,7 @@ impl WaitingShell {
             read = whole.as_mut() => read,
         };
         match read {
-            Err(error) => CommandResult::Lost(format!("the connection broke: {error}")),
+            Err(error) => CommandResult::Lost(format!("the connection was lost: {error}")),
             Ok(()) => CommandResult::Exited {
                 status: 0,
                 stdout: String::from_utf8_lossy(&message).into_owned(),

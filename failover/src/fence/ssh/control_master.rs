@@ -121,7 +121,9 @@ impl ControlMaster {
             match ended {
                 Ok(None) => sleep(POLL_INTERVAL).await,
                 Ok(Some(status)) if status.code() == Some(NO_SUCH_COMMAND) => {
-                    return Err("cannot start ssh: install openssh-client".to_owned());
+                    return Err(
+                        "cannot start ssh: command not found; install openssh-client".to_owned()
+                    );
                 }
                 Ok(Some(status)) => return Err(self.last_line(&format!("ssh exited: {status}"))),
                 Err(error) => return Err(format!("cannot wait for the ssh process: {error}")),
@@ -260,15 +262,16 @@ impl ControlDir {
         let made = Self(made.map_err(|error| {
             format!(
                 "{RUN_DIR}: cannot create a directory for ssh's control socket in {}: {error}; \
-                 create that directory and make it writable for this user, or choose another",
+                 create that directory and make it writable by this user, or choose a different \
+                 directory",
                 run_dir.display()
             )
         })?);
         let bytes = made.socket().as_os_str().len();
         if bytes > MAX_SOCKET_BYTES {
             return Err(format!(
-                "{RUN_DIR}: {} is too long for ssh's control socket; choose a directory whose \
-                 path has at most {} bytes",
+                "{RUN_DIR}: {} is too long for ssh's control socket; choose a directory whose path \
+                 is at most {} bytes long",
                 run_dir.display(),
                 MAX_SOCKET_BYTES + run_dir.as_os_str().len() - bytes
             ));

@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hadoop_common::internal::counted;
 use hadoop_common::mutant;
 use tokio::time::{Instant, sleep};
 
@@ -42,7 +43,8 @@ impl Kill<'_> {
         log_output(&fuser, &killed);
         match killed {
             CommandResult::Exited { status: 0, stdout, .. } => {
-                self.wait_until_port_is_free(&format!("fuser killed {}", stdout.trim()), seen).await
+                self.wait_until_port_is_free(&format!("fuser killed PID {}", stdout.trim()), seen)
+                    .await
             }
             CommandResult::Exited { status: 1, stderr, .. } if stderr.contains("BusyBox") => {
                 self.by_busybox(seen).await
@@ -52,7 +54,9 @@ impl Kill<'_> {
             CommandResult::Lost(why) if mutant::is("take-a-lost-connection-for-a-death") => {
                 Outcome::Fenced(why)
             }
-            other => Outcome::NotFenced(format!("fuser on port {port}: {}", other.summary())),
+            other => {
+                Outcome::NotFenced(format!("fuser failed for port {port}: {}", other.summary()))
+            }
         }
     }
 
@@ -115,12 +119,12 @@ impl Kill<'_> {
         let port = self.probe.port;
         match self.check_port(seen).await {
             Listening::No(by) => {
-                Outcome::Fenced(format!("no process listens on port {port} any more, says {by}"))
+                Outcome::Fenced(format!("{by} shows that no process is listening on port {port}"))
             }
             Listening::Yes(by) => Outcome::NotFenced(format!(
-                "{by} shows that port {port} is in use, but {} may not see or kill its owner. Use \
-                 sshfence(USER) to log in as root or as the NameNode's own user, or use \
-                 shell(SCRIPT) with a script that runs sudo on the target",
+                "{by} shows that port {port} is in use, but {} is not allowed to see or kill the \
+                 listening process. Use sshfence(USER) to log in as root or as the user that runs \
+                 the NameNode, or use shell(SCRIPT) with a script that runs sudo on the target",
                 self.user
             )),
             Listening::Unknown(why) => Outcome::NotFenced(no_proof(port, &why)),
@@ -132,7 +136,7 @@ impl Kill<'_> {
         match self.check_port(seen).await {
             Listening::No(by) => {
                 return Outcome::Fenced(format!(
-                    "nothing listens on port {port} according to {by}"
+                    "{by} shows that no process is listening on port {port}"
                 ));
             }
             Listening::Unknown(why) => return Outcome::NotFenced(no_proof(port, &why)),
@@ -140,9 +144,9 @@ impl Kill<'_> {
         }
         let Some((owners, by)) = owners(self.connection, port).await else {
             return Outcome::NotFenced(format!(
-                "port {port} is in use, but the target has no fuser, and {} cannot see the \
-                 process with ss or lsof; install psmisc there, and log in as root or the \
-                 NameNode's own user",
+                "port {port} is in use, but fuser is not installed on the target, and {} cannot \
+                 see the process with ss or lsof. Install psmisc on the target, and log in as root \
+                 or as the user that runs the NameNode",
                 self.user
             ));
         };
@@ -151,13 +155,15 @@ impl Kill<'_> {
         match self.connection.run(&format!("kill -KILL {pids}")).await {
             CommandResult::Exited { status: 0, .. } => {
                 self.wait_until_port_is_free(
-                    &format!("killed {pids}, which {by} showed on the port"),
+                    &format!(
+                        "killed PID {pids}, which was listening on the port according to {by}"
+                    ),
                     None,
                 )
                 .await
             }
             other => Outcome::NotFenced(format!(
-                "{by} shows that {pids} listens on port {port}, but kill failed: {}",
+                "{by} shows that PID {pids} is listening on port {port}, but kill failed: {}",
                 other.summary()
             )),
         }
@@ -169,15 +175,15 @@ impl Kill<'_> {
         loop {
             match self.check_port(seen.take()).await {
                 Listening::No(by) => {
-                    return Outcome::Fenced(format!("{done}; port {port} is free, says {by}"));
+                    return Outcome::Fenced(format!("{done}; {by} shows that port {port} is free"));
                 }
                 Listening::Unknown(why) => {
                     return Outcome::NotFenced(format!("{done}; {}", no_proof(port, &why)));
                 }
                 Listening::Yes(by) if started.elapsed() > EXIT_TIMEOUT => {
                     return Outcome::NotFenced(format!(
-                        "{done}, but {} s later {by} still shows port {port} in use; check \
-                         whether a supervisor restarts the process",
+                        "{done}, but {} s later {by} shows that port {port} is still in use; check \
+                         whether a supervisor is restarting the process",
                         EXIT_TIMEOUT.as_secs()
                     ));
                 }
@@ -195,8 +201,8 @@ fn log_output(command: &str, result: &CommandResult) {
             stderr.lines().partition(|line| is_hidden_file(line));
         rest.iter().for_each(|line| log.line(line, LogLevel::Warn));
         if !hidden.is_empty() {
-            let count = hidden.len();
-            let line = format!("open files of other processes that this user may not see: {count}");
+            let files = counted(hidden.len(), "open file");
+            let line = format!("skipped {files} of processes that this user cannot inspect");
             log.line(&line, LogLevel::Info);
         }
     }
@@ -225,8 +231,8 @@ pub(super) async fn owners(
 
 fn no_proof(port: u16, why: &str) -> String {
     format!(
-        "no tool on the target can show whether port {port} is free: install iproute2 (ss) there; \
-         tried: {why}"
+        "cannot determine whether port {port} is free, because no probe worked ({why}); install \
+         iproute2 (ss) on the target"
     )
 }
 

@@ -161,7 +161,7 @@ impl SshMethod<'_> {
 
     fn timeout_message(&self, target: &FenceTarget) -> String {
         format!(
-            "the commands on {} did not end within {} ms; check whether a program or a startup \
+            "the commands on {} did not finish within {} ms; check whether a program or a startup \
              file of the login shell hangs on that host",
             self.place(target),
             self.options.command_deadline.as_millis()
@@ -169,7 +169,7 @@ impl SshMethod<'_> {
     }
 
     fn user(&self) -> &str {
-        self.login.user.as_deref().unwrap_or("the user of this controller")
+        self.login.user.as_deref().unwrap_or("the controller's user")
     }
 
     /// Returns the remedy for a failed login, including the ssh command that reproduces the
@@ -184,11 +184,11 @@ impl SshMethod<'_> {
         } else if why.contains("Host key verification failed") {
             format!("check whether {host} has a new host key, and update known_hosts on this host")
         } else {
-            format!("check that {host} is up and that its sshd listens on port {port}")
+            format!("check that {host} is up and that its sshd is listening on port {port}")
         };
         format!(
-            "{what}. To test, run this on this host as this user: ssh -p {port} -i {key} \
-             {user}{host} true"
+            "{what}. To test the login, run the following command on this host as the same user: \
+             ssh -p {port} -i {key} {user}{host} true"
         )
     }
 

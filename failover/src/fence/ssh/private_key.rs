@@ -23,7 +23,7 @@ pub(super) async fn public_key(path: &Path) -> Result<String, String> {
     let mut keygen = Command::new("ssh-keygen");
     keygen.args(["-y", "-P", "", "-f"]).arg(path);
     keygen.stdin(Stdio::null()).kill_on_drop(true);
-    let invalid = |why: &str| format!("ssh cannot read it: {why}");
+    let invalid = |why: &str| format!("ssh cannot read the key: {why}");
     let output = timeout(READ_TIMEOUT, keygen.output())
         .await
         .map_err(|_| invalid("ssh-keygen timed out"))?
@@ -33,24 +33,27 @@ pub(super) async fn public_key(path: &Path) -> Result<String, String> {
     }
     let message = String::from_utf8_lossy(&output.stderr);
     if message.contains("passphrase") {
-        let why = "the key needs a passphrase; use a key without one, or run ssh-keygen -p -N ''";
+        let why = "the key needs a passphrase; use a key without one, or remove the passphrase \
+                   with ssh-keygen -p -N ''";
         return Err(why.to_owned());
     }
     Err(invalid(message.lines().last().unwrap_or("ssh-keygen failed").trim()))
 }
 
 fn check_file(path: &Path) -> Result<(), String> {
-    let remedy = "correct dfs.ha.fencing.ssh.private-key-files, or let this user read the file";
+    let remedy =
+        "correct dfs.ha.fencing.ssh.private-key-files, or make the file readable by this user";
     let metadata = File::open(path).and_then(|file| file.metadata());
     let metadata = metadata.map_err(|error| format!("{error}; {remedy}"))?;
     if !metadata.is_file() {
-        return Err(format!("it is not a file; {remedy}"));
+        return Err(format!("the path is not a regular file; {remedy}"));
     }
     // ssh checks the mode only if the current user owns the file.
     let mode = metadata.mode() & 0o777;
     if metadata.uid() == geteuid().as_raw() && mode & GROUP_AND_OTHER_BITS != 0 {
         return Err(format!(
-            "other users can access the key (mode {mode:o}), so ssh refuses it; run chmod 600"
+            "other users can access the key (mode {mode:o}), so ssh refuses to use it; run chmod \
+             600 on the key file"
         ));
     }
     Ok(())

@@ -200,7 +200,7 @@ impl Tool {
         let line = self.command(host, port);
         match timeout(CONNECT_TIMEOUT, connection.run(&line)).await {
             Ok(remote) => judge(&remote),
-            Err(_) => Connect::Unclear("no answer".to_owned()),
+            Err(_) => Connect::Unclear("no response".to_owned()),
         }
     }
 }

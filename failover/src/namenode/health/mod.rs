@@ -243,7 +243,10 @@ impl HealthMonitor {
                 Err(Fault {
                     target: self.namenode.address().to_string(),
                     kind: FaultKind::TimedOut,
-                    message: format!("no response for {silence} s, and a signal has stopped its process"),
+                    message: format!(
+                        "no response for {silence} s, and the NameNode process has been suspended \
+                         by a signal"
+                    ),
                 })
             }
         }

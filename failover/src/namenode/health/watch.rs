@@ -120,7 +120,9 @@ impl HealthWatch {
     }
 
     fn proven(&mut self, why: &str) -> WatchStep {
-        self.gone(format!("{why}, and its address refuses connections: the process is gone"))
+        self.gone(format!(
+            "{why}, and the NameNode's address refuses connections, so the process has exited"
+        ))
     }
 }
 
@@ -271,7 +273,7 @@ mod tests {
             assert_eq!((next.settled, next.then), (None, NextCheck::Probe(Duration::ZERO)));
             let next = watch.step(Observation::Probed(Probe::Refused));
             assert_eq!(health(&next), GONE);
-            assert!(next.settled.unwrap().why.contains("the process is gone"));
+            assert!(next.settled.unwrap().why.contains("the process has exited"));
         }
     }
 

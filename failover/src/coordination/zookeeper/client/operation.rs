@@ -52,7 +52,7 @@ pub(super) mod fault {
             -111 => "the znode has children",
             -114 => "ZooKeeper rejected the ACL: the `auth` scheme requires a login",
             -119 => "the server is read-only",
-            -125 => "a ZooKeeper quota is exceeded",
+            -125 => "a ZooKeeper quota has been exceeded",
             code => return LockError::Other(format!("ZooKeeper returned error code {code}")),
         };
         LockError::Other(text.to_owned())
@@ -171,7 +171,9 @@ pub(super) fn outcome(answer: &mut Fields) -> io::Result<Result<(), LockError>> 
                 error => return Ok(Err(fault::of_code(error))),
             },
             other => {
-                return Err(io::Error::other(format!("unexpected result of operation {other}")));
+                return Err(io::Error::other(format!(
+                    "the response contains a result for unexpected operation type {other}"
+                )));
             }
         }
     }

@@ -82,7 +82,9 @@ impl Fields {
         let Ok(length) = usize::try_from(self.int()?) else { return Ok(None) };
         if length > self.0.len() {
             let has = self.0.len();
-            return Err(io::Error::other(format!("field length {length} exceeds remainder {has}")));
+            return Err(io::Error::other(format!(
+                "field length {length} exceeds the remaining record length {has}"
+            )));
         }
         Ok(Some(self.0.split_to(length)))
     }

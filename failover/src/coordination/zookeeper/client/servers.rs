@@ -67,7 +67,10 @@ impl Servers {
         let bad = |what: &str, why: &str| LockError::Other(format!("{what:?} {why}"));
         let read = |server: &str| match HostPort::parse(server, ZOOKEEPER_PORT) {
             Ok(address) if !address.host.is_empty() && address.port > 0 => Ok(address),
-            _ => Err(bad(server, "is not a server of ZooKeeper: host or host:port")),
+            _ => Err(bad(
+                server,
+                "is not a valid ZooKeeper server address; expected host or host:port",
+            )),
         };
         let configured = list.split(',').map(read).collect::<Result<Vec<_>, _>>()?;
         let count = configured.len();

@@ -103,7 +103,7 @@ impl Session {
             ServerRefusal::Login(why) => Some(why.clone()),
             _ => None,
         };
-        let fault = format!("no session with ZooKeeper on {server}: {refusal}");
+        let fault = format!("cannot establish a session with ZooKeeper server {server}: {refusal}");
         if !self.logged_faults.contains(&fault) {
             match &self.ensemble.refusals {
                 Some(refusals) => refusals.add(format!("{server}: {refusal}")),
@@ -129,7 +129,7 @@ impl Session {
         let transport = transport.map_err(|_| {
             io::Error::new(
                 io::ErrorKind::TimedOut,
-                format!("no TLS handshake within {read_timeout:?}"),
+                format!("the TLS handshake timed out after {read_timeout:?}"),
             )
         })??;
         // Prepare the login before the session starts or resumes, because a KDC can be slow.
@@ -184,7 +184,7 @@ impl Session {
             return Err(ServerRefusal::Final(LockError::SessionExpired));
         }
         if answer.flag().unwrap_or(false) {
-            return Err(io::Error::other("the server is read-only: it has no quorum").into());
+            return Err(io::Error::other("the server is read-only because it has no quorum").into());
         }
         let timeout = Duration::from_millis(timeout_ms);
         connection.set_read_timeout(read_timeout(timeout));

@@ -92,7 +92,7 @@ impl Worker {
                     LockError::AuthFailed => SessionEvent::AuthFailed,
                     _ => SessionEvent::Expired,
                 };
-                warn!("session {id} with ZooKeeper has ended: {last}");
+                warn!("ZooKeeper session {id} has ended: {last}");
                 self.report(last);
             }
         }
@@ -233,10 +233,10 @@ impl Worker {
     async fn end(mut self, connection: Option<Connection>) {
         let id = self.session.id;
         match timeout(CLOSE_TIMEOUT, self.close(connection)).await {
-            Ok(()) => debug!("session {id} with ZooKeeper is closed"),
+            Ok(()) => debug!("closed ZooKeeper session {id}"),
             Err(_) => warn!(
                 "ZooKeeper did not confirm within {CLOSE_TIMEOUT:?} that session {id} is closed; \
-                 its lock may stay for another {:?}",
+                 the session's lock may remain for another {:?}",
                 self.session.timeout
             ),
         }

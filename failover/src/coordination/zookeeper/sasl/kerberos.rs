@@ -69,7 +69,9 @@ impl KerberosLogin {
         let Some(offer) = connection.log_in(&token).await? else { return Ok(false) };
         let offer = context.unwrap(&offer).map_err(failure)?;
         if offer.first().is_none_or(|layers| layers & NO_LAYER == 0) {
-            return Err(failure("the server requires a security layer"));
+            return Err(failure(
+                "the server requires a SASL security layer, which is not supported",
+            ));
         }
         let choice = context.wrap(&[NO_LAYER, 0, 0, 0], false).map_err(failure)?;
         connection.log_in(&choice).await?;

@@ -51,7 +51,7 @@ impl Sasl {
     /// Performs the steps of a login that do not need the server. This may contact the KDC.
     #[cfg_attr(
         not(feature = "kerberos"),
-        expect(unused_variables, reason = "only Kerberos knows servers by their hosts")
+        expect(unused_variables, reason = "only Kerberos needs the server's host")
     )]
     pub(super) async fn prepare(
         &self,
@@ -76,7 +76,10 @@ impl Login {
             Self::Kerberos(login) => login.run(connection).await?,
         };
         if !is_logged_in {
-            warn!("ZooKeeper continues without a login: its servers are not configured for SASL");
+            warn!(
+                "continuing without a SASL login, because the ZooKeeper server is not configured \
+                 for SASL"
+            );
         }
         Ok(())
     }
@@ -93,7 +96,7 @@ async fn by_password(
     let cnonce = format!("{:032x}", rand::random::<u128>());
     let response = credentials.respond(&challenge, URI, &cnonce);
     let response =
-        response.ok_or_else(|| failure("the server's challenge is not valid DIGEST-MD5"))?;
+        response.ok_or_else(|| failure("the server sent an invalid DIGEST-MD5 challenge"))?;
     let Some(proof) = connection.log_in(response.text.as_bytes()).await? else { return Ok(false) };
     match value(&String::from_utf8_lossy(&proof), "rspauth") {
         Some(proof) if proof == response.proof => Ok(true),
