@@ -45,7 +45,7 @@ pub enum LoggingError {
     #[error("cannot set levels for more than {MAX_LOGGERS} loggers")]
     TooMany,
     /// The subscriber was dropped because the process is exiting.
-    #[error("the level cannot be changed: {0}")]
+    #[error("cannot change the log level: {0}")]
     Reload(#[from] reload::Error),
 }
 

@@ -16,7 +16,7 @@ use crate::types::JournalId;
 /// Interval between checks of each journal while a disk is busy.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-const WAITING: &str = "a request queued behind others for this journal";
+const WAITING: &str = "a queued request for this journal";
 
 /// Watches the pending disk operations of a node's journals.
 #[derive(Debug)]
@@ -82,13 +82,14 @@ fn log(journal: &Journal, notice: Notice) {
     let directory = directory.display();
     match notice {
         Notice::Stuck { what, took, grave: false } => warn!(journal = %id,
-            "slow disk: {what} has taken {took:.1?} and is not done: {directory} on {disk}. A \
-            NameNode waits 20 s for a majority (dfs.qjournal.write-txns.timeout.ms)"),
+            "slow disk: {what} has not completed after {took:.1?} ({directory} on {disk}). By \
+             default, a NameNode waits 20 s for a majority of the JournalNodes \
+             (dfs.qjournal.write-txns.timeout.ms)"),
         Notice::Stuck { what, took, grave: true } => error!(journal = %id,
-            "slow disk: {what} has taken {took:.1?} and is not done: {directory} on {disk}. \
-            Writers are about to continue without this node; check the disk (dmesg, iostat)"),
+            "slow disk: {what} has not completed after {took:.1?} ({directory} on {disk}). The \
+             NameNode is about to exclude this JournalNode; check the disk (dmesg, iostat)"),
         Notice::Back { what, took } => info!(journal = %id,
-            "slow disk: {what} is done, after {took:.1?}: {directory} on {disk}"),
+            "slow disk: {what} finished after {took:.1?} ({directory} on {disk})"),
     }
 }
 

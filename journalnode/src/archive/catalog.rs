@@ -207,7 +207,10 @@ impl Catalog {
         }
         let range = |one: &RestorableRange| format!("{} to {}", one.image.txid, one.last);
         let ranges: Vec<_> = self.ranges().iter().map(range).collect();
-        bail!("transaction {txid} cannot be restored; the archive has {}", ranges.join(" and "))
+        bail!(
+            "transaction {txid} cannot be restored; the archive covers transactions {}",
+            ranges.join(" and ")
+        )
     }
 }
 

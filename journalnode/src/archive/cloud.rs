@@ -83,8 +83,8 @@ fn add_aws_files(variables: &mut Variables) -> Result<()> {
         let settings = of_profile(&read_text(&path), &profile);
         if let Some(key) = unsupported_key(&settings).filter(|_| uses_profile) {
             bail!(
-                "profile {profile} in {path} has {key}, which is not supported. Choose a profile with \
-                 access keys (AWS_PROFILE), or use the role of the machine or pod"
+                "profile {profile} in {path} uses {key}, which is not supported. Set AWS_PROFILE \
+                 to a profile with access keys, or use the IAM role of the instance or pod"
             );
         }
         for (key, value) in settings {

@@ -78,8 +78,7 @@ impl Cluster {
         let namenodes = namenodes.collect::<Result<Vec<_>>>()?;
         ensure!(
             !namenodes.is_empty(),
-            "the configuration has no NameNode; use --config DIR to select the Hadoop \
-             configuration"
+            "no NameNode is configured; specify the configuration directory with --config DIR"
         );
         Ok(Self {
             nameservice: nameservice.map(str::to_owned),
@@ -107,7 +106,7 @@ impl Cluster {
             let client = namenode.file_system();
             match client.is_active().await {
                 Ok(true) => Ok(client),
-                Ok(false) => Err(format!("{}: not active", namenode.name)),
+                Ok(false) => Err(format!("{} is not active", namenode.name)),
                 Err(error) => Err(format!("{}: {}", namenode.name, reason(&error))),
             }
         });
@@ -119,7 +118,7 @@ impl Cluster {
         let calls = self.namenodes.iter().map(async |namenode| {
             namenode.namespace().await.map_err(|error| format!("{}: {error}", namenode.name))
         });
-        first_success(calls, "no NameNode responds").await
+        first_success(calls, "no NameNode is responding").await
     }
 }
 
@@ -189,7 +188,7 @@ fn login(conf: &Configuration) -> Result<Option<Login>> {
     let login = of_namenode().map_or_else(Login::from_ticket_cache, Ok);
     let login = login.map_err(SecurityError::from);
     login.map(Some).context(
-        "no Kerberos login: run this command on a NameNode host as the NameNode's user, or run \
-         kinit as that user first",
+        "no Kerberos credentials are available; run this command on a NameNode host as the \
+         NameNode's user, or run kinit as that user first",
     )
 }

@@ -168,7 +168,7 @@ impl PieceWriter {
         let copied = async {
             let mut last = None;
             while let Some(op) = ops.next_op().await? {
-                ensure!(is_expected(&op), "transaction {} differs from the archived one", op.txid);
+                ensure!(is_expected(&op), "transaction {} differs from the archived copy", op.txid);
                 self.add(&op.bytes).await?;
                 last = Some(op);
             }

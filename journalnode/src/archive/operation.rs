@@ -58,11 +58,13 @@ impl fmt::Display for Change {
         match self {
             Self::Deleted(path) => write!(f, "{path} was deleted"),
             Self::Renamed(from, to) => write!(f, "{from} was moved to {to}"),
-            Self::Replaced(from, to) => write!(f, "{from} was moved to {to}, overwriting it"),
+            Self::Replaced(from, to) => {
+                write!(f, "{from} was moved to {to}, overwriting the destination")
+            }
             Self::SnapshotDeleted(path) => write!(f, "the snapshot {path} was deleted"),
-            Self::Created(path) => write!(f, "{path} was created, or overwritten"),
+            Self::Created(path) => write!(f, "{path} was created or overwritten"),
             Self::Merged(paths, target) => {
-                write!(f, "{} became part of {target}", paths.join(", "))
+                write!(f, "{target} was concatenated with {}", paths.join(", "))
             }
             Self::Truncated(path) => write!(f, "{path} was truncated"),
         }

@@ -52,7 +52,7 @@ impl SnapshotPolicy {
         let before = list().await?;
         if before.is_none() {
             hdfs.allow_snapshots(directory).await.map_err(explain)?;
-            info!("made {directory} snapshottable");
+            info!("enabled snapshots on {directory}");
         }
         let created = match has(&before.unwrap_or_default()) {
             true => Ok(()),

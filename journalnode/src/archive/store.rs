@@ -216,7 +216,10 @@ fn remove_abandoned_uploads(directory: &LocalPath) -> io::Result<()> {
             && entry.metadata()?.modified()?.elapsed().is_ok_and(|age| age > ABANDONED_UPLOAD_AGE)
         {
             fs::remove_file(entry.path())?;
-            info!("deleted {}, a leftover of an interrupted upload", entry.path().display());
+            info!(
+                "deleted {}, which was left behind by an interrupted upload",
+                entry.path().display()
+            );
         }
     }
     Ok(())
@@ -295,7 +298,7 @@ impl Upload {
     }
 
     fn failed(&self, error: &io::Error) -> anyhow::Error {
-        located_error(&self.shown, error).context("cannot write")
+        located_error(&self.shown, error).context("cannot write to the backup location")
     }
 }
 

@@ -400,7 +400,7 @@ async fn undone_deletion_is_omitted_or_becomes_a_rename_if_its_path_is_reused() 
     let restorer = archive.restorer().await;
     let (directory, target) = (tempfile::tempdir().unwrap(), Target::Transaction(TxId(38)));
     let refused = restorer.restore(target, Some(TxId(38)), directory.path()).await.unwrap_err();
-    assert!(refused.to_string().contains("deletes no file"), "{refused}");
+    assert!(refused.to_string().contains("does not match any deletion of a file"), "{refused}");
     restorer.restore(target, Some(TxId(37)), directory.path()).await.unwrap();
     let segment = directory.path().join(format!("current/edits_{:019}-{:019}", 37, 38));
     let renamed = b"\0\x05/d/37\0\x0d/recovered-37";

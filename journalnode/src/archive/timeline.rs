@@ -69,7 +69,7 @@ impl Timeline {
     /// Adds an uploaded fsimage to the timeline by storing its description.
     pub(crate) async fn add_image(&mut self, image: Image, namespace: &Namespace) -> Result<()> {
         self.store.put(&image.description(), serde_json::to_vec_pretty(namespace)?).await?;
-        info!("archived the fsimage of transaction {}", image.txid);
+        info!("archived the fsimage at transaction {}", image.txid);
         let at = self.catalog.images.partition_point(|one| one.txid <= image.txid);
         self.catalog.images.insert(at, image);
         Ok(())

@@ -31,10 +31,10 @@ use crate::logging::LogLevels;
 /// Back up the namespace continuously, for point-in-time restore.
 ///
 /// Reads edits from a majority of the JournalNodes and fsimages from the NameNodes, as a standby
-/// NameNode does. It changes nothing in HDFS unless --snapshot is given, and it also works on a
-/// cluster that runs only Hadoop's daemons. `journalnode restore` restores any point in time from
-/// the archive. The archive does not contain file contents: only --snapshot protects them from
-/// accidental deletion.
+/// NameNode does. The archiver does not modify HDFS unless --snapshot is given, and also works on a
+/// cluster that runs only Hadoop's daemons. Use `journalnode restore` to restore the namespace to
+/// any point in time in the archive. The archive does not include file contents; use --snapshot to
+/// protect them from accidental deletion.
 ///
 /// Exit status: 0 if the service was stopped, or if --once or --verify succeeded; 1 if --verify
 /// found missing or damaged data; 2 on failure.
@@ -46,31 +46,32 @@ Examples:
   journalnode archive --to s3://bucket/hdfs --verify")]
 pub struct Options {
     /// The backup location: a directory, or the URL of a folder in a bucket (s3://, gs:// or
-    /// az://). Credentials are found in the same way as by the cloud provider's own tools.
+    /// az://). Credentials are read from the same sources that the cloud provider's own tools use.
     #[arg(long, value_name = "PLACE")]
     to: String,
     /// Copy new edits and fsimages once, then exit.
     #[arg(long)]
     once: bool,
-    /// Read the whole archive, and check that every restore point can be restored.
+    /// Read the whole archive, and check that every restore point is usable.
     #[arg(long, conflicts_with = "once")]
     verify: bool,
-    /// Like --once, but check every segment that the JournalNodes still have, and copy missing and
-    /// damaged segments again. The running service does this automatically.
+    /// Like --once, but also check every archived segment that is still on the JournalNodes, and
+    /// replace any that are missing or damaged. A continuously running archiver does this
+    /// automatically.
     #[arg(long, conflicts_with = "verify")]
     repair: bool,
-    /// Delete backups older than this, such as 30d; at least 1h. Also thin out fsimages to one per
-    /// day. The newest restore point is always kept.
+    /// Delete backups older than this retention period, such as 30d (minimum: 1h). Older fsimages
+    /// are also reduced to one per day. The newest restore point is always kept.
     #[arg(long, value_name = "TIME")]
     keep: Option<String>,
     /// Keep rolling HDFS snapshots of this directory, and make it snapshottable if necessary. Can be
     /// repeated.
     #[arg(long, value_name = "PATH", conflicts_with = "verify", value_parser = parse_hdfs_path)]
     snapshot: Vec<String>,
-    /// The time between two snapshots.
+    /// The interval between snapshots.
     #[arg(long, value_name = "TIME", default_value = "15m", requires = "snapshot", value_parser = humantime::parse_duration)]
     snapshot_interval: Duration,
-    /// The time after which a snapshot is deleted. Until then, deleted files keep their disk space.
+    /// How long to keep each snapshot. Deleted files use disk space until their snapshots expire.
     #[arg(long, value_name = "TIME", default_value = "24h", requires = "snapshot", value_parser = humantime::parse_duration)]
     snapshot_keep: Duration,
     /// Write the time of the last complete backup to this file, for the textfile collector of the
@@ -184,8 +185,8 @@ impl Options {
         ensure!(keep >= interval, "--snapshot-keep must not be shorter than --snapshot-interval");
         ensure!(
             keep / MAX_SNAPSHOTS <= interval,
-            "--snapshot-keep and --snapshot-interval would keep more than {MAX_SNAPSHOTS} snapshots of a \
-             directory; choose a longer interval"
+            "--snapshot-keep and --snapshot-interval would keep more than {MAX_SNAPSHOTS} \
+             snapshots per directory; choose a longer interval"
         );
         let policy = SnapshotPolicy { directories: self.snapshot.clone(), interval, keep };
         Ok(Some(policy).filter(|policy| !policy.directories.is_empty()))
@@ -205,7 +206,10 @@ impl Options {
             match self.pass(archiver, name, snapshots).await {
                 Ok(progress) => {
                     if failure.take().is_some() {
-                        info!("archiving again, up to transaction {}", progress.last);
+                        info!(
+                            "archiving has resumed; the archive now extends to transaction {}",
+                            progress.last
+                        );
                     }
                     pause =
                         (progress.reading * PAUSE_FACTOR).clamp(PASS_INTERVAL, LONGEST_INTERVAL);
@@ -218,7 +222,7 @@ impl Options {
                         PASS_INTERVAL
                     };
                     if failure.as_ref() != Some(&text) {
-                        warn!("{text}; trying again");
+                        warn!("{text}; retrying");
                     }
                     failure = Some(text);
                 }
@@ -241,8 +245,8 @@ impl Options {
                 match timeout(limit, &mut copy).await {
                     Ok(done) => break done,
                     Err(_) => warn!(
-                        "copying began {} and has not finished: {} or a JournalNode is slow or \
-                         unreachable, or the backlog is large",
+                        "the archive pass that started {} is still running; the backup location {} \
+                         or a JournalNode may be slow or unreachable, or the backlog may be large",
                         ago(begun_ms, now_ms()),
                         self.to
                     ),
@@ -256,7 +260,10 @@ impl Options {
         }
         if let (Ok(_), Some(file)) = (&done, &self.metrics_file) {
             write_metrics(file, nameservice, begun_ms, taken_ms).with_context(|| {
-                format!("the archive is up to date, but {} cannot be written", file.display())
+                format!(
+                    "the archive is up to date, but the metrics file {} cannot be written",
+                    file.display()
+                )
             })?;
         }
         done
@@ -286,7 +293,7 @@ async fn keep_taking_snapshots(
             policy.interval.saturating_sub(Duration::from_millis(now_ms().saturating_sub(slot_ms)));
         match &status.borrow().failure {
             Some(failure) if Some(failure) != earlier_failure.as_ref() => {
-                warn!("{failure}; trying again");
+                warn!("{failure}; retrying");
             }
             None if earlier_failure.is_some() => info!("snapshots are working again"),
             _ => {}
@@ -345,7 +352,7 @@ fn write_metrics(
     snapshots_ms: Option<u64>,
 ) -> io::Result<()> {
     let mut metrics = Exposition::default();
-    let kind = ("gauge", "When the backup was last up to date, as Unix time.");
+    let kind = ("gauge", "Unix time at which the backup was last up to date.");
     metrics.add(
         ("zkfc_backup_timestamp_seconds", ""),
         kind,
@@ -353,10 +360,7 @@ fn write_metrics(
         at_ms as f64 / 1e3,
     );
     if let Some(at_ms) = snapshots_ms {
-        let kind = (
-            "gauge",
-            "When the archiver last had a new snapshot of every directory, as Unix time.",
-        );
+        let kind = ("gauge", "Unix time of the latest interval in which all snapshots were taken.");
         let name = ("zkfc_backup_snapshot_timestamp_seconds", "");
         metrics.add(name, kind, &[("nameservice", nameservice)], at_ms as f64 / 1e3);
     }
@@ -374,7 +378,7 @@ fn keep_time(conf: &Configuration, text: &str) -> Result<Duration> {
     // A mistyped unit would delete backups irrecoverably.
     ensure!(
         keep >= Duration::from_secs(3600),
-        "{NAME} {text} is less than an hour (m means minutes); give a number of days, such as \
+        "{NAME} {text} is less than an hour (m means minutes); specify a number of days, such as \
          180d, or omit {NAME} to keep everything"
     );
     Ok(keep)
@@ -389,14 +393,20 @@ pub(super) fn chosen(quorums: Vec<Quorum>, journal: Option<&str>) -> Result<Quor
     match (meant.pop(), meant.is_empty()) {
         (Some(only), true) => Ok(only),
         (Some(_), false) => {
-            bail!("there are several journals, name one with --journal: {}", names.join(", "))
+            bail!(
+                "several journals are configured; select one with --journal: {}",
+                names.join(", ")
+            )
         }
         (None, _) if names.is_empty() => None.context(
-            "dfs.namenode.shared.edits.dir is not set, so the JournalNodes are unknown; name the \
-             directory of the site files with --config",
+            "dfs.namenode.shared.edits.dir is not set, so the JournalNodes are unknown; specify \
+             the configuration directory with --config",
         ),
         (None, _) => {
-            bail!("no such journal in the configuration, which lists: {}", names.join(", "))
+            bail!(
+                "no such journal in the configuration; the configured journals are: {}",
+                names.join(", ")
+            )
         }
     }
 }

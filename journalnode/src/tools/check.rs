@@ -41,8 +41,8 @@ const DNS_TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// Run this tool as the JournalNode's user, with the JournalNode's options. It reads the
 /// configuration as the daemon does, and checks settings, host names, ports, directories,
-/// certificates, keytabs and the permission to roll the edit log. It starts nothing and changes
-/// nothing, and the daemon may be running.
+/// certificates, keytabs and the permission to roll the edit log. The tool does not start or modify
+/// anything, and is safe to run while the daemon is running.
 ///
 /// Exit status: 0 if no check is rated bad, 1 if a check is rated bad, 2 for an invalid option.
 #[derive(Clone, Debug, Args)]
@@ -65,7 +65,7 @@ async fn check_node(options: &Options) -> anyhow::Result<ToolExit> {
     let findings = match generic.read(Environment::of_process()) {
         Ok(conf) => examine(&conf).await,
         Err(error) => {
-            let remedy = "correct this error first: nothing else can be checked";
+            let remedy = "correct this error first; the remaining checks cannot run until then";
             vec![Finding::bad(site_files::AREA, "site files", error, remedy)]
         }
     };
@@ -104,7 +104,7 @@ fn ports(checked: &Checked, settings: &Settings) -> Vec<Finding> {
                 "ports",
                 key,
                 format!("{address} is also used by {other}"),
-                format!("give them different ports; {}", checked.conf.advice_on(key)),
+                format!("use a different port for each address; {}", checked.conf.advice_on(key)),
             ),
         };
         // The daemon runs even if the inspection service cannot start.
@@ -197,7 +197,7 @@ async fn check_security(checked: &Checked, settings: &Settings) -> Vec<Finding> 
         let keytab = kerberos.keytab.display().to_string();
         match Service::log_in(kerberos).await {
             Ok(service) => {
-                let found = format!("has the key of {}", service.login().principal());
+                let found = format!("contains the key for {}", service.login().principal());
                 findings.push(Finding::good(SECURITY, keytab, found));
                 login = Some(service.login().clone());
             }
@@ -213,7 +213,7 @@ async fn check_security(checked: &Checked, settings: &Settings) -> Vec<Finding> 
         findings.push(match ServerTls::open(https.tls.clone()) {
             Ok(_) => match https.tls.identity.weakness().ok().flatten() {
                 Some(weak) => Finding::doubtful(SECURITY, "HTTPS", weak.found, weak.remedy),
-                None => Finding::good(SECURITY, "HTTPS", "key and certificate can be read"),
+                None => Finding::good(SECURITY, "HTTPS", "the key and certificate are readable"),
             },
             Err(error) => bad(SECURITY, conf, &error.into()),
         });
@@ -221,7 +221,8 @@ async fn check_security(checked: &Checked, settings: &Settings) -> Vec<Finding> 
     if settings.web.http.is_none()
         && let Err(error) = settings.credentials.tls.check().await
     {
-        let advice = "correct ssl-client.xml: it is used to fetch segments from other nodes";
+        let advice =
+            "correct ssl-client.xml, which is needed to fetch segments from other JournalNodes";
         findings.push(Finding::doubtful(SECURITY, "HTTPS to other nodes", error, advice));
     }
     if let InspectOptions::On(InspectAddress { tls: Some(files), .. }) = &settings.inspect
@@ -260,7 +261,7 @@ fn check_directories(checked: &Checked, settings: &Settings) -> Vec<Finding> {
     if let Some(index) = &settings.index.directory
         && let Err(error) = check_edits_directory(index)
     {
-        let remedy = "make the directory usable, or set dfs.journalnode.index.dir to another \
+        let remedy = "fix the index directory, or set dfs.journalnode.index.dir to another \
             directory or to off";
         findings.push(Finding::doubtful(DIRECTORIES, "index", error, remedy));
     }
@@ -285,7 +286,7 @@ fn check_edits(checked: &Checked, settings: &Settings, directory: &Path) -> Find
     let subject = directory.display();
     let (existing, prefix) = match existing_parent(directory) {
         Some(parent) if !directory.exists() => {
-            (parent, format!("will be created at startup; {} belongs to ", parent.display()))
+            (parent, format!("will be created at startup; {} is owned by ", parent.display()))
         }
         _ => (directory, String::new()),
     };
@@ -293,13 +294,16 @@ fn check_edits(checked: &Checked, settings: &Settings, directory: &Path) -> Find
     let free = statvfs(existing).map(|found| found.f_bavail * found.f_frsize).unwrap_or(0);
     let found = format!("{prefix}{owner}; {} MiB free", free >> 20);
     if free < settings.journals.reserve_bytes {
-        let remedy = "free some space: no segment is started while free space is below \
-            dfs.journalnode.free-space.reserve.bytes";
+        let remedy = "free up disk space; the JournalNode does not start new segments while free \
+            space is below dfs.journalnode.free-space.reserve.bytes";
         return Finding::bad(DIRECTORIES, subject, found, remedy);
     }
     if directory.starts_with("/tmp") || directory.starts_with("/var/tmp") {
-        let found = format!("{found}; may be emptied at a reboot");
-        let remedy = format!("move it; {}", checked.conf.advice_on(EDITS_DIR));
+        let found = format!("{found}; the directory may be emptied on reboot");
+        let remedy = format!(
+            "move the edits directory to a permanent location; {}",
+            checked.conf.advice_on(EDITS_DIR)
+        );
         return Finding::doubtful(DIRECTORIES, subject, found, remedy);
     }
     Finding::good(DIRECTORIES, subject, found)
@@ -325,7 +329,7 @@ fn check_journal(journal: &Path) -> Finding {
     match rustix::fs::access(&current, Access::READ_OK | Access::WRITE_OK | Access::EXEC_OK) {
         Ok(()) => Finding::good(DIRECTORIES, subject, "not in use"),
         Err(error) => {
-            let remedy = "start the JournalNode as the user that Hadoop's JournalNode ran as, or \
+            let remedy = "start the JournalNode as the same user that ran Hadoop's JournalNode, or \
                 change the owner of the files";
             Finding::bad(DIRECTORIES, subject, explain(&current, error.into()), remedy)
         }

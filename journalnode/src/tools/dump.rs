@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use clap::Args;
+use hadoop_common::internal::counted;
 use hadoop_common::tools::terminal::line;
 use hadoop_common::tools::{ToolExit, report};
 use rustix::fs::{FileType, fstat};
@@ -14,7 +15,7 @@ use super::progress_bar::Progress;
 use crate::editlog::{Damage, Record, Records, opcode_name};
 use crate::storage::disk::{Disk, DiskError, DiskFile, OpenMode, RealDisk};
 
-/// List the operations of an edits file.
+/// List the operations in an edits file.
 ///
 /// Exit status: 0 if the file is intact, 1 if it is damaged, 2 if it could not be read.
 #[derive(Clone, Debug, Args)]
@@ -119,7 +120,9 @@ impl<W: Write> Dump<'_, W> {
             let text = damage_text(*offset, reason, self.summary.last, *resumes_at);
             self.report(format_args!("{}: {text}", self.path().display()));
             if !self.options.all && resumes_at.is_some() {
-                self.report("stopped at the damage; use --all to continue after it");
+                self.report(
+                    "stopped at the first damaged operation; use --all to continue past it",
+                );
             }
         }
         Ok(self.options.all || !matches!(record, Record::Damage { .. }))
@@ -152,10 +155,15 @@ fn damage_text(
     after: Option<i64>,
     resumes_at: Option<u64>,
 ) -> String {
-    let after = after.map_or_else(|| "before the first one".to_owned(), |t| format!("after {t}"));
-    let next = resumes_at
-        .map_or_else(|| "none follows".to_owned(), |at| format!("the next one is at byte {at}"));
-    format!("no operation at byte {offset}, {after}: {reason}; {next}")
+    let after = after.map_or_else(
+        || "before the first transaction".to_owned(),
+        |t| format!("after transaction {t}"),
+    );
+    let next = resumes_at.map_or_else(
+        || "no valid operation follows".to_owned(),
+        |at| format!("the next operation is at byte {at}"),
+    );
+    format!("invalid operation at byte {offset}, {after}: {reason}; {next}")
 }
 
 /// Formats a record as a line of JSON.
@@ -215,7 +223,7 @@ impl fmt::Display for Summary {
         if let (Some(first), Some(last)) = (self.first, self.last) {
             write!(f, ", transactions {first} to {last}")?;
         }
-        write!(f, "; damaged ranges: {damaged}; {padding_bytes} bytes of padding")
+        write!(f, "; damaged ranges: {damaged}; {} of padding", counted(padding_bytes, "byte"))
     }
 }
 
@@ -237,9 +245,14 @@ mod tests {
         let text = damage_text(50, &Damage::Checksum, Some(7), Some(90));
         assert_eq!(
             text,
-            "no operation at byte 50, after 7: the checksum is wrong; the next one is at byte 90"
+            "invalid operation at byte 50, after transaction 7: the checksum is wrong; the next \
+             operation is at byte 90"
         );
         let text = damage_text(8, &Damage::CutOff, None, None);
-        assert!(text.contains("before the first one") && text.contains("none follows"), "{text}");
+        assert!(
+            text.contains("before the first transaction")
+                && text.contains("no valid operation follows"),
+            "{text}"
+        );
     }
 }

@@ -16,9 +16,9 @@ use super::{block_on, failed, load_conf};
 
 /// Show the history of a journal: epochs, segments, recoveries.
 ///
-/// Queries one `journalnode`. Hadoop's JournalNode does not keep a history.
+/// Queries a single `journalnode` daemon. Hadoop's JournalNode does not keep a history.
 ///
-/// Exit status: 0, or 2 on failure.
+/// Exit status: 0 on success, 2 on failure.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:

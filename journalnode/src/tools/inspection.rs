@@ -35,13 +35,16 @@ impl NodeArguments {
         let own = inspect_host_port(conf)?;
         let Some(text) = &self.node else {
             if conf.trimmed(INSPECT_ADDRESS)?.as_deref() == Some("off") {
-                bail!("{INSPECT_ADDRESS} = off: turn it on, or name a node with --node HOST:PORT");
+                bail!(
+                    "the inspection service is disabled ({INSPECT_ADDRESS} = off); enable it, or \
+                     select another node with --node HOST:PORT"
+                );
             }
             // A server that listens on the wildcard address is also reachable over loopback.
             let host = if own.is_wildcard() { "127.0.0.1".to_owned() } else { own.host };
             return Ok(HostPort { host, ..own });
         };
-        HostPort::parse(text, own.port).context("--node")
+        HostPort::parse(text, own.port).context("invalid value for --node")
     }
 
     /// Returns the journal to query: the value of `--journal`, otherwise the node's only journal,
@@ -60,13 +63,15 @@ impl NodeArguments {
             [only] => return Ok(only.clone()),
             [] => {}
             several => bail!(
-                "the node has several journals, name one with --journal: {}",
+                "the JournalNode has several journals; select one with --journal: {}",
                 several.join(", ")
             ),
         }
         match quorums(conf)?.as_slice() {
             [only] => Ok(only.uri.journal_id.clone()),
-            _ => bail!("the node has loaded no journal yet; name one with --journal"),
+            _ => bail!(
+                "the JournalNode has not loaded any journal yet; specify a journal with --journal"
+            ),
         }
     }
 }

@@ -51,19 +51,19 @@ pub struct Tools {
 const LONG_ABOUT: &str = "\
 A drop-in replacement for the HDFS JournalNode, and its tools.
 
-Without a tool name, it runs as a JournalNode and reads the same site files as Hadoop's JournalNode. \
-It ignores the arguments that start scripts pass to Hadoop's JournalNode, such as JVM options and \
--rollback. Hadoop's generic options may appear before or after the name of a tool.";
+Without a tool name, this program runs as a JournalNode and reads the same site files as Hadoop's \
+JournalNode. Arguments that start scripts pass to Hadoop's JournalNode, such as JVM options and \
+-rollback, are ignored. Hadoop's generic options may appear before or after the tool name.";
 
 const AFTER_HELP: &str = "\
 Environment:
-  HADOOP_CONF_DIR            Directory of the site files
-  HADOOP_HOME                If HADOOP_CONF_DIR is unset, its etc/hadoop is read;
+  HADOOP_CONF_DIR            Directory that contains the site files
+  HADOOP_HOME                $HADOOP_HOME/etc/hadoop is read if HADOOP_CONF_DIR is unset;
                              if both are unset, /etc/hadoop/conf is read
-  HADOOP_CREDSTORE_PASSWORD  Password of credential providers' keystores
-  JOURNALNODE_LOG_FORMAT     json: log one JSON object per line
-  KRB5_CONFIG                Kerberos configuration, if not /etc/krb5.conf
-  RUST_LOG                   Log levels: info,journalnode::journal=debug
+  HADOOP_CREDSTORE_PASSWORD  Password for credential provider keystores
+  JOURNALNODE_LOG_FORMAT     Set to json to log one JSON object per line
+  KRB5_CONFIG                Kerberos configuration file (default: /etc/krb5.conf)
+  RUST_LOG                   Log levels, such as info,journalnode::journal=debug
 
 Exit status of the JournalNode:
   0    A new process has taken over

@@ -22,10 +22,11 @@ use crate::sync::is_local;
 const DEFAULT_PORT: u16 = 8485;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Check that HDFS survives if a JournalNode is stopped now.
+/// Check whether a JournalNode can be stopped without interrupting HDFS.
 ///
-/// A majority of all JournalNodes must be in sync without this one, in every journal that it keeps. If
-/// no NameNode is active, that majority only has to be running and formatted. The nodes may be Hadoop's.
+/// For every journal that the node stores, a majority of all JournalNodes must remain in sync
+/// without that node. If no NameNode is active, that majority only has to be running and formatted.
+/// This check also works with Hadoop's JournalNodes.
 ///
 /// Exit status: 0 if the node can be stopped, 1 if it cannot, 2 if the node or the configuration is
 /// unknown.
@@ -35,12 +36,12 @@ Examples:
   journalnode ok-to-stop --wait && systemctl restart journalnode
   journalnode ok-to-stop node2")]
 pub(super) struct OkToStopOptions {
-    /// The JournalNode, as HOST or HOST:PORT. The default is the JournalNode of this host.
+    /// The JournalNode, as HOST or HOST:PORT. The default is the JournalNode on this host.
     node: Option<String>,
     /// Wait until the node can be stopped.
     #[arg(long)]
     wait: bool,
-    /// The longest time to wait.
+    /// The maximum time to wait.
     #[arg(long, value_name = "SECONDS", default_value_t = 300, requires = "wait")]
     timeout: u32,
     /// Print one JSON object instead of text.
@@ -104,12 +105,12 @@ async fn journals_of(conf: &Configuration, node: Option<&str>) -> anyhow::Result
     }
     ensure!(
         !listed.is_empty(),
-        "dfs.namenode.shared.edits.dir is not set, so the JournalNodes are unknown. Name the \
-         directory of the site files with --config"
+        "dfs.namenode.shared.edits.dir is not set, so the JournalNodes are unknown; specify the \
+         configuration directory with --config"
     );
     ensure!(
         !kept.is_empty(),
-        "{} is not in dfs.namenode.shared.edits.dir. Name one of these JournalNodes: {}",
+        "{} is not listed in dfs.namenode.shared.edits.dir; specify one of these JournalNodes: {}",
         node.unwrap_or("this host"),
         listed.join(", ")
     );
@@ -131,7 +132,7 @@ impl WantedNode {
             return Ok(Self { host: None, port: Some(own.port) });
         };
         let HostPort { host, port } =
-            HostPort::parse(node, 0).context("cannot read the JournalNode's address")?;
+            HostPort::parse(node, 0).context("invalid JournalNode address")?;
         let addresses = addresses_of(&host).await;
         Ok(Self { host: Some((host, addresses)), port: (port != 0).then_some(port) })
     }
@@ -146,7 +147,7 @@ impl WantedNode {
         let names: Vec<_> = found.iter().map(HostPort::to_string).collect();
         ensure!(
             found.len() < 2,
-            "several JournalNodes match. Name one of them: {}",
+            "several JournalNodes match; specify one of these addresses: {}",
             names.join(", ")
         );
         Ok(found.pop())

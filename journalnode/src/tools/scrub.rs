@@ -4,6 +4,7 @@ use std::io;
 use std::io::Write;
 
 use clap::Args;
+use hadoop_common::internal::counted;
 use hadoop_common::tools::ToolExit;
 use hadoop_common::tools::terminal::{OutputStyle, Tone, printable};
 use hadoop_proto::inspect::v1::scrub_finding::Verdict;
@@ -18,7 +19,8 @@ use crate::inspect::InspectClient;
 
 /// Make a JournalNode check and repair its finalized segments.
 ///
-/// The node must be a running `journalnode`. Hadoop's JournalNode cannot scrub.
+/// The node must be a running `journalnode` daemon. Hadoop's JournalNode does not support
+/// scrubbing.
 ///
 /// Exit status: 0 if no damage was found, 1 if a segment was damaged (even if it was repaired), 2
 /// if a segment could not be checked.
@@ -76,7 +78,7 @@ impl Options {
                 None => {}
             }
         }
-        anyhow::bail!("the node ended the scrub without a result")
+        anyhow::bail!("the JournalNode closed the stream before reporting the scrub result")
     }
 
     fn report(&self, finding: &ScrubFinding) -> io::Result<()> {
@@ -110,7 +112,7 @@ fn text(finding: &ScrubFinding, style: OutputStyle) -> String {
     let verdict = style.paint(Some(tone), verdict_name(finding.verdict()));
     let rest = match (finding.verdict(), &finding.not_healed) {
         (Verdict::Healed, _) => {
-            "; replaced by a good copy, the damaged file is kept next to it".into()
+            "; replaced with an intact copy (the damaged file is kept in the same directory)".into()
         }
         (_, Some(why)) => format!("; not replaced: {why}"),
         _ => String::new(),
@@ -135,8 +137,8 @@ fn finding_json(finding: &ScrubFinding) -> Value {
 fn summary_text(summary: &ScrubSummary) -> String {
     let ScrubSummary { segments, bytes, damaged, healed, unknown } = *summary;
     format!(
-        "{segments} segments, {} MiB read: {damaged} damaged, {healed} of them healed; {unknown} \
-         could not be read",
+        "{}, {} MiB read: {damaged} damaged, {healed} of them healed; {unknown} could not be read",
+        counted(segments, "segment"),
         bytes >> 20
     )
 }

@@ -22,7 +22,7 @@ use crate::storage::disk::RealDisk;
 Example:
   journalnode set-cluster-id /var/hadoop/journal/nsd1907 /var/hadoop/dfs/name/current")]
 pub struct Options {
-    /// The journal's directory, which contains `current`.
+    /// The journal directory (the parent of `current`).
     directory: PathBuf,
     /// Another VERSION file of the same namespace, from the `current` directory of a NameNode
     /// (dfs.namenode.name.dir) or of another JournalNode.

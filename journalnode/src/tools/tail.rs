@@ -26,12 +26,12 @@ use crate::types::{JournalId, TxId};
 
 /// Follow the edits as they are committed.
 ///
-/// Prints one JSON line per transaction. By default, it follows the edits committed by a majority
-/// of the JournalNodes in dfs.namenode.shared.edits.dir, which may be Hadoop's JournalNodes. With
-/// --node, it follows the edits that one `journalnode` knows to be committed. It exits on SIGINT,
-/// when the reader of its output exits, or after --count lines.
+/// Prints one JSON line per transaction. By default, the tool follows the edits committed by a
+/// majority of the JournalNodes in dfs.namenode.shared.edits.dir; this also works with Hadoop's
+/// JournalNodes. With --node, it follows the edits that a single `journalnode` daemon knows to be
+/// committed. The tool exits on SIGINT, when its output pipe is closed, or after --count lines.
 ///
-/// Exit status: 0, or 2 if there is no node to follow or the connection is lost.
+/// Exit status: 0 on success, 2 if there is no node to follow or the connection is lost.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -98,7 +98,10 @@ fn report_gap(wanted: TxId, found: TxId) {
 /// Returns the message for a gap before the next transaction, if any.
 fn skipped(wanted: TxId, found: TxId) -> Option<String> {
     (found > wanted).then(|| {
-        format!("transactions {wanted} to {} are purged: continuing with {found}", found.previous())
+        format!(
+            "transactions {wanted} to {} have been purged; continuing from {found}",
+            found.previous()
+        )
     })
 }
 
@@ -161,7 +164,7 @@ async fn follow(
     let mut wanted = since;
     loop {
         let answer = answers.message().await.map_err(|status| client.failed("tail", &status))?;
-        let Some(answer) = answer else { anyhow::bail!("the node closed the stream") };
+        let Some(answer) = answer else { anyhow::bail!("the JournalNode closed the stream") };
         let first = answer.transactions.first().map(|transaction| TxId(transaction.txid));
         if let Some((wanted, first)) = wanted.take().zip(first) {
             report_gap(wanted, first);
@@ -274,9 +277,10 @@ fn explain(error: impl Into<anyhow::Error>) -> anyhow::Error {
         return error;
     }
     error.context(
-        "the JournalNodes send edits only to the NameNode's principal: run this on a NameNode's \
-         host, after kinit -kt with the keytab and the principal of dfs.namenode.keytab.file and \
-         dfs.namenode.kerberos.principal; or follow one node, with --node HOST:PORT",
+        "the JournalNodes send edits only to the NameNode's principal. Run this command on a \
+         NameNode host after logging in with kinit -kt, using the keytab in \
+         dfs.namenode.keytab.file and the principal in dfs.namenode.kerberos.principal. \
+         Alternatively, follow a single node with --node HOST:PORT",
     )
 }
 
@@ -287,7 +291,7 @@ mod tests {
     #[test]
     fn purged_transactions_are_reported() {
         let notice = skipped(TxId(1), TxId(21)).unwrap();
-        assert_eq!(notice, "transactions 1 to 20 are purged: continuing with 21");
+        assert_eq!(notice, "transactions 1 to 20 have been purged; continuing from 21");
         assert_eq!(skipped(TxId(21), TxId(21)), None);
     }
 

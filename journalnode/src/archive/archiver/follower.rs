@@ -27,7 +27,7 @@ const SEARCHED_PIECES: usize = 16;
 /// NameNode rolls the edit log after about sixty parts.
 const SEARCHED_PARTS: usize = 256;
 
-const DIVERGED: &str = "the journal does not continue the archived edits";
+const DIVERGED: &str = "the journal has diverged from the archive";
 
 /// A timeline and its position in the journal. After an error, the follower must be opened and
 /// checked again.
@@ -172,7 +172,10 @@ impl Follower {
         let reading = self.copy_open(journal, &listing, first).await?;
         // A journal that ends before the archive does must not be mistaken for an idle journal.
         let has_end = self.position.is_some() || listing.segments().next().is_some();
-        ensure!(has_end || self.last.is_none(), "{DIVERGED}: the journal ends before the archive");
+        ensure!(
+            has_end || self.last.is_none(),
+            "{DIVERGED}: the journal ends before the last archived transaction"
+        );
         Ok(reading)
     }
 
@@ -203,7 +206,10 @@ impl Follower {
     }
 
     async fn ensure_not_upgraded(&self, journal: &JournalSource) -> Result<()> {
-        ensure!(journal.c_time().await? == self.c_time, "{DIVERGED}: its cTime has changed");
+        ensure!(
+            journal.c_time().await? == self.c_time,
+            "{DIVERGED}: the journal's cTime has changed"
+        );
         Ok(())
     }
 
@@ -270,7 +276,10 @@ impl Follower {
             }
             self.position = Some(position);
         }
-        ensure!(known.is_none(), "{DIVERGED}: the journal lacks the last archived operation");
+        ensure!(
+            known.is_none(),
+            "{DIVERGED}: the last archived operation is missing from the journal"
+        );
         Ok(reading)
     }
 
@@ -279,8 +288,8 @@ impl Follower {
         if piece.first > next {
             let last = piece.first.previous();
             warn!(
-                "transactions {next} to {last} are purged from the JournalNodes, so the archive \
-                has a gap"
+                "transactions {next} to {last} have been purged from the JournalNodes, so the \
+                 archive has a gap"
             );
         }
         if self.last.is_none() || piece.last >= next {

@@ -185,7 +185,7 @@ impl JournalSource {
 
     /// Opens a copy of a finalized segment.
     pub(crate) async fn open(&self, copy: &SegmentCopy, namespace: &Namespace) -> Result<OpStream> {
-        let name = format!("segment {} of {}", copy.first, copy.server);
+        let name = format!("segment {} on {}", copy.first, copy.server);
         let answer = self.fetch(&copy.server, namespace, copy.first, 0).await?;
         let (answer, last) =
             answer.zip(copy.last).with_context(|| format!("{name} no longer exists"))?;
@@ -203,24 +203,24 @@ impl JournalSource {
     ) -> Result<Option<Response<Incoming>>> {
         let url = segment_url(server, &self.journal, Some(&namespace.storage_info()), first, true);
         let answer = timeout(RESPONSE_TIMEOUT, self.http.get_from(url.parse()?, offset)).await;
-        let answer = answer.ok().with_context(|| format!("{server}: the request timed out"))?;
+        let answer = answer.ok().with_context(|| format!("the request to {server} timed out"))?;
         let answer = answer.with_context(|| server.to_owned())?;
         match answer.status() {
             StatusCode::OK | StatusCode::PARTIAL_CONTENT => Ok(Some(answer)),
             StatusCode::NOT_FOUND => Ok(None),
             StatusCode::FORBIDDEN => bail!(
-                "{server} denied access: its namespace is not {}, or it does not accept this user \
-                 as a NameNode",
+                "{server} denied access: either the JournalNode does not serve namespace {}, or it \
+                 does not accept this user as a NameNode",
                 namespace.folder()
             ),
-            status => bail!("{server}: {status}"),
+            status => bail!("{server} responded with {status}"),
         }
     }
 
     pub(crate) fn ensure_majority(&self, answers: usize, failures: &[String]) -> Result<()> {
         ensure!(
             answers >= self.majority(),
-            "no majority of the JournalNodes can be read: {}",
+            "cannot read from a majority of the JournalNodes: {}",
             failures.join("; ")
         );
         Ok(())

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use hadoop_common::internal::without_error_codes;
 use hadoop_common::overview::Archive;
 use hadoop_common::tools::time::now_ms;
 use tokio::time::Instant;
@@ -116,7 +117,7 @@ impl Archiver {
         snapshot_failure: Option<String>,
     ) {
         let error = done.as_ref().err().map(|error| format!("{error:#}"));
-        let error = error.or(snapshot_failure).map(Into::into);
+        let error = error.or(snapshot_failure).map(|text| without_error_codes(&text).into());
         let has_changed = error != self.shown.error;
         self.shown.error = error;
         if let Ok(progress) = done {
@@ -206,8 +207,8 @@ impl Archiver {
         if timeline.catalog.newest().is_some_and(|newest| newest.last > last) {
             self.image_requested_at = None;
             bail!(
-                "edits are missing after transaction {last}: point-in-time restore resumes once \
-                 the next checkpoint of a NameNode is archived"
+                "edits are missing after transaction {last}; new restore points will be available \
+                 once the next NameNode checkpoint has been archived"
             );
         }
         Ok(Progress { last, reading })
@@ -218,7 +219,11 @@ impl Archiver {
             match follower.copy_edits(&self.journal).await {
                 Ok(reading) => return Ok((follower, reading)),
                 Err(error) if error.is::<StoreError>() => return Err(error),
-                Err(error) => debug!("comparing journal and archive again: {error:#}"),
+                Err(error) => {
+                    debug!(
+                        "comparing the journal with the archive again after an error: {error:#}"
+                    );
+                }
             }
         }
         let mut follower = self.open().await?;
@@ -238,8 +243,8 @@ impl Archiver {
         folders.retain(|name| Namespace::is_folder(name));
         ensure!(
             self.followed.as_ref().is_none_or(|(folder, _)| folders.contains(folder)),
-            "{} no longer contains the archive: mount its disk, or restart the archiver to start \
-             a new archive",
+            "the backup location {} no longer contains the archive; mount its disk, or restart the \
+             archiver to start a new archive",
             self.archive
         );
         let c_time = self.journal.c_time().await?;
@@ -249,7 +254,7 @@ impl Archiver {
                 let follower = self.open_without_namenodes(&folders, c_time).await?;
                 return follower
                     .ok_or(namenode_error)
-                    .context("the journal does not continue any archived timeline");
+                    .context("the journal does not match any archived timeline");
             }
         };
         self.journal.ensure_serves(&namespace).await?;
@@ -267,11 +272,11 @@ impl Archiver {
                 Err(error) if error.is::<StoreError>() => return Err(error),
                 Err(damage) => format!("{damage:#}"),
             };
-            warn!("{why}: beginning timeline {number}; the old timeline is kept");
+            warn!("{why}; starting timeline {number} and keeping the old timeline");
         } else if !folders.is_empty() && !folders.contains(&namespace.folder()) {
             warn!(
-                "namespace {} is new to this archive, as after -format; the other namespaces are \
-                 kept",
+                "namespace {} is new to this archive, possibly because the NameNode was \
+                 reformatted; the existing namespaces are kept",
                 namespace.folder()
             );
         }

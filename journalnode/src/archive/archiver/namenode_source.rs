@@ -92,9 +92,10 @@ impl NameNodeSource {
                 bytes += part.len() as u64;
                 upload.write(&part).await?;
             }
-            ensure!(bytes == head.bytes, "the fsimage ended after {bytes} of {} bytes", head.bytes);
+            let (size, md5) = (head.bytes, &head.md5);
+            ensure!(bytes == size, "the fsimage download ended after {bytes} of {size} bytes");
             let found = hex::encode(hasher.finalize());
-            ensure!(found == head.md5, "the fsimage has MD5 {found}, expected {}", head.md5);
+            ensure!(&found == md5, "the fsimage has MD5 checksum {found}, but {md5} was expected");
             anyhow::Ok(())
         };
         if let Err(error) = copied.await {
@@ -119,7 +120,7 @@ impl NameNodeSource {
                 Ok(Ok(answer)) if answer.status() == StatusCode::GONE => return Ok(None),
                 Ok(Ok(answer)) => bail!("{server} responded with {}", answer.status()),
                 Ok(Err(error)) => drop(failure.get_or_insert(format!("{server}: {error}"))),
-                Err(_) => drop(failure.get_or_insert(format!("{server}: the request timed out"))),
+                Err(_) => drop(failure.get_or_insert(format!("the request to {server} timed out"))),
             }
         }
         bail!(failure.unwrap_or_default())
@@ -145,7 +146,10 @@ impl ImageHeaders {
         let of_rollback = name.strip_prefix("fsimage_rollback_");
         let txid = of_rollback.or(name.strip_prefix("fsimage_")).and_then(|txid| txid.parse().ok());
         let md5 = header("X-MD5-Digest")?.to_ascii_lowercase();
-        ensure!(md5.len() == 32 && md5.bytes().all(|b| b.is_ascii_hexdigit()), "bad MD5 {md5:?}");
+        ensure!(
+            md5.len() == 32 && md5.bytes().all(|b| b.is_ascii_hexdigit()),
+            "invalid MD5 checksum {md5:?}"
+        );
         Ok(Self {
             txid: TxId(txid.with_context(|| format!("unexpected fsimage name {name:?}"))?),
             md5,

@@ -74,7 +74,10 @@ impl OpenSegment {
         journal.ensure_majority(copies.len(), &failures)?;
         if agreed(&copies, majority).1 < known {
             // Unless a majority lacks the operation, a node that did not respond may have it.
-            let why = [format!("the responding nodes disagree about transaction {}", wanted.since)];
+            let why = [format!(
+                "the JournalNodes that responded disagree about transaction {}",
+                wanted.since
+            )];
             journal.ensure_majority(with(&copies, 0), &[&why, &failures[..]].concat())?;
         }
         Ok(Self { majority, copies })

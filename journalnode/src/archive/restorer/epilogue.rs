@@ -52,8 +52,9 @@ impl Hold {
         let needed = (real_blocks as f64 * (1.0 - threshold + 1e-6) + 2.0) / threshold;
         ensure!(
             threshold > 0.0 && needed <= MAX_HOLD_BLOCKS,
-            "dfs.namenode.safemode.threshold-pct is {threshold}, so the NameNodes could not be held in \
-             safe mode. Set it to 0.999 on all NameNode hosts until the restore is finished"
+            "dfs.namenode.safemode.threshold-pct is {threshold}, which is too low to keep the \
+             NameNodes in safe mode. Set it to 0.999 on all NameNode hosts until the restore is \
+             finished"
         );
         Ok(needed.ceil() as i64)
     }

@@ -84,7 +84,8 @@ impl Restorer {
         }
         ensure!(
             !all.is_empty(),
-            "{archive} has no archive; use the location that `journalnode archive --to` writes to"
+            "no archive was found in {archive}; specify the location that `journalnode archive \
+             --to` writes to"
         );
         Ok(all)
     }
@@ -95,7 +96,10 @@ impl Restorer {
         let names = all.iter().map(|one| one.name.as_str()).collect::<Vec<_>>().join(", ");
         all.retain(|one| name.is_none_or(|name| one.name == name));
         all.pop().filter(|_| all.is_empty()).with_context(|| {
-            format!("--namespace takes one of {names}; --list shows when each was archived")
+            format!(
+                "--namespace must be one of {names}; use --list to see when each namespace was \
+                 archived"
+            )
         })
     }
 
@@ -103,7 +107,11 @@ impl Restorer {
     pub(crate) fn choose_timeline(&mut self, number: u64) -> Result<()> {
         self.later_timelines = self.timelines.extract_if(.., |one| one.number > number).collect();
         self.timelines.retain(|timeline| timeline.number == number);
-        ensure!(!self.timelines.is_empty(), "{} has no timeline {number}; see --list", self.name);
+        ensure!(
+            !self.timelines.is_empty(),
+            "namespace {} has no timeline {number}; see --list",
+            self.name
+        );
         Ok(())
     }
 
@@ -197,8 +205,9 @@ impl Restorer {
                 let last = newest.catalog.range_after(newest.newest_image()?).last;
                 if let Some(end) = newest.catalog.newest().filter(|piece| piece.last > last) {
                     bail!(
-                        "{}. `journalnode archive --repair` copies them again if the JournalNodes \
-                         still have them. To restore without them, use --to-txid {last}",
+                        "{}. If the JournalNodes still have these edits, run `journalnode archive \
+                         --repair` to copy them again. To restore without these edits, use \
+                         --to-txid {last}",
                         gap_text(&newest.store, (last.next(), end.last))
                     );
                 }
@@ -210,7 +219,8 @@ impl Restorer {
                 let first = found.next().unwrap_or(newest);
                 if let Some(other) = found.next_back() {
                     bail!(
-                        "timelines {} and {} both have a transaction {txid}: choose one with --timeline; see --list",
+                        "timelines {} and {} both contain transaction {txid}; select one with \
+                         --timeline (see --list)",
                         first.number,
                         other.number
                     );
@@ -233,5 +243,5 @@ async fn damage(store: &Store, name: &str, read: Result<()>) -> Result<Option<St
 }
 
 fn gap_text(store: &Store, (first, last): (TxId, TxId)) -> String {
-    format!("{store}: edits are missing, so transactions {first} to {last} cannot be restored")
+    format!("edits are missing from {store}, so transactions {first} to {last} cannot be restored")
 }

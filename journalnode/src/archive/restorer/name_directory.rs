@@ -31,7 +31,8 @@ pub(crate) fn ensure_free(into: &Path) -> Result<()> {
     let shown = current.display();
     ensure!(
         !current.exists(),
-        "{shown} exists: move it aside first (mv {shown} {shown}.before), as it may still be needed"
+        "{shown} already exists and may still be needed; move it aside first (mv {shown} \
+         {shown}.before)"
     );
     Ok(())
 }
@@ -44,7 +45,11 @@ pub(super) async fn copy_image(store: &Store, image: &Image, out: &mut impl Writ
         out.write_all(&part)?;
     }
     let found = hex::encode(hasher.finalize());
-    ensure!(found == image.md5, "{store}/{} is damaged: its MD5 is {found}", image.name());
+    ensure!(
+        found == image.md5,
+        "{store}/{} is damaged: unexpected MD5 checksum {found}",
+        image.name()
+    );
     Ok(())
 }
 
@@ -119,8 +124,9 @@ impl NameDirectory {
             };
             let replacement = match &undone[index] {
                 UndoneDeletion { is_renamed: true, restored_path, .. } => {
-                    NewOp::rename_instead_of(&op, restored_path)
-                        .context("cannot decode the deletion that is to be undone")?
+                    NewOp::rename_instead_of(&op, restored_path).context(
+                        "cannot undo the deletion because the operation cannot be decoded",
+                    )?
                 }
                 _ => NewOp::nothing(),
             };

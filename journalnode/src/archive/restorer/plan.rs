@@ -216,7 +216,7 @@ impl<'a> Route<'a> {
             };
             read.await.map_err(|error| match is_damage(&error) {
                 true => anyhow!(
-                    "{error:#}; --to-txid {} stops before the damaged segment",
+                    "{error:#}; use --to-txid {} to stop before the damaged segment",
                     next.previous()
                 ),
                 false => error,

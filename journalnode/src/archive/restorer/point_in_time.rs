@@ -28,7 +28,8 @@ pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timelin
     let at = utc(at_ms);
     ensure!(
         at_ms <= now_ms(),
-        "{at} is in the future: times are in UTC, unless they end with an offset such as +02:00"
+        "{at} is in the future; times are interpreted as UTC unless they end with an offset such \
+         as +02:00"
     );
     let mut best: Option<(&Timeline, Candidate)> = None;
     for timeline in timelines {
@@ -43,12 +44,12 @@ pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timelin
         }
     }
     let Some((timeline, Candidate { last, seen_ms })) = best else {
-        bail!("the archive begins after {at}; --list shows the available restore points");
+        bail!("the archive begins after {at}; use --list to see the available restore points");
     };
     ensure!(
         seen_ms == at_ms || !timeline.catalog.gaps().iter().any(|(first, _)| *first == last.next()),
-        "the edits for {at} are missing; --to-txid {last} selects the last restore point before \
-         the gap, at {}",
+        "the edits for {at} are missing; use --to-txid {last} to select the last restore point \
+         before the gap ({})",
         utc(seen_ms)
     );
     Ok((timeline, last))

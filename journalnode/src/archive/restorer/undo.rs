@@ -81,8 +81,8 @@ impl<'a> UndoPlanner<'a> {
             let named = if first == last { first.to_string() } else { format!("{first}-{last}") };
             ensure!(
                 self.deletions.get(from).is_some_and(|(txid, ..)| range.contains(txid)),
-                "transaction {named} deletes no file or directory before the restore point; use \
-                 --deleted PATH to find the transaction that deleted a path"
+                "--without {named} does not match any deletion of a file or directory up to the \
+                 restore point; use --deleted PATH to find the transaction that deleted a path"
             );
         }
         let mut undone: Vec<UndoneDeletion> = Vec::new();

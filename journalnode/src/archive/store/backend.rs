@@ -35,8 +35,8 @@ impl Backend {
         }
         let found = fs::metadata(path).with_context(|| {
             format!(
-                "cannot access {path}: create it, or mount its disk; nothing is archived \
-                until then"
+                "cannot access the backup location {path} (nothing can be archived until you \
+                 create the directory or mount its disk)"
             )
         })?;
         ensure!(found.is_dir(), "{path} is not a directory");
@@ -87,8 +87,11 @@ fn with_ca_bundle(options: &[(String, String)]) -> Result<ClientOptions> {
     let Some((_, path)) = options.iter().find(|(key, _)| key == "AWS_CA_BUNDLE") else {
         return Ok(ClientOptions::new());
     };
-    let invalid =
-        || format!("ca_bundle (AWS_CA_BUNDLE) must name a file of PEM certificates: {path}");
+    let invalid = || {
+        format!(
+            "ca_bundle (AWS_CA_BUNDLE) must point to a file that contains PEM certificates: {path}"
+        )
+    };
     let content = fs::read(path).with_context(invalid)?;
     // A byte order mark would hide the first certificate.
     let (text, ..) = encoding_rs::UTF_8.decode(&content);

@@ -24,9 +24,11 @@ pub(super) async fn check(
     for journal in journals {
         let subject = format!("journal {}", journal.id());
         findings.push(if journal.namenodes.is_empty() {
-            let found = "its NameNodes are unknown, so this node cannot make restarts safe";
-            let remedy = "set dfs.nameservices, dfs.ha.namenodes and dfs.namenode.rpc-address as on \
-                the NameNodes, and give each nameservice its own dfs.namenode.shared.edits.dir";
+            let found = "the NameNodes of this journal are unknown, so this JournalNode cannot \
+                coordinate safe restarts";
+            let remedy = "set dfs.nameservices, dfs.ha.namenodes and dfs.namenode.rpc-address to \
+                the same values as on the NameNodes, and give each nameservice its own \
+                dfs.namenode.shared.edits.dir";
             Finding::doubtful(AREA, subject, found, remedy)
         } else {
             let namenodes = NameNodes::new(journal.namenodes, access.to_namenodes.clone());
@@ -41,21 +43,21 @@ async fn check_permission(subject: &str, namenodes: &NameNodes, user: &str) -> F
         Finding::unknown(
             AREA,
             subject,
-            format!("cannot check whether {user} may roll the edit log: {why}"),
+            format!("cannot check whether {user} is allowed to roll the edit log: {why}"),
         )
     };
     let WriterState::Active(active) = namenodes.writer().await else {
-        return unknown("no active NameNode responds".to_owned());
+        return unknown("no active NameNode is responding".to_owned());
     };
     match namenodes.check_roll_permission(&active).await {
-        Ok(()) => Finding::good(AREA, subject, format!("{user} may roll the edit log")),
+        Ok(()) => Finding::good(AREA, subject, format!("{user} is allowed to roll the edit log")),
         Err(RollError::Denied(why)) => Finding::doubtful(
             AREA,
             subject,
-            format!("{user} may not roll the edit log: {why}"),
+            format!("{user} is not allowed to roll the edit log: {why}"),
             format!(
-                "make {user} an HDFS superuser, or set {REQUEST_ROLL} to false and run `hdfs dfsadmin \
-                 -rollEdits` after each restart of a JournalNode"
+                "make {user} an HDFS superuser, or set {REQUEST_ROLL} to false and run `hdfs \
+                 dfsadmin -rollEdits` after each JournalNode restart"
             ),
         ),
         Err(error) => unknown(error.to_string()),

@@ -5,6 +5,7 @@ use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use hadoop_common::internal::counted;
 use hadoop_common::tools::terminal::line;
 use hadoop_common::tools::time::{ago, now_ms, utc};
 use tokio::time::timeout;
@@ -30,7 +31,7 @@ pub(super) fn size(bytes: u64) -> String {
     let power = bytes.checked_ilog2().unwrap_or(0) / 10;
     match ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"].get((power as usize).wrapping_sub(1)) {
         Some(unit) => format!("{:.1} {unit}", bytes as f64 / (1_u64 << (10 * power)) as f64),
-        None => format!("{bytes} bytes"),
+        None => counted(bytes, "byte"),
     }
 }
 
@@ -41,13 +42,14 @@ pub(super) fn confirm(question: &str, has_agreed: bool) -> Result<()> {
     }
     ensure!(
         io::stdin().is_terminal(),
-        "cancelled, because there is no terminal on which to confirm. Add --yes"
+        "cannot ask for confirmation because standard input is not a terminal; add --yes to \
+         proceed without confirmation"
     );
     print!("{question} Type yes to continue: ");
     io::stdout().flush()?;
     let mut answer = String::new();
     io::stdin().read_line(&mut answer)?;
-    ensure!(answer.trim().eq_ignore_ascii_case("yes"), "cancelled");
+    ensure!(answer.trim().eq_ignore_ascii_case("yes"), "cancelled by the user");
     Ok(())
 }
 

@@ -68,7 +68,7 @@ pub(super) async fn search(
     };
     let result = restorer.search(query, is_exhaustive, print).await?;
     if result.has_stopped_early {
-        say("The search has stopped here. --all shows older operations too.");
+        say("The search stopped here. Use --all to show older operations as well.");
     }
     Ok(result)
 }
@@ -83,9 +83,12 @@ pub(super) async fn advise(
     if found.accident.is_empty() {
         let content = quote(&format!("{}/*", query.path));
         match query.is_content {
-            true => say(format_args!("Nothing in the archive made {content} disappear.")),
+            true => {
+                say(format_args!("No archived operation removed anything that matches {content}."));
+            }
             false => say(format_args!(
-                "Nothing in the archive made {} disappear. --deleted {content} shows what was deleted in it.",
+                "No archived operation removed {}. To see what was deleted inside it, use \
+                 --deleted {content}.",
                 quote(&query.path)
             )),
         }
@@ -129,7 +132,10 @@ fn affected(query: &PathQuery, change: &Change) -> (String, Option<String>) {
 /// cannot be confirmed.
 fn advise_without_hdfs(query: &PathQuery, operation: &Disappearance) -> bool {
     let (path, Some(moved_to)) = affected(query, &operation.change) else { return false };
-    say(format_args!("{} was only moved. If it is still there, move it back:", quote(&path)));
+    say(format_args!(
+        "{} was moved, not deleted. If it is still at the new location, move it back:",
+        quote(&path)
+    ));
     say(format_args!("  hdfs dfs -mv {} {}", quote_hdfs_path(&moved_to), quote_hdfs_path(&path)));
     true
 }
@@ -140,16 +146,16 @@ fn advise_restore(
     restore: &str,
 ) {
     match hdfs_failure {
-        None => say("The trash and the snapshots do not have the rest, so only a restore is left."),
+        None => {
+            say("The remaining paths are not in the trash or in any snapshot.");
+            say("A restore is the only option.");
+        }
         Some(error) => say(format_args!("The trash and the snapshots were not checked: {error:#}")),
     }
-    say(
-        "THE DATA IS PROBABLY GONE. DataNodes delete blocks a few seconds after a deletion, unless a snapshot",
-    );
-    say(
-        "holds them or the NameNodes stopped in that time. A restore then brings back only names and attributes,",
-    );
-    say("and HDFS is down while it runs. To see what a restore gives up:");
+    say("THE DATA IS PROBABLY GONE. DataNodes delete blocks a few seconds after a deletion,");
+    say("unless a snapshot references the blocks or the NameNodes are stopped first.");
+    say("If the blocks are gone, a restore recovers only names and attributes.");
+    say("HDFS is unavailable during a restore. To see what a restore would discard, run:");
     let (first, last) = (operations[0], operations[operations.len() - 1]);
     let restore = format!("{restore} --timeline {}", first.timeline);
     if operations.iter().all(|operation| matches!(operation.change, Change::Deleted(_))) {
@@ -157,10 +163,10 @@ fn advise_restore(
             true => operations.iter().map(|operation| operation.txid).join(","),
             false => format!("{}-{}", first.txid, last.txid),
         };
-        say(format_args!("  {restore} --without {without} --dry-run    # keeps all later work"));
+        say(format_args!("  {restore} --without {without} --dry-run    # keeps all later changes"));
     }
     say(format_args!(
-        "  {restore} --to-txid {} --dry-run    # goes back in time",
+        "  {restore} --to-txid {} --dry-run    # discards all later changes",
         first.txid.previous()
     ));
 }
@@ -185,11 +191,11 @@ impl RunningHdfs {
         let Some(Recovery { source, snapshot_ms }) = recovery else { return Ok(false) };
         let shown = quote(&path);
         match snapshot_ms.map(utc) {
-            Some(at) => say(format_args!("A snapshot has {shown} as of {at}. Copy it back:")),
+            Some(at) => say(format_args!("A snapshot contains {shown} as of {at}. Copy it back:")),
             None if source.contains("/.Trash/") => {
                 say(format_args!("{shown} is in the trash. Move it back:"));
             }
-            None => say(format_args!("{shown} was only moved. Move it back:")),
+            None => say(format_args!("{shown} was moved, not deleted. Move it back:")),
         }
         let parent = path.rsplit_once('/').map_or("", |(parent, _)| parent);
         if !parent.is_empty()

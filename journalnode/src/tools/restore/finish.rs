@@ -6,6 +6,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use hadoop_cluster::internal::{FileSystemClient, last_txid, roll_edits, safe_mode_text};
 use hadoop_cluster::namenode::NameNodePages;
 use hadoop_cluster::reason;
+use hadoop_common::internal::counted;
 use hadoop_ipc::client::ClientError;
 use regex::Regex;
 
@@ -33,7 +34,7 @@ pub(super) async fn run(cluster: &Cluster, has_agreed: bool, is_forced: bool) ->
     )?;
     let hold_files = active.client.hold_files().await.map_err(|error| active.failure(&error))?;
     if hold_files.is_empty() {
-        say("No restore is waiting to be finished.");
+        say("No restore is in progress, so there is nothing to finish.");
         return Ok(());
     }
     if active.client.is_in_safe_mode().await.map_err(|error| active.failure(&error))? {
@@ -44,18 +45,23 @@ pub(super) async fn run(cluster: &Cluster, has_agreed: bool, is_forced: bool) ->
         problems.iter().for_each(say);
         ensure!(
             problems.is_empty() || is_forced,
-            "the restore is not finished, and no block was deleted. To accept the problems above, add \
-             --force"
+            "the restore was not finished, and no blocks were deleted. To finish despite the \
+             problems above, add --force"
         );
         confirm(
-            "The DataNodes will permanently delete the blocks that the restore gives up.",
+            "The DataNodes will permanently delete the blocks that are not part of the restored \
+             namespace.",
             has_agreed,
         )?;
     }
     // A standby does not leave safe mode when the active NameNode does.
     for one in running.iter().filter(|one| !one.is_active).chain([active]) {
         let has_left = one.client.leave_safe_mode().await.map_err(|error| one.failure(&error))?;
-        ensure!(has_left, "{} refuses to leave safe mode; its log says why", one.namenode.name);
+        ensure!(
+            has_left,
+            "NameNode {} refused to leave safe mode; see its log for the reason",
+            one.namenode.name
+        );
         say(format_args!("{} has left safe mode.", one.namenode.name));
     }
     for file in &hold_files {
@@ -79,7 +85,8 @@ async fn poll(cluster: &Cluster) -> (Vec<RunningNameNode<'_>>, Vec<String>) {
         match client.is_active().await {
             Ok(is_active) => running.push(RunningNameNode { namenode, client, pages, is_active }),
             Err(error) => problems.push(format!(
-                "{} does not respond ({}). Run `journalnode restore --join` on its host, and start it.",
+                "NameNode {} is not responding ({}). Run `journalnode restore --join` on its host, \
+                 then start the NameNode.",
                 namenode.name,
                 reason(&error)
             )),
@@ -101,8 +108,8 @@ async fn ensure_one_timeline(
     let Some(restored) = active.last_txid().await else { return Ok(()) };
     if let Some((one, _)) = txids.iter().find(|(_, txid)| *txid > Some(restored)) {
         bail!(
-            "{} still has the abandoned timeline. Stop it, run `journalnode restore --join` on its \
-             host, and start it",
+            "NameNode {} is still on the abandoned timeline. Stop the NameNode, run `journalnode \
+             restore --join` on its host, and start it again",
             one.namenode.name
         );
     }
@@ -117,16 +124,19 @@ async fn check_blocks(
     let text = active.safe_mode_text().await;
     let Some((missing, total)) = block_counts(&text, hold_blocks) else {
         return Some(format!(
-            "Cannot count the missing blocks ({text}). Check them with `hdfs fsck /`."
+            "Cannot count the missing blocks ({text}). Check for missing blocks with `hdfs fsck /`."
         ));
     };
     if missing > 0 {
         return Some(format!(
-            "{missing} of {total} blocks have no replica. Wait until all DataNodes have reported; after \
-             that, `hdfs fsck /` names the files that have lost data."
+            "No replica has been reported for {missing} of {}. Wait until all DataNodes have \
+             reported, then run `hdfs fsck /` to list the files that have lost data.",
+            counted(total, "block")
         ));
     }
-    say(format_args!("The DataNodes have all {total} blocks of the restored namespace."));
+    say(format_args!(
+        "The DataNodes have reported all blocks of the restored namespace ({total} in total)."
+    ));
     // A standby that left safe mode without knowing the block locations could not take over.
     for standby in running.iter().filter(|one| !one.is_active) {
         if let Some((1.., _)) = block_counts(&standby.safe_mode_text().await, hold_blocks) {
@@ -155,7 +165,7 @@ impl RunningNameNode<'_> {
 
     fn failure(&self, error: &ClientError) -> anyhow::Error {
         anyhow!(
-            "{}: {}. Run this command again, as an HDFS superuser",
+            "{}: {}. Run this command again as an HDFS superuser",
             self.namenode.name,
             reason(error)
         )

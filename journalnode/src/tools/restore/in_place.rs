@@ -70,21 +70,23 @@ impl InPlaceRestore<'_> {
         let has_journal = !journal.formatted_nodes().await?.is_empty();
         let mut pending = match self.read_pending()? {
             Some(pending) => {
-                say("Continuing the interrupted restore, which began as follows.");
+                say("Resuming the interrupted restore with the following plan:");
                 pending.statement.iter().for_each(say);
                 pending
             }
             None => self.prepare(has_journal).await?,
         };
         let replaced = self.replace(&journal, &mut pending).await;
-        replaced
-            .context("the restore is incomplete. Start no NameNode, and run this command again")?;
-        say("The namespace is restored. Next:");
+        replaced.context(
+            "the restore is incomplete; run this command again before you start any NameNode",
+        )?;
+        say("The namespace has been restored. Next steps:");
         (1..).zip(NEXT_STEPS).for_each(|(number, step)| say(format_args!("  {number}. {step}")));
         upgrade_advice(pending.rolling_upgrade).into_iter().for_each(say);
         if pending.must_restart_datanodes {
             say(
-                "Restart all DataNodes. After a restore this far back, they ignore the NameNode's commands.",
+                "Restart all DataNodes. The restore point is so far back that they will ignore the \
+                 NameNode's commands until they are restarted.",
             );
         }
         say("If ZooKeeper has lost its data, run `zkfc-rs -formatZK` before step 1.");
@@ -122,8 +124,8 @@ impl InPlaceRestore<'_> {
         if let Some(last) = copied {
             ensure!(
                 self.archiver().copy().await?.last == last,
-                "a NameNode has written to the journal meanwhile. Nothing was replaced: stop all \
-                 NameNodes, and run this command again"
+                "a NameNode wrote to the journal while the restore was being prepared. Nothing was \
+                 replaced. Stop all NameNodes and run this command again"
             );
         }
         let pending = PendingRestore {
@@ -163,17 +165,17 @@ impl InPlaceRestore<'_> {
     /// Copies the latest edits and returns the last archived transaction. Returns `None` if the
     /// copy failed and the operator chose to continue.
     async fn copy_last_edits(&self) -> Result<Option<TxId>> {
-        say("Copying the last edits from the JournalNodes to the archive");
+        say("Copying the latest edits from the JournalNodes to the archive");
         match self.archiver().copy().await {
             Ok(progress) => Ok(Some(progress.last)),
             Err(error) if self.is_forced => {
-                report("journalnode", format_args!("the last edits were not copied: {error:#}"));
+                report("journalnode", format_args!("the latest edits were not copied: {error:#}"));
                 Ok(None)
             }
             Err(error) => bail!(
-                "the JournalNodes may have edits that the archive lacks, and these cannot be copied: \
-                 {error:#}. That is expected after -format or a lost quorum; to restore without these \
-                 edits, add --force"
+                "cannot copy the latest edits from the JournalNodes, so the archive may be missing \
+                 some edits: {error:#}. This is expected if the NameNode was reformatted or the \
+                 quorum was lost. To restore without these edits, add --force"
             ),
         }
     }
@@ -191,8 +193,8 @@ impl InPlaceRestore<'_> {
         };
         ensure!(
             self.point.names_namespace() || self.local.read_current("VERSION").all(is_same),
-            "{} has a different namespace from the archive. If that is because of a -format, add \
-             --namespace {}",
+            "NameNode {} has a different namespace from the archive. If the NameNode was \
+             reformatted, add --namespace {}",
             self.local.name,
             restorer.name
         );
@@ -214,13 +216,13 @@ impl InPlaceRestore<'_> {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             content => content.with_context(|| format!("cannot read {}", path.display()))?,
         };
-        let anew = format!("To begin another restore, delete {} and add --force", path.display());
+        let anew = format!("To start a new restore, delete {} and add --force", path.display());
         let pending: PendingRestore = serde_json::from_slice(&content)
             .with_context(|| format!("the record of an interrupted restore is damaged. {anew}"))?;
         ensure!(
             pending.options == self.point.as_options(),
-            "a restore to another point was interrupted. To complete it, run `journalnode restore \
-             --from {} --in-place{}`. {anew}",
+            "an earlier restore to a different restore point was interrupted. To complete it, run \
+             `journalnode restore --from {} --in-place{}`. {anew}",
             self.store,
             pending.options
         );
@@ -246,8 +248,8 @@ async fn ensure_none_listens(cluster: &Cluster) -> Result<()> {
         for address in web.chain([namenode.configured.address.to_string()]) {
             if let Ok(Ok(_)) = timeout(CONNECT_TIMEOUT, TcpStream::connect(&address)).await {
                 bail!(
-                    "NameNode {} is running: {address} accepts connections. Stop all NameNodes of the \
-                     nameservice and their controllers first",
+                    "NameNode {} is running ({address} is accepting connections). Stop all \
+                     NameNodes of the nameservice and their controllers first",
                     namenode.name
                 );
             }

@@ -46,10 +46,10 @@ impl LocalNameNode {
         match found[..] {
             [(cluster, namenode)] => Self::of(conf, cluster, namenode),
             [] => {
-                bail!("the site files have no NameNode on this host. Run this on a NameNode's host")
+                bail!("no NameNode is configured on this host; run this command on a NameNode host")
             }
             _ => bail!(
-                "the site files have several NameNodes on this host. Choose one with --journal JOURNAL \
+                "several NameNodes are configured on this host; select one with --journal JOURNAL \
                  or -D dfs.ha.namenode.id=ID"
             ),
         }
@@ -73,7 +73,7 @@ impl LocalNameNode {
             for_images.into_iter().chain(listed(EDITS_DIR)?).unique().collect();
         if let Some(relative) = directories.iter().find(|path| path.is_relative()) {
             bail!(
-                "{NAME_DIR} and {EDITS_DIR} must have absolute paths, not {}",
+                "{NAME_DIR} and {EDITS_DIR} must contain absolute paths, not {}",
                 relative.display()
             );
         }
@@ -87,7 +87,8 @@ impl LocalNameNode {
     pub(super) fn ensure_stopped(&self) -> Result<()> {
         match self.directories.iter().find(|directory| holder(directory).is_some()) {
             Some(locked) => bail!(
-                "NameNode {} is running: it has locked {}. Stop it and its controller first",
+                "NameNode {} is running and holds the lock on {}. Stop the NameNode and its \
+                 controller first",
                 self.name,
                 locked.display()
             ),
@@ -100,7 +101,7 @@ impl LocalNameNode {
         let path = &self.directories[0];
         let directory = fs::create_dir_all(path).and_then(|()| File::open(path));
         let directory = directory.with_context(|| {
-            format!("cannot open {}; run this as the NameNode's user", path.display())
+            format!("cannot open {}; run this command as the NameNode's user", path.display())
         })?;
         ensure!(directory.try_lock().is_ok(), "another restore is running in {}", path.display());
         Ok(directory)
@@ -121,7 +122,9 @@ pub(super) fn move_current_aside(directory: &Path, restore_ms: u64) -> Result<()
         return Ok(());
     }
     let mut names = (0..).map(|second| before_restore(directory, restore_ms + second * 1000));
-    let aside = names.find(|name| !name.exists()).context("every name is taken")?;
+    let aside = names
+        .find(|name| !name.exists())
+        .context("cannot find an unused name for the old directory")?;
     fs::rename(&current, &aside)
         .and_then(|()| File::open(directory)?.sync_all())
         .with_context(|| format!("cannot move {} aside", current.display()))?;
@@ -141,12 +144,12 @@ pub(super) fn parse_directories(key: &str, value: &str) -> Result<Vec<PathBuf>> 
         });
         ensure!(
             is_plain && !entry.contains("${"),
-            "{key}: {entry} is not a plain local directory. Write it as /path or file:///path"
+            "{key}: {entry} is not a plain local directory. Use the form /path or file:///path"
         );
         Ok(Path::new(path.unwrap_or(entry)).components().collect())
     });
     let paths: Vec<PathBuf> = paths.try_collect()?;
-    ensure!(!paths.is_empty(), "{key} names no directory");
+    ensure!(!paths.is_empty(), "{key} does not specify a directory");
     Ok(paths.into_iter().unique().collect())
 }
 

@@ -33,9 +33,10 @@ use crate::archive::{Cluster, NameDirectory, Restorer, Store, ensure_free};
 
 /// Recover deleted files, or the whole namespace, from an archive.
 ///
-/// After an accidental deletion, begin with --deleted and do not stop any daemon: the trash or a
-/// snapshot may still have the files. To restore the cluster, run --in-place on one NameNode host,
-/// --join on the other NameNode hosts, and then --finish. docs/restore.md shows both procedures.
+/// After an accidental deletion, start with --deleted and do not stop any daemon, because the files
+/// may still be in the trash or in a snapshot. To restore the cluster, run --in-place on one
+/// NameNode host, --join on the other NameNode hosts, and then --finish. docs/restore.md shows both
+/// procedures.
 ///
 /// Exit status: 0 on success, 1 if nothing was found, 2 on failure.
 #[derive(Clone, Debug, Args)]
@@ -50,7 +51,7 @@ Examples:
   journalnode restore --finish
   journalnode restore --from s3://bucket/hdfs --to-txid 5081 --into /tmp/practice")]
 pub struct Options {
-    /// The backup location: the value of --to in `journalnode archive`.
+    /// The backup location: the value that was passed to `journalnode archive --to`.
     #[arg(long, value_name = "PLACE", required_unless_present_any = ["join", "finish"])]
     from: Option<String>,
     /// List the time ranges that can be restored.
@@ -60,35 +61,36 @@ pub struct Options {
     /// matches anything in that directory.
     #[arg(long, value_name = "PATH", group = "task")]
     deleted: Option<String>,
-    /// Search the whole archive, and do not stop at the latest deletion.
+    /// Search the whole archive instead of stopping at the latest deletion.
     #[arg(long, requires = "deleted")]
     all: bool,
     /// Replace the journal and the directories of this host's NameNode. The old data is kept.
     #[arg(long, group = "task")]
     in_place: bool,
-    /// After --in-place on another host, give this host's NameNode the restored namespace.
+    /// Copy the restored namespace to this host's NameNode, after --in-place has run on another
+    /// host.
     #[arg(long, group = "task")]
     join: bool,
-    /// Check the restored cluster, and let it leave safe mode.
+    /// Check the restored cluster and take it out of safe mode.
     #[arg(long, group = "task")]
     finish: bool,
     /// Rehearse a restore: write the namespace into these empty directories, and change nothing
-    /// else. The format is that of dfs.namenode.name.dir.
+    /// else. The value has the same format as dfs.namenode.name.dir.
     #[arg(long, value_name = "DIRECTORY", group = "task")]
     into: Option<OsString>,
-    /// Show the restore point and what a restore gives up, and write nothing.
+    /// Show the restore point and what a restore would discard, without writing anything.
     #[arg(long, conflicts_with_all = ["list", "deleted", "join", "finish"])]
     dry_run: bool,
     /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
-    /// Continue despite a failed check whose message names this option.
+    /// Override a failed check. Applies only to checks whose error message mentions --force.
     #[arg(long)]
     force: bool,
     /// The journal ID of the nameservice; required if the site files define several.
     #[arg(long, value_name = "JOURNAL")]
     journal: Option<String>,
-    /// The path of Hadoop's `hdfs` command, for --join.
+    /// The path to Hadoop's `hdfs` command, which --join runs.
     #[arg(long, value_name = "PROGRAM", default_value = "hdfs")]
     hdfs: PathBuf,
     #[command(flatten)]
@@ -165,7 +167,7 @@ impl Options {
                 return Ok(RunningHdfs::new(cluster.active().await?, format!("hdfs dfs{option}")));
             }
         }
-        bail!("no NameNode has namespace {namespace}; name its journal with --journal")
+        bail!("no NameNode has namespace {namespace}; select the journal with --journal")
     }
 
     async fn restore_into(&self, into: &OsStr) -> Result<()> {
@@ -187,17 +189,16 @@ impl Options {
             NameDirectory::activate(directory)?;
             let (shown, version) = (directory.display(), &written.namespace.software_version);
             say(format_args!(
-                "{shown} holds the namespace as of transaction {}, of Hadoop {version}.",
+                "{shown} contains the namespace as of transaction {} (Hadoop {version}).",
                 plan.last
             ));
         }
         statement::upgrade_advice(written.rolling_upgrade).into_iter().for_each(say);
         say(
-            "This is a copy for practice. A NameNode that starts from it lets the DataNodes delete all later",
+            "This copy is for rehearsal only. Do not let DataNodes connect to a NameNode that uses \
+             it: they would delete all later blocks.",
         );
-        say(
-            "blocks, so keep it away from them. To restore the cluster, use --in-place instead of --into.",
-        );
+        say("To restore the cluster, use --in-place instead of --into.");
         Ok(())
     }
 
@@ -214,7 +215,7 @@ impl Options {
     }
 
     fn store(&self) -> Result<Store> {
-        Store::open(self.from.as_deref().context("name the archive with --from")?)
+        Store::open(self.from.as_deref().context("specify the backup location with --from")?)
     }
 
     fn conf(&self) -> Result<Configuration> {
@@ -229,7 +230,8 @@ impl Options {
         }
         ensure!(
             !quorums.is_empty(),
-            "the site files name no JournalNodes; name their directory with --config"
+            "the site files do not list any JournalNodes; specify the configuration directory with \
+             --config"
         );
         quorums.iter().map(|quorum| cluster(conf, quorum)).collect()
     }

@@ -25,7 +25,8 @@ pub(super) struct RestorePoint {
     /// Restore up to and including this transaction.
     #[arg(long, value_name = "TXID", requires = "restores", value_parser = clap::value_parser!(i64).range(1..))]
     to_txid: Option<i64>,
-    /// Undo these deletions, and keep all later work: 5082, or 5082,5085, or all deletions in 5082-5090.
+    /// Undo these deletions but keep all later changes. Accepts a transaction ID (5082), a list
+    /// (5082,5085) or a range (5082-5090).
     #[arg(long, value_name = "TXIDS", requires = "restores", value_delimiter = ',', value_parser = parse_range)]
     without: Vec<RangeInclusive<TxId>>,
     /// The HDFS directory in which a deleted path appears as recovered-TXID if the original path is
@@ -33,10 +34,10 @@ pub(super) struct RestorePoint {
     /// zone. The default is /.
     #[arg(long, value_name = "PATH", requires = "without")]
     recover_into: Option<String>,
-    /// The namespace, as --list shows it; required if there are several.
+    /// The namespace, as shown by --list; required if there are several.
     #[arg(long, value_name = "NAMESPACE")]
     namespace: Option<String>,
-    /// The timeline, as --list shows it. Every restore and upgrade begins a new one.
+    /// The timeline, as shown by --list. Every restore and upgrade starts a new timeline.
     #[arg(long, value_name = "NUMBER", conflicts_with = "list")]
     timeline: Option<u64>,
 }
@@ -106,7 +107,7 @@ impl RestorePoint {
             recover_into.starts_with('/')
                 && !recover_into.contains("//")
                 && recover_into.len() < 8000,
-            "--recover-into {recover_into}: give a plain HDFS path, such as /user/anna"
+            "--recover-into {recover_into}: expected a plain absolute HDFS path, such as /user/anna"
         );
         Ok(RestoreRequest { target, without: self.without.clone(), recover_into })
     }

@@ -63,8 +63,8 @@ impl SharedJournal {
         for (node, response) in self.nodes.iter().zip(responses) {
             let is_formatted = response.map_err(|error| {
                 anyhow!(
-                    "{}. A restore needs all JournalNodes: start that node, with an empty \
-                     directory if its disk is lost",
+                    "{}. A restore requires all JournalNodes to be running. Start that node; if \
+                     its disk was lost, start it with an empty directory",
                     failure(node, &error)
                 )
             })?;
@@ -79,10 +79,10 @@ impl SharedJournal {
         for node in self.formatted_nodes().await? {
             match keep_journal(node, restore_ms).await.map_err(|error| failure(node, &error))? {
                 Some(copy) => {
-                    say(format_args!("{} keeps the old journal in {copy}", node.target()));
+                    say(format_args!("{} saved the old journal in {copy}", node.target()));
                 }
                 None => say(format_args!(
-                    "{} cannot keep the old journal; only the archive has those edits",
+                    "{} cannot save the old journal; the old edits will remain only in the archive",
                     node.target()
                 )),
             }
@@ -101,8 +101,8 @@ impl SharedJournal {
         };
         let admin = QuorumAdmin::new(&self.id, &targets, &info, self.options.clone());
         admin.format_all(true).await.context(
-            "cannot format the journal. The JournalNodes of Hadoop 3.0 to 3.2 refuse that: stop them, \
-             move the journal's directory aside, and start them",
+            "cannot format the journal. JournalNodes running Hadoop 3.0 to 3.2 reject this \
+             request; stop them, move the journal directory aside, and start them again",
         )?;
         let (progress, mut done_bytes) = (Progress::on_terminal(), 0);
         progress.expect(segments.iter().map(|segment| segment.bytes).sum());
@@ -172,7 +172,7 @@ async fn ensure_has(node: &JournalNodeClient, segments: &[LocalSegment]) -> Resu
     let bounds = |one: &LocalSegment| (one.first.0.cast_unsigned(), one.last.0.cast_unsigned());
     ensure!(
         found.eq(segments.iter().map(bounds)),
-        "JournalNode {} does not have exactly the restored segments; see its log",
+        "the segments on JournalNode {} do not match the restored segments; see that node's log",
         node.target()
     );
     Ok(())

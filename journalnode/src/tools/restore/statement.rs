@@ -1,5 +1,6 @@
 //! Describes what an archive contains, what a restore discards, and what to do next.
 
+use hadoop_common::internal::counted;
 use hadoop_common::tools::time::{span, utc};
 
 use super::console::{say, size, time_and_age};
@@ -32,7 +33,7 @@ pub(super) async fn list(namespaces: &[Restorer]) -> bool {
             }
         }
         let (images, bytes) = restorer.size();
-        say(format_args!("  size of the namespace's archive: {}; fsimages: {images}", size(bytes)));
+        say(format_args!("  archive size for this namespace: {}; fsimages: {images}", size(bytes)));
     }
     listed.iter().any(|(windows, _)| !windows.is_empty())
 }
@@ -47,15 +48,15 @@ pub(super) fn describe(name: &str, plan: &RestorePlan<'_>, losses: &[Loss]) -> V
     for undone in plan.undone.iter().take(LISTED_DELETIONS) {
         let (path, txid) = (quote(&undone.path), undone.txid);
         lines.push(match undone.restored_path == undone.path {
-            true => format!("  {path} is not deleted (transaction {txid})"),
-            false => format!("  {path} comes back as {}", quote(&undone.restored_path)),
+            true => format!("  {path} will be recovered (deleted in transaction {txid})"),
+            false => format!("  {path} will be recovered as {}", quote(&undone.restored_path)),
         });
     }
     if let Some(more) = plan.undone.len().checked_sub(LISTED_DELETIONS).filter(|more| *more > 0) {
-        lines.push(format!("  {more} more deletions are undone in the same way"));
+        lines.push(format!("  {} will be undone in the same way", counted(more, "more deletion")));
     }
     if losses.is_empty() {
-        lines.push("Given up: nothing that is in the archive".to_owned());
+        lines.push("No archived transactions will be discarded.".to_owned());
     }
     lines.extend(losses.iter().map(describe_loss));
     lines
@@ -68,9 +69,11 @@ fn describe_loss(loss: &Loss) -> String {
         format!(", from {} to {} ({length})", utc(from_ms), utc(until_ms))
     });
     let unknown =
-        if loss.is_incomplete { "; more is in edits that are missing or damaged" } else { "" };
+        if loss.is_incomplete { "; these totals exclude missing or damaged edits" } else { "" };
     format!(
-        "Given up in timeline {timeline}: {transactions} transactions{times}; new files: {files}; data: {}{unknown}",
+        "To be discarded from timeline {timeline}: {}{times}; new files: {files}; data: \
+         {}{unknown}",
+        counted(transactions, "transaction"),
         size(*bytes)
     )
 }
@@ -85,13 +88,14 @@ pub(super) const NEXT_STEPS: [&str; 4] = [
 
 /// Returns what else the operator has to do if the restore point is inside a rolling upgrade.
 pub(super) fn upgrade_advice(upgrade: RollingUpgrade) -> Option<String> {
-    let start = "The restore point is inside a rolling upgrade: start each NameNode with \
-                 `-rollingUpgrade started`.";
+    let start = "A rolling upgrade was in progress at the restore point. Start each NameNode with \
+        `-rollingUpgrade started`.";
     match upgrade {
         RollingUpgrade::None => None,
         RollingUpgrade::InProgress => Some(start.to_owned()),
         RollingUpgrade::WithoutRollback => Some(format!(
-            "{start} The archive lacks the rollback image, so the upgrade cannot be rolled back."
+            "{start} The archive does not contain the rollback image, so the upgrade cannot be \
+             rolled back."
         )),
     }
 }

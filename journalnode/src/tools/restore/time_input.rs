@@ -23,8 +23,8 @@ impl GivenTime {
     pub(super) fn parse(text: &str, now_ms: u64) -> Result<Self> {
         relative(text.trim(), now_ms).or_else(|| absolute(text.trim(), now_ms)).with_context(|| {
             format!(
-                "--to-time {text:?} is not a time. Write it as '2026-12-24 09:11:05 UTC', as \
-                 '2026-12-24 09:11:05,123 +0800' or as '10 minutes ago'"
+                "--to-time {text:?} is not a valid time. Use a format such as '2026-12-24 09:11:05 \
+                 UTC', '2026-12-24 09:11:05,123 +0800' or '10 minutes ago'"
             )
         })
     }
@@ -35,8 +35,8 @@ impl GivenTime {
         let local = Local.from_utc_datetime(&utc_time);
         (self.is_zone_assumed && local.naive_local() != utc_time).then(|| {
             format!(
-                "warning: --to-time has no time zone, so it means {}, which is {} on this host. For \
-                 local time, write --to-time '{} {}'",
+                "warning: --to-time has no time zone, so it is interpreted as {}, which is {} on \
+                 this host. For local time, use --to-time '{} {}'",
                 utc(self.at_ms),
                 local.format("%Y-%m-%d %H:%M:%S"),
                 text.trim(),

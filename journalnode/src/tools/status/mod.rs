@@ -66,8 +66,8 @@ async fn query(options: &Options) -> anyhow::Result<ToolExit> {
     let quorums = quorums(&conf)?;
     if quorums.is_empty() {
         anyhow::bail!(
-            "dfs.namenode.shared.edits.dir is not set, so the JournalNodes are unknown; name the \
-             directory of the site files with --config"
+            "dfs.namenode.shared.edits.dir is not set, so the JournalNodes are unknown; specify \
+             the configuration directory with --config"
         );
     }
     missing_journals(&conf).iter().for_each(|warning| report("journalnode", warning));

@@ -74,8 +74,8 @@ pub(super) fn render(status: &QuorumStatus, style: OutputStyle) -> String {
     }
     if let Some(denial) = nodes.iter().find_map(denial) {
         text += &line(format_args!(
-            "  Not checked: {denial}. The NameNodes' user and others in \
-             security.qjournal.service.protocol.acl may check the JournalNodes."
+            "  Not checked: {denial}. Run this command as the NameNode user, or as another user \
+             listed in security.qjournal.service.protocol.acl."
         ));
     }
     text
@@ -177,18 +177,18 @@ fn detail_remarks(details: &JournalNodeDetails) -> Vec<String> {
     let mut remarks: Vec<_> =
         details.beans_error.iter().map(|why| format!("metrics are unavailable: {why}")).collect();
     if details.failed_segments > Some(0) {
-        remarks.push("its disk failed in at least one segment".to_owned());
+        remarks.push("a disk error occurred in at least one segment".to_owned());
     }
     if let Some(damaged @ 1..) = details.damaged_segments {
         remarks.push(format!("damaged finalized segments: {damaged}"));
     }
     if let Some(millis @ STALL_THRESHOLD_MS..) = details.stalled_ms {
-        remarks.push(format!("its disk has been stalled for {}s", millis / 1000));
+        remarks.push(format!("the disk has been stalled for {}s", millis / 1000));
     }
     if let Some(IndexProgress { rebuilt, needed: needed @ 1.., seconds_left, .. }) = details.index {
         let left = seconds_left.map(|left| format!(", {} left", span(Duration::from_secs(left))));
         remarks.push(format!(
-            "{} % of its index is built{}",
+            "the index is {}% built{}",
             100 * rebuilt / needed,
             left.unwrap_or_default()
         ));
@@ -203,7 +203,9 @@ fn fault(status: &QuorumStatus, node: &JournalNodeInfo) -> Option<String> {
         return Some(reason.to_string());
     }
     if node.implementation == Some(Implementation::Rust) && node.accepts_edits.is_some() {
-        return Some(format!("{reason}; if it does not rejoin within seconds, its log says why"));
+        return Some(format!(
+            "{reason}; if the node does not rejoin within a few seconds, check its log"
+        ));
     }
     let file_system = status.quorum.nameservice.as_ref().map(|id| format!("-fs hdfs://{id} "));
     Some(format!("{reason}; remedy: hdfs dfsadmin {}-rollEdits", file_system.unwrap_or_default()))
@@ -349,8 +351,8 @@ j, journal j: 0 of 2 in sync, 2 needed: NO QUORUM; committed 40
   NODE        STATE        EPOCH  WRITER  SEGMENT  LAST TXID  COMMITTED  LAG  SYNC P99  WROTE  FREE   INDEX              VERSION
   n1:8485     out-of-step  2      2       8        40         40         0    1.25ms    -      5 GiB  rebuilding 3 of 9  3.4.3, r1
   node2:8485  unreachable  -      -       -        -          -          -    -         -      -      -                  -
-  n1:8485: its disk has been stalled for 3s
-  n1:8485: 33 % of its index is built, 2 min 5 s left
+  n1:8485: the disk has been stalled for 3s
+  n1:8485: the index is 33% built, 2 min 5 s left
   n1:8485: its writer continues without it; remedy: hdfs dfsadmin -fs hdfs://j -rollEdits
   node2:8485: cannot connect: refused
 ";

@@ -44,8 +44,8 @@ pub(crate) fn missing_journals(conf: &Configuration) -> Vec<String> {
     let warning = |name: &String| {
         let why = own_journal(conf, name).err()?;
         Some(format!(
-            "the journal of the nameservice {name} is not known: {why}. If {name} belongs to Routers or \
-             to another cluster, leave it out of dfs.internal.nameservices"
+            "cannot determine the journal of nameservice {name}: {why}. If {name} is a Router \
+             nameservice or belongs to another cluster, exclude it from dfs.internal.nameservices"
         ))
     };
     names.iter().filter_map(warning).collect()

@@ -3,6 +3,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use hadoop_common::internal::{counted, without_error_codes};
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
@@ -75,7 +76,11 @@ impl<'a> Reading<'a> {
 
     fn unreadable(&mut self, path: impl Into<String>, error: &DiskError) {
         let gone = self.in_use && error.is_not_found();
-        let problem = if gone { Problem::Vanished } else { Problem::Unreadable(error.to_string()) };
+        let problem = if gone {
+            Problem::Vanished
+        } else {
+            Problem::Unreadable(without_error_codes(&error.to_string()))
+        };
         self.add(path, problem);
     }
 
@@ -272,7 +277,7 @@ pub(super) fn committed(content: &[u8]) -> Result<Option<TxId>, Problem> {
         return Ok(None);
     }
     let bytes = content.try_into();
-    let bytes = bytes.map_err(|_| Problem::CommittedFile(format!("{} bytes", content.len())))?;
+    let bytes = bytes.map_err(|_| Problem::CommittedFile(counted(content.len(), "byte")))?;
     match TxId::from_java(i64::from_be_bytes(bytes)) {
         Some(negative) if negative < TxId(0) => Err(Problem::CommittedFile(negative.to_string())),
         txid => Ok(txid),

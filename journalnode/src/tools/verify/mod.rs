@@ -31,7 +31,7 @@ const MARKS: [&str; 4] = ["current", "previous", "previous.tmp", "removed.tmp"];
 
 /// Check every segment, checksum and metadata file of a journal.
 ///
-/// This tool changes nothing, and is safe to run while the JournalNode is running.
+/// This tool is read-only and is safe to run while the JournalNode is running.
 ///
 /// Exit status: 0 if no problem was found, 1 if a problem was found, 2 if a file could not be read.
 #[derive(Clone, Debug, Args)]
@@ -40,7 +40,7 @@ Examples:
   journalnode verify /var/hadoop/journal
   journalnode verify --json /var/hadoop/journal/nsd1907")]
 pub struct Options {
-    /// A journal's directory, or an edits directory that contains journals.
+    /// A journal directory, or an edits directory that contains journals.
     directory: PathBuf,
     /// Print one JSON object instead of text.
     #[arg(long)]

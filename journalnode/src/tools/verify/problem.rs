@@ -7,10 +7,10 @@ use crate::types::{Epoch, LayoutVersion, TxId};
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum Problem {
     /// The operating system returned an error.
-    #[error("could not be read: {0}")]
+    #[error("the file or directory could not be read: {0}")]
     Unreadable(String),
     /// The file disappeared after the directory was listed.
-    #[error("disappeared while the directory was being read")]
+    #[error("the file disappeared while the directory was being read")]
     Vanished,
     /// A segment without a header, and therefore without operations.
     #[error("{0}")]
@@ -22,7 +22,7 @@ pub enum Problem {
     #[error("layout version {0} is unknown")]
     UnknownLayout(LayoutVersion),
     /// The layout version differs from the journal's.
-    #[error("layout version {found}, but VERSION says {expected}")]
+    #[error("the segment has layout version {found}, but VERSION specifies {expected}")]
     OtherLayout {
         /// The version in the segment.
         found: LayoutVersion,
@@ -30,7 +30,7 @@ pub enum Problem {
         expected: LayoutVersion,
     },
     /// Invalid data in place of an operation, followed by more operations.
-    #[error("no operation at byte {offset}: {reason}{}", next(*.resumes_at))]
+    #[error("invalid operation at byte {offset}: {reason}{}", next(*.resumes_at))]
     Operation {
         /// The offset of the invalid data.
         offset: u64,
@@ -40,7 +40,7 @@ pub enum Problem {
         reason: Damage,
     },
     /// An in-progress segment ends in a partially written operation.
-    #[error("ends in a half-written operation at byte {offset}: {reason}")]
+    #[error("the segment ends with a partially written operation at byte {offset}: {reason}")]
     TornTail {
         /// The offset of the operation.
         offset: u64,
@@ -48,10 +48,10 @@ pub enum Problem {
         reason: Damage,
     },
     /// The number of further problems in the file that are not listed.
-    #[error("further problems in the same file: {0}")]
+    #[error("additional problems in this file that are not listed: {0}")]
     More(u64),
     /// An operation has a valid checksum, but an opcode that Hadoop 3.4 does not define.
-    #[error("transaction {txid} at byte {offset} has opcode {opcode}, which is unknown")]
+    #[error("transaction {txid} at byte {offset} has unknown opcode {opcode}")]
     UnknownOpcode {
         /// The offset of the operation.
         offset: u64,
@@ -71,7 +71,10 @@ pub enum Problem {
         expected: i64,
     },
     /// The first transaction differs from the one in the file name.
-    #[error("begins with transaction {}, not {named}", or_none(*.found))]
+    #[error(
+        "the first transaction in the segment is {}, but the file name specifies {named}",
+        or_none(*.found)
+    )]
     FirstTxId {
         /// The transaction in the file.
         found: Option<TxId>,
@@ -79,7 +82,10 @@ pub enum Problem {
         named: TxId,
     },
     /// The last transaction differs from the one in the file name.
-    #[error("ends with transaction {}, not {named}", or_none(*.found))]
+    #[error(
+        "the last transaction in the segment is {}, but the file name specifies {named}",
+        or_none(*.found)
+    )]
     LastTxId {
         /// The transaction in the file.
         found: Option<TxId>,
@@ -90,7 +96,7 @@ pub enum Problem {
     #[error("the last transaction in the file name is lower than the first")]
     Backwards,
     /// A byte in the padding that is not 0xFF.
-    #[error("byte {at} is in the padding and is not 0xFF")]
+    #[error("the padding byte at offset {at} is not 0xFF")]
     StrayPadding {
         /// The first such byte.
         at: u64,
@@ -104,7 +110,7 @@ pub enum Problem {
         last: TxId,
     },
     /// Two finalized segments overlap.
-    #[error("begins at or before transaction {last}, the last transaction of {other}")]
+    #[error("the segment overlaps {other}, which ends at transaction {last}")]
     Overlap {
         /// The other segment.
         other: String,
@@ -112,10 +118,10 @@ pub enum Problem {
         last: TxId,
     },
     /// An in-progress segment that is followed by later segments.
-    #[error("was never finalized, and later segments follow")]
+    #[error("the segment was never finalized, although later segments exist")]
     LeftInProgress,
     /// An epoch file that does not consist of a number followed by a newline.
-    #[error("is not a number and a newline: {0:?}")]
+    #[error("the file must contain a number followed by a newline, but contains {0:?}")]
     EpochFile(String),
     /// The writer's epoch was never promised.
     #[error("the writer's epoch {writer} is higher than the promised epoch {promised}")]
@@ -126,7 +132,7 @@ pub enum Problem {
         promised: Epoch,
     },
     /// `committed-txid` is not 8 bytes long, or contains an invalid number.
-    #[error("is not an 8-byte transaction ID: {0}")]
+    #[error("the file does not contain a valid 8-byte transaction ID (found {0})")]
     CommittedFile(String),
     /// Committed transactions are missing on this node.
     #[error("transaction {committed} is committed, but the last transaction on this node is \
@@ -152,10 +158,10 @@ pub enum Problem {
     #[error("clusterID is missing; a Hadoop 2 JournalNode drops it when the NameNodes upgrade")]
     ClusterIdMissing,
     /// VERSION is missing.
-    #[error("VERSION is missing: the journal is not formatted")]
+    #[error("VERSION is missing, so the journal is not formatted")]
     NotFormatted,
     /// VERSION is missing, but there are edits.
-    #[error("VERSION is missing, but there are edits")]
+    #[error("VERSION is missing, but the directory contains edits")]
     VersionMissing,
     /// A recovery record that cannot be read.
     #[error("{0}")]
@@ -172,7 +178,7 @@ pub enum Problem {
         promised: Epoch,
     },
     /// A recovery record for a segment that this node does not have.
-    #[error("refers to a segment that does not exist on this node")]
+    #[error("the recovery record refers to a segment that does not exist on this node")]
     PaxosWithoutSegment,
     /// The accepted recovery does not match the segment.
     #[error(
@@ -186,13 +192,13 @@ pub enum Problem {
         found: Option<TxId>,
     },
     /// A file that was being written when the process exited.
-    #[error("an unfinished temporary file")]
+    #[error("this is an incomplete temporary file")]
     Temporary,
     /// A file that a JournalNode moved aside on purpose.
-    #[error("moved aside by a JournalNode")]
+    #[error("the file was moved aside by a JournalNode")]
     PutAside,
     /// A file name that no JournalNode uses.
-    #[error("no JournalNode creates a file with this name")]
+    #[error("unexpected file; JournalNodes do not create files with this name")]
     UnknownName,
     /// An upgrade, rollback or finalization did not complete.
     #[error("an upgrade, finalization or rollback was interrupted")]
@@ -202,7 +208,8 @@ pub enum Problem {
     UpgradePending,
     /// A JournalNode is running on the directory.
     #[error(
-        "a JournalNode (process {pid}) is running here: writes in progress may appear incomplete"
+        "a JournalNode (process {pid}) is using this directory, so writes in progress may appear \
+         incomplete"
     )]
     InUse {
         /// The JournalNode's PID; 0 if unknown.
@@ -215,11 +222,11 @@ pub(super) fn or_none(value: Option<impl ToString>) -> String {
 }
 
 fn next(resumes_at: Option<u64>) -> String {
-    resumes_at.map_or_else(String::new, |at| format!("; the next one is at byte {at}"))
+    resumes_at.map_or_else(String::new, |at| format!("; the next operation is at byte {at}"))
 }
 
-const COPY: &str = "stop this JournalNode, move the file aside and copy it from another \
-    JournalNode whose copy verifies; until then, do not rely on this node for these edits";
+const COPY: &str = "stop this JournalNode, move the file aside, and replace it with a verified \
+    copy from another JournalNode; until then, do not rely on this node for these edits";
 
 impl Problem {
     /// Returns the severity of the problem.
@@ -260,7 +267,9 @@ impl Problem {
             Self::Unreadable(_) => {
                 "run this command as the JournalNode's user; if the error persists, check the disk"
             }
-            Self::Vanished => "nothing: the running JournalNode renamed or purged it",
+            Self::Vanished => {
+                "no action is needed; the running JournalNode renamed or purged the file"
+            }
             Self::Header(_)
             | Self::Operation { .. }
             | Self::OutOfOrder { .. }
@@ -269,77 +278,84 @@ impl Problem {
             | Self::LastTxId { .. }
             | Self::StrayPadding { .. }
             | Self::More(_) => COPY,
-            Self::NothingWritten => "nothing: the next writer recovers the segment",
+            Self::NothingWritten => "no action is needed; the next writer will recover the segment",
             Self::TornTail { .. } => {
-                "nothing, if the process was terminated during a write: the next writer recovers \
-                 the segment; otherwise the disk is corrupting files"
+                "no action is needed if the JournalNode was terminated during a write, because the \
+                 next writer will recover the segment; otherwise the disk is corrupting files"
             }
             Self::UnknownLayout(_) => {
                 "if a newer Hadoop release wrote the segment, use that release's tools; otherwise \
                  treat the segment as damaged and copy it from another JournalNode"
             }
             Self::OtherLayout { .. } => {
-                "nothing, if the segment predates an upgrade: it is purged eventually; otherwise \
-                 copy the segment from another JournalNode"
+                "no action is needed if the segment predates an upgrade, because it will \
+                 eventually be purged; otherwise copy the segment from another JournalNode"
             }
             Self::Backwards | Self::UnknownName => {
                 "find out where the file came from, and move it elsewhere"
             }
             Self::Gap { .. } => {
-                "do not stop any other JournalNode until this node has fetched the transactions, \
-                 which it does automatically (dfs.journalnode.sync.interval); if syncing is \
-                 disabled, a checkpoint purges the gap"
+                "do not stop any other JournalNode until this node has fetched the missing \
+                 transactions, which it does automatically (dfs.journalnode.sync.interval); if \
+                 syncing is disabled, the gap remains until it is purged after a checkpoint"
             }
             Self::Overlap { .. } => {
                 "use `journalnode dump` to find which of the two segments agrees with the other \
                  JournalNodes, then stop this JournalNode and move the other segment aside"
             }
             Self::LeftInProgress => {
-                "nothing: this node missed the finalization; the segment is purged after the next \
-                 checkpoint"
+                "no action is needed; this node missed the finalization, and the segment will be \
+                 purged after the next checkpoint"
             }
             Self::EpochFile(_) | Self::WriterAbovePromise { .. } => {
-                "do not start this JournalNode: it may have lost its promised epoch. Keep a copy \
-                 of the directory and rebuild the node as if its disk were wiped \
-                 (docs/journalnodes.md)"
+                "do not start this JournalNode, because it may have lost its promised epoch. Keep \
+                 a copy of the directory and rebuild the node as if its disk had been wiped (see \
+                 docs/journalnodes.md)"
             }
             Self::CommittedFile(_) => {
-                "delete the file while the JournalNode is stopped: it is only a lower bound"
+                "delete the file while the JournalNode is stopped; the committed transaction ID is \
+                 only a lower bound"
             }
             Self::CommittedAhead { .. } => {
-                "nothing, if this node lags: it rejoins at the next segment (`hdfs dfsadmin \
-                 -rollEdits`)"
+                "no action is needed if this node is lagging, because it will rejoin when the next \
+                 segment starts (`hdfs dfsadmin -rollEdits`)"
             }
-            Self::CommittedBehind { .. } => "nothing: it is only a lower bound",
+            Self::CommittedBehind { .. } => {
+                "no action is needed; the committed transaction ID is only a lower bound"
+            }
             Self::ClusterIdMissing => {
                 "if `previous` still exists, start the JournalNode, which restores the clusterID; \
                  otherwise run `journalnode set-cluster-id DIR VERSION` with a NameNode's VERSION \
                  file"
             }
             Self::VersionFile(_) | Self::VersionMissing => {
-                "copy VERSION from the same journal of another JournalNode"
+                "copy VERSION from the same journal on another JournalNode"
             }
             Self::NotFormatted => {
                 "check that the directory is correct and the disk is mounted. If the disk was \
-                 wiped, rebuild the node (docs/journalnodes.md); never format one node of a \
-                 cluster by hand"
+                 wiped, rebuild the node (see docs/journalnodes.md); never format a single node of \
+                 a cluster manually"
             }
             Self::PaxosFile(_) | Self::PaxosAbovePromise { .. } => {
-                "do not start this JournalNode: it may contradict a recovery that it accepted. \
-                 Keep a copy of the directory and rebuild the node as if its disk were wiped \
-                 (docs/journalnodes.md)"
+                "do not start this JournalNode, because it may contradict a recovery that it \
+                 accepted. Keep a copy of the directory and rebuild the node as if its disk had \
+                 been wiped (see docs/journalnodes.md)"
             }
             Self::PaxosWithoutSegment => {
-                "nothing, if the segment was purged: this file is purged after the next checkpoint"
+                "no action is needed if the segment was purged; this file will be purged after the \
+                 next checkpoint"
             }
             Self::PaxosMismatch { .. } => {
-                "nothing, if an accepted copy (.epoch=N) exists next to the segment: the next \
-                 recovery installs it; otherwise copy the segment from another JournalNode"
+                "no action is needed if an accepted copy (.epoch=N) exists next to the segment, \
+                 because the next recovery will install that copy; otherwise copy the segment from \
+                 another JournalNode"
             }
-            Self::Temporary => "nothing: a JournalNode rewrites or purges it",
-            Self::PutAside => "nothing: it is purged with its segment",
+            Self::Temporary => {
+                "no action is needed; the JournalNode will rewrite or purge the file"
+            }
+            Self::PutAside => "no action is needed; the file will be purged with its segment",
             Self::UpgradeInterrupted => {
-                "start the JournalNode: it completes or undoes the interrupted operation"
+                "start the JournalNode, which will complete or undo the interrupted operation"
             }
             Self::UpgradePending => {
                 "finalize or roll back the upgrade on the NameNode when you are ready"
