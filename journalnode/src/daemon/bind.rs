@@ -84,26 +84,29 @@ pub(super) async fn bind_inspect(
     let wanted = match options {
         InspectOptions::On(wanted) => wanted,
         InspectOptions::Off { reason, asked_for: true } => {
-            warn!("no inspection service: {reason}");
+            warn!("the inspection service is disabled: {reason}");
             return (None, InspectState::Off);
         }
         InspectOptions::Off { reason, .. } => {
-            info!("no inspection service: {reason}");
+            info!("the inspection service is disabled: {reason}");
             return (None, InspectState::Off);
         }
     };
     if wanted.is_open_to_all() {
         warn!(
-            "the inspection service is open to every client that reaches {}: set \
-             dfs.journalnode.inspect.tls.certificate, .key and .client-ca, or listen on a \
-             loopback address",
+            "the inspection service accepts unauthenticated requests from any client that can \
+             reach {}; set dfs.journalnode.inspect.tls.certificate, .key and .client-ca, or listen \
+             on a loopback address",
             wanted.address
         );
     }
     match sockets.open::<InspectServer>(Endpoint::Inspect, wanted.address, wanted.clone()).await {
         Ok(server) => (Some(server), InspectState::Yes),
         Err(failure) => {
-            error!("the inspection service is unavailable: {failure}; everything else is running");
+            error!(
+                "the inspection service is unavailable: {failure}; the JournalNode is running \
+                 without this service"
+            );
             (None, InspectState::Failed)
         }
     }
@@ -117,7 +120,8 @@ pub fn raise_descriptor_limit() {
     if limit != raised
         && let Err(error) = setrlimit(Resource::Nofile, raised)
     {
-        warn!("cannot raise the limit of open files above {:?}: {error}", limit.current);
+        let current = limit.current.unwrap_or(u64::MAX);
+        warn!("cannot raise the open file limit above {current}: {error}");
     }
 }
 
@@ -137,13 +141,13 @@ pub enum StartError {
     #[error(transparent)]
     Kerberos(#[from] KerberosError),
     /// The authorization rules cannot be read.
-    #[error("service-level authorization: {0}")]
+    #[error("cannot load the service-level authorization rules: {0}")]
     Authorization(#[from] SecurityError),
     /// The hand-over from the previous process failed.
-    #[error("taking over from another process: {0}")]
+    #[error("cannot take over from the running process: {0}")]
     HandOver(#[from] HandOverError),
     /// The certificate of the HTTPS port cannot be used.
-    #[error("HTTPS: {0}")]
+    #[error("cannot set up HTTPS: {0}")]
     Tls(#[from] TlsError),
     /// Neither HTTP nor HTTPS is enabled. No value of `dfs.http.policy` can cause this.
     #[error("neither HTTP nor HTTPS is enabled, so segments cannot be served")]

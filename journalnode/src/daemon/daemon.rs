@@ -223,7 +223,7 @@ impl Daemon {
             }
             for ended in [rpc.await, http.await, scrub.await, inspect.await] {
                 if let Err(panic) = ended {
-                    error!("a task of the daemon failed: {panic}");
+                    error!("a background task failed: {panic}");
                 }
             }
             if let ShutdownCause::Stopped(_) = end {
@@ -234,7 +234,9 @@ impl Daemon {
         // The index is closed last, so that the history includes the shutdown events.
         self.follower.stop();
         if timeout(INDEX_CLOSE_TIMEOUT, index).await.is_err() {
-            warn!("the index did not close in {INDEX_CLOSE_TIMEOUT:?}; part of it will be rebuilt");
+            warn!(
+                "the index did not close within {INDEX_CLOSE_TIMEOUT:?}; part of it will be rebuilt"
+            );
         }
         watch.abort();
         samples.abort();
@@ -244,7 +246,7 @@ impl Daemon {
     fn log_addresses(&self) {
         info!("journalnode {}", hadoop_common::command_line::BUILD);
         if let Some(address) = self.inspect_address() {
-            info!("inspection service on {address}");
+            info!("inspection service listening on {address}");
         }
         info!("serving RPC on {}{}", self.rpc_address(), web_addresses(&self.http));
     }
@@ -381,7 +383,8 @@ fn web_addresses(server: &HttpServer) -> String {
 fn warn_if_temporary(directory: &Path) {
     if directory.starts_with("/tmp") || directory.starts_with("/var/tmp") {
         warn!(
-            "edits directory {} may be emptied at a reboot; set dfs.journalnode.edits.dir",
+            "edits directory {} is in a temporary directory, which may be emptied on reboot; set \
+             dfs.journalnode.edits.dir to a persistent directory",
             directory.display()
         );
     }

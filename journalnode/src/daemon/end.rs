@@ -32,7 +32,10 @@ impl HandOverTrigger {
     async fn await_request(&mut self) {
         self.requests.next().await;
         if !self.alone.is_set() {
-            info!("the previous process is still running; handing over once it has exited");
+            info!(
+                "the previous process is still running; the hand-over will start after that \
+                 process exits"
+            );
             self.alone.reached().await;
         }
     }
@@ -58,6 +61,7 @@ impl ShutdownCause {
                 (Ok(successor), _) => return Self::Replaced(successor),
                 (Err(_), Some(exit)) => return Self::Stopped(exit),
                 (Err(error), None) => {
+                    // The packaged hadoop-daemon.sh searches the log for this text.
                     error!("hand-over failed, this process continues to serve: {error}");
                 }
             }

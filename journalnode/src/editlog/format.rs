@@ -203,7 +203,7 @@ pub struct OpFrame {
 
 /// A batch that is not a sequence of operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("no operation at byte {offset} of the records")]
+#[error("the batch has no valid operation at byte {offset}")]
 pub struct MalformedRecords {
     /// The offset at which reading stopped.
     pub offset: usize,

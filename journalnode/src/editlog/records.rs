@@ -46,10 +46,10 @@ pub enum Record {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum Damage {
     /// The checksum does not match.
-    #[error("the checksum is wrong")]
+    #[error("the checksum does not match")]
     Checksum,
     /// The length field is invalid.
-    #[error("a length of {len_bytes} bytes is impossible")]
+    #[error("the operation length ({len_bytes} bytes) is invalid")]
     Length {
         /// The length of the whole operation, as stored in the file.
         len_bytes: i32,
@@ -58,7 +58,7 @@ pub enum Damage {
     #[error("the file ends in the middle of an operation")]
     CutOff,
     /// Other data follows the padding.
-    #[error("something other than padding follows the end of the log, at byte {at}")]
+    #[error("unexpected data after the end of the log, at byte {at}")]
     BehindTheEnd {
         /// The offset of the first byte that is not padding.
         at: u64,
@@ -72,13 +72,13 @@ pub enum HeaderFault {
     #[error("the header is missing or damaged")]
     Corrupt,
     /// The file requires unknown features.
-    #[error("the header has unknown feature flags of {len_bytes} bytes")]
+    #[error("the header contains unsupported feature flags ({len_bytes} bytes)")]
     Flags {
         /// The length of the flags, as stored in the header.
         len_bytes: i32,
     },
     /// The operations have no length prefix. No Hadoop release since 2.3 writes such a file.
-    #[error("operations of layout version {0} have no length prefix")]
+    #[error("layout version {0} is not supported, because its operations have no length prefix")]
     NotFramed(LayoutVersion),
 }
 

@@ -33,7 +33,7 @@ pub enum ScanError<E> {
         len_bytes: i32,
     },
     /// The operations have no length prefix. No Hadoop release since 2.3 writes such a file.
-    #[error("edits of layout version {0} cannot be read")]
+    #[error("cannot read edits with layout version {0}")]
     Unsupported(LayoutVersion),
 }
 

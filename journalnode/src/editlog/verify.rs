@@ -31,7 +31,7 @@ pub enum SegmentError<E> {
         expected: TxId,
     },
     /// The file ends too early or too late.
-    #[error("it ends with txid {found}, not {expected}")]
+    #[error("the segment ends at txid {found} instead of {expected}")]
     OtherEnd {
         /// The last transaction in the file.
         found: TxId,

@@ -230,7 +230,7 @@ mod tests {
             .fails("IOException", "is less than the last promised epoch 3")
             .changes_nothing();
         decided(&state, heartbeat(&state, &info(3, 0)))
-            .fails("IOException", "out of service since its disk failed (EIO)")
+            .fails("IOException", "out of service because its disk failed (EIO)")
             .does([Effect::NoteIpcSerial(0)])
             .leaves(|state| state.ipc_serial = 0);
         decided(&state, heartbeat(&state, &info(4, 0)))

@@ -273,7 +273,7 @@ impl Facts {
 /// Reports an answer of the wrong kind, which is a bug in the I/O layer. Only the current request
 /// fails.
 fn mismatch(answer: &Answer) -> Stop {
-    let message = format!("internal error: {answer:?} does not answer the query");
+    let message = format!("internal error: {answer:?} is not a valid result for the query");
     Stop::from(Fault { java_class: "java.io.IOException", message })
 }
 

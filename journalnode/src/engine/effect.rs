@@ -178,8 +178,8 @@ impl Effect {
             Self::FinalizeSegment { .. } => "finalizing a segment",
             Self::MoveAsideEmpty(_) => "moving an empty segment aside",
             Self::MoveAsideStale(_) => "moving a stale segment aside",
-            Self::DeletePaxos(_) => "deleting a paxos record",
-            Self::WritePaxos(_) => "accepting a recovery",
+            Self::DeletePaxos(_) => "deleting a Paxos record",
+            Self::WritePaxos(_) => "accepting a segment recovery",
             Self::InstallDownload { .. } => "installing a downloaded segment",
             Self::InstallSynced { .. } => "installing a segment from a peer",
             Self::ReplaceDamaged { .. } => "replacing a damaged segment",
@@ -189,7 +189,7 @@ impl Effect {
             Self::Format { .. } => "formatting",
             Self::PreUpgrade | Self::Upgrade(_) => "upgrading",
             Self::FinalizeUpgrade => "finalizing an upgrade",
-            Self::Rollback => "rolling back",
+            Self::Rollback => "rolling back an upgrade",
         }
     }
 }

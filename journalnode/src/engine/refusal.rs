@@ -17,8 +17,8 @@ pub enum Refusal {
     },
     /// A failed sync left the disk in an unknown state.
     #[error(
-        "Journal is out of service since its disk failed ({reason}); check the disk, then restart \
-         this JournalNode"
+        "Journal is out of service because its disk failed ({reason}); check the disk, then \
+         restart this JournalNode"
     )]
     OutOfService {
         /// The error reported by the disk.
@@ -123,7 +123,7 @@ pub enum Refusal {
         expected: TxId,
     },
     /// `journal` with more transactions than a Java `int` can hold.
-    #[error("bad number of transactions: {0}")]
+    #[error("invalid number of transactions: {0}")]
     BadTransactionCount(u32),
     /// `startLogSegment` at a transaction that no file name can represent. Hadoop's JournalNode
     /// creates a file that it cannot find again.
@@ -145,9 +145,9 @@ pub enum Refusal {
     MoreThanOneSegment(TxId),
     /// `startLogSegment` on a disk that is nearly full.
     #[error(
-        "Can't start segment {segment}: {free_bytes} bytes are free in {directory}, fewer than the \
-         {reserve_bytes} that dfs.journalnode.free-space.reserve.bytes keeps back; free some \
-         space; the journal then continues without a restart",
+        "Can't start segment {segment}: only {free_bytes} bytes are free in {directory}, but \
+         dfs.journalnode.free-space.reserve.bytes requires {reserve_bytes}. Free some disk space; \
+         the JournalNode does not need to be restarted",
         directory = directory.display()
     )]
     NoSpace {
@@ -192,8 +192,8 @@ pub enum Refusal {
     /// `finalizeLogSegment` after a recovery that this node missed. The local copy may differ from
     /// the recovered segment.
     #[error(
-        "Segment {first} is not finalized: the recovery of epoch {epoch} did not reach this node, \
-         whose copy is of epoch {ours}"
+        "Can't finalize segment {first}: this node missed the recovery in epoch {epoch}, and its \
+         copy of the segment is from epoch {ours}"
     )]
     NotRecoveredHere {
         /// First transaction of the segment.
@@ -227,8 +227,8 @@ pub enum Refusal {
     },
     /// A peer's segment is not known to be committed, so the peer's copy may be wrong.
     #[error(
-        "Segment [{first},{last}] of a peer is not installed: only txid {committed} is known to be \
-         committed"
+        "Can't install segment [{first},{last}] from a peer: the last txid known to be committed \
+         is {committed}"
     )]
     SyncedNotCommitted {
         /// First transaction of the segment.
@@ -239,7 +239,9 @@ pub enum Refusal {
         committed: i64,
     },
     /// A peer's segment overlaps a segment that this node already has or is writing.
-    #[error("Segment [{first},{last}] of a peer is not installed: {ours} is here")]
+    #[error(
+        "Can't install segment [{first},{last}] from a peer: it overlaps the local segment {ours}"
+    )]
     SyncedIsHere {
         /// First transaction of the segment.
         first: TxId,
@@ -249,12 +251,12 @@ pub enum Refusal {
         ours: SegmentFile,
     },
     /// An attempt to replace a segment that is not known to be damaged.
-    #[error("{0} is not replaced: it is not known to be damaged")]
+    #[error("Can't replace {0}: the segment is not marked as damaged")]
     NotDamaged(SegmentFile),
     /// An attempt to read a segment that the scrubber found to be damaged.
     #[error(
-        "{segment} is damaged on this JournalNode ({what}) and waits for a good copy; read it from \
-         another one"
+        "{segment} is damaged on this JournalNode ({what}) and has not been repaired yet; read the \
+         segment from another JournalNode"
     )]
     SegmentDamaged {
         /// The file.
@@ -263,7 +265,10 @@ pub enum Refusal {
         what: String,
     },
     /// The journal was formatted while it was about to rejoin.
-    #[error("Journal {directory} is formatted, it need not rejoin", directory = directory.display())]
+    #[error(
+        "Journal {directory} is already formatted and does not need to rejoin",
+        directory = directory.display()
+    )]
     AlreadyFormatted {
         /// The journal's directory.
         directory: PathBuf,
@@ -309,8 +314,8 @@ pub enum Refusal {
     },
     /// `getJournaledEdits` without a cache.
     #[error(
-        "The journal edits cache is not enabled, which is needed to fetch edits over RPC. \
-         Set dfs.ha.tail-edits.in-progress to true on the JournalNode"
+        "The journal edits cache is not enabled, but it is required to fetch edits over RPC. Set \
+         dfs.ha.tail-edits.in-progress to true on the JournalNode"
     )]
     CacheDisabled,
     /// `getJournaledEdits` beyond the end of the log.

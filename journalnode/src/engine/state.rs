@@ -156,7 +156,10 @@ impl State {
             Effect::NoteHighestWritten(txid) => self.highest_written = *txid,
             Effect::PromiseEpoch(epoch) => self.promise(*epoch),
             Effect::SetWriterEpoch(epoch) => {
-                assert!(*epoch <= self.last_promised_epoch, "writer epoch above the promise");
+                assert!(
+                    *epoch <= self.last_promised_epoch,
+                    "the writer epoch is higher than the promised epoch"
+                );
                 self.last_writer_epoch = *epoch;
             }
             Effect::SetCommittedTxId(txid) => self.committed_txid = Some(*txid),
@@ -192,7 +195,7 @@ impl State {
             Effect::ReplaceDamaged { first, last, .. } => {
                 let file = SegmentFile::finalized(*first, *last);
                 let known = self.damaged_segments.remove(&file).is_some();
-                assert!(known, "a segment was replaced that is not damaged");
+                assert!(known, "replaced a segment that was not marked as damaged");
                 self.forget_tail(file);
             }
             Effect::DeletePaxos(_) | Effect::WritePaxos(_) | Effect::FinalizeUpgrade => {}
@@ -254,7 +257,7 @@ impl State {
     }
 
     fn promise(&mut self, epoch: Epoch) {
-        assert!(epoch >= self.last_promised_epoch, "a promise went down");
+        assert!(epoch >= self.last_promised_epoch, "the promised epoch decreased");
         if epoch > self.last_promised_epoch {
             self.ipc_serial = Self::NO_SERIAL;
         }
@@ -262,7 +265,7 @@ impl State {
     }
 
     fn open_segment(&mut self, first: TxId, layout_version: LayoutVersion) {
-        assert!(self.open.is_none(), "two segments open");
+        assert!(self.open.is_none(), "another segment is already open");
         self.forget(SegmentFile::in_progress(first));
         self.segments.insert(SegmentFile::in_progress(first));
         self.failed_segments.remove(&first);
@@ -272,8 +275,13 @@ impl State {
     }
 
     fn append(&mut self, first: TxId, last: TxId, sync: bool) {
-        let Some(open) = &mut self.open else { unreachable!("append without a segment") };
-        assert!(first == open.next_txid() && last >= first, "a gap in the log");
+        let Some(open) = &mut self.open else {
+            unreachable!("cannot append because no segment is open")
+        };
+        assert!(
+            first == open.next_txid() && last >= first,
+            "the batch would leave a gap in the log"
+        );
         open.last = Some(last);
         if sync {
             open.last_synced = Some(last);
@@ -373,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "a promise went down")]
+    #[should_panic(expected = "the promised epoch decreased")]
     fn promised_epoch_never_decreases() {
         commit(&mut Given::formatted().promised(3).state(), &Effect::PromiseEpoch(Epoch(2)));
     }
@@ -388,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "writer epoch above the promise")]
+    #[should_panic(expected = "the writer epoch is higher than the promised epoch")]
     fn writer_epoch_never_exceeds_the_promised_epoch() {
         commit(&mut Given::formatted().promised(3).state(), &Effect::SetWriterEpoch(Epoch(4)));
     }
@@ -407,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "two segments open")]
+    #[should_panic(expected = "another segment is already open")]
     fn at_most_one_segment_is_open() {
         let (first, layout_version) = (TxId(6), LayoutVersion::CURRENT);
         let mut state = Given::written_by(1).open(1, 5).state();

@@ -2,6 +2,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use hadoop_cluster::web::causes;
+use hadoop_common::internal::without_error_codes;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::header::{CONTENT_LENGTH, HeaderMap};
@@ -255,13 +256,13 @@ pub(crate) fn content_length(headers: &HeaderMap) -> Option<u64> {
 #[derive(Debug, Error)]
 pub enum FetchError {
     /// The URL is not an HTTP or HTTPS URL. Hadoop checks the scheme first.
-    #[error("cannot fetch from {url}: only http and https addresses can be fetched")]
+    #[error("cannot fetch from {url}: only http and https URLs are supported")]
     UnsupportedUrl {
         /// The URL as the writer sent it.
         url: String,
     },
     /// The connection failed.
-    #[error("cannot connect to {url}: {reason}")]
+    #[error("cannot connect to {url}: {}", without_error_codes(reason))]
     Connect {
         /// The requested URL.
         url: String,
@@ -270,8 +271,9 @@ pub enum FetchError {
     },
     /// The peer stopped sending.
     #[error(
-        "{url} sent nothing for {after:?} (dfs.image.transfer.timeout, or dfs.edit.log.transfer.timeout \
-             when syncing)"
+        "timed out after receiving no data from {url} for {after:?} (see \
+         dfs.image.transfer.timeout, or dfs.edit.log.transfer.timeout for syncing between \
+         JournalNodes)"
     )]
     Timeout {
         /// The requested URL.
@@ -299,9 +301,9 @@ pub enum FetchError {
     },
     /// The download would use up the reserved disk space.
     #[error(
-        "not enough disk space to fetch {url}: the segment has {needed_bytes} bytes, {free_bytes} \
-         bytes are free, and dfs.journalnode.free-space.reserve.bytes reserves {reserve_bytes}; \
-         free some space so that the segment can be fetched"
+        "not enough disk space to fetch {url}: the segment needs {needed_bytes} bytes, \
+         {free_bytes} bytes are free, and dfs.journalnode.free-space.reserve.bytes reserves \
+         {reserve_bytes}; free some space so that the segment can be fetched"
     )]
     NoSpace {
         /// The requested URL.
@@ -324,7 +326,7 @@ pub enum FetchError {
         advertised: u64,
     },
     /// The digest of the received data differs from the digest that the peer announced.
-    #[error("File {url} has digest {computed}, advertised was {advertised}")]
+    #[error("File {url} has digest {computed}, but the advertised digest is {advertised}")]
     Digest {
         /// The requested URL.
         url: String,
@@ -335,7 +337,10 @@ pub enum FetchError {
     },
     /// The segment is intact, but is not the segment that the recovery chose. Hadoop's JournalNode
     /// would accept it.
-    #[error("{url} served a segment that ends at txid {found:?} instead of {expected}")]
+    #[error(
+        "{url} served a segment whose last txid is {} instead of {expected}",
+        found.map_or("none".to_owned(), |last| last.to_string())
+    )]
     OtherSegment {
         /// The requested URL.
         url: String,
@@ -345,7 +350,7 @@ pub enum FetchError {
         expected: TxId,
     },
     /// This node is shutting down.
-    #[error("the segment was not fetched: this JournalNode is shutting down")]
+    #[error("cannot fetch the segment because this JournalNode is shutting down")]
     Stopping,
     /// The disk failed.
     #[error(transparent)]

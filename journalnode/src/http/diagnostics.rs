@@ -139,9 +139,9 @@ fn results(logger: &str, level: Option<&str>, levels: &LogLevels) -> Vec<String>
         lines.push(format!("Submitted Level: <b>{shown}</b>"));
         lines.push(match LevelName::parse(level).map(|level| levels.set(logger, level)) {
             None => format!("Bad Level : <b>{shown}</b>"),
-            Some(Err(error)) => format!("Not set: {}", escape(&error.to_string())),
+            Some(Err(error)) => format!("Cannot set the level: {}", escape(&error.to_string())),
             Some(Ok(())) => {
-                info!("level of {logger:?} set to {level:?}");
+                info!("set the log level of {logger:?} to {level:?}");
                 format!("Setting Level to {shown} ...")
             }
         });

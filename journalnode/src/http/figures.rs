@@ -60,84 +60,153 @@ pub(super) fn counters(journal: &Journal) -> Vec<JournalMetric<u64>> {
     let (misses, unsynced) =
         (metrics.cache_misses().misses(), counted.batches_written_while_lagging);
     vec![
-        metric("cache_misses", "Requests for edits that got a cache miss.", misses)
+        metric("cache_misses", "Number of requests for edits that missed the cache.", misses)
             .bean("RpcRequestCacheMissAmountNumMisses"),
-        metric("batches_written", "Batches written.", counted.batches_written)
+        metric("batches_written", "Number of edit batches written.", counted.batches_written)
             .bean("BatchesWritten"),
-        metric("batches_unsynced", "Batches written without a sync.", unsynced)
+        metric("batches_unsynced", "Number of edit batches written without an fsync.", unsynced)
             .bean("BatchesWrittenWhileLagging"),
-        metric("bytes_served", "Bytes of edits served to standbys.", counted.bytes_served_via_rpc)
-            .bean("BytesServedViaRpc"),
+        metric(
+            "bytes_served",
+            "Bytes of edits served to standby NameNodes.",
+            counted.bytes_served_via_rpc,
+        )
+        .bean("BytesServedViaRpc"),
         metric("bytes_written", "Bytes of edits written.", counted.bytes_written)
             .bean("BytesWritten"),
         metric(
             "segments_fetched",
-            "Missing segments fetched from peers.",
+            "Number of missing segments fetched from peers.",
             counted.edit_logs_synced,
         )
         .bean("NumEditLogsSynced"),
-        metric("empty_answers", "Requests for edits that found none.", counted.rpc_empty_responses)
-            .bean("RpcEmptyResponses"),
-        metric("txns_served", "Transactions served to standbys.", counted.txns_served_via_rpc)
-            .bean("TxnsServedViaRpc"),
-        metric("txns_written", "Transactions written.", counted.txns_written).bean("TxnsWritten"),
-        metric("edits_from_cache", "Requests answered from the cache.", cache),
-        metric("edits_from_disk", "Requests answered from the files.", disk),
+        metric(
+            "empty_answers",
+            "Number of requests for edits that returned no transactions.",
+            counted.rpc_empty_responses,
+        )
+        .bean("RpcEmptyResponses"),
+        metric(
+            "txns_served",
+            "Number of transactions served to standby NameNodes.",
+            counted.txns_served_via_rpc,
+        )
+        .bean("TxnsServedViaRpc"),
+        metric("txns_written", "Number of transactions written.", counted.txns_written)
+            .bean("TxnsWritten"),
+        metric("edits_from_cache", "Number of requests served from the edits cache.", cache),
+        metric("edits_from_disk", "Number of requests for edits served from disk.", disk),
         metric(
             "scrub_segments",
-            "Finalized segments checked by the scrub.",
+            "Number of finalized segments checked by the scrubber.",
             scrub.segments_checked(),
         ),
-        metric("scrub_bytes", "Bytes read by the scrub.", scrub.bytes_checked()),
-        metric("segments_healed", "Damaged segments replaced.", scrub.segments_healed()),
+        metric("scrub_bytes", "Bytes read by the scrubber.", scrub.bytes_checked()),
+        metric("segments_healed", "Number of damaged segments replaced.", scrub.segments_healed()),
     ]
 }
 
 /// Returns the journal's gauges. Reads the free space from a disk that may hang.
 pub(super) fn gauges(journal: &Journal, status: &JournalStatus) -> Vec<JournalMetric<Reading>> {
-    use Reading::{Absent, Age, Flag, Number, OfFormatted};
-    const STALLED: &str =
-        "Age of the oldest pending disk operation, or of a request queued behind it.";
     let now = Instant::now();
+    let mut all = position_gauges(status);
+    all.extend(health_gauges(status, now));
+    all.extend(gauges_without_bean(journal, status, now));
+    all
+}
+
+/// Returns the gauges for the journal's last transaction, epochs and lag.
+fn position_gauges(status: &JournalStatus) -> Vec<JournalMetric<Reading>> {
+    use Reading::{Number, OfFormatted};
     let (promised, writer) = (status.last_promised_epoch.0, status.last_writer_epoch.0);
-    let committed = status.committed_txid.map_or(0, |txid| txid.0);
-    let (failed, damaged) = (status.failed_segments.len(), status.damaged_segments.len());
-    let (is_out, is_left_out) = (status.out_of_service.is_some(), status.out_of_step);
-    let free = status.free_space_bytes().map_or(Absent { bean: -1 }, count);
-    let reserve = count(status.reserve_bytes);
-    let cached = status.cache_bytes.map_or(Absent { bean: 0 }, count);
-    let disk = status.running.map_or(Duration::ZERO, |running| now - running.since);
-    let [filled, needed] = journal.metrics().back_fill().map(count);
     vec![
-        metric("last_txid", "Last transaction written.", Number(status.highest_written.0))
-            .bean("LastWrittenTxId"),
+        metric(
+            "last_txid",
+            "ID of the last transaction written.",
+            Number(status.highest_written.0),
+        )
+        .bean("LastWrittenTxId"),
         metric(
             "promised_epoch",
             "Last promised epoch; lower epochs are rejected.",
             OfFormatted(promised),
         )
         .bean("LastPromisedEpoch"),
-        metric("writer_epoch", "Epoch that last started a segment.", OfFormatted(writer))
-            .bean("LastWriterEpoch"),
-        metric("lag_txns", "Transactions behind the quorum.", OfFormatted(status.lag_txns))
-            .bean("CurrentLagTxns"),
-        metric("failed_segments", "Segments closed because the disk failed.", count(failed))
+        metric(
+            "writer_epoch",
+            "Epoch of the last writer that started a segment.",
+            OfFormatted(writer),
+        )
+        .bean("LastWriterEpoch"),
+        metric(
+            "lag_txns",
+            "Number of transactions by which this node lags behind the quorum.",
+            OfFormatted(status.lag_txns),
+        )
+        .bean("CurrentLagTxns"),
+    ]
+}
+
+/// Returns the gauges for failures, free space and the cache.
+fn health_gauges(status: &JournalStatus, now: Instant) -> Vec<JournalMetric<Reading>> {
+    use Reading::{Absent, Age, Flag};
+    const STALLED: &str =
+        "Age of the oldest pending disk operation, or of a request queued behind it.";
+    let (failed, damaged) = (status.failed_segments.len(), status.damaged_segments.len());
+    let is_out = status.out_of_service.is_some();
+    let free = status.free_space_bytes().map_or(Absent { bean: -1 }, count);
+    let reserve = count(status.reserve_bytes);
+    let cached = status.cache_bytes.map_or(Absent { bean: 0 }, count);
+    vec![
+        metric("failed_segments", "Number of segments closed after a disk failure.", count(failed))
             .bean("FailedSegments"),
-        metric("out_of_service", "1 if the journal rejects changes.", Flag(is_out))
-            .bean("OutOfService"),
-        metric("free_space_bytes", "Free space for this journal.", free).bean("FreeSpaceBytes"),
-        metric("free_space_reserve_bytes", "Free space required to start a segment.", reserve)
+        metric(
+            "out_of_service",
+            "1 if the journal is out of service and rejects writes.",
+            Flag(is_out),
+        )
+        .bean("OutOfService"),
+        metric("free_space_bytes", "Free disk space available to the journal.", free)
+            .bean("FreeSpaceBytes"),
+        metric("free_space_reserve_bytes", "Free disk space required to start a segment.", reserve)
             .bean("FreeSpaceReserveBytes"),
         metric("cache_bytes", "Size of the edits cache.", cached).bean("EditsCacheBytes"),
-        metric("damaged_segments", "Damaged finalized segments.", count(damaged))
+        metric("damaged_segments", "Number of damaged finalized segments.", count(damaged))
             .bean("DamagedSegments"),
         metric("stalled_seconds", STALLED, Age(status.stalled_for(now))).bean("StalledMillis"),
+    ]
+}
+
+/// Returns the gauges that have no JMX attribute.
+fn gauges_without_bean(
+    journal: &Journal,
+    status: &JournalStatus,
+    now: Instant,
+) -> Vec<JournalMetric<Reading>> {
+    use Reading::{Age, Flag, Number};
+    let committed = status.committed_txid.map_or(0, |txid| txid.0);
+    let is_left_out = status.out_of_step;
+    let disk = status.running.map_or(Duration::ZERO, |running| now - running.since);
+    let [filled, needed] = journal.metrics().back_fill().map(count);
+    vec![
         metric("disk_stalled_seconds", "Age of the pending disk operation.", Age(disk)),
         metric("formatted", "1 if the journal is formatted.", Flag(status.is_formatted())),
-        metric("committed_txid", "Last transaction known to be committed.", Number(committed)),
-        metric("segments", "Segments on disk.", count(status.segments)),
+        metric(
+            "committed_txid",
+            "ID of the last transaction known to be committed.",
+            Number(committed),
+        ),
+        metric("segments", "Number of segments on disk.", count(status.segments)),
         metric("out_of_step", "1 if the writer has excluded this node.", Flag(is_left_out)),
-        metric("backfill_segments", "Segments fetched after the directory was lost.", filled),
-        metric("backfill_segments_needed", "Segments to fetch before rejoining.", needed),
+        metric(
+            "backfill_segments",
+            "Number of segments fetched after the journal directory was lost.",
+            filled,
+        ),
+        metric(
+            "backfill_segments_needed",
+            "Number of segments that this node needs in order to rejoin the quorum.",
+            needed,
+        ),
     ]
 }

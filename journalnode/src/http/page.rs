@@ -5,6 +5,7 @@ use axum::body::Body;
 use axum::http::header::{CACHE_CONTROL, CONNECTION, CONTENT_TYPE, EXPIRES, PRAGMA};
 use axum::http::{Response, StatusCode, Uri};
 use axum::response::IntoResponse;
+use hadoop_common::internal::without_error_codes;
 
 /// Returns a 200 response that must not be cached, like all of Hadoop's pages.
 pub(super) fn page(content_type: &'static str, body: impl Into<Body>) -> Response<Body> {
@@ -37,7 +38,8 @@ pub(super) struct ErrorPage<'a> {
 impl ErrorPage<'_> {
     pub(super) fn html(&self) -> String {
         let status = self.status.as_u16();
-        let message = escape(cut(self.message));
+        let message = without_error_codes(self.message);
+        let message = escape(cut(&message));
         let (path, servlet) = (escape(cut(self.path)), escape(self.servlet));
         format!(
             "<html>\n<head>\n\

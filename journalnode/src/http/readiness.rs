@@ -7,6 +7,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{Response, StatusCode};
 use axum::response::IntoResponse;
+use hadoop_common::internal::without_error_codes;
 use rustix::fs::{Access, access};
 use serde::Serialize;
 use tokio::task::spawn_blocking;
@@ -57,18 +58,18 @@ impl Readiness {
             WriterRelation::InStep => self.in_step.push(id.clone()),
             WriterRelation::Idle => self.idle.push(id.clone()),
             WriterRelation::AwaitingWriter { idle_in } => return self.reasons.push(format!(
-                "journal {id} waits for the writer: no segment has been started here since this \
-                 node started or the writer changed, so the writer may be writing a segment \
-                 without this node. The node requests a roll itself if it may; otherwise run hdfs \
-                 dfsadmin -rollEdits. The journal counts as idle if no request arrives for {}s \
-                 more",
+                "journal {id} is waiting for the writer: no segment has been started on this node \
+                 since the node started or the writer changed, so the writer may be writing a \
+                 segment without this node. The node requests an edit log roll automatically if it \
+                 has permission; otherwise, run hdfs dfsadmin -rollEdits. The journal will be \
+                 considered idle if no request arrives in the next {}s",
                 idle_in.as_secs() + 1
             )),
             WriterRelation::OutOfStep => {
                 return self.reasons.push(format!(
-                    "journal {id} is out of step: the writer continues without this node until the \
-                 next roll. The node requests a roll itself if it may; otherwise run hdfs \
-                 dfsadmin -rollEdits"
+                    "journal {id} is out of sync: the writer has excluded this node until the next \
+                     edit log roll. The node requests a roll automatically if it has permission; \
+                     otherwise, run hdfs dfsadmin -rollEdits"
                 ));
             }
         }
@@ -109,7 +110,8 @@ impl Readiness {
         let needed = Access::READ_OK | Access::WRITE_OK | Access::EXEC_OK;
         if let Err(error) = access(directory, needed) {
             let error = std::io::Error::from(error);
-            self.reasons.push(format!("edits directory {}: {error}", directory.display()));
+            self.reasons
+                .push(format!("cannot access edits directory {}: {error}", directory.display()));
         }
     }
 
@@ -119,6 +121,7 @@ impl Readiness {
 
     pub(super) fn finish(mut self) -> Self {
         self.ready = self.reasons.is_empty();
+        self.reasons = self.reasons.iter().map(|reason| without_error_codes(reason)).collect();
         self
     }
 }
@@ -135,14 +138,16 @@ fn fault(status: &JournalStatus) -> Option<String> {
         ));
     }
     if status.out_of_step && !status.is_formatted() {
-        return Some(format!("journal {id} is not formatted, and a writer continues without it"));
+        return Some(format!(
+            "journal {id} is not formatted on this node, and the writer has excluded this node"
+        ));
     }
     let (first, reason) = status.failed_segments.last()?;
     // The writer has started another segment, so the disk works again.
     if status.open_segment.is_some() {
         return None;
     }
-    Some(format!("journal {id}: segment {first} was closed because the disk failed: {reason}"))
+    Some(format!("segment {first} of journal {id} was closed because the disk failed: {reason}"))
 }
 
 /// Returns the error that loading the journal will return if its cluster id is missing.
@@ -284,10 +289,10 @@ mod tests {
     fn a_possibly_excluded_node_is_not_ready_but_an_idle_node_is() {
         let standing = |name: &str, standing| JournalStatus { standing, ..status(name, true) };
         for (standing, hint) in [
-            (standing("a", WriterRelation::OutOfStep), "continues without this node"),
+            (standing("a", WriterRelation::OutOfStep), "is out of sync: the writer has excluded"),
             (
                 standing("a", WriterRelation::AwaitingWriter { idle_in: Duration::ZERO }),
-                "for 1s more",
+                "in the next 1s",
             ),
         ] {
             let readiness = Readiness::new(&[standing]).finish();
@@ -318,7 +323,7 @@ mod tests {
             readiness.finish()
         };
         let early = reading(WriterRelation::AwaitingWriter { idle_in: Duration::from_secs(9) });
-        assert!(!early.is_ready() && early.reasons[0].contains("ns1 waits for the writer"));
+        assert!(!early.is_ready() && early.reasons[0].contains("ns1 is waiting for the writer"));
         assert_eq!(early.reasons.len(), 1);
         let late = reading(WriterRelation::Idle);
         assert_eq!((late.is_ready(), late.idle), (true, vec!["loaded".into(), "ns1".into()]));

@@ -9,6 +9,7 @@ use axum::http::uri::Scheme;
 use axum::{Extension, Router};
 use futures_util::future::join_all;
 use hadoop_common::host::acceptor::{Acceptor, Overflow, Slot};
+use hadoop_common::internal::counted;
 use hadoop_ipc::kerberos::Login;
 use hadoop_ipc::net::{Passed, TcpListener, TcpStream, listen};
 use hyper::server::conn::http1;
@@ -169,7 +170,7 @@ impl HttpListener {
         blocking: Blocking,
         stop: CancellationToken,
     ) {
-        info!("HTTP server listens on {}://{}", self.scheme(), self.address);
+        info!("HTTP server listening on {}://{}", self.scheme(), self.address);
         // Handlers need the scheme to build the URL that the client used.
         let router = router.layer(Extension(self.scheme()));
         let serve = |stream, slot| {
@@ -242,7 +243,7 @@ async fn drain(mut connections: JoinSet<()>) {
     let drained =
         timeout(DRAIN_TIMEOUT, async { while connections.join_next().await.is_some() {} }).await;
     if drained.is_err() {
-        warn!("HTTP connections aborted at shutdown: {}", connections.len());
+        warn!("aborted {} during shutdown", counted(connections.len(), "HTTP connection"));
     }
 }
 
@@ -274,7 +275,7 @@ pub(super) async fn serve(
         }
     };
     if let Err(error) = ended {
-        debug!("connection ended: {error}");
+        debug!("an HTTP connection failed: {error}");
     }
 }
 

@@ -139,7 +139,7 @@ fn extra_headers(conf: &Configuration) -> Vec<(HeaderName, HeaderValue)> {
         let Some(name) = property.key.strip_prefix(HEADER_PREFIX) else { continue };
         let name_and_value = (name.parse(), property.value.trim().parse());
         let (Ok(name), Ok(value)) = name_and_value else {
-            warn!("{} is not a valid HTTP header and is not sent", property.key);
+            warn!("ignoring {}, because it does not define a valid HTTP header", property.key);
             continue;
         };
         headers.push((name, value));

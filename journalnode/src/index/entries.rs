@@ -48,7 +48,7 @@ impl Entries {
         let (mut from, to) = key::journals();
         let mut journals = Vec::new();
         while let Some((found, _)) = self.0.range(&from, &to, 1)?.into_iter().next() {
-            let broken = || StoreError::Broken("invalid key".to_owned());
+            let broken = || StoreError::Broken("the index contains an invalid key".to_owned());
             let (id, next) = key::journal(&found).ok_or_else(broken)?;
             journals.push(id);
             from = next;
@@ -127,7 +127,9 @@ pub(super) fn from_millis(millis: u64) -> SystemTime {
 }
 
 fn decode<M: Message + Default>(value: &[u8]) -> Result<M, StoreError> {
-    M::decode(value).map_err(|error| StoreError::Broken(format!("invalid value: {error}")))
+    M::decode(value).map_err(|error| {
+        StoreError::Broken(format!("the index contains an invalid value: {error}"))
+    })
 }
 
 /// A finalized segment that was read completely and whose transactions are all in order.

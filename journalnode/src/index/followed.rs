@@ -116,7 +116,8 @@ impl IndexedJournal {
         for first in unfinished {
             match self.read_unfinished(context, journal, first, summary.highest_written) {
                 // Either the segment was finalized in the meantime, or the scrub will report it.
-                Err(IndexFault::File(why)) => debug!(journal = %journal.id(), "not indexed: {why}"),
+                Err(IndexFault::File(why)) => debug!(journal = %journal.id(), "cannot index the \
+                    in-progress segment: {why}"),
                 read => read?,
             }
         }
@@ -194,7 +195,7 @@ impl IndexedJournal {
         let Some(file) = self.missing.last().copied() else { return Ok(()) };
         let done = match self.read_finished(context, journal, file) {
             Err(IndexFault::File(why)) => {
-                debug!(journal = %journal.id(), "{file} is not indexed: {why}");
+                debug!(journal = %journal.id(), "cannot index {file}: {why}");
                 false
             }
             done => done?,

@@ -83,7 +83,7 @@ impl Follower {
             }
         }
         if let Err(panic) = spawn_blocking(move || index_loop.close()).await {
-            error!("the index was not closed: {panic}");
+            error!("cannot close the index: {panic}");
         }
     }
 
@@ -104,7 +104,7 @@ impl Follower {
     }
 
     fn give_up(&self, why: &str) {
-        error!("the index failed; journals are served without it: {why}");
+        error!("the index failed: {why}; continuing without the index");
         self.index.0.replace_entries(None);
         self.index.0.forget_checkpoints();
         self.index.0.set_state(IndexState::Off(why.to_owned()));
@@ -162,7 +162,7 @@ impl IndexLoop {
         if let Some(entries) = self.shared.entries()
             && let Err(error) = self.write(&entries, &self.shared.take_queued())
         {
-            warn!("the last events of the history were not written: {error}");
+            warn!("cannot write the most recent events to the history: {error}");
         }
         self.store.close();
     }

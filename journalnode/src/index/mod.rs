@@ -168,10 +168,10 @@ impl Hints for Index {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum IndexError {
     /// The index is unavailable.
-    #[error("there is no index: {0}")]
+    #[error("the index is unavailable: {0}")]
     Unavailable(String),
     /// The index could not be read.
-    #[error("the index cannot be read: {0}; it is rebuilt if the error persists")]
+    #[error("cannot read the index: {0}; the index will be rebuilt if the error persists")]
     Failed(String),
 }
 

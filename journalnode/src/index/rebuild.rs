@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use hadoop_common::internal::counted;
 use hadoop_common::tools::time::{remaining, span};
 use tracing::info;
 
@@ -31,7 +32,7 @@ impl Rebuild {
     }
 
     pub(crate) fn begin(missing: u64) -> Self {
-        info!("index: reading {missing} finalized segments");
+        info!("indexing {}", counted(missing, "finalized segment"));
         let begun = Instant::now();
         Self { done: 0, begun, report_at: begun + FIRST_REPORT_DELAY }
     }
@@ -46,21 +47,21 @@ impl Rebuild {
         let left = remaining(done, of, self.begun.elapsed());
         if Instant::now() >= self.report_at {
             self.report_at = Instant::now() + REPORT_INTERVAL;
-            info!("index: {}", progress(done, of, left));
+            info!("rebuilding the index: {}", progress(done, of, left));
         }
         (IndexState::Rebuilding { done, of }, left)
     }
 
     pub(crate) fn end(self) {
         let (done, took) = (self.done, self.begun.elapsed());
-        info!("index: complete, {done} finalized segments read in {took:.1?}");
+        info!("the index is complete; read {} in {took:.1?}", counted(done, "finalized segment"));
     }
 }
 
 pub(super) fn progress(done: u64, of: u64, left: Option<Duration>) -> String {
     let percent = (100 * done).checked_div(of).unwrap_or(100);
     let left = left.map(|left| format!(", {} left", span(left))).unwrap_or_default();
-    format!("{done} of {of} finalized segments read, {percent} %{left}")
+    format!("{done} of {} read, {percent}%{left}", counted(of, "finalized segment"))
 }
 
 #[cfg(test)]
@@ -72,8 +73,8 @@ mod tests {
         let left = Some(Duration::from_secs(150));
         assert_eq!(
             progress(25, 100, left),
-            "25 of 100 finalized segments read, 25 %, 2 min 30 s left"
+            "25 of 100 finalized segments read, 25%, 2 min 30 s left"
         );
-        assert_eq!(progress(0, 100, None), "0 of 100 finalized segments read, 0 %");
+        assert_eq!(progress(0, 100, None), "0 of 100 finalized segments read, 0%");
     }
 }

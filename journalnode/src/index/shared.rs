@@ -34,7 +34,7 @@ impl Shared {
     pub(super) fn new(options: IndexOptions) -> Self {
         let state = match options.directory {
             Some(_) => IndexState::Opening,
-            None => IndexState::Off("dfs.journalnode.index.dir is off".to_owned()),
+            None => IndexState::Off("dfs.journalnode.index.dir is set to off".to_owned()),
         };
         Self {
             options,
@@ -78,7 +78,7 @@ impl Shared {
         self.entries().ok_or_else(|| {
             IndexError::Unavailable(match self.state() {
                 IndexState::Off(why) => why,
-                other => format!("it is {}", other.name()),
+                other => format!("its current state is {}", other.name()),
             })
         })
     }

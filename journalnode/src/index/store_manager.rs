@@ -99,10 +99,7 @@ impl StoreManager {
     }
 
     fn removed(&mut self) {
-        warn!(
-            "the index in {} was removed; it is built again from the edits",
-            self.store.display()
-        );
+        warn!("the index in {} was removed; rebuilding it from the edit log", self.store.display());
         self.shared.set_state(IndexState::Opening);
         self.retry_at = Instant::now() + REMOVAL_DELAY;
     }
@@ -128,14 +125,16 @@ impl StoreManager {
         make_private(&self.store)?;
         let entries = Entries::new(store::open(&self.store)?);
         match entries.schema()? {
-            Schema::Ours => info!("index: {}", self.store.display()),
+            Schema::Ours => info!("using the index in {}", self.store.display()),
             Schema::Blank => {
                 entries.write_schema()?;
                 self.shared.counters.rebuilds.fetch_add(1, Relaxed);
-                info!("index: {} is new, built from the edits", self.store.display());
+                info!("building a new index in {} from the edit log", self.store.display());
             }
             Schema::Other => {
-                return Err(StoreError::Broken("it has a different schema version".to_owned()));
+                return Err(StoreError::Broken(
+                    "the index has a different schema version".to_owned(),
+                ));
             }
         }
         let journals = entries.journals()?.into_iter();
@@ -154,14 +153,14 @@ impl StoreManager {
         match moved {
             Ok(()) => {
                 warn!(
-                    "the index in {store} cannot be used: {why}; it was moved to {aside}, and a \
-                    new one is built from the edits. {aside} can be removed"
+                    "the index in {store} cannot be used: {why}. It was moved to {aside}, which \
+                     can be deleted, and a new index will be built from the edit log"
                 );
                 self.retry_at = Instant::now();
                 self.shared.set_state(IndexState::Opening);
             }
             Err(error) => {
-                self.off(&format!("{why}; it could not be moved to {aside}: {error}"));
+                self.off(&format!("{why}; cannot move the index to {aside}: {error}"));
             }
         }
     }
@@ -171,9 +170,9 @@ impl StoreManager {
         self.shared.set_state(IndexState::Off(why.to_owned()));
         if self.logged.as_deref() != Some(why) {
             warn!(
-                "no index: {why}. Journals are served without the index, but more slowly after a \
-                 restart; make {} writable, or set dfs.journalnode.index.dir to another \
-                 directory, or to off. Retrying every {RETRY_INTERVAL:?}",
+                "the index is unavailable: {why}. Journals are served without the index, which is \
+                 slower after a restart. Make {} writable, or set dfs.journalnode.index.dir to \
+                 another directory or to off. Retrying every {RETRY_INTERVAL:?}",
                 self.store.display()
             );
             self.logged = Some(why.to_owned());

@@ -126,8 +126,8 @@ const HUNG_UP_WORDS: [&str; 6] = [
 pub enum InspectClientError {
     /// The port is closed.
     #[error(
-        "nothing listens at {node}: the JournalNode is not running, its inspection service is \
-         disabled or has another address (dfs.journalnode.inspect-address), or it is Hadoop's \
+        "nothing is listening on {node}: the JournalNode is not running, its inspection service is \
+         disabled or uses a different address (dfs.journalnode.inspect-address), or it is Hadoop's \
          JournalNode, which has no such service"
     )]
     NobodyListens {
@@ -144,8 +144,9 @@ pub enum InspectClientError {
     },
     /// The node closed the connection.
     #[error(
-        "{node} hung up ({reason}): it has stopped, or it requires TLS with a \
-         certificate that it trusts (dfs.journalnode.inspect.tls.certificate, .key, .client-ca)"
+        "{node} closed the connection ({reason}): either the JournalNode has stopped, or it \
+         requires TLS with a client certificate that it trusts \
+         (dfs.journalnode.inspect.tls.certificate, .key, .client-ca)"
     )]
     HungUp {
         /// The address of the node.
@@ -155,8 +156,9 @@ pub enum InspectClientError {
     },
     /// One side does not accept the identity of the other.
     #[error(
-        "{node} and this tool do not trust each other: {reason}; both need certificates from a CA \
-         that the other side trusts (dfs.journalnode.inspect.tls.certificate, .key, .client-ca)"
+        "TLS authentication between this tool and {node} failed: {reason}; each side needs a \
+         certificate from a CA that the other side trusts \
+         (dfs.journalnode.inspect.tls.certificate, .key, .client-ca)"
     )]
     Tls {
         /// The address of the node.
@@ -168,7 +170,7 @@ pub enum InspectClientError {
     #[error(transparent)]
     Identity(#[from] InspectError),
     /// The node does not support the call.
-    #[error("{node} does not support {call}: it is older than this tool")]
+    #[error("{node} does not support {call}, because it runs an older version than this tool")]
     Older {
         /// The address of the node.
         node: HostPort,
@@ -245,7 +247,10 @@ mod tests {
     #[test]
     fn an_unimplemented_call_is_reported_as_an_older_node() {
         let error = |status| InspectClientError::of_status(&node(), "history", &status).to_string();
-        assert!(error(Status::unimplemented("")).contains("does not support history: it is older"));
+        assert!(
+            error(Status::unimplemented(""))
+                .contains("does not support history, because it runs an older")
+        );
         assert_eq!(error(Status::not_found("no such journal")), "jn1:8486: no such journal");
     }
 }

@@ -36,7 +36,7 @@ impl InspectContext {
         let journal = self.node.find_journal(name).await;
         let journal = journal.map_err(|error| unknown(error.to_string()))?;
         if !journal.status().is_formatted() {
-            return Err(unknown("it is not formatted on this node".to_owned()));
+            return Err(unknown("the journal is not formatted on this node".to_owned()));
         }
         Ok(journal)
     }
@@ -87,7 +87,9 @@ impl LongCalls {
             let ended = tokio::select! {
                 biased;
                 () = sender.closed() => return,
-                () = stopping.cancelled() => Err(Status::unavailable("this JournalNode is stopping")),
+                () = stopping.cancelled() => {
+                    Err(Status::unavailable("this JournalNode is shutting down"))
+                }
                 ended = work => ended,
             };
             if let Err(status) = ended {
@@ -104,8 +106,8 @@ impl LongCalls {
 
 fn too_many() -> Status {
     Status::resource_exhausted(format!(
-        "{MAX_LONG_CALLS} watches, tails and scrubs are running, which is the limit; stop one of \
-         them"
+        "the limit of {MAX_LONG_CALLS} concurrent watch, tail and scrub calls has been reached; \
+         stop one of the running calls"
     ))
 }
 

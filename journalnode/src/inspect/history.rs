@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use hadoop_common::internal::{counted, without_error_codes};
 use hadoop_proto::inspect::v1;
 use tokio::task::spawn_blocking;
 use tonic::Status;
@@ -30,7 +31,8 @@ pub(super) async fn read(
     index.opened(INDEX_OPEN_TIMEOUT).await;
     let read = spawn_blocking(move || index.history(&journal, query)).await;
     let events = read.map_err(|panic| Status::internal(panic.to_string()))?;
-    let events = events.map_err(|error| Status::failed_precondition(error.to_string()))?;
+    let events = events
+        .map_err(|error| Status::failed_precondition(without_error_codes(&error.to_string())))?;
     Ok(v1::HistoryResponse { events: events.into_iter().map(message).collect() })
 }
 
@@ -62,23 +64,27 @@ fn to_proto(what: HistoryKind) -> v1::HistoryEvent {
         }
         K::SegmentFetched { first, last } => segment("segment-fetched", first, last),
         K::SegmentDamaged { first, last, what } => {
-            noted(segment("segment-damaged", first, last), what)
+            // Events that an earlier version stored may contain error codes.
+            noted(segment("segment-damaged", first, last), without_error_codes(&what))
         }
         K::SegmentReplaced { first, last, from } => {
-            noted(segment("segment-replaced", first, last), format!("by the copy of {from}"))
+            noted(segment("segment-replaced", first, last), format!("with the copy from {from}"))
         }
-        K::Rejoined { epoch, segments } => {
-            noted(in_epoch(named("rejoined"), epoch), format!("with {segments} segments"))
-        }
+        K::Rejoined { epoch, segments } => noted(
+            in_epoch(named("rejoined"), epoch),
+            format!("with {}", counted(segments, "segment")),
+        ),
         K::Purged { min_to_keep } => {
-            noted(named("purged"), format!("what is older than {min_to_keep}"))
+            noted(named("purged"), format!("edits before txid {min_to_keep}"))
         }
-        K::Discarded { from } => noted(named("discarded"), format!("from {from} on")),
+        K::Discarded { from } => {
+            noted(named("discarded"), format!("edits from txid {from} onward"))
+        }
         K::Upgrade { step } => noted(named("upgrade"), step),
         K::OutOfStep => named("out-of-step"),
         K::InStep => named("in-step"),
         K::IndexRebuilt { segments } => {
-            noted(named("index-rebuilt"), format!("from {segments} segments"))
+            noted(named("index-rebuilt"), format!("from {}", counted(segments, "segment")))
         }
     }
 }

@@ -69,7 +69,8 @@ impl InspectAddress {
 pub enum InspectError {
     /// The port is in use, or the address does not belong to this host.
     #[error(
-        "cannot listen on {address} (dfs.journalnode.inspect-address): {source}, or change the key"
+        "cannot listen on {address} (dfs.journalnode.inspect-address): {source}, or change \
+         dfs.journalnode.inspect-address"
     )]
     Bind {
         /// The address.
@@ -87,7 +88,8 @@ pub enum InspectError {
     },
     /// The files do not contain a certificate and its private key.
     #[error(
-        "the files of dfs.journalnode.inspect.tls.* do not contain a valid certificate and key: {0}"
+        "the files specified by dfs.journalnode.inspect.tls.* do not contain a valid certificate \
+         and key: {0}"
     )]
     Tls(String),
 }

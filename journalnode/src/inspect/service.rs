@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use hadoop_common::internal::{counted, without_error_codes};
 use hadoop_proto::inspect::v1::inspect_server::Inspect;
 use hadoop_proto::inspect::v1::scrub_finding::Verdict;
 use hadoop_proto::inspect::v1::scrub_response::Event;
@@ -74,8 +75,8 @@ impl Inspect for InspectService {
         info!(
             peer = peer.map(tracing::field::display),
             unpaced = request.unpaced,
-            "scrub of {} journals requested",
-            journals.len()
+            "received a request to scrub {}",
+            counted(journals.len(), "journal")
         );
         let scrubber = Arc::clone(&self.inspected.scrubber);
         self.long_calls.start(|answers| run_scrub(scrubber, journals, request.unpaced, answers))
@@ -143,7 +144,7 @@ fn scrub_finding(journal: &JournalId, segment: SegmentFile, finding: Finding) ->
         first_txid: segment.first.0,
         last_txid: segment.last.unwrap_or(segment.first).0,
         verdict: verdict.into(),
-        what,
-        not_healed,
+        what: without_error_codes(&what),
+        not_healed: not_healed.as_deref().map(without_error_codes),
     }
 }

@@ -1,6 +1,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use hadoop_common::internal::without_error_codes;
 use hadoop_proto::inspect::v1;
 use hadoop_proto::inspect::v1::{StatusResponse, WatchRequest};
 use tokio::task::spawn_blocking;
@@ -43,7 +44,7 @@ fn index_status(status: IndexStatus) -> v1::IndexStatus {
     use v1::index_status::State;
     let [done, of] = status.state.rebuilt();
     let (state, reason) = match status.state {
-        IndexState::Off(reason) => (State::Off, Some(reason)),
+        IndexState::Off(reason) => (State::Off, Some(without_error_codes(&reason))),
         IndexState::Opening => (State::Opening, None),
         IndexState::Rebuilding { .. } => (State::Rebuilding, None),
         IndexState::Ready => (State::Ready, None),
@@ -204,7 +205,10 @@ pub(super) fn interval(request: &WatchRequest) -> Result<Duration, Status> {
     };
     if !WATCH_INTERVAL_MS.contains(&millis) {
         let (from, to) = WATCH_INTERVAL_MS.into_inner();
-        let text = format!("min_interval_ms = {millis}: must be {from} to {to}, or 0 for 1000");
+        let text = format!(
+            "min_interval_ms is {millis}, but must be between {from} and {to}, or 0 for the \
+             default of 1000"
+        );
         return Err(Status::invalid_argument(text));
     }
     Ok(Duration::from_millis(u64::from(millis)))

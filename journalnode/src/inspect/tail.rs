@@ -126,7 +126,7 @@ fn first_wanted(
     let committed = progress.borrow().committed.unwrap_or(TxId(0));
     let since = request.since_txid.map_or_else(|| committed.next(), TxId);
     if since < TxId(1) {
-        return Err(Status::invalid_argument("since_txid: the first transaction is 1"));
+        return Err(Status::invalid_argument("since_txid must be at least 1"));
     }
     match oldest(journal) {
         Some(oldest) if since < oldest && request.or_oldest => Ok(oldest),

@@ -3,6 +3,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, SystemTime};
 
+use hadoop_common::internal::counted;
 use tokio::time::{Instant, sleep};
 use tracing::{error, warn};
 
@@ -69,15 +70,16 @@ impl Journal {
             let state = self.state();
             (state.segments.iter().next_back().copied(), state.committed_txid)
         };
-        let _running = self.waiting.in_flight.begin("reading the directory");
+        let _running = self.waiting.in_flight.begin("reading the journal directory");
         let directory = self.files.root().display();
         match self.options.blocking.run(|| storage.restore_deleted(newest, committed)) {
             Ok(files) if files.is_empty() => Ok(()),
             Ok(files) => {
                 let files = files.join(", ");
                 warn!(journal = %self.id, "another program deleted or replaced files in \
-                    {directory}/current; recreated them: {files}. If a cleaner of temporary files \
-                    did this, set dfs.journalnode.edits.dir to a directory that is not cleaned");
+                    {directory}/current; recreated the following files: {files}. If a temporary \
+                    file cleaner is responsible, set dfs.journalnode.edits.dir to a directory that \
+                    is never cleaned up");
                 Ok(())
             }
             Err(error) => {
@@ -103,7 +105,7 @@ impl Journal {
         let changes = self.files.changes();
         self.restore_deleted(owner)?;
         self.note_changes(changes);
-        let running = self.waiting.in_flight.begin("reading the directory");
+        let running = self.waiting.in_flight.begin("reading the journal directory");
         let found = self.options.blocking.run(|| self.files.contents());
         drop(running);
         let (info, segments) = match found {
@@ -120,8 +122,10 @@ impl Journal {
             }
             (state.info.clone(), state.last_promised_epoch, state.open)
         };
-        let (count, directory) = (segments.len(), self.files.root().display());
-        warn!(journal = %self.id, "{directory} was changed by an operator or another program (edits files now: {count})");
+        let (count, directory) =
+            (counted(segments.len(), "edits file"), self.files.root().display());
+        warn!(journal = %self.id, "{directory} was changed by an operator or another program, and \
+            now contains {count}");
         let can_keep_writing =
             open.is_none_or(|open| segments.contains(&SegmentFile::in_progress(open.first)));
         if info == before && can_keep_writing {

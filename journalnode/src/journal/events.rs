@@ -1,12 +1,13 @@
 use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
 
+use hadoop_common::internal::counted;
 use tracing::field::display;
 use tracing::{error, info, warn};
 
 use super::Journal;
 use super::history_event::{HistoryEvent, HistoryKind};
-use crate::engine::{Effect, Outcome, SegmentDamage};
+use crate::engine::{Effect, Outcome, Rejoin, SegmentDamage};
 use crate::types::SegmentFile;
 
 /// A sync that takes longer than this is logged. The writer times out after 20 seconds.
@@ -23,8 +24,9 @@ impl Journal {
         let txns = (last.0 - first.0 + 1) as u64;
         self.metrics.batch_written(txns, records.len() as u64, !sync, *took);
         if *took > SLOW_SYNC_THRESHOLD {
+            let txns = counted(txns, "transaction");
             warn!(journal = %self.id, txid = first.0, took_ms = took.as_millis() as u64,
-                "slow disk: writing and syncing a batch took {took:?} (transactions: {txns})");
+                "slow disk: writing and syncing a batch of {txns} took {took:?}");
         }
     }
 
@@ -33,7 +35,9 @@ impl Journal {
         let (journal, peer) = (&self.id, by.map(display));
         match effect {
             Effect::PromiseEpoch(epoch) => info!(%journal, epoch = epoch.0, peer, "promised epoch"),
-            Effect::SetWriterEpoch(epoch) => info!(%journal, epoch = epoch.0, peer, "writer epoch"),
+            Effect::SetWriterEpoch(epoch) => {
+                info!(%journal, epoch = epoch.0, peer, "updated the writer epoch");
+            }
             Effect::OpenSegment { first, .. } => {
                 info!(%journal, segment = first.0, peer, "segment started");
             }
@@ -58,10 +62,8 @@ impl Journal {
             Effect::NoteSound(file) => info!(%journal, "{file} is no longer marked as damaged"),
             Effect::ReplaceDamaged { first, last, from } => info!(%journal, segment = first.0,
                 txid = last.0, peer = %from, "damaged segment replaced by the copy from {from}; \
-                the damaged file is kept as edits_…-….corrupt in the same directory"),
-            Effect::Rejoin(rejoin) => info!(%journal, epoch = rejoin.promised.0,
-                "rejoined cluster {} (segments: {})", rejoin.namespace.cluster_id,
-                rejoin.segments.len()),
+                    the damaged file was kept as edits_…-….corrupt in the same directory"),
+            Effect::Rejoin(rejoin) => self.log_rejoin(rejoin),
             Effect::Purge { min_to_keep, .. } => {
                 info!(%journal, txid = min_to_keep.0, "purged older edits");
             }
@@ -81,10 +83,19 @@ impl Journal {
         }
     }
 
+    fn log_rejoin(&self, rejoin: &Rejoin) {
+        let (journal, cluster) = (&self.id, &rejoin.namespace.cluster_id);
+        let segments = counted(rejoin.segments.len(), "segment");
+        info!(%journal, epoch = rejoin.promised.0, "rejoined cluster {cluster} with {segments}");
+    }
+
     fn note_damage(&self, file: SegmentFile, damage: &SegmentDamage) {
         let path = self.files.root().join("current").join(file.to_string());
-        let served =
-            if damage.withheld { "not served until it is replaced" } else { "still served" };
+        let served = if damage.withheld {
+            "the segment will not be served until it is replaced"
+        } else {
+            "the segment is still being served"
+        };
         error!(journal = %self.id, segment = file.first.0, "damaged segment {}: {}; {served}",
             path.display(), damage.what);
     }

@@ -35,10 +35,10 @@ pub enum ExportError {
     #[error(transparent)]
     Mismatch(#[from] Mismatch),
     /// The lock's file descriptor could not be duplicated.
-    #[error("the lock cannot be shared: {0}")]
+    #[error("cannot share the directory lock with the new process: {0}")]
     Lock(#[from] io::Error),
     /// The configuration specifies a different directory for the journal.
-    #[error("its directory {0} is not where the configuration says")]
+    #[error("the journal is stored in {0}, but the configuration specifies a different directory")]
     Elsewhere(std::path::PathBuf),
 }
 
@@ -91,7 +91,7 @@ impl Journal {
         {
             warn!(journal = %self.id, "cannot write the new owner to in_use.lock: {error}");
         }
-        info!(journal = %self.id, "taken over");
+        info!(journal = %self.id, "took over the journal from the previous process");
     }
 }
 
@@ -143,7 +143,8 @@ impl FrozenJournal<'_> {
 
     fn failed(&self, failure: StorageError) -> ExportError {
         let reason = failure.to_string();
-        error!(journal = %self.journal.id, "syncing for a hand-over failed: {reason}");
+        error!(journal = %self.journal.id, "cannot sync the journal to disk before the hand-over: \
+            {reason}");
         self.journal.isolate_failure(&reason, &failure);
         self.journal.publish_progress();
         failure.into()

@@ -2,6 +2,8 @@
 
 use std::time::SystemTime;
 
+use hadoop_common::internal::counted;
+
 use crate::types::{Epoch, JournalId, TxId};
 
 /// An event in the history of a journal.
@@ -99,7 +101,7 @@ pub enum HistoryKind {
         from: String,
     },
     /// This node rejoined the quorum after losing its directory.
-    #[display("rejoined in epoch {epoch}; segments: {segments}")]
+    #[display("rejoined in epoch {epoch} with {}", counted(segments, "segment"))]
     Rejoined {
         /// The promised epoch.
         epoch: Epoch,
@@ -107,13 +109,13 @@ pub enum HistoryKind {
         segments: u64,
     },
     /// Old edits were purged.
-    #[display("purged before txid {min_to_keep}")]
+    #[display("purged edits before txid {min_to_keep}")]
     Purged {
         /// The oldest transaction that had to be kept.
         min_to_keep: TxId,
     },
     /// Segments were discarded.
-    #[display("discarded from txid {from} on")]
+    #[display("discarded edits from txid {from} onward")]
     Discarded {
         /// The first discarded transaction.
         from: TxId,
@@ -125,13 +127,13 @@ pub enum HistoryKind {
         step: String,
     },
     /// The writer has excluded this node.
-    #[display("out of step")]
+    #[display("out of sync")]
     OutOfStep,
     /// The node is in sync with a writer again.
-    #[display("in step again")]
+    #[display("back in sync")]
     InStep,
     /// The index was built from the files. Earlier events were derived from the files' timestamps.
-    #[display("index built; segments: {segments}")]
+    #[display("index built from {}", counted(segments, "segment"))]
     IndexRebuilt {
         /// The number of finalized segments that the index was built from.
         segments: u64,

@@ -297,7 +297,7 @@ impl Journal {
             self.options.clone();
         let directory = self.files.root().to_owned();
         let (disk, root) = (Arc::clone(&self.disk), directory.clone());
-        let running = self.waiting.in_flight.begin("reading the directory");
+        let running = self.waiting.in_flight.begin("reading the journal directory");
         let (storage, contents) = blocking
             .run(|| JournalStorage::open(disk, root, storage))
             .map_err(|error| fault(&error))?;
@@ -476,7 +476,7 @@ impl Drop for OutOfServiceOnPanic<'_> {
 }
 
 fn closed() -> Fault {
-    let message = "the journal is closed, this JournalNode is shutting down".to_owned();
+    let message = "the journal is closed because this JournalNode is shutting down".to_owned();
     Fault { java_class: "java.io.IOException", message }
 }
 

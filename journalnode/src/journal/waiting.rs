@@ -23,7 +23,7 @@ impl Waiting {
         if let Ok(turn) = turns.try_acquire() {
             return Some(turn);
         }
-        let _running = self.in_flight.begin("waiting for other journals of this disk");
+        let _running = self.in_flight.begin("waiting for other journals on the same disk");
         turns.acquire().await.ok()
     }
 }

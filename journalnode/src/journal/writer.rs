@@ -173,8 +173,8 @@ impl Journal {
             && let Some(unreported) = self.waiting.slow_turns.report(Instant::now())
         {
             warn!(journal = %self.id, peer = %by, "this node was slow, not the writer: a request \
-                waited {waited:.1?} for other work on this journal to finish, and was answered \
-                after {:.1?} (similar messages suppressed: {unreported})", requested_at.elapsed());
+                waited {waited:.1?} for other work on this journal to finish, and completed after \
+                {:.1?} (similar messages suppressed: {unreported})", requested_at.elapsed());
         }
     }
 
@@ -302,7 +302,7 @@ impl Journal {
         };
         let Effect::OpenSegment { first, .. } = effect else { return };
         if self.out_of_step.swap(false, Relaxed) {
-            info!(journal = %self.id, "in step again");
+            info!(journal = %self.id, "this node is back in sync with the writer");
             self.record_event(HistoryKind::InStep, None);
         }
         if !has_previous_segment && first.0 > 1 {
@@ -314,8 +314,9 @@ impl Journal {
         let was_out_of_step = self.out_of_step.swap(true, Relaxed);
         self.catch_up.roll_wanted.notify_one();
         if !was_out_of_step {
-            warn!(journal = %self.id, "out of step: the writer continues without this node until the \
-                next roll of the edit log, unless the previous log line reports another cause");
+            warn!(journal = %self.id, "out of sync: the writer has excluded this node. The \
+                exclusion will end at the next edit log roll, unless the previous log line reports \
+                another cause");
             self.record_event(HistoryKind::OutOfStep, None);
         }
     }

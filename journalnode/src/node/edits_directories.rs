@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use hadoop_common::host::files::{self, existing_parent};
+use hadoop_common::internal::without_error_codes;
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 use thiserror::Error;
@@ -28,15 +29,16 @@ pub enum DirectoryError {
     NotAbsolute(PathBuf),
     /// The directory is in systemd's private `/tmp`. Hadoop's default directory is in `/tmp`.
     #[error(
-        "Edits directory {0} is in the private /tmp of this service, which systemd deletes, with \
-         all edits, when the service stops; set dfs.journalnode.edits.dir to a persistent \
-         directory, such as /var/hadoop/journal"
+        "Edits directory {0} is in the private /tmp of this service, so systemd would delete all \
+         edits when the service stops; set dfs.journalnode.edits.dir to a persistent directory, \
+         such as /var/hadoop/journal"
     )]
     Vanishing(PathBuf),
     /// The directory could not be created or accessed.
     #[error(
-        "Edits directory {directory} cannot be used: {source}. It must be a directory that this \
-         user may read, write and enter; else change dfs.journalnode.edits.dir"
+        "Edits directory {directory} cannot be used: {}. Make sure that it is a directory on which \
+         this user has read, write and execute permission, or change dfs.journalnode.edits.dir",
+        without_error_codes(&source.to_string())
     )]
     Unusable {
         /// The path of the directory.

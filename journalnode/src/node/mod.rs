@@ -81,10 +81,10 @@ pub enum NodeError {
     #[error(transparent)]
     Directory(#[from] DirectoryError),
     /// Too many different journals were requested.
-    #[error("cannot load another journal: the maximum of {MAX_JOURNALS} is already loaded")]
+    #[error("cannot load another journal: the limit of {MAX_JOURNALS} journals has been reached")]
     TooMany,
     /// Another process has taken over the journals.
-    #[error("this JournalNode is being replaced by its successor")]
+    #[error("this JournalNode process is handing over to a new process")]
     Left,
     /// The journal could not be loaded, refused the request, or had a disk failure.
     #[error(transparent)]
@@ -357,7 +357,7 @@ impl JournalSlot {
         let mut last = self.failure.lock().unwrap_or_else(PoisonError::into_inner);
         match &failure {
             _ if *last == failure => {}
-            Some(failure) => error!(journal = %id, "the journal cannot be loaded: {failure}"),
+            Some(failure) => error!(journal = %id, "cannot load the journal: {failure}"),
             None => info!(journal = %id, "the journal was loaded after an earlier failure"),
         }
         *last = failure;

@@ -117,7 +117,8 @@ impl OverviewRelay {
             // A JournalNode's configuration does not have to list any nameservices.
             nameservices = self.node.loaded().iter().map(alone).collect();
         }
-        let why = "A JournalNode does not contact ZooKeeper; `zkfc-rs status` does.";
+        let why = "A JournalNode does not contact ZooKeeper. Run `zkfc-rs status` to see the \
+            election state.";
         for nameservice in &mut nameservices {
             nameservice.election = Err(PollError::new(PollErrorKind::Unavailable, why));
         }

@@ -258,10 +258,12 @@ impl Driver {
                     warn!(
                         journal = self.journal,
                         peer = name,
-                        "out of sync until the next segment"
+                        "the JournalNode is out of sync; excluding it until the next segment starts"
                     );
                 }
-                (false, true) => info!(journal = self.journal, peer = name, "in sync again"),
+                (false, true) => {
+                    info!(journal = self.journal, peer = name, "the JournalNode is in sync again");
+                }
                 _ => {}
             }
         }

@@ -29,8 +29,8 @@ impl MissingJournal {
                 MemberState::Unknown(_) => doubt = Some(member.describe()),
                 _ => {
                     return self.remember(Some(format!(
-                        "journal {journal} is not formatted here, but {} has it: wait until this \
-                         node has fetched it",
+                        "journal {journal} is not formatted on this node, but exists on {}; wait \
+                         until this node has fetched the journal",
                         member.address
                     )));
                 }
@@ -41,7 +41,9 @@ impl MissingJournal {
             return self.remember(None);
         }
         let known = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        known.or(doubt.map(|doubt| format!("journal {journal} is not formatted here, and {doubt}")))
+        let describe =
+            |doubt: String| format!("journal {journal} is not formatted on this node, and {doubt}");
+        known.or(doubt.map(describe))
     }
 
     fn remember(&self, reason: Option<String>) -> Option<String> {

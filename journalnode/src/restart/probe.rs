@@ -213,7 +213,7 @@ fn member_of_report(address: &HostPort, json: &str) -> Member {
         (Some(JournalNodeState::OutOfService), _) => {
             MemberState::OutOfService(node.reason.as_deref().unwrap_or_default().to_owned())
         }
-        (None, _) => MemberState::Unknown("its report cannot be read".to_owned()),
+        (None, _) => MemberState::Unknown("the status report cannot be parsed".to_owned()),
         // The node would refuse the next segment.
         (_, Some(full)) => MemberState::OutOfService(full),
         _ if restart.map_or(is_in_step, |restart| restart.accepts_edits) => MemberState::InSync,

@@ -31,10 +31,10 @@ pub(crate) enum MemberState {
     /// The node has an in-progress segment open and has received every edit.
     #[display("is in sync")]
     InSync,
-    #[display("lags behind the other JournalNodes")]
+    #[display("is lagging behind the other JournalNodes")]
     Lagging,
     /// The writer has excluded the node, or will exclude it at the next write.
-    #[display("receives no edits until the next segment starts")]
+    #[display("is excluded by the writer until the next segment starts")]
     Excluded,
     #[display("is not formatted")]
     NotFormatted,

@@ -93,7 +93,8 @@ impl<'a> RollRequester<'a> {
         }
         let writer = self.namenodes.writer().await;
         if !matches!(writer, WriterState::Active(_)) {
-            debug!(journal = %journal.id(), "no roll is requested: no single NameNode is active");
+            debug!(journal = %journal.id(), "not requesting an edit log roll, because there is not \
+                exactly one active NameNode");
             return RollCheck::Postponed;
         }
         // The peers are polled last, so that their state is as fresh as possible.
@@ -116,17 +117,19 @@ impl<'a> RollRequester<'a> {
                 info!(%journal, "NameNode {namenode} rolled the edit log at this node's request");
             }
             Err(RollError::Unavailable(why)) => {
-                return self.postpone(format!("NameNode {namenode} cannot roll now: {why}"));
+                return self.postpone(format!(
+                    "NameNode {namenode} cannot roll the edit log at the moment: {why}"
+                ));
             }
             Err(RollError::Denied(_)) if self.has_logged_denial => {}
             Err(RollError::Denied(why)) => {
                 self.has_logged_denial = true;
-                warn!(%journal, "user {user} may not roll the edit log ({why}). Make that user an \
-                    HDFS superuser. Until then, run `hdfs dfsadmin -rollEdits` after each restart of \
-                    a JournalNode");
+                warn!(%journal, "user {user} is not allowed to roll the edit log ({why}). Make \
+                    that user an HDFS superuser. Until then, run `hdfs dfsadmin -rollEdits` after \
+                    each restart of a JournalNode");
             }
             Err(RollError::Failed(why)) => {
-                warn!(%journal, "the request to NameNode {namenode} for a roll failed: {why}");
+                warn!(%journal, "the edit log roll request to NameNode {namenode} failed: {why}");
             }
         }
         self.last_obstacle.clear();
@@ -135,7 +138,8 @@ impl<'a> RollRequester<'a> {
 
     fn postpone(&mut self, obstacle: String) -> RollCheck {
         if obstacle != self.last_obstacle {
-            info!(journal = %self.probe.journal.id(), "postponing the roll, because {obstacle}");
+            info!(journal = %self.probe.journal.id(), "postponing the edit log roll, because \
+                {obstacle}");
             self.last_obstacle = obstacle;
         }
         RollCheck::Postponed

@@ -49,15 +49,16 @@ pub(super) async fn await_safe_shutdown(
     let obstacles = journals.iter().filter_map(|journal| journal.obstacle.as_deref());
     let obstacles: Vec<_> = obstacles.collect();
     let why = match obstacles.is_empty() {
-        true => "the other servers did not respond".to_owned(),
+        true => "the other JournalNodes or the NameNodes did not respond".to_owned(),
         false => obstacles.join("; "),
     };
     match waited {
         Some(Ok(())) => {}
         Some(Err(_)) => error!(
-            "stopping after {limit:?} although the active NameNode may lose its quorum and abort: {why}"
+            "shutting down after waiting {limit:?}, although the active NameNode may lose its \
+             quorum and abort: {why}"
         ),
-        None => warn!("stopping at once because of a second signal, although {why}"),
+        None => warn!("shutting down immediately because of a second signal, although {why}"),
     }
 }
 
@@ -79,8 +80,8 @@ async fn leave_when_safe(node: &JournalNode, journals: &mut [GuardedJournal<'_>]
         };
         if !std::mem::replace(&mut has_logged, true) {
             info!(
-                "delaying the shutdown for up to {limit:?}, because {obstacle}. A second signal \
-                stops this node at once"
+                "delaying the shutdown for up to {limit:?}, because {obstacle}. Send a second \
+                 signal to stop this node immediately"
             );
         }
         // A NameNode may become active during the pause.
@@ -124,7 +125,8 @@ impl<'a> GuardedJournal<'a> {
         self.obstacle = None;
         let Some(quorum) = self.quorum.as_ref().filter(|_| !is_allowed) else { return };
         let (journal, missing) = (self.probe.journal.id(), quorum.describe_missing());
-        self.obstacle = Some(format!("journal {journal} needs this node: {missing}"));
+        self.obstacle =
+            Some(format!("journal {journal} needs this node for its quorum: {missing}"));
         let writer = self.namenodes.writer().await;
         if !writer.delays_shutdown() {
             (self.has_no_writer, self.obstacle) = (true, None);

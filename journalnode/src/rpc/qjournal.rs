@@ -276,7 +276,10 @@ impl QJournalProtocol {
     /// Remembers the state of a backup for the overview.
     async fn report_archive(&self, request: JsonProto) -> Result<JsonProto, CallError> {
         let report: ArchiveReport = serde_json::from_str(&request.json).map_err(|error| {
-            RpcException::new(class_name::ILLEGAL_ARGUMENT, format!("invalid report: {error}"))
+            RpcException::new(
+                class_name::ILLEGAL_ARGUMENT,
+                format!("invalid backup report: {error}"),
+            )
         })?;
         let journal = JournalIdProto { identifier: report.journal };
         let journal = self.find(&journal, report.nameservice.as_deref()).await?;

@@ -95,8 +95,8 @@ fn compare(
         return ScrubVerdict::Sound(found);
     }
     let what = format!(
-        "every checksum is good, but the segment has {len_bytes} bytes with MD5 {digest}, and \
-         previously had {} bytes with MD5 {}",
+        "all checksums are valid, but the segment has changed: it now has {len_bytes} bytes with \
+         MD5 {digest}, and previously had {} bytes with MD5 {}",
         record.len_bytes, record.digest
     );
     damaged(what, false, Some(content))

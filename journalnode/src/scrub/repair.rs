@@ -11,11 +11,11 @@ use crate::sync::{Peer, Peers};
 use crate::types::{SegmentFile, StorageInfo};
 use crate::{editlog, engine};
 
-const NO_PEERS: &str =
-    "no other JournalNode to ask (dfs.namenode.shared.edits.dir, dfs.journalnode.enable.sync)";
+const NO_PEERS: &str = "there is no other JournalNode to fetch a copy from (see \
+    dfs.namenode.shared.edits.dir and dfs.journalnode.enable.sync)";
 
-const DISAGREEMENT: &str = "the peers' copies differ and no version has a majority: compare \
-    them with `journalnode verify` and `md5sum`";
+const DISAGREEMENT: &str = "the peers' copies differ and no version has a majority; compare the \
+    copies with `journalnode verify` and `md5sum`";
 
 /// Replaces a damaged segment with a peer's copy, if it is clear which copy is correct.
 pub(super) struct Repair<'a> {
@@ -37,8 +37,8 @@ impl Repair<'_> {
         self.files().create_sync_dir().map_err(|error| error.to_string())?;
         let repaired = self.with_copies(peers, &info).await;
         if let Err(error) = self.files().remove_copies(self.segment, peers.all.len()) {
-            warn!(journal = %self.journal.id(), "copies of {} were not removed: {error}",
-                self.segment);
+            warn!(journal = %self.journal.id(),
+                "cannot remove the downloaded copies of {}: {error}", self.segment);
         }
         repaired
     }
@@ -54,7 +54,7 @@ impl Repair<'_> {
         match choose(peers.nodes, self.record.is_some(), self.ours, &candidates) {
             Choice::Take(peer) => self.take(peers, peer).await,
             Choice::Ours => Ok(Repaired::NotNeeded),
-            Choice::NoCopy => Err(format!("no peer has a good copy ({})", reasons.join("; "))),
+            Choice::NoCopy => Err(format!("no peer has an intact copy ({})", reasons.join("; "))),
             Choice::Disagreement => Err(DISAGREEMENT.to_owned()),
         }
     }
@@ -72,10 +72,10 @@ impl Repair<'_> {
             log.start == self.segment.first && log.end == self.segment.last && !log.in_progress
         };
         if !manifest.logs.iter().any(has) {
-            return Err("does not have the segment".to_owned());
+            return Err("the peer does not have the segment".to_owned());
         }
         let url = from_url.and_then(|from| peer.segment_url(&from, self.segment.first, info));
-        let url = url.ok_or("does not report a valid HTTP address")?;
+        let url = url.ok_or("the peer did not report a valid HTTP address")?;
         let blocking = self.journal.blocking();
         let fetched = fetcher.fetch_copy(self.files(), self.segment, index, &url, blocking).await;
         fetched.map_err(|error| error.to_string())?;

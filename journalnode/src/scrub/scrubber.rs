@@ -161,7 +161,7 @@ impl Scrubber {
                 finding
             }
             ScrubVerdict::Unknown(why) => {
-                warn!(journal = %journal.id(), "{segment} could not be checked: {why}");
+                warn!(journal = %journal.id(), "cannot check {segment}: {why}");
                 known.idle_until = None;
                 known.later.insert(segment, Instant::now() + pause(peers));
                 Finding::Unknown(why)
@@ -202,8 +202,9 @@ impl Scrubber {
             ScrubVerdict::Damaged(damage, _) => {
                 let second = self.check(journal, segment, record, pace).await;
                 if matches!(second.verdict, ScrubVerdict::Sound(_)) {
-                    warn!(journal = %journal.id(), "{segment} was read wrong once ({}): check \
-                        this machine's memory, cables and disk controller", damage.what);
+                    warn!(journal = %journal.id(), "{segment} appeared damaged on the first read \
+                        ({}), but was intact on the second; check this host's memory, cables and \
+                        disk controller", damage.what);
                 }
                 second
             }
@@ -244,13 +245,14 @@ impl Scrubber {
                 damaged(None)
             }
             Some(Ok(Repaired::NotNeeded)) => {
-                info!(journal = %journal.id(), "{segment} matches the copy of a peer");
+                info!(journal = %journal.id(), "{segment} matches a peer's copy and does not need \
+                    to be repaired");
                 self.note_sound(journal, segment).await;
                 Finding::NotRecorded
             }
             Some(Err(why)) => {
                 error!(journal = %journal.id(), segment = segment.first.0,
-                    "damaged {segment} was not repaired: {why}; the repair will be retried");
+                    "cannot repair {segment}: {why}; the repair will be retried");
                 damaged(Some(why))
             }
             None => damaged(Some("the process is shutting down".to_owned())),
@@ -394,7 +396,7 @@ impl ScrubTotals {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum NotChecked {
     /// Another check is running.
-    #[error("a requested scrub is already running; wait until it has finished")]
+    #[error("another on-demand scrub is already running; wait for it to finish")]
     Running,
 }
 

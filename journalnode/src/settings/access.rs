@@ -25,7 +25,7 @@ pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, Set
     let options = FilterOptions::from_conf(conf)?.ok_or_else(|| SettingsError::Value {
         key: keys::HTTP_AUTHENTICATION,
         value: conf.raw(keys::HTTP_AUTHENTICATION).unwrap_or_default().to_owned(),
-        reason: "must be simple or kerberos: custom Java authentication classes are not supported",
+        reason: "must be simple or kerberos; custom Java authentication classes are not supported",
     })?;
     if login.is_none() && options.is_open() {
         return Ok(Access::default());
@@ -73,8 +73,8 @@ fn filter_keys(conf: &Configuration, users: &AuthToLocal) -> Result<Keys, Settin
         let others = Spnego::of_service(service, &keytab, users.clone());
         let others = others.map_err(|_| SecurityError::from(error.clone()))?;
         error!(
-            "the web server refuses all callers, so NameNodes cannot read edits from this node: \
-             {error}. Add a key for HTTP/_HOST to {}",
+            "the web server will reject all clients, so NameNodes cannot read edits from this \
+             node: {error}. Add a key for HTTP/_HOST to {}",
             keytab.display()
         );
         Ok::<_, SettingsError>(others)
@@ -112,16 +112,16 @@ fn segment_keys(
                 || web_principals(conf, login, names)?.iter().any(has_key);
             match Spnego::with_all_keys(keytab.as_ref(), users.clone()) {
                 Ok(keys) if is_for_this_host => return Ok(Some(Arc::new(keys))),
-                Ok(_) => format!("{keytab} has HTTP/ keys for other names only"),
+                Ok(_) => format!("keytab {keytab} contains HTTP/ keys only for other host names"),
                 Err(error) => error.to_string(),
             }
         }
         _ => format!("{} is not set", keys::SPNEGO_PRINCIPAL),
     };
     warn!(
-        "every client that reaches the web server and claims to be this node's user can read the \
-         edits, as with Hadoop's JournalNode: {why}. Provide a key for HTTP/_HOST, or set {} to \
-         kerberos",
+        "the web server does not verify client identities: {why}. As with Hadoop's JournalNode, \
+         any client that claims to be this node's user can read the edits. Provide a key for \
+         HTTP/_HOST, or set {} to kerberos",
         keys::HTTP_AUTHENTICATION
     );
     Ok(None)

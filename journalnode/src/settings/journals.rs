@@ -48,7 +48,7 @@ fn check_fraction(conf: &Configuration) -> Result<(), SettingsError> {
     Err(SettingsError::Value {
         key: keys::CACHE_FRACTION,
         value: fraction.to_string(),
-        reason: "must be above 0 and below 1",
+        reason: "must be greater than 0 and less than 1",
     })
 }
 
@@ -173,10 +173,10 @@ fn check<'a>(
 ) -> Result<(), SettingsError> {
     let plain = without_dots(directory);
     let reason = if !directory.is_absolute() {
-        "should be an absolute path, or off"
+        "must be an absolute path or \"off\""
     } else if edits_dirs.any(|edits| plain.starts_with(without_dots(edits))) {
-        "is inside an edits directory, where Hadoop's JournalNode treats every subdirectory as a \
-         journal; choose a directory outside it, or set the key to off"
+        "the path is inside an edits directory, where Hadoop's JournalNode treats every \
+         subdirectory as a journal; choose a different directory, or set the key to off"
     } else {
         return Ok(());
     };

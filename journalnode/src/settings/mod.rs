@@ -171,7 +171,7 @@ fn reserve_bytes(conf: &Configuration) -> Result<u64, SettingsError> {
     u64::try_from(bytes).map_err(|_| SettingsError::Value {
         key: keys::RESERVE,
         value: bytes.to_string(),
-        reason: "must not be negative; 0 turns the reserve off",
+        reason: "must not be negative; use 0 to disable the reserve",
     })
 }
 
@@ -204,7 +204,10 @@ pub enum SettingsError {
         reason: &'static str,
     },
     /// A listen address that cannot be resolved.
-    #[error("{key}: {host} does not resolve: {source}; correct it, or add it to DNS or /etc/hosts")]
+    #[error(
+        "cannot resolve host {host} in {key}: {source}; correct the host name, or add it to DNS or \
+         /etc/hosts"
+    )]
     Resolve {
         /// The key.
         key: &'static str,
@@ -217,7 +220,7 @@ pub enum SettingsError {
     #[error(transparent)]
     Security(#[from] SecurityError),
     /// This node's principal does not map to a local user.
-    #[error("hadoop.security.auth_to_local: {0}")]
+    #[error("cannot map this node's principal to a user with hadoop.security.auth_to_local: {0}")]
     Name(#[from] NameError),
     /// A secure cluster needs this key.
     #[error("hadoop.security.authentication = kerberos, but {key} is not set")]
@@ -227,7 +230,7 @@ pub enum SettingsError {
     },
     /// HTTPS is enabled, but there is no certificate.
     #[error(
-        "dfs.http.policy requires HTTPS, which needs a certificate, and {0}; set \
+        "dfs.http.policy requires HTTPS, which needs a certificate, but {0}; set \
          ssl.server.keystore.location and .password in ssl-server.xml, or \
          dfs.journalnode.https.tls.certificate and .key"
     )]

@@ -128,8 +128,8 @@ fn idle_rules(conf: &Configuration) -> Result<IdleRules, ConfError> {
 const DEFAULT_PORT: u16 = 8486;
 const DEFAULT_HOST: &str = "127.0.0.1";
 const OFF: &str = "off";
-const NEEDS_TLS: &str = "it needs mutual TLS on a secure cluster: set \
-     dfs.journalnode.inspect.tls.certificate, .key and .client-ca";
+const NEEDS_TLS: &str = "mutual TLS is required on a secure cluster; set \
+    dfs.journalnode.inspect.tls.certificate, .key and .client-ca";
 
 /// Returns the address and the access rules of the inspection service. Hadoop's JournalNode has no
 /// such service, so the service must not prevent `journalnode` from starting with the site files of
@@ -163,7 +163,7 @@ pub fn inspect_host_port(conf: &Configuration) -> Result<HostPort, SettingsError
     HostPort::parse(&text, DEFAULT_PORT).map_err(|_| SettingsError::Value {
         key: keys::INSPECT_ADDRESS,
         value: text,
-        reason: "must be host:port, or off",
+        reason: "must be host:port or \"off\"",
     })
 }
 
@@ -185,7 +185,8 @@ pub fn inspect_tls(conf: &Configuration) -> Result<Option<TlsFiles>, SettingsErr
                 (None, Some(file)) => (keys::INSPECT_TLS_KEY, file),
                 (None, None) => (keys::INSPECT_TLS_CLIENT_CA, client_ca.unwrap_or_default()),
             };
-            let reason = "set certificate, key and client-ca, or none of the three";
+            let reason = "the certificate, key and client-ca settings must be used together; set \
+                all three or none";
             Err(SettingsError::Value { key, value, reason })
         }
     }

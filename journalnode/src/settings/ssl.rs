@@ -17,7 +17,7 @@ pub(super) fn server_tls(conf: &Configuration) -> Result<ServerTlsOptions, Setti
         (None, None) => {
             let name = conf.required(keys::SSL_SERVER_RESOURCE)?;
             return Err(SettingsError::NoCertificate(format!(
-                "there is no {name} beside hdfs-site.xml"
+                "{name} was not found in the directory of hdfs-site.xml"
             )));
         }
     };
@@ -38,7 +38,7 @@ fn key_store(resource: &SslResource) -> Result<IdentitySource, SettingsError> {
     let store = resource.store("keystore")?;
     let (path, passwords) = store.ok_or_else(|| {
         SettingsError::NoCertificate(format!(
-            "{} has no ssl.server.keystore.location",
+            "{} does not set ssl.server.keystore.location",
             resource.name
         ))
     })?;
@@ -56,8 +56,8 @@ fn callers(
     let (path, passwords) = store.ok_or(SettingsError::Value {
         key: keys::CLIENT_NEEDS_CERTIFICATE,
         value: "true".to_owned(),
-        reason: "requires a list of trusted CAs: set ssl.server.truststore.location in \
-            ssl-server.xml, or dfs.journalnode.https.tls.ca",
+        reason: "client authentication requires a list of trusted CAs; set \
+            ssl.server.truststore.location in ssl-server.xml, or dfs.journalnode.https.tls.ca",
     })?;
     Ok(TrustSource { path, passwords })
 }

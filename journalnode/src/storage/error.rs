@@ -23,10 +23,10 @@ pub enum StorageError {
     },
     /// VERSION lacks the cluster ID, without which no JournalNode can load the journal again.
     #[error(
-        "Directory {} is in an inconsistent state: file VERSION has clusterID missing. JournalNodes \
-         of Hadoop 2 leave it out when NameNodes upgrade to a later release. Put it back from the \
-         VERSION of a NameNode (in current/ of a dfs.namenode.name.dir): journalnode set-cluster-id \
-         {} VERSION",
+        "Directory {} is in an inconsistent state: file VERSION has clusterID missing. Hadoop 2 \
+         JournalNodes omit the cluster ID when the NameNodes are upgraded to a later release. To \
+         restore it from a NameNode's VERSION file (in current/ under dfs.namenode.name.dir), run: \
+         journalnode set-cluster-id {} VERSION",
         directory.display(),
         directory.display()
     )]

@@ -144,7 +144,7 @@ fn purge_paxos(disk: &dyn Disk, layout: &Layout, min_to_keep: TxId) -> Result<()
 fn log(result: Result<(), DiskError>, path: &Path) -> bool {
     match &result {
         Ok(()) => tracing::info!(path = %path.display(), "purged"),
-        Err(error) => tracing::warn!(%error, "could not purge"),
+        Err(error) => tracing::warn!(%error, "cannot purge an old file"),
     }
     if_found(result).is_ok()
 }

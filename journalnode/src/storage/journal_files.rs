@@ -381,7 +381,7 @@ impl Drop for DownloadFile {
         if !self.finished
             && let Err(error) = self.disk.remove_file(&self.path)
         {
-            tracing::warn!(%error, "could not remove an unfinished download");
+            tracing::warn!(%error, "cannot remove an incomplete download");
         }
     }
 }

@@ -95,7 +95,7 @@ pub(super) fn encode(record: &PaxosRecord) -> Vec<u8> {
 pub(super) fn parse(mut content: Bytes) -> Result<PaxosRecord, String> {
     let len = prost::decode_length_delimiter(&mut content).map_err(|error| error.to_string())?;
     if len > content.len() {
-        return Err("is truncated".to_owned());
+        return Err("the file is truncated".to_owned());
     }
     let message: PersistedRecoveryPaxosData =
         decode(content.split_to(len)).map_err(|error| error.to_string())?;

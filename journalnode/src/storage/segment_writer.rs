@@ -300,19 +300,19 @@ impl ExportedSegment {
     ) -> Result<(), StorageError> {
         let len = file.len_bytes()?;
         if len != self.len {
-            return Err(differs(path, format!("it has {len} bytes instead of {}", self.len)));
+            return Err(differs(path, format!("the file has {len} bytes instead of {}", self.len)));
         }
         let possible = HEADER_BYTES as u64 <= self.last_batch
             && self.last_batch <= self.offset
             && self.offset <= self.len
             && (self.last_batch == self.offset) == self.last.is_none();
         if !possible {
-            return Err(differs(path, "the reported offset of its last batch is invalid"));
+            return Err(differs(path, "the reported offset of the last batch is invalid"));
         }
         let records = Records::open(file)?.map_err(|fault| differs(path, fault.to_string()))?;
         let mut records = records.until_damage();
         if records.layout_version() != self.layout_version {
-            return Err(differs(path, "its header has a different layout version"));
+            return Err(differs(path, "the file header has a different layout version"));
         }
         records.seek(self.last_batch);
         self.check_end(&mut records, path)
@@ -323,7 +323,8 @@ impl ExportedSegment {
         records: &mut Records<'_, dyn DiskFile>,
         path: &Path,
     ) -> Result<(), StorageError> {
-        let misplaced = || differs(path, "it does not end with the last batch that was written");
+        let misplaced =
+            || differs(path, "the file does not end with the last batch that was written");
         let mut last = None;
         while records.offset() < self.offset {
             match records.next_record()? {

@@ -61,8 +61,9 @@ impl PersistentLong {
     /// Reads the file. A missing file means 0.
     pub(super) fn load(disk: &dyn Disk, path: PathBuf) -> Result<Self, StorageError> {
         let value = match read(disk, &path, LINE_LIMIT_BYTES)? {
-            Some(content) => parse(&content)
-                .ok_or_else(|| StorageError::corrupt(&path, "does not begin with a number"))?,
+            Some(content) => parse(&content).ok_or_else(|| {
+                StorageError::corrupt(&path, "the file does not begin with a number")
+            })?,
             None => 0,
         };
         Ok(Self { path, known: Some(value) })

@@ -53,19 +53,22 @@ pub(super) fn restore_cluster_id(
     let namespace_id: i32 = there.number("namespaceID")?;
     if namespace_id != info.namespace_id {
         return refused(format!(
-            "it is part of namespace {namespace_id}, not {}",
+            "the file belongs to namespace {namespace_id}, not {}",
             info.namespace_id
         ));
     }
     let cluster_id = there.text("clusterID").unwrap_or_default().to_owned();
     if cluster_id.is_empty() {
-        return refused("it has no clusterID either".to_owned());
+        return refused("this file has no clusterID either".to_owned());
     }
     if info.cluster_id == cluster_id {
         return Ok(info);
     }
     if !info.cluster_id.is_empty() {
-        return refused(format!("it is part of cluster {cluster_id}, not {}", info.cluster_id));
+        return refused(format!(
+            "the file belongs to cluster {cluster_id}, not {}",
+            info.cluster_id
+        ));
     }
     let info = StorageInfo { cluster_id, ..info };
     write(disk, &path, &info, now)?;

@@ -35,8 +35,8 @@ pub struct Goal {
 pub enum RejoinBlocked {
     /// The formatted peers that agree are not a majority of all nodes.
     #[error(
-        "{agreeing} of {nodes} nodes agree on a namespace, but rejoining needs a majority of \
-        {needed} without this node"
+        "{agreeing} of {nodes} nodes agree on a namespace, but rejoining requires at least \
+         {needed}, not counting this node"
     )]
     NoMajority {
         /// The number of nodes that agree.
@@ -47,10 +47,13 @@ pub enum RejoinBlocked {
         needed: usize,
     },
     /// The peers have just been formatted, and this node may be formatted at any moment too.
-    #[error("the other nodes were never written to: format this node together with them")]
+    #[error("the other nodes have never received any edits; format all JournalNodes together")]
     FreshlyFormatted,
     /// Two peers finalized the same segment differently, or segments overlap.
-    #[error("peers contradict each other about segments {one} and {other}: verify their files")]
+    #[error(
+        "the peers have conflicting segments {one} and {other}; run `journalnode verify` on the \
+         peers"
+    )]
     Contradiction {
         /// The first of the conflicting segments.
         one: SegmentFile,
@@ -58,10 +61,13 @@ pub enum RejoinBlocked {
         other: SegmentFile,
     },
     /// No peer has the next transaction.
-    #[error("no responding peer has the segment that starts at txid {0}")]
+    #[error("no reachable peer has the segment that starts at txid {0}")]
     Gap(TxId),
     /// The segment that this node may have written to is not finalized yet.
-    #[error("the segment that starts at txid {0} is not finished yet; the next roll finalizes it")]
+    #[error(
+        "the segment that starts at txid {0} is still in progress; the next edit log roll will \
+         finalize it"
+    )]
     InProgress(TxId),
 }
 

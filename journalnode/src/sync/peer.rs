@@ -58,8 +58,10 @@ impl Peer {
         let mut is_failing = self.is_failing.lock().unwrap_or_else(PoisonError::into_inner);
         let (journal, peer) = (&self.journal, self.target());
         match fault {
-            Some(error) if !*is_failing => warn!(%journal, %peer, "sync with peer failed: {error}"),
-            None if *is_failing => info!(%journal, %peer, "sync with peer works again"),
+            Some(error) if !*is_failing => {
+                warn!(%journal, %peer, "cannot sync with the peer: {error}");
+            }
+            None if *is_failing => info!(%journal, %peer, "syncing with the peer has resumed"),
             _ => {}
         }
         *is_failing = fault.is_some();

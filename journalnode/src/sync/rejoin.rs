@@ -3,6 +3,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hadoop_common::internal::counted;
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use regex::Regex;
 use tracing::{info, warn};
@@ -28,7 +29,10 @@ impl Rejoining {
     pub(super) fn settling(&mut self, journal: &Journal, settle: Duration) {
         self.log_once(
             journal,
-            format!("not formatted; looking for a majority of peers in {settle:?}"),
+            format!(
+                "the journal is not formatted; waiting {settle:?} before looking for a majority of \
+                 peers"
+            ),
         );
     }
 
@@ -72,10 +76,13 @@ impl Rejoining {
             if self.fetched.contains(segment) {
                 continue;
             }
-            info!(journal = %id, "back-filling {segment}, segments fetched: {done} of {total}");
+            info!(journal = %id, "back-filling {segment} ({done} of {} fetched so far)",
+                counted(total, "segment"));
             journal.note_rejoin(format!("back-filling {segment}"));
             if !fetch_from_any(peers, journal, agreement, reports, *segment).await {
-                journal.note_rejoin(format!("no peer could send {segment}, see the log"));
+                journal.note_rejoin(format!(
+                    "cannot fetch {segment} from any peer; see the JournalNode's log"
+                ));
                 return false;
             }
             self.fetched.insert(*segment);
@@ -88,12 +95,12 @@ impl Rejoining {
         if let Err(failure) = journal.change(|state, _| engine::rejoin(state, rejoin)).await {
             // An operator may have emptied edits.sync, so all segments must be fetched again.
             self.fetched.clear();
-            return self.log_once(journal, format!("could not rejoin: {failure}"));
+            return self.log_once(journal, format!("cannot rejoin the quorum: {failure}"));
         }
         rejoin.segments.iter().for_each(|_| journal.metrics().edit_log_synced());
         // The segments are in current/ now.
         if let Err(error) = journal.files().remove_sync_dir() {
-            warn!(journal = %journal.id(), "edits.sync was not removed: {error}");
+            warn!(journal = %journal.id(), "cannot remove edits.sync: {error}");
         }
         *self = Self::default();
         journal.note_rejoined();
@@ -103,7 +110,10 @@ impl Rejoining {
         if matches!(why, RejoinBlocked::InProgress(_)) {
             journal.note_rejoin_awaits_roll();
         }
-        self.log_once(journal, format!("not formatted, cannot rejoin yet: {why}"));
+        self.log_once(
+            journal,
+            format!("the journal is not formatted and cannot rejoin the quorum yet: {why}"),
+        );
     }
 
     fn log_once(&mut self, journal: &Journal, text: String) {
@@ -137,7 +147,7 @@ async fn fetch_from_any(
             .await
         {
             Ok(()) => return true,
-            Err(error) => warn!(journal = %journal.id(), "{segment} was not fetched: {error}"),
+            Err(error) => warn!(journal = %journal.id(), "cannot fetch {segment}: {error}"),
         }
     }
     false

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 use hadoop_common::conf::Configuration;
+use hadoop_common::internal::counted;
 use hadoop_ipc::client::Identity;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
@@ -126,14 +127,14 @@ impl Syncer<'_> {
         let id = journal.id();
         let Some(url) = peer.segment_url(from_url, first, info) else {
             warn!(journal = %id, peer = %peer.target(),
-                "the peer reports an invalid URL: {from_url:?}");
+                "the peer reported an invalid URL: {from_url:?}");
             return false;
         };
-        info!(journal = %id, "fetching missing {segment} from {url}");
+        info!(journal = %id, "fetching missing segment {segment} from {url}");
         let (files, blocking) = (journal.files(), journal.blocking());
         if let Err(error) = self.peers.fetcher.fetch_finalized(files, segment, &url, blocking).await
         {
-            error!(journal = %id, "missing {segment} was not fetched: {error}");
+            error!(journal = %id, "cannot fetch missing segment {segment}: {error}");
             return false;
         }
         match journal.change(|state, _| engine::install_synced(state, first, last)).await {
@@ -142,9 +143,9 @@ impl Syncer<'_> {
                 true
             }
             Err(failure) => {
-                warn!(journal = %id, "fetched {segment} was not installed: {failure}");
+                warn!(journal = %id, "cannot install fetched segment {segment}: {failure}");
                 if let Err(error) = files.remove_synced(segment) {
-                    warn!(journal = %id, "fetched {segment} was not removed: {error}");
+                    warn!(journal = %id, "cannot remove fetched segment {segment}: {error}");
                 }
                 false
             }
@@ -158,8 +159,8 @@ const FIRST: TxId = TxId(0);
 fn create_sync_dir(journal: &Journal) -> bool {
     let created = journal.files().create_sync_dir();
     if let Err(error) = &created {
-        error!(journal = %journal.id(), "cannot create edits.sync, missing segments will not be \
-            fetched: {error}");
+        error!(journal = %journal.id(), "cannot create edits.sync: {error}; missing segments will \
+            not be fetched");
     }
     created.is_ok()
 }
@@ -276,8 +277,9 @@ impl Syncers {
         }
         while let Some(members) = membership.find().await {
             synced.trigger.started();
-            let (journal, others) = (&membership.id, members.others.len());
-            info!(%journal, "syncing with the other JournalNodes (peers: {others})");
+            let (journal, others) =
+                (&membership.id, counted(members.others.len(), "other JournalNode"));
+            info!(%journal, "syncing with {others}");
             let peers = Arc::new(self.peers_of(&membership, members));
             *synced.peers.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&peers));
             Syncer { peers: &peers, options: &self.options }.run(&membership).await;

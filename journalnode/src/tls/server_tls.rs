@@ -109,9 +109,9 @@ impl CipherRules {
         });
         if provider.cipher_suites.is_empty() {
             return Err(TlsError::Unusable(
-                "ssl.server.include.cipher.list and ssl.server.exclude.cipher.list leave no cipher \
-                 that this JournalNode supports; it supports the TLS 1.2 ciphers with ECDHE and \
-                 GCM or ChaCha20, and the TLS 1.3 ciphers"
+                "ssl.server.include.cipher.list and ssl.server.exclude.cipher.list rule out every \
+                 cipher suite that this JournalNode supports; allow a TLS 1.3 cipher suite, or a \
+                 TLS 1.2 cipher suite that uses ECDHE with GCM or ChaCha20"
                     .to_owned(),
             ));
         }
@@ -150,6 +150,11 @@ mod tests {
         assert_eq!(one, ["TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"]);
         let rest = offered(&[], &["TLS_ECDHE_.*", "TLS_AES_128_GCM_SHA256"]).unwrap();
         assert!(!rest.is_empty() && rest.iter().all(|name| !name.contains("ECDHE")), "{rest:?}");
-        assert!(offered(&[], &["TLS_.*"]).unwrap_err().to_string().contains("leave no cipher"));
+        assert!(
+            offered(&[], &["TLS_.*"])
+                .unwrap_err()
+                .to_string()
+                .contains("rule out every cipher suite")
+        );
     }
 }

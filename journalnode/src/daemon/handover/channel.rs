@@ -77,7 +77,7 @@ impl Channel {
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(MAX_DESCRIPTORS))];
         let mut control = SendAncillaryBuffer::new(&mut space);
         if !descriptors.is_empty() && !control.push(SendAncillaryMessage::ScmRights(descriptors)) {
-            return Err(io::Error::other("too many descriptors for one message"));
+            return Err(io::Error::other("too many file descriptors for one hand-over message"));
         }
         // The descriptors are sent with the first byte. After a partial write, the remaining bytes
         // are sent separately.
@@ -119,7 +119,9 @@ impl Channel {
     fn read(&self, length: u32, limit: usize) -> io::Result<Vec<u8>> {
         let length = length as usize;
         if length > limit {
-            return Err(io::Error::other(format!("a message of {length} bytes is too long")));
+            return Err(io::Error::other(format!(
+                "the hand-over message is too long ({length} bytes)"
+            )));
         }
         let mut bytes = vec![0; length];
         (&self.0).read_exact(&mut bytes)?;
@@ -128,7 +130,8 @@ impl Channel {
 }
 
 fn length(bytes: usize) -> io::Result<[u8; 4]> {
-    let length = u32::try_from(bytes).map_err(|_| io::Error::other("a message is too long"))?;
+    let length =
+        u32::try_from(bytes).map_err(|_| io::Error::other("the hand-over message is too long"))?;
     Ok(length.to_be_bytes())
 }
 
@@ -277,7 +280,10 @@ impl WireConnection {
 impl WireProtection {
     fn carried(self, read: &mut Vec<u8>) -> Result<CarriedProtection, String> {
         let token = STANDARD.decode(self.context).map_err(|error| error.to_string())?;
-        let before = read.len().checked_sub(self.unwrapped_bytes).ok_or("bytes are missing")?;
+        let before = read
+            .len()
+            .checked_sub(self.unwrapped_bytes)
+            .ok_or("the buffered data of a connection is truncated")?;
         let undecoded = read.split_off(before);
         let context = ExportedContext { token: token.into(), confidential: self.confidential };
         Ok(CarriedProtection { context, undecoded })

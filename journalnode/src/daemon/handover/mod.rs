@@ -44,12 +44,12 @@ pub(super) const PREDECESSOR: &str = "JOURNALNODE_PREDECESSOR";
 pub enum HandOverError {
     /// This process is PID 1, so a supervisor would interpret its exit as the end of the service.
     #[error(
-        "this process is PID 1, so its exit would stop the container; restart the container \
-         instead, when the other nodes are in sync"
+        "this process is PID 1, so its exit would stop the container; wait until the other nodes \
+         are in sync, and restart the container instead"
     )]
     Init,
     /// The binary cannot be run.
-    #[error("{program} cannot be started: {source}", program = program.display())]
+    #[error("cannot start {program}: {source}", program = program.display())]
     Start {
         /// The path of the binary.
         program: PathBuf,
@@ -67,7 +67,7 @@ pub enum HandOverError {
         source: io::Error,
     },
     /// The new process refused the hand-over.
-    #[error("the new process refused: {0}")]
+    #[error("the new process refused the hand-over: {0}")]
     Refused(String),
     /// An unknown message from the other process.
     #[error("unexpected message from the other process: {0}")]
@@ -87,10 +87,10 @@ pub enum HandOverError {
         source: ExportError,
     },
     /// The channel between the two processes failed.
-    #[error("the channel between the processes failed: {0}")]
+    #[error("communication between the old and the new process failed: {0}")]
     Channel(#[from] io::Error),
     /// A stop signal arrived during the hand-over.
-    #[error("stopped by a signal")]
+    #[error("the hand-over was interrupted by a signal")]
     Stopped,
 }
 
@@ -106,7 +106,9 @@ pub(crate) struct HandOverState {
 impl HandOverState {
     /// Returns `None` if no hand-over is possible.
     pub(crate) fn pack(node: &Arc<JournalNode>, rpc: &Server, sockets: Sockets) -> Option<Self> {
-        let packed = sockets.pack().inspect_err(|error| warn!("no hand-over is possible: {error}"));
+        let packed = sockets.pack().inspect_err(|error| {
+            warn!("this process will not be able to hand over to a new process: {error}");
+        });
         let (addresses, sockets) = packed.ok()?;
         Some(Self { node: Arc::clone(node), control: rpc.hand_over_control(), addresses, sockets })
     }

@@ -50,14 +50,15 @@ impl Predecessor {
         let (channel, incoming) = receive(self.0).await?;
         let ReceivedMessage { message, descriptors, .. } = incoming;
         let Message::Hello { version, rpc, http, inspect, https, protected } = message else {
-            return Err(refuse(channel, "the greeting is missing".to_owned()).await);
+            let why = "the first message from the running process was not Hello";
+            return Err(refuse(channel, why.to_owned()).await);
         };
         if version != Message::VERSION {
             let ours = Message::VERSION;
             let why = format!(
                 "the running process uses hand-over protocol version {version}, but this binary \
-                 uses version {ours}; restart it normally (systemctl restart), and roll the edit \
-                 log after each node"
+                 uses version {ours}; restart the JournalNode instead (systemctl restart), and \
+                 roll the edit log after restarting each node"
             );
             return Err(refuse(channel, why).await);
         }
@@ -147,7 +148,7 @@ async fn take_all(mut channel: Channel, node: &JournalNode) -> Result<Taken, Han
                 connection.passed(stream, body).map(|passed| connections.push(passed))
             }
             (Message::End, _) => return Ok(Ok((channel, connections))),
-            (other, _) => Err(format!("{other:?} was not expected")),
+            (other, _) => Err(format!("unexpected hand-over message {other:?}")),
         };
         if let Err(why) = taken {
             return Ok(Err((channel, why)));
@@ -165,7 +166,7 @@ async fn await_go(channel: Channel) -> Result<Channel, HandOverError> {
         Ok(ReceivedMessage { message: Message::Go, .. }) => Ok(channel),
         Ok(incoming) => Err(HandOverError::Language(format!("{:?}", incoming.message))),
         Err(error) if is_gone(&error) => {
-            warn!("the previous process was killed during the hand-over: taking over");
+            warn!("the previous process was killed during the hand-over; taking over now");
             Ok(channel)
         }
         Err(error) => Err(error.into()),

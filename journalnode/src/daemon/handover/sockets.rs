@@ -97,7 +97,8 @@ impl Sockets {
     pub(crate) fn pack(mut self) -> io::Result<(Addresses, Vec<OwnedFd>)> {
         let address = |endpoint| self.packed.get(&endpoint).map(|(address, _)| *address);
         let addresses = Addresses {
-            rpc: address(Endpoint::Rpc).ok_or_else(|| io::Error::other("RPC is not served"))?,
+            rpc: address(Endpoint::Rpc)
+                .ok_or_else(|| io::Error::other("there is no listening RPC socket"))?,
             http: address(Endpoint::Http),
             inspect: address(Endpoint::Inspect),
             https: address(Endpoint::Https),
@@ -115,7 +116,10 @@ impl Sockets {
             self.inherited.iter().position(|(of, asked, _)| (*of, *asked) == (endpoint, address));
         let Some(place) = place else {
             if !self.inherited.is_empty() {
-                info!("{address} is new: the previous process did not listen there");
+                info!(
+                    "opening a new socket for {address}, because the previous process was not \
+                     listening on that address"
+                );
             }
             return None;
         };

@@ -4,6 +4,7 @@ use std::process::Child;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use hadoop_common::internal::counted;
 use hadoop_ipc::server::{CarriedProtection, ExportedConnection, HaltError};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::spawn_blocking;
@@ -60,7 +61,7 @@ impl Successor {
             return Err(HandOverError::Init);
         }
         let (child, channel) = program.start()?;
-        info!("starting process {} to hand over to it", child.id());
+        info!("starting process {} for the hand-over", child.id());
         let channel = Arc::new(channel);
         let mut candidate = Candidate { child, channel, takes_protected: false, killed: false };
         let ready = tokio::select! {
@@ -114,7 +115,7 @@ impl Candidate {
         let sent = sent.await;
         let is_ready =
             |message: &Message| matches!(message, Message::Ready | Message::ReadyForProtected);
-        let ready = self.expect("get ready", READY_TIMEOUT, is_ready).await?;
+        let ready = self.expect("become ready", READY_TIMEOUT, is_ready).await?;
         self.takes_protected = matches!(ready, Message::ReadyForProtected);
         sent
     }
@@ -145,7 +146,11 @@ impl Candidate {
         let all_frozen = timeout(DRAIN_TIMEOUT, freeze(&journals)).await;
         let mut frozen = all_frozen.map_err(|_| HandOverError::Busy(DRAIN_TIMEOUT))?;
         let passed = pass_all(&journals, &mut frozen)?;
-        let counts = format!("connections: {}, journals: {}", connections.len(), passed.len());
+        let counts = format!(
+            "{} and {}",
+            counted(connections.len(), "connection"),
+            counted(passed.len(), "journal")
+        );
         if let Err(error) = self.transfer(passed, connections).await {
             // The new process must be dead before this process resumes any journal.
             self.kill().await;
@@ -153,9 +158,10 @@ impl Candidate {
         }
         frozen.into_iter().for_each(FrozenJournal::leave);
         offer.control.leave();
+        // The packaged hadoop-daemon.sh reads the PID from "handed over to process PID: ".
         info!(
-            "handed over to process {}: {counts}; requests were paused for {:?}, including \
-             {halted:?} spent waiting for calls in flight",
+            "handed over to process {}: transferred {counts}; requests were paused for {:?}, \
+             including {halted:?} spent waiting for calls in flight",
             self.child.id(),
             began.elapsed(),
         );
@@ -171,7 +177,10 @@ impl Candidate {
         let send = move |channel: &Channel| send_all(channel, &journals, &connections, deadline);
         let sent = self.with_channel(send).await;
         let limit = deadline.saturating_duration_since(Instant::now()).max(POLL_INTERVAL);
-        self.expect("verify", limit, |message| matches!(message, Message::Verified)).await?;
+        self.expect("verify the transferred state", limit, |message| {
+            matches!(message, Message::Verified)
+        })
+        .await?;
         sent?;
         self.with_channel(|channel| channel.send_plain(&Message::Go, VERIFY_TIMEOUT)).await
     }

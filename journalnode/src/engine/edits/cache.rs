@@ -48,7 +48,7 @@ pub enum CacheMiss {
         by_txns: u64,
     },
     /// The writer sent records that are not edit-log operations.
-    #[error("batch starting at txid {first} is not a sequence of edit-log operations")]
+    #[error("the batch starting at txid {first} is not a valid sequence of edit log operations")]
     Malformed {
         /// First transaction of the batch.
         first: TxId,
@@ -164,8 +164,8 @@ impl EditsCache {
         };
         match (oldest, self.initial) {
             (None, _) => missed(
-                "Cache is empty; nothing was written yet, or the last batch was larger than the \
-                 cache."
+                "Cache is empty; either nothing has been written yet, or the last batch was larger \
+                 than the cache."
                     .to_owned(),
                 since,
             ),

@@ -98,11 +98,14 @@ fn gone(state: &State, since: TxId) -> Refusal {
     let oldest = oldest.unwrap_or(since);
     let text = if since < oldest {
         format!(
-            "txn ID {since} is not on this JournalNode any more, the oldest is {oldest}; ask \
-             another one, or start from there"
+            "txn ID {since} is no longer available on this JournalNode, whose oldest txn ID is \
+             {oldest}; read from another JournalNode, or start at {oldest}"
         )
     } else {
-        format!("txn ID {since} is missing or damaged on this JournalNode; ask another one")
+        format!(
+            "txn ID {since} is missing or damaged on this JournalNode; read from another \
+             JournalNode"
+        )
     };
     Refusal::CacheMiss { text, missed_by_txns: oldest.0.saturating_sub(since.0).max(0) as u64 }
 }
@@ -170,7 +173,10 @@ mod tests {
     fn unavailable_edits_are_reported() {
         let state = Given::written_by(1).files([file(5, 9)]).open(10, 12).state();
         decided(&state, ask(&state, 2, 9))
-            .fails("JournaledEditsCache$CacheMissException", "the oldest is 5; ask another one")
+            .fails(
+                "JournaledEditsCache$CacheMissException",
+                "oldest txn ID is 5; read from another JournalNode",
+            )
             .changes_nothing();
         let Decision::Ask(query) = ask(&state, 6, 9) else { panic!("it is there") };
         let mut facts = Facts::default();

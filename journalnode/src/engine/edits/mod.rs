@@ -64,7 +64,9 @@ fn cached(cache: &EditsCache, since: TxId, max: u32) -> Result<Result<CachedEdit
     match cache.retrieve(since, max) {
         Ok(edits) if edits.count > 0 => Ok(Ok(edits)),
         Ok(_) => {
-            let text = format!("Cache ends before txn ID {since}, which was not written here.");
+            let text = format!(
+                "Cache ends before txn ID {since}, which was not written to this JournalNode."
+            );
             Ok(Err(Refusal::CacheMiss { text, missed_by_txns: 0 }))
         }
         Err(CacheMiss::Missed { text, by_txns }) => {
@@ -309,7 +311,9 @@ mod tests {
         let mut facts = Facts::default();
         facts.learn(Query::Edits(query(&state, 3, 9)), Ok(Answer::Fetched));
         let decision = journaled_edits(&state, &facts, TxId(3), 9, AT_ONCE);
-        decided(&state, decision).fails("IOException", "does not answer").changes_nothing();
+        decided(&state, decision)
+            .fails("IOException", "is not a valid result for the query")
+            .changes_nothing();
     }
 
     #[test]

@@ -174,7 +174,7 @@ mod tests {
         };
         for accepted_in in [None, Some(1), Some(2)] {
             decided(&state, finalize_log_segment(&state, &with_record(accepted_in), &request))
-                .fails("JournalOutOfSyncException", "the recovery of epoch 3 did not reach")
+                .fails("JournalOutOfSyncException", "missed the recovery in epoch 3")
                 .changes_only_the_serial();
         }
         decided(&state, finalize_log_segment(&state, &with_record(Some(3)), &request))

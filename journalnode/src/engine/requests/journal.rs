@@ -207,7 +207,7 @@ mod tests {
         let state = writing().state();
         let request = Journal { count: u32::MAX, ..batch(info(2, 4), 5, 10, 10) };
         decided(&state, journal(&state, &request))
-            .fails("IllegalArgumentException", "bad number of transactions: 4294967295")
+            .fails("IllegalArgumentException", "invalid number of transactions: 4294967295")
             .changes_only_the_serial();
     }
 

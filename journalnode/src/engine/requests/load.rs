@@ -39,7 +39,7 @@ pub struct ResumeState {
 
 /// A difference from the state that the previous process handed over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("{0} differs from the state of the previous process")]
+#[error("{0} does not match the state that the previous process handed over")]
 pub struct Mismatch(pub &'static str);
 
 impl State {

@@ -155,7 +155,7 @@ mod tests {
         });
         for other in [file(5, 9), file(1, 5), file(10, None)] {
             decided(&state, replace(&state, other))
-                .fails("IllegalStateException", "is not known to be damaged")
+                .fails("IllegalStateException", "is not marked as damaged")
                 .changes_nothing();
         }
         let blank = Given::unformatted().state();
@@ -177,7 +177,7 @@ mod tests {
     fn damaged_segment_is_not_fetched_as_missing() {
         let state = damaged();
         decided(&state, install_synced(&state, TxId(1), TxId(4)))
-            .fails("IllegalStateException", "is here")
+            .fails("IllegalStateException", "overlaps the local segment")
             .changes_nothing();
     }
 
@@ -222,7 +222,7 @@ mod tests {
         for given in [Given::written_by(2).committed(8), Given::written_by(2)] {
             let state = given.state();
             decided(&state, install(&state, 5, 9))
-                .fails("IllegalStateException", "is not installed: only txid")
+                .fails("IllegalStateException", "from a peer: the last txid known")
                 .changes_nothing();
         }
     }
@@ -237,7 +237,7 @@ mod tests {
         ] {
             let state = given.committed(20).state();
             decided(&state, install(&state, 5, 9))
-                .fails("IllegalStateException", "is here")
+                .fails("IllegalStateException", "overlaps the local segment")
                 .changes_nothing();
         }
     }
@@ -293,7 +293,7 @@ mod tests {
     fn a_formatted_journal_is_never_replaced() {
         let state = Given::formatted().promised(1).state();
         decided(&state, rejoin(&state, &request()))
-            .fails("IllegalStateException", "need not rejoin")
+            .fails("IllegalStateException", "does not need to rejoin")
             .changes_nothing();
     }
 

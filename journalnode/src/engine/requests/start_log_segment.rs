@@ -289,7 +289,11 @@ mod tests {
         let asked = start_log_segment(&state, &Facts::default(), &start(1));
         assert_eq!(asked, Decision::Ask(Query::FreeSpace));
         decided(&state, start_log_segment(&state, &free(99), &start(1)))
-            .fails("IOException", "99 bytes are free in /jn/ns1, fewer than the 100")
+            .fails(
+                "IOException",
+                "99 bytes are free in /jn/ns1, but dfs.journalnode.free-space.reserve.bytes \
+                 requires 100",
+            )
             .changes_only_the_serial();
         decided(&state, start_log_segment(&state, &free(100), &start(1)))
             .answers(())

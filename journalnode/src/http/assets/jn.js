@@ -9,7 +9,7 @@ const time = (ms) => (ms > 0 ? new Date(ms).toLocaleString() : 'never');
 
 async function beans(pattern) {
   const answer = await fetch('/jmx?qry=' + encodeURIComponent(pattern));
-  if (!answer.ok) throw new Error('status ' + answer.status);
+  if (!answer.ok) throw new Error('HTTP status ' + answer.status);
   return (await answer.json()).beans;
 }
 
@@ -21,6 +21,7 @@ function cell(row, text, isNumber) {
 
 function stateOf(bean) {
   if (bean.OutOfService) return 'out of service';
+  if (bean.FailedSegments === 1) return '1 failed segment';
   if (bean.FailedSegments > 0) return bean.FailedSegments + ' failed segments';
   return bean.LastPromisedEpoch < 0 ? 'not formatted' : 'in service';
 }
@@ -53,7 +54,7 @@ async function refresh() {
     journals.forEach((bean) => showJournal(table, bean));
     byId('state').textContent = 'As of ' + new Date().toLocaleTimeString();
   } catch (error) {
-    byId('state').textContent = 'No answer: ' + error.message;
+    byId('state').textContent = 'Cannot refresh: ' + error.message;
   }
   setTimeout(refresh, REFRESH_MS);
 }

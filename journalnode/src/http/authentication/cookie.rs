@@ -142,12 +142,14 @@ impl Signer {
             }
             Some((path, Ok(_))) => {
                 warn!(
-                    "{} is empty: cookies issued by other hosts will be rejected",
+                    "the signature secret file {} is empty, so authentication cookies issued by \
+                     other hosts will be rejected",
                     path.display()
                 );
             }
             Some((path, Err(error))) => info!(
-                "cookies are signed with a random secret that only this process knows: {}: {error}",
+                "cannot read the signature secret file {}: {error}; signing authentication cookies \
+                 with a random secret that only this process knows",
                 path.display()
             ),
             None => {}

@@ -169,7 +169,7 @@ impl Filter {
         let accepted = spawn_blocking(move || negotiator.accept(&token)).await;
         let accepted = accepted.unwrap_or_else(|panic| Err(panic.to_string()));
         let accepted = accepted.map_err(|reason| {
-            warn!("a caller failed to authenticate: {reason}");
+            warn!("an HTTP client failed to authenticate: {reason}");
             Denial::forbid(&reason)
         })?;
         debug!("{} is {}", accepted.principal, accepted.user);

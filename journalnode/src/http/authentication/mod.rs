@@ -79,7 +79,9 @@ impl Negotiator for Spnego {
         let step = context.step(token).map_err(|error| error.to_string())?;
         if !step.complete {
             // Kerberos needs only one token, so connections keep no negotiation state.
-            return Err("the client's first token does not authenticate it".to_owned());
+            return Err(
+                "the client's first SPNEGO token did not complete the authentication".to_owned()
+            );
         }
         let principal = context.peer().map_err(|error| error.to_string())?;
         let user = self.names.short_name(&principal).map_err(|error| error.to_string())?;
@@ -144,8 +146,9 @@ impl KnownCallers {
             return None;
         }
         warn!(
-            "the KDC does not answer: {principal} at {address} fetches edits without a ticket for \
-             the web server, because it has already authenticated to the RPC server"
+            "the KDC is not responding; allowing {principal} at {address} to fetch edits without a \
+             ticket for the web server, because that client has already authenticated to the RPC \
+             server"
         );
         Some(Caller::Proven { user, principal })
     }

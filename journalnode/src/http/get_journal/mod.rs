@@ -47,7 +47,7 @@ pub(super) async fn get_journal(
             match refusal {
                 DownloadRefusal::NoSegment(_) => debug!("{message}"),
                 // The message may contain line breaks sent by the client.
-                _ => warn!("request for {uri} refused: {message:?}"),
+                _ => warn!("refused the request for {uri}: {message:?}"),
             }
             ErrorPage { status, message, path: uri.path(), servlet: "getJournal" }.response()
         }

@@ -91,7 +91,7 @@ impl Transfer {
                 sent.push(Arc::clone(&self.file), self.offset, length)
             }
             _ => self.read_piece().await.inspect_err(|error| {
-                warn!("cannot send {} beyond byte {}: {error}", self.name, self.offset);
+                warn!("the transfer of {} failed at byte {}: {error}", self.name, self.offset);
             })?,
         };
         self.offset += piece.len() as u64;

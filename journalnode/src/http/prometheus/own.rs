@@ -21,10 +21,11 @@ pub(super) fn render(site: &Site, certificate_end: f64, ticket_end: f64) -> Stri
     own.index(&site.node.index().status());
     own.rpc(site);
     own.process(site, &ProcessStatistics::now());
-    let help = "When the HTTPS certificate expires, as Unix time; 0 if there is none.";
+    let help = "Expiry time of the HTTPS certificate as a Unix timestamp, or 0 if there is no \
+        certificate.";
     own.gauge("certificate_end_timestamp_seconds", help, &[], certificate_end);
-    let help = "When the Kerberos ticket expires, as Unix time; 0 if there is none. The ticket is \
-        renewed long before it expires.";
+    let help = "Expiry time of the Kerberos ticket as a Unix timestamp, or 0 if there is no \
+        ticket. The ticket is renewed long before it expires.";
     own.gauge("ticket_end_timestamp_seconds", help, &[], ticket_end);
     format!("{}# EOF\n", own.0.text())
 }
@@ -66,45 +67,83 @@ impl NativeMetrics {
         for state in ["off", "opening", "rebuilding", "ready"] {
             let labels: Labels<'_> = &[("state", state)];
             let is = bit(index.state.name() == state);
-            self.gauge("index_state", "1 for the current state of the index.", labels, is);
+            self.gauge(
+                "index_state",
+                "State of the index: 1 for the current state, 0 for the others.",
+                labels,
+                is,
+            );
         }
         let [done, of] = index.state.rebuilt();
         let mut gauge = |name, help, value: u64| self.gauge(name, help, &[], value as f64);
-        gauge("index_rebuild_segments_done", "Segments read by the current rebuild.", done);
-        gauge("index_rebuild_segments", "Total segments in the current rebuild.", of);
-        gauge("index_segments", "Finalized segments in the index.", index.segments);
+        gauge(
+            "index_rebuild_segments_done",
+            "Number of segments read so far by the current index rebuild.",
+            done,
+        );
+        gauge(
+            "index_rebuild_segments",
+            "Total number of segments in the current index rebuild.",
+            of,
+        );
+        gauge("index_segments", "Number of finalized segments in the index.", index.segments);
         gauge("index_entries", "Approximate number of keys in the index.", index.entries);
         gauge("index_size_bytes", "Approximate size of the index.", index.size_bytes);
         let mut counter = |name, help, value| self.counter(name, help, &[], value);
-        counter("index_hits", "Index lookups that found an entry.", index.hits);
-        counter("index_misses", "Index lookups that found no entry.", index.misses);
+        counter("index_hits", "Number of index lookups that found an entry.", index.hits);
+        counter("index_misses", "Number of index lookups that found no entry.", index.misses);
         counter("index_rebuilds", "Number of times the index was rebuilt.", index.rebuilds);
         let dropped = index.events_dropped;
-        counter("index_events_dropped", "Events missing from the history.", dropped);
+        counter(
+            "index_events_dropped",
+            "Number of events that could not be recorded in the history.",
+            dropped,
+        );
     }
 
     fn rpc(&mut self, site: &Site) {
         let rpc = site.rpc.snapshot();
-        self.counter("rpc_requests", "Calls answered.", &[], rpc.total_requests);
-        self.counter("rpc_successes", "Successful calls.", &[], rpc.call_successes);
-        self.counter("rpc_received_bytes", "Bytes received.", &[], rpc.received_bytes);
-        self.counter("rpc_sent_bytes", "Bytes sent.", &[], rpc.sent_bytes);
+        self.counter("rpc_requests", "Number of RPC calls completed.", &[], rpc.total_requests);
+        self.counter("rpc_successes", "Number of successful RPC calls.", &[], rpc.call_successes);
+        self.counter(
+            "rpc_received_bytes",
+            "Bytes received by the RPC server.",
+            &[],
+            rpc.received_bytes,
+        );
+        self.counter("rpc_sent_bytes", "Bytes sent by the RPC server.", &[], rpc.sent_bytes);
         let dropped = rpc.dropped_connections;
-        self.counter("rpc_dropped_connections", "Connections refused.", &[], dropped);
-        self.gauge("rpc_connections", "Open connections.", &[], rpc.open_connections as f64);
+        self.counter("rpc_dropped_connections", "Number of RPC connections refused.", &[], dropped);
+        self.gauge(
+            "rpc_connections",
+            "Number of open RPC connections.",
+            &[],
+            rpc.open_connections as f64,
+        );
         self.gauge(
             "rpc_calls_in_flight",
-            "Calls being processed.",
+            "Number of RPC calls being processed.",
             &[],
             rpc.calls_in_flight as f64,
         );
-        self.gauge("rpc_call_queue", "Calls in the queue.", &[], rpc.call_queue_length as f64);
+        self.gauge(
+            "rpc_call_queue",
+            "Number of queued RPC calls.",
+            &[],
+            rpc.call_queue_length as f64,
+        );
         for (method, rate) in &rpc.detailed {
             let labels: Labels<'_> = &[("method", method)];
             let (count, seconds) = (rate.overall.count, rate.overall.total_ns as f64 / 1e9);
-            self.counter("rpc_calls", "Calls by method or exception.", labels, count);
+            self.counter(
+                "rpc_calls",
+                "Number of RPC calls, by method or exception.",
+                labels,
+                count,
+            );
             let name = ("journalnode_rpc_call_seconds", "_total");
-            let help = "Time from arrival to reply, by method or exception.";
+            let help = "Total time from the arrival of an RPC call to its reply, by method or \
+                exception.";
             self.0.add(name, ("counter", help), labels, seconds);
         }
     }
@@ -112,17 +151,30 @@ impl NativeMetrics {
     fn process(&mut self, site: &Site, process: &ProcessStatistics) {
         let uptime = SystemTime::now().duration_since(site.started).unwrap_or_default();
         let mut gauge = |name, help, value: f64| self.gauge(name, help, &[], value);
-        gauge("process_resident_bytes", "Resident memory.", process.resident_bytes as f64);
-        gauge("process_open_files", "Open file descriptors.", process.open_files as f64);
-        gauge("process_max_open_files", "File descriptor limit.", process.max_open_files as f64);
-        gauge("process_threads", "Threads.", process.threads as f64);
+        gauge(
+            "process_resident_bytes",
+            "Resident memory size in bytes.",
+            process.resident_bytes as f64,
+        );
+        gauge("process_open_files", "Number of open file descriptors.", process.open_files as f64);
+        gauge(
+            "process_max_open_files",
+            "Maximum number of open file descriptors.",
+            process.max_open_files as f64,
+        );
+        gauge("process_threads", "Number of threads.", process.threads as f64);
         if site.inspect != InspectState::Off {
             let listens = bit(site.inspect == InspectState::Yes);
             gauge("inspect_listening", "1 if the inspection service is listening.", listens);
         }
-        gauge("process_uptime_seconds", "Process uptime.", uptime.as_secs_f64());
+        gauge("process_uptime_seconds", "Process uptime in seconds.", uptime.as_secs_f64());
         let name = ("journalnode_process_cpu_seconds", "_total");
-        self.0.add(name, ("counter", "CPU time."), &[], process.cpu.as_secs_f64());
+        self.0.add(
+            name,
+            ("counter", "Total CPU time used, in seconds."),
+            &[],
+            process.cpu.as_secs_f64(),
+        );
     }
 }
 
@@ -152,11 +204,11 @@ impl NativeMetrics {
 
     fn journal_times(&mut self, journal: &Journal, labels: Labels<'_>) {
         let times = journal.metrics().times();
-        let help = "Seconds this node took to write and sync a batch. Unsynced batches are \
-            excluded.";
+        let help = "Time taken to write and sync a batch on this node, in seconds. Unsynced \
+            batches are excluded.";
         self.histogram("sync_duration_seconds", help, labels, &times.syncs.figures());
-        let help = "Seconds that a request which may change the journal was queued behind other \
-            requests for the journal. This delay arises on this node, not on the writer.";
+        let help = "Time that a write request spent queued behind other requests for the same \
+            journal, in seconds. This delay is caused by this node, not by the writer.";
         self.histogram("turn_wait_seconds", help, labels, &times.waits.figures());
         let help = "Seconds between a response to the writer and the writer's next request. This \
             measures the writer and the network, not this node. An idle writer sends no requests, \
@@ -166,30 +218,32 @@ impl NativeMetrics {
 
     fn journal_writer(&mut self, status: &JournalStatus, labels: Labels<'_>) {
         let written = status.last_write.map_or(0.0, unix_seconds);
-        let help = "When the last batch was written, as Unix time; 0 if none since startup.";
+        let help = "Unix timestamp of the last batch written, or 0 if no batch has been written \
+            since startup.";
         self.gauge("last_write_timestamp_seconds", help, labels, written);
         if let Some(last) = status.last_write {
             let help = "Seconds since the last batch was written.";
             self.gauge("last_write_age_seconds", help, labels, age_seconds(last));
         }
-        let help = "1 for the journal's current state relative to its writer: in-step, idle, \
-            awaiting-writer, out-of-step.";
+        let help = "State of the journal relative to its writer (in-step, idle, awaiting-writer or \
+            out-of-step): 1 for the current state, 0 for the others.";
         for word in WriterRelation::WORDS {
             let labels = [labels, &[("standing", word)]].concat();
             self.gauge("standing", help, &labels, bit(status.standing.word() == word));
         }
         let Some(writer) = status.writer else { return };
-        let help = "Seconds since the last request of the writer.";
+        let help = "Seconds since the writer's last request.";
         self.gauge("writer_request_age_seconds", help, labels, age_seconds(writer.last_request));
         let address = writer.address.ip().to_string();
         let labels = [labels, &[("address", address.as_str())]].concat();
-        let help = "When the most recent writer became the writer, as Unix time.";
+        let help = "Unix timestamp at which the most recent writer took over the journal.";
         self.gauge("writer_since_timestamp_seconds", help, &labels, unix_seconds(writer.since));
     }
 
     fn syncs(&mut self, journal: &str, seconds: u64, quantiles: &LatencyQuantiles) {
         let window = format!("{seconds}s");
-        let help = "Seconds to write and sync a batch, over the last full window.";
+        let help = "Time taken to write and sync a batch during the last complete window, in \
+            seconds.";
         for (percentile, micros) in quantiles.by_percentile() {
             let quantile = (f64::from(percentile) / 100.0).to_string();
             let labels = [("journal", journal), ("window", &window), ("quantile", &quantile)];
@@ -197,7 +251,12 @@ impl NativeMetrics {
         }
         let labels = [("journal", journal), ("window", window.as_str())];
         let count = quantiles.count as f64;
-        self.gauge("syncs", "Batches timed in the last full window.", &labels, count);
+        self.gauge(
+            "syncs",
+            "Number of batches measured in the last complete window.",
+            &labels,
+            count,
+        );
     }
 }
 

@@ -40,10 +40,10 @@ pub enum QuorumError {
     #[error("fenced by a newer writer: {0}")]
     Fenced(QuorumLost),
     /// The nodes' answers about the segment to recover contradict each other.
-    #[error("cannot recover: {0}")]
+    #[error("cannot recover the segment: {0}")]
     Recovery(#[from] RecoveryContradiction),
     /// A node has promised the highest possible epoch.
-    #[error("no epoch is left after {0}")]
+    #[error("cannot start a new epoch, because {0} is the highest possible epoch")]
     EpochsExhausted(Epoch),
     /// The operation is not allowed in the writer's current phase.
     #[error("{operation} is not possible: the writer is {phase}")]
@@ -111,7 +111,7 @@ impl fmt::Display for NodeVote {
         match vote {
             Vote::Succeeded => write!(f, "{node}: succeeded"),
             Vote::Failed(why) => write!(f, "{node}: {why}"),
-            Vote::Silent => write!(f, "{node}: no answer yet"),
+            Vote::Silent => write!(f, "{node}: no response yet"),
         }
     }
 }
@@ -188,8 +188,9 @@ mod tests {
             QuorumLost::of(Operation::Write { first: TxId(4), last: TxId(6) }, &tally, &names);
         assert_eq!(
             QuorumError::from(lost).to_string(),
-            "journal(4-6) timed out before 2 of 3 nodes succeeded; a:1: out of sync: not written \
-         to until the next segment; b:2: no answer yet; c:3: succeeded"
+            "journal(4-6) timed out before 2 of 3 nodes succeeded; a:1: out of sync: the writer \
+             has excluded this node until the next segment starts; b:2: no response yet; c:3: \
+             succeeded"
         );
     }
 }

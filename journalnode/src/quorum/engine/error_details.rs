@@ -41,7 +41,10 @@ impl fmt::Display for Phase {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum RecoveryContradiction {
     /// Nodes report different ends for a finalized segment, which can never change.
-    #[error("segment {first} is finalized with different ends: {one} and {other}")]
+    #[error(
+        "segment {first} was finalized with different end txids on different nodes: {one} and \
+         {other}"
+    )]
     TwoEnds {
         /// The first transaction of the segment.
         first: TxId,
@@ -51,7 +54,9 @@ pub enum RecoveryContradiction {
         other: TxId,
     },
     /// A committed transaction would be lost.
-    #[error("segment {segment} would be chosen, but txid {committed} is committed")]
+    #[error(
+        "recovery would choose segment {segment}, which does not include committed txid {committed}"
+    )]
     CommittedBeyondEnd {
         /// The segment that would be chosen.
         segment: SegmentState,

@@ -26,7 +26,7 @@ pub enum BadOp {
     #[error("the edit log header is missing or has an unsupported layout version")]
     Header,
     /// The length of an operation is invalid.
-    #[error("invalid operation length in bytes: {0}")]
+    #[error("invalid operation length ({0} bytes)")]
     Length(i64),
     /// The checksum of an operation does not match.
     #[error("transaction {0} has a bad checksum")]

@@ -139,7 +139,7 @@ pub enum NodeFailure {
     },
     /// The request was not sent, because the node missed part of this segment
     /// (`JournalOutOfSyncException`).
-    #[error("out of sync: not written to until the next segment")]
+    #[error("out of sync: the writer has excluded this node until the next segment starts")]
     OutOfSync,
     /// The request was not sent, because the node's queue is full (`LoggerTooFarBehindException`).
     #[error("too far behind: {queued_bytes} bytes of edits are queued for this node")]

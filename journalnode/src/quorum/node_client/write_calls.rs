@@ -23,7 +23,7 @@ impl NodeClient {
             (Call::NewEpoch(epoch), _) => self.new_epoch(epoch).await,
             (call, Some(info)) => self.write(call, self.info(info)).await,
             (call, None) => {
-                let reason = format!("{call:?} needs an epoch");
+                let reason = format!("cannot send {call:?} before an epoch has been established");
                 Err(NodeFailure::Unanswered { reason })
             }
         }

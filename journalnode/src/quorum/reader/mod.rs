@@ -88,7 +88,10 @@ impl QuorumReader {
         match self.cached_edits(since).await {
             Ok(Some(ops)) => return Ok(CommittedEdits { ops }),
             Ok(None) => {}
-            Err(error) => debug!("no cached edits from {since} on, reading files: {error}"),
+            Err(error) => debug!(
+                "cannot read cached edits starting at txid {since}: {error}; reading segment files \
+                 instead"
+            ),
         }
         self.edits_of_files(since).await.map(|ops| CommittedEdits { ops })
     }
@@ -188,7 +191,10 @@ async fn cached_ops(node: &NodeClient, since: TxId) -> Result<Vec<Op>, NodeFailu
     let mut expected = since;
     while let Some(op) = decoder.next_op().map_err(|bad| malformed(bad.to_string()))? {
         if op.txid != expected {
-            return Err(malformed(format!("transaction {} instead of {expected}", op.txid)));
+            return Err(malformed(format!(
+                "expected transaction {expected}, but received {}",
+                op.txid
+            )));
         }
         expected = expected.next();
         ops.push(op);

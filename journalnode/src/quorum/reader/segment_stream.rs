@@ -76,7 +76,8 @@ impl SegmentStream {
     }
 
     async fn open(&self, url: &str) -> Result<Response<Incoming>, SegmentReadError> {
-        let uri: Uri = url.parse().map_err(|_| SegmentReadError::Http(format!("bad url {url}")))?;
+        let uri: Uri =
+            url.parse().map_err(|_| SegmentReadError::Http(format!("invalid URL {url}")))?;
         let answer = timeout(self.open_timeout, self.client.get(uri)).await;
         let response = answer
             .map_err(|_| timed_out(self.open_timeout))?
@@ -98,7 +99,7 @@ impl SegmentStream {
 }
 
 fn timed_out(limit: Duration) -> SegmentReadError {
-    SegmentReadError::Http(format!("no answer within {limit:?}"))
+    SegmentReadError::Http(format!("no response within {limit:?}"))
 }
 
 impl Taken {
@@ -131,7 +132,7 @@ pub enum ReadError {
     #[error(transparent)]
     Quorum(#[from] QuorumError),
     /// No node has the requested transaction any more.
-    #[error("txid {since} is no longer available: the log begins with {oldest}")]
+    #[error("txid {since} is no longer available: the log starts at txid {oldest}")]
     Gone {
         /// The requested transaction.
         since: TxId,

@@ -58,8 +58,8 @@ struct RealLock {
 impl HeldLock for RealLock {
     fn share(&self) -> io::Result<OwnedFd> {
         if self.process_lock.is_some() {
-            let why = "this kernel is older than Linux 3.15, where no process can take over the lock \
-                of another process: restart this JournalNode instead";
+            let why = "the kernel is older than Linux 3.15 and cannot transfer a file lock between \
+                processes; restart this JournalNode instead";
             return Err(io::Error::new(io::ErrorKind::Unsupported, why));
         }
         let file = self.file.as_ref().ok_or(io::ErrorKind::NotFound)?;
@@ -162,8 +162,8 @@ fn request(file: &File, locks: &mut ProcessLocks) -> Result<(), Errno> {
         match fcntl(file, FcntlArg::F_OFD_SETLK(&whole_file())) {
             Err(Errno::EINVAL) => {
                 warn!(
-                    "this kernel is older than Linux 3.15: a running JournalNode cannot be replaced \
-                    without downtime"
+                    "the kernel is older than Linux 3.15, so a running JournalNode cannot be \
+                     replaced without downtime"
                 );
                 locks.are_used = true;
             }

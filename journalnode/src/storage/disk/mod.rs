@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use hadoop_common::internal::without_error_codes;
 use thiserror::Error;
 use tokio::task::{JoinError, spawn_blocking};
 
@@ -77,7 +78,7 @@ pub trait Disk: Debug + Send + Sync + 'static {
 
 /// A failed file system operation.
 #[derive(Clone, Debug, Error)]
-#[error("cannot {operation} {}: {source}", path.display())]
+#[error("cannot {operation} {}: {}", path.display(), without_error_codes(&source.to_string()))]
 pub struct DiskError {
     /// The failed operation, as a verb: `open`, `sync`.
     pub operation: &'static str,
