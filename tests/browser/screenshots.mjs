@@ -138,7 +138,7 @@ async function silence(browser, address) {
   await page.getByRole('heading', { name: 'nn1 is active.' }).waitFor();
   await page.close();
   const never = await open(browser, 'silent-from-the-start', address, (page) => page.route('**/overview.json', (route) => route.abort()));
-  check('silent-from-the-start', (await never.locator('.verdict h1').innerText()).includes('Nothing is known yet.'), 'it shows something');
+  check('silent-from-the-start', (await never.locator('.verdict h1').innerText()).includes('No status is available yet.'), 'it shows something');
   await never.close();
 }
 

@@ -7,11 +7,11 @@
 //   verify   further checks
 
 const cell = (table, row, column) => `table[aria-label="${table}"] tbody tr:nth-child(${row}) td[data-label="${column}"]`;
-const fenced = (row) => cell('NameNodes', row, 'Could be fenced now');
+const fenced = (row) => cell('NameNodes', row, 'Can be fenced');
 const health = (row) => cell('NameNodes', row, 'Health');
 const journalState = (row) => cell('JournalNodes', row, 'State');
-const NOTHING_TO_DO = 'h2:text-is("Nothing to do")';
-const ROUTERS = 'fed is not checked, because its servers are Routers, not NameNodes. List this cluster\'s own nameservices in dfs.internal.nameservices.';
+const NO_ACTION_NEEDED = 'h2:text-is("No action needed")';
+const ROUTERS = 'Nameservice fed is not checked because its servers are Routers, not NameNodes. List only this cluster\'s own nameservices in dfs.internal.nameservices.';
 
 /** Pads the series as the server does when the JournalNodes have taken only `count` samples. */
 function keepSamples({ hours }, count) {
@@ -29,7 +29,7 @@ export const VARIANTS = {
   'older-controller': {
     patch() {},
     texts: { '.legend': [/working\s+working, spare\s+no response or not checked\s+down or not usable/], [fenced(1)]: [/^yes, by nn2/] },
-    counts: { [NOTHING_TO_DO]: 1, '.unchecked': 0, '.outage': 0, '.gauge .working': 5, '.gauge .extra': 3 },
+    counts: { [NO_ACTION_NEEDED]: 1, '.unchecked': 0, '.outage': 0, '.gauge .working': 5, '.gauge .extra': 3 },
     async verify(page, check) {
       const fills = await page.locator('.gauge rect').evaluateAll((squares) => squares.map((square) => getComputedStyle(square).fill));
       const green = await page.locator('.verdict > .mark').evaluate((mark) => getComputedStyle(mark).fill);
@@ -40,47 +40,47 @@ export const VARIANTS = {
     base: 'no-active',
     patch(ns, data) { ns.verdict.since_ms = data.at_ms - 51_900; },
     texts: { '.is-trouble .outage': [/^HDFS has been down for at least 51 s\.$/] },
-    counts: { [NOTHING_TO_DO]: 0 },
+    counts: { [NO_ACTION_NEEDED]: 0 },
   },
   'safe-mode': {
     patch(ns, data) {
       Object.assign(ns.verdict, {
-        level: 'trouble', headline: 'nn1 is active, but in safe mode.', sentence: 'Writes fail. It was turned on manually.', since_ms: data.at_ms - 252_000,
+        level: 'trouble', headline: 'nn1 is active, but in safe mode.', sentence: 'Writes are being rejected. It was turned on manually.', since_ms: data.at_ms - 252_000,
         steps: [{ text: 'Check with `hdfs dfsadmin -safemode get`, then leave safe mode:', command: 'hdfs dfsadmin -safemode leave', host: null }],
       });
       Object.assign(ns.namenodes[0], { safe_mode: true, stalled_ms: null });
       Object.assign(ns.namenodes[1], { safe_mode: false, stalled_ms: null });
     },
     texts: {
-      '.is-trouble .outage': [/^HDFS has not accepted writes for at least 4 min 12 s\.$/],
+      '.is-trouble .outage': [/^HDFS has been rejecting writes for at least 4 min 12 s\.$/],
       '.steps li > code': [/^hdfs dfsadmin -safemode get$/],
-      [health(1)]: [/^\s*in safe mode\s+writes fail$/], [health(2)]: [/^healthy/],
+      [health(1)]: [/^\s*in safe mode\s+writes are rejected$/], [health(2)]: [/^healthy/],
     },
   },
   'stalled-without-steps': {
     patch(ns, data) {
-      Object.assign(ns.verdict, { level: 'trouble', headline: 'nn1 is active, but has stalled.', sentence: 'A read of / gets no reply.', since_ms: data.at_ms - 34_000 });
+      Object.assign(ns.verdict, { level: 'trouble', headline: 'nn1 is active, but has stalled.', sentence: 'A request for the status of the root directory has received no reply.', since_ms: data.at_ms - 34_000 });
       Object.assign(ns.namenodes[0], { safe_mode: null, stalled_ms: 34_000 });
     },
     texts: { '.is-trouble .outage': [/^HDFS has been down for at least 34 s\.$/], [health(1)]: [/^\s*stalled\s+for at least 34 s$/] },
-    counts: { [NOTHING_TO_DO]: 0 },
+    counts: { [NO_ACTION_NEEDED]: 0 },
   },
   'warning-without-steps': {
     base: 'paused',
     patch(ns) { ns.verdict.steps = []; },
-    counts: { '.is-warning': 1, [NOTHING_TO_DO]: 0 },
+    counts: { '.is-warning': 1, [NO_ACTION_NEEDED]: 0 },
   },
   'ok-beside-a-warning': {
     patch(ns) { ns.namenodes[1].safe_mode = true; },
     texts: { [health(2)]: [/^\s*in safe mode$/] },
-    counts: { '.is-ok': 1, [NOTHING_TO_DO]: 0 },
+    counts: { '.is-ok': 1, [NO_ACTION_NEEDED]: 0 },
   },
   'hadoop-as-ordinary-user': {
     patch(ns, data) {
       ns.verdict.sentence = 'No fault was found in what could be checked.';
       ns.unchecked = [
-        'The health of nn1 and nn2. Only the HDFS superuser may check it.',
-        'Whether nn2 can fence nn1. Hadoop\'s ZKFC never tests that. `zkfc-rs check-fence` on nn02 prints the result of a test.',
+        'The health of nn1 and nn2. Only the HDFS superuser can run health checks.',
+        'Whether nn2 can fence nn1. Hadoop\'s ZKFC does not test fencing. To test it manually, run `zkfc-rs check-fence` on nn02.',
       ];
       data.notes = [ROUTERS];
       ns.hours = null;
@@ -108,8 +108,8 @@ export const VARIANTS = {
   },
   'only-routers': {
     patch(_, data) { Object.assign(data, { nameservices: [], notes: [ROUTERS] }); },
-    texts: { '.verdict h1': [/No nameservice is checked\./], '.unchecked li': [/dfs\.internal\.nameservices/] },
-    counts: { [NOTHING_TO_DO]: 0 },
+    texts: { '.verdict h1': [/There are no nameservices to check\./], '.unchecked li': [/dfs\.internal\.nameservices/] },
+    counts: { [NO_ACTION_NEEDED]: 0 },
   },
   'lagging-and-excluded': {
     base: 'journalnode-left-out',
@@ -117,18 +117,18 @@ export const VARIANTS = {
       Object.assign(nodes[0], { state: 'behind', standing: 'in-step', lag_txns: 280, sync_p50_micros: 1_500_000, sync_p99_micros: 1_500_000 });
       Object.assign(nodes[1], { state: 'out-of-step', standing: null });
     },
-    texts: { [journalState(1)]: [/^\s*lagging\s+lacks committed transactions$/], [journalState(2)]: [/^\s*excluded/], [journalState(3)]: [/^\s*excluded/] },
+    texts: { [journalState(1)]: [/^\s*lagging\s+missing committed transactions$/], [journalState(2)]: [/^\s*excluded/], [journalState(3)]: [/^\s*excluded/] },
   },
   'fencing-controller-down': {
     base: 'paused',
     patch({ namenodes }) {
       for (const node of namenodes) Object.assign(node, { controller_listens: false, controller_error: 'timed out' });
       // An older controller leaves the test of the other NameNode successful.
-      Object.assign(namenodes[0].fencing[0], { ok: null, found: 'its controller does not respond' });
+      Object.assign(namenodes[0].fencing[0], { ok: null, found: 'the controller that runs the test is not responding' });
     },
     texts: {
-      [fenced(1)]: [/^\s*not confirmed by nn2\s+its controller does not respond; last tested/],
-      [fenced(2)]: [/^\s*not confirmed by nn1\s+the controller of nn1 does not respond/],
+      [fenced(1)]: [/^\s*not confirmed by nn2\s+the controller that runs the test is not responding; last tested/],
+      [fenced(2)]: [/^\s*not confirmed by nn1\s+the controller for nn1 is not responding/],
     },
   },
   'no-samples': {

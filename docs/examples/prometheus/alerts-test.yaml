@@ -129,7 +129,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, nameservice: nsd1907}
             exp_annotations:
-              summary: No NameNode of nsd1907 is active
+              summary: No NameNode is active in nameservice nsd1907
               description: No NameNode is active. Automatic failover is paused, so no standby will take over. Run zkfc-rs status.
               manual: docs/monitoring.md#alert-hdfsnoactivenamenode
 
@@ -166,7 +166,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, nameservice: nsd1907, kind: namenode}
             exp_annotations:
-              summary: nsd1907 would not survive the loss of one more namenode
+              summary: nsd1907 cannot tolerate the loss of one more namenode
               description: "nn2 is active. If the active NameNode fails, no standby will take over: nn1 cannot fence nn2. Run zkfc-rs status."
               manual: docs/monitoring.md#alert-hdfsnospareserver
       - eval_time: 15m
@@ -175,7 +175,7 @@ tests:
           - exp_labels: {severity: warning, namenode: nn2, instance: "nn01:8029"}
             exp_annotations:
               summary: The controller at nn01:8029 would fail to fence nn2
-              description: If nn2 hangs, the controller at nn01:8029 takes over late or not at all. Run zkfc-rs check-fence on that controller's host.
+              description: If nn2 hangs, the controller at nn01:8029 will take over late or not at all. Run zkfc-rs check-fence on that controller's host.
               manual: docs/monitoring.md#alert-hdfsfencingwouldfail
 
   # Four scrapes, a minute apart, while three clients wrote; times count from the first. The journal's disk had 512 MiB.
@@ -205,7 +205,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, nameservice: nsd1907}
             exp_annotations:
-              summary: nsd1907 has had no checkpoint for 7h 2m 25s
+              summary: nsd1907 has not been checkpointed for 7h 2m 25s
               description: The standby normally creates a checkpoint every hour. Without checkpoints, edits accumulate and NameNode restarts take longer. Check the standby's log.
               manual: docs/monitoring.md#alert-hdfsnocheckpoint
       - eval_time: 7h
@@ -213,8 +213,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, nameservice: nsd1907}
             exp_annotations:
-              summary: nsd1907 has 5.643M transactions since the last checkpoint
-              description: A NameNode must replay all of these transactions when it starts. Find out why the standby does not create checkpoints.
+              summary: nsd1907 has 5.643M uncheckpointed transactions
+              description: A NameNode must replay all of these transactions when it starts. Find out why the standby is not creating checkpoints.
               manual: docs/monitoring.md#alert-hdfseditspileup
       - eval_time: 90m
         alertname: HdfsObserverBehind
@@ -222,7 +222,7 @@ tests:
           - exp_labels: {severity: warning, nameservice: nsd1907, namenode: nn3}
             exp_annotations:
               summary: The observer nn3 of nsd1907 is 1.212M transactions behind
-              description: Clients that read from this observer have to wait or get stale reads. Check its load and dfs.ha.tail-edits.period.
+              description: Clients that read from this observer have to wait or get stale reads. Check the observer's load and the value of dfs.ha.tail-edits.period.
               manual: docs/monitoring.md#alert-hdfsobserverbehind
       - eval_time: 20m
         alertname: HdfsBackupOld
@@ -230,23 +230,23 @@ tests:
           - exp_labels: {severity: warning, nameservice: nsd1907}
             exp_annotations:
               summary: The backup of nsd1907 is 20m 24s old
-              description: If all NameNodes and JournalNodes are lost, every change since the last backup is lost too. Check the archiver's log.
+              description: If all NameNodes and JournalNodes are lost, all changes made since the last backup will be lost. Check the archiver's log.
               manual: docs/monitoring.md#alert-hdfsbackupold
       - eval_time: 61m
         alertname: JournalNodeDiskFills
         exp_alerts:
           - exp_labels: {severity: warning, journal: nsd1907, instance: "node3:8480"}
             exp_annotations:
-              summary: The disk of node3:8480 will be full in 4h 31m 21s at the current rate
-              description: Old segments are purged only after a checkpoint. If checkpoints succeed, the disk is too small or another program is filling it.
+              summary: The journal disk on node3:8480 will be full in 4h 31m 21s at the current rate
+              description: Old segments are purged only after a checkpoint. If checkpoints are succeeding, either the disk is too small or another program is filling it up.
               manual: docs/monitoring.md#alert-journalnodediskfills
       - eval_time: 333m
         alertname: JournalNodeDiskFull
         exp_alerts:
           - exp_labels: {severity: critical, journal: nsd1907, instance: "node3:8480"}
             exp_annotations:
-              summary: The disk of node3:8480 is full
-              description: The JournalNode cannot start a new segment of nsd1907. If two of three JournalNodes are full, HDFS stops.
+              summary: The journal disk on node3:8480 is full
+              description: The JournalNode cannot start a new segment of nsd1907. If the disks of two out of three JournalNodes fill up, HDFS will become unavailable.
               manual: docs/monitoring.md#alert-journalnodediskfull
 
   - name: one server has trouble
@@ -274,8 +274,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: No controller reports the state of HDFS
-              description: Either no zkfc-rs is running, or Prometheus cannot scrape /metrics on any controller.
+              summary: No failover controller is reporting the state of HDFS
+              description: Either no zkfc-rs instance is running, or Prometheus cannot scrape /metrics on any controller.
               manual: docs/monitoring.md#alert-hdfsoverviewmissing
       - eval_time: 15m
         alertname: HdfsFencingWouldFail
@@ -283,22 +283,22 @@ tests:
           - exp_labels: {severity: warning, namenode: nn1, instance: "nn02:8029"}
             exp_annotations:
               summary: The controller at nn02:8029 would fail to fence nn1
-              description: If nn1 hangs, the controller at nn02:8029 takes over late or not at all. Run zkfc-rs check-fence on that controller's host.
+              description: If nn1 hangs, the controller at nn02:8029 will take over late or not at all. Run zkfc-rs check-fence on that controller's host.
               manual: docs/monitoring.md#alert-hdfsfencingwouldfail
       - eval_time: 10m
         alertname: JournalNodeLeftOut
         exp_alerts:
           - exp_labels: {severity: warning, journal: ns, instance: "jn1:8480"}
             exp_annotations:
-              summary: The active NameNode of ns has excluded the JournalNode jn1:8480
-              description: The JournalNode could not get back in sync by itself. Check the JournalNode's log for the reason.
+              summary: The active NameNode of ns has excluded JournalNode jn1:8480
+              description: The JournalNode was unable to resynchronize automatically. Check its log for the reason.
               manual: docs/monitoring.md#alert-journalnodeleftout
       - eval_time: 10m
         alertname: JournalNodeSlowDisk
         exp_alerts:
           - exp_labels: {severity: warning, journal: ns, instance: "jn1:8480", window: 300s, quantile: "0.5"}
             exp_annotations:
-              summary: The disk of jn1:8480 is slow
+              summary: The journal disk on jn1:8480 is slow
               description: The JournalNode's median sync latency is 250ms. Check the disk with iostat -x 1.
               manual: docs/monitoring.md#alert-journalnodeslowdisk
       - eval_time: 1m
@@ -306,7 +306,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, journal: ns, instance: "jn1:8480"}
             exp_annotations:
-              summary: The disk of jn1:8480 does not respond
+              summary: The journal disk on jn1:8480 is not responding
               description: A disk operation has been running for 12s. Check dmesg for disk errors.
               manual: docs/monitoring.md#alert-journalnodediskstalled
       - eval_time: 10m
@@ -314,8 +314,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, server: "jn1:8485", instance: "nn01:8029"}
             exp_annotations:
-              summary: The clock of jn1:8485 is skewed
-              description: The clock differs by 30s from the clock of nn01:8029. Check time synchronization on both hosts.
+              summary: The clock on jn1:8485 is skewed
+              description: The clock differs by 30s from the clock on nn01:8029. Check time synchronization on both hosts.
               manual: docs/monitoring.md#alert-hdfsclockoff
       - eval_time: 1h
         alertname: JournalNodeCertificateExpires
@@ -323,7 +323,7 @@ tests:
           - exp_labels: {severity: warning, instance: "jn1:8480"}
             exp_annotations:
               summary: The TLS certificate of jn1:8480 expires soon
-              description: The certificate expires in 1d 0h 0m 0s. Put a new certificate into the keystore.
+              description: The certificate expires in 1d 0h 0m 0s. Install a new certificate in the keystore.
               manual: docs/monitoring.md#alert-journalnodecertificateexpires
       - eval_time: 12m
         alertname: JournalNodeTicketExpires
@@ -381,8 +381,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, nameservice: ns, namenode: nn1}
             exp_annotations:
-              summary: The active NameNode nn1 of ns has stalled for 30s
-              description: Client requests hang. No failover happens while the NameNode passes its health checks. Run zkfc-rs status.
+              summary: The active NameNode nn1 of ns has been stalled for 30s
+              description: Client requests are hanging. No failover will occur as long as the NameNode passes its health checks. Run zkfc-rs status.
               manual: docs/monitoring.md#alert-hdfsnamenodestalled
       - {eval_time: 5m, alertname: HdfsNameNodeStalled, exp_alerts: []}
 
@@ -402,8 +402,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, nameservice: ns}
             exp_annotations:
-              summary: The restore of ns is not finished
-              description: The NameNodes start in safe mode until the restore is finished. Check your files, then run journalnode restore --finish.
+              summary: The restore of ns has not been finished
+              description: The NameNodes will start in safe mode until the restore is finished. Verify the restored files, then run journalnode restore --finish.
               manual: docs/monitoring.md#alert-hdfsrestoreunfinished
       - {eval_time: 41m, alertname: HdfsRestoreUnfinished, exp_alerts: []}
 
@@ -422,6 +422,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, journal: ns, instance: "jn1:8480", window: 300s, quantile: "0.5"}
             exp_annotations:
-              summary: The disk of jn1:8480 is slow
+              summary: The journal disk on jn1:8480 is slow
               description: The JournalNode's median sync latency is 1.5s. Check the disk with iostat -x 1.
               manual: docs/monitoring.md#alert-journalnodeslowdisk

@@ -10,7 +10,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No NameNode of {{ $labels.nameservice }} is active
+          summary: No NameNode is active in nameservice {{ $labels.nameservice }}
           description: >-
             {{ range query (printf "max by (sentence) (zkfc_verdict{nameservice=%q})" $labels.nameservice) }}{{ .Labels.sentence }} {{ end }}Run zkfc-rs status.
           manual: docs/monitoring.md#alert-hdfsnoactivenamenode
@@ -29,9 +29,9 @@ groups:
         expr: max by (nameservice, namenode) (zkfc_namenode_stalled_seconds) >= 30
         labels: {severity: critical}
         annotations:
-          summary: The active NameNode {{ $labels.namenode }} of {{ $labels.nameservice }} has stalled for {{ $value | humanizeDuration }}
+          summary: The active NameNode {{ $labels.namenode }} of {{ $labels.nameservice }} has been stalled for {{ $value | humanizeDuration }}
           description: >-
-            Client requests hang. No failover happens while the NameNode passes its health checks. Run zkfc-rs status.
+            Client requests are hanging. No failover will occur as long as the NameNode passes its health checks. Run zkfc-rs status.
           manual: docs/monitoring.md#alert-hdfsnamenodestalled
 
       - alert: HdfsRestoreUnfinished
@@ -39,9 +39,9 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: The restore of {{ $labels.nameservice }} is not finished
+          summary: The restore of {{ $labels.nameservice }} has not been finished
           description: >-
-            The NameNodes start in safe mode until the restore is finished. Check your files, then run journalnode
+            The NameNodes will start in safe mode until the restore is finished. Verify the restored files, then run journalnode
             restore --finish.
           manual: docs/monitoring.md#alert-hdfsrestoreunfinished
 
@@ -50,8 +50,8 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: No controller reports the state of HDFS
-          description: Either no zkfc-rs is running, or Prometheus cannot scrape /metrics on any controller.
+          summary: No failover controller is reporting the state of HDFS
+          description: Either no zkfc-rs instance is running, or Prometheus cannot scrape /metrics on any controller.
           manual: docs/monitoring.md#alert-hdfsoverviewmissing
 
       - alert: HdfsNoCheckpoint
@@ -59,7 +59,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.nameservice }} has had no checkpoint for {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.nameservice }} has not been checkpointed for {{ $value | humanizeDuration }}"
           description: The standby normally creates a checkpoint every hour. Without checkpoints, edits accumulate and NameNode restarts take longer. Check the standby's log.
           manual: docs/monitoring.md#alert-hdfsnocheckpoint
 
@@ -68,8 +68,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.nameservice }} has {{ $value | humanize }} transactions since the last checkpoint"
-          description: A NameNode must replay all of these transactions when it starts. Find out why the standby does not create checkpoints.
+          summary: "{{ $labels.nameservice }} has {{ $value | humanize }} uncheckpointed transactions"
+          description: A NameNode must replay all of these transactions when it starts. Find out why the standby is not creating checkpoints.
           manual: docs/monitoring.md#alert-hdfseditspileup
 
       - alert: HdfsObserverBehind
@@ -78,7 +78,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The observer {{ $labels.namenode }} of {{ $labels.nameservice }} is {{ $value | humanize }} transactions behind"
-          description: Clients that read from this observer have to wait or get stale reads. Check its load and dfs.ha.tail-edits.period.
+          description: Clients that read from this observer have to wait or get stale reads. Check the observer's load and the value of dfs.ha.tail-edits.period.
           manual: docs/monitoring.md#alert-hdfsobserverbehind
 
       - alert: HdfsBackupOld
@@ -87,7 +87,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backup of {{ $labels.nameservice }} is {{ $value | humanizeDuration }} old"
-          description: If all NameNodes and JournalNodes are lost, every change since the last backup is lost too. Check the archiver's log.
+          description: If all NameNodes and JournalNodes are lost, all changes made since the last backup will be lost. Check the archiver's log.
           manual: docs/monitoring.md#alert-hdfsbackupold
 
       - alert: HdfsFencingWouldFail
@@ -97,7 +97,7 @@ groups:
         annotations:
           summary: The controller at {{ $labels.instance }} would fail to fence {{ $labels.namenode }}
           description: >-
-            If {{ $labels.namenode }} hangs, the controller at {{ $labels.instance }} takes over late or not at
+            If {{ $labels.namenode }} hangs, the controller at {{ $labels.instance }} will take over late or not at
             all. Run zkfc-rs check-fence on that controller's host.
           manual: docs/monitoring.md#alert-hdfsfencingwouldfail
 
@@ -106,7 +106,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.nameservice }} would not survive the loss of one more {{ $labels.kind }}"
+          summary: "{{ $labels.nameservice }} cannot tolerate the loss of one more {{ $labels.kind }}"
           description: >-
             {{ range query (printf "max by (sentence) (zkfc_verdict{nameservice=%q})" $labels.nameservice) }}{{ .Labels.sentence }} {{ end }}Run zkfc-rs status.
           manual: docs/monitoring.md#alert-hdfsnospareserver
@@ -116,16 +116,16 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The active NameNode of {{ $labels.journal }} has excluded the JournalNode {{ $labels.instance }}
-          description: The JournalNode could not get back in sync by itself. Check the JournalNode's log for the reason.
+          summary: The active NameNode of {{ $labels.journal }} has excluded JournalNode {{ $labels.instance }}
+          description: The JournalNode was unable to resynchronize automatically. Check its log for the reason.
           manual: docs/monitoring.md#alert-journalnodeleftout
 
       - alert: JournalNodeDiskFull
         expr: journalnode_free_space_bytes < journalnode_free_space_reserve_bytes
         labels: {severity: critical}
         annotations:
-          summary: The disk of {{ $labels.instance }} is full
-          description: The JournalNode cannot start a new segment of {{ $labels.journal }}. If two of three JournalNodes are full, HDFS stops.
+          summary: The journal disk on {{ $labels.instance }} is full
+          description: The JournalNode cannot start a new segment of {{ $labels.journal }}. If the disks of two out of three JournalNodes fill up, HDFS will become unavailable.
           manual: docs/monitoring.md#alert-journalnodediskfull
 
       - alert: JournalNodeDiskFills
@@ -135,8 +135,8 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The disk of {{ $labels.instance }} will be full in {{ $value | humanizeDuration }} at the current rate
-          description: Old segments are purged only after a checkpoint. If checkpoints succeed, the disk is too small or another program is filling it.
+          summary: The journal disk on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }} at the current rate
+          description: Old segments are purged only after a checkpoint. If checkpoints are succeeding, either the disk is too small or another program is filling it up.
           manual: docs/monitoring.md#alert-journalnodediskfills
 
       - alert: JournalNodeSlowDisk
@@ -144,7 +144,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The disk of {{ $labels.instance }} is slow
+          summary: The journal disk on {{ $labels.instance }} is slow
           description: The JournalNode's median sync latency is {{ $value | humanizeDuration }}. Check the disk with iostat -x 1.
           manual: docs/monitoring.md#alert-journalnodeslowdisk
 
@@ -152,7 +152,7 @@ groups:
         expr: journalnode_disk_stalled_seconds > 5
         labels: {severity: critical}
         annotations:
-          summary: The disk of {{ $labels.instance }} does not respond
+          summary: The journal disk on {{ $labels.instance }} is not responding
           description: A disk operation has been running for {{ $value | humanizeDuration }}. Check dmesg for disk errors.
           manual: docs/monitoring.md#alert-journalnodediskstalled
 
@@ -161,8 +161,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The clock of {{ $labels.server }} is skewed
-          description: The clock differs by {{ $value | humanizeDuration }} from the clock of {{ $labels.instance }}. Check time synchronization on both hosts.
+          summary: The clock on {{ $labels.server }} is skewed
+          description: The clock differs by {{ $value | humanizeDuration }} from the clock on {{ $labels.instance }}. Check time synchronization on both hosts.
           manual: docs/monitoring.md#alert-hdfsclockoff
 
       - alert: JournalNodeCertificateExpires
@@ -171,7 +171,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The TLS certificate of {{ $labels.instance }} expires soon
-          description: The certificate expires in {{ $value | humanizeDuration }}. Put a new certificate into the keystore.
+          description: The certificate expires in {{ $value | humanizeDuration }}. Install a new certificate in the keystore.
           manual: docs/monitoring.md#alert-journalnodecertificateexpires
 
       - alert: JournalNodeTicketExpires

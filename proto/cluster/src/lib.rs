@@ -33,7 +33,7 @@ pub fn reason(error: &ClientError) -> String {
         ClientError::Connect { source, .. } => {
             format!("cannot connect: {}", without_error_codes(&source.to_string()))
         }
-        ClientError::Timeout { after, .. } => format!("no answer within {after:?}"),
+        ClientError::Timeout { after, .. } => format!("no response within {after:?}"),
         other => other.to_string().lines().next().unwrap_or_default().to_owned(),
     }
 }

@@ -201,7 +201,7 @@ impl JournalNodeClient {
         let page = http.page(&format!("{web}{}", JournalBeans::PATH)).await;
         let page = page.map_err(|error| of_page(&format!("{web}/jmx"), &error))?;
         JournalBeans::in_page(&page, &self.journal.identifier).ok_or_else(|| {
-            let why = format!("{web}/jmx: no bean for journal {}", self.journal.identifier);
+            let why = format!("{web}/jmx has no JMX bean for journal {}", self.journal.identifier);
             PollError::new(PollErrorKind::Failed, why)
         })
     }
@@ -254,9 +254,9 @@ fn explained(mut error: ClientError) -> ClientError {
     if let ClientError::Remote(error) = &mut error
         && error.exception.class == AUTHORIZATION
     {
-        error.exception.message += "; if hadoop.security.authorization is on, a Hadoop 2 \
-            JournalNode lists its segments only for NameNodes, so nothing can be fetched from it \
-            before it is upgraded";
+        error.exception.message += "; if hadoop.security.authorization is enabled, a Hadoop 2 \
+             JournalNode allows only NameNodes to list its segments, so no segments can be fetched \
+             from that node until it is upgraded";
     }
     error
 }

@@ -124,7 +124,8 @@ impl ControllerPoller {
     /// Returns the controller's report; `None` if it is Hadoop's ZKFC.
     async fn report(&self, address: &HostPort) -> Polled<Option<FullControllerReport>> {
         if address.port == 0 {
-            let why = "dfs.ha.zkfc.port is 0, and the controller holds no lock that shows its port";
+            let why = "the controller's port is unknown because dfs.ha.zkfc.port is 0 and the \
+                 controller does not hold the election lock";
             return Err(PollError::new(PollErrorKind::Failed, why));
         }
         let wants_test = self.reader == Reader::Tool && locked(&self.last_report).is_none();

@@ -25,8 +25,8 @@ use crate::web::HttpClient;
 const METRICS_TTL: Duration = Duration::from_secs(13);
 
 /// Advice on repairing a VERSION file that an upgrade has damaged. Hadoop's JournalNode gives none.
-const NO_CLUSTER_ID: &str =
-    "Restore the cluster ID from a NameNode's VERSION file: journalnode set-cluster-id DIR VERSION";
+const NO_CLUSTER_ID: &str = "To restore the cluster ID from a NameNode's VERSION file, run \
+    `journalnode set-cluster-id DIR VERSION`";
 
 /// How much detail a poll reads. Hadoop's JournalNode scans its in-progress segment for each
 /// manifest, so web pages request a manifest only if the cached metrics are inconclusive.
@@ -164,9 +164,10 @@ impl JournalNodePoller {
             .map(|state| self.client.web_address(state.from_url.as_deref(), state.http_port));
         let beans = match &web_address {
             Some(web) => self.page_denials.call(self.client.poll_beans(&self.http, web)).await,
-            None => {
-                Err(PollError::new(PollErrorKind::Failed, "it does not report its HTTP address"))
-            }
+            None => Err(PollError::new(
+                PollErrorKind::Failed,
+                "the JournalNode did not report its HTTP address",
+            )),
         };
         record_poll(sources, format!("web server of JournalNode {}", self.address), &beans);
         let mut node = beans.as_ref().map_or(hadoop, |beans| beans.to_info());

@@ -233,7 +233,7 @@ fn fencing_test(tester: &PolledNameNode, target: &Text) -> Option<FencingTest> {
         return Some(FencingTest { by, ..report.report.fencing.get(target)?.clone() });
     }
     let tested_ms = tester.controller.outdated_report.as_ref()?.fencing.get(target)?.tested_ms;
-    let found = Some("its controller does not respond".into());
+    let found = Some("the controller that runs the test is not responding".into());
     Some(FencingTest { by, tested_ms, found, ..FencingTest::default() })
 }
 

@@ -97,7 +97,8 @@ fn renewed((options, wildcard): (ClientTlsOptions, Wildcard)) -> Arc<Renewed<Cli
 
 /// Adds a suggested fix to an error that the peer's certificate caused.
 fn explained(error: io::Error) -> io::Error {
-    const TRUSTSTORE: &str = "the truststore of ssl-client.xml (or dfs.journalnode.https.tls.ca)";
+    const TRUSTSTORE: &str =
+        "the truststore configured in ssl-client.xml (or dfs.journalnode.https.tls.ca)";
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
     match cause.and_then(|cause| explain(cause, TRUSTSTORE)) {
         Some(text) => io::Error::new(error.kind(), text),

@@ -88,7 +88,7 @@ impl HttpClient {
             Ok(body.map_err(io::Error::other)?.to_bytes())
         };
         let late = |_| {
-            let why = format!("no answer within {:?}", self.io_timeout);
+            let why = format!("no response within {:?}", self.io_timeout);
             io::Error::new(io::ErrorKind::TimedOut, why)
         };
         timeout(self.io_timeout, page).await.map_err(late).flatten()
@@ -109,7 +109,7 @@ async fn authenticated(
         Err(reason) => {
             // This is normal if servers accept a plain user name, because the realm may have no
             // principals for them.
-            debug!("no ticket for the web server of {url}: {reason}");
+            debug!("cannot obtain a Kerberos service ticket for {url}: {reason}");
             request
         }
     };

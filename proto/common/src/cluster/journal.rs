@@ -179,7 +179,7 @@ pub struct IndexProgress {
 pub fn full_disk(free_bytes: Option<u64>, reserve_bytes: Option<u64>) -> Option<String> {
     let (free, reserve) = (free_bytes?, reserve_bytes?);
     (free < reserve).then(|| {
-        format!("its disk is full: {} MiB are free, {} are needed", free >> 20, reserve >> 20)
+        format!("the disk is full ({} MiB free, {} MiB required)", free >> 20, reserve >> 20)
     })
 }
 
@@ -253,8 +253,10 @@ impl JournalNodeInfo {
             // A full disk takes precedence, because rolling the edit log would not bring the node
             // back.
             (Some(full), _) => (SyncState::OutOfService, full.into()),
-            _ if is_excluded => (SyncState::Excluded, "its writer continues without it".into()),
-            (_, Some(1..)) => (SyncState::Lagging, "it lacks committed transactions".into()),
+            _ if is_excluded => (SyncState::Excluded, "the writer has excluded this node".into()),
+            (_, Some(1..)) => {
+                (SyncState::Lagging, "this node is missing committed transactions".into())
+            }
             _ => return,
         };
         (self.state, self.reason) = (Ok(state), Some(reason));

@@ -128,8 +128,8 @@ impl fmt::Display for ForeignNameservice {
         };
         write!(
             f,
-            "{} is not checked, because {what}. List this cluster's own nameservices in \
-             dfs.internal.nameservices.",
+            "Nameservice {} is not checked because {what}. List only this cluster's own \
+             nameservices in dfs.internal.nameservices.",
             self.name
         )
     }

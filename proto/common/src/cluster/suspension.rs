@@ -44,14 +44,15 @@ impl Suspension {
         let since = self.since_ms.map(|at| format!(" at {}", utc(at))).unwrap_or_default();
         match self.by {
             SuspendedBy::Controller => format!(
-                "suspended by its controller{since}, which reaches neither ZooKeeper nor a majority \
-                 of JournalNodes"
+                "suspended by its controller{since} because the controller can reach neither \
+                 ZooKeeper nor a majority of the JournalNodes"
             ),
             SuspendedBy::OtherProgram => {
                 "suspended by SIGSTOP from a program other than its controller".to_owned()
             }
             SuspendedBy::Unknown => {
-                "suspended, by an operator or by its controller, which no longer responds"
+                "suspended either by an operator or by its controller, which is no longer \
+                 responding"
                     .to_owned()
             }
         }
@@ -59,16 +60,20 @@ impl Suspension {
 
     /// Returns instructions for resuming the NameNode.
     pub fn remedy(&self) -> String {
-        let by_hand = format!("run `kill -CONT {}` on its host", self.pid);
-        let if_alone = "if you are sure that no other NameNode is active";
+        let manually = format!(
+            "make sure that no other NameNode is active, then run `kill -CONT {}` on the \
+             suspended NameNode's host",
+            self.pid
+        );
         match self.by {
             SuspendedBy::Controller => format!(
-                "it resumes by itself when ZooKeeper or the JournalNodes are reachable; to resume \
-                 it now, {by_hand} {if_alone}"
+                "the NameNode will resume automatically once ZooKeeper or the JournalNodes are \
+                 reachable; to resume it now, {manually}"
             ),
-            SuspendedBy::OtherProgram => format!("to resume it, {by_hand} {if_alone}"),
+            SuspendedBy::OtherProgram => format!("to resume the NameNode, {manually}"),
             SuspendedBy::Unknown => format!(
-                "start its controller, which resumes what it has suspended, or {by_hand} {if_alone}"
+                "start the controller, which resumes any NameNode that it suspended; \
+                 alternatively, {manually}"
             ),
         }
     }
@@ -76,6 +81,6 @@ impl Suspension {
 
 impl fmt::Display for Suspension {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.description(), self.remedy())
+        write!(f, "{}; {}", self.description(), self.remedy())
     }
 }

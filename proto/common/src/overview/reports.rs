@@ -94,7 +94,7 @@ mod tests {
         let (journal, _) = compare(vec![report(9, "in-step"), full]);
         let node = &journal.nodes[1];
         assert_eq!((node.state, node.lag_txns), (Some(JournalNodeState::OutOfService), Some(2)));
-        let why = "its disk is full: 3 MiB are free, 100 are needed";
+        let why = "the disk is full (3 MiB free, 100 MiB required)";
         assert_eq!(node.reason.as_deref(), Some(why));
     }
 

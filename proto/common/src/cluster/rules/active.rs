@@ -67,7 +67,7 @@ impl Findings {
         match worst.as_slice() {
             [] if self.missing.is_empty() => None,
             [] => Some(format!(
-                "It is unknown whether the service can survive another failure: {}.",
+                "Cannot determine whether HDFS can tolerate another failure: {}.",
                 self.missing.join("; ")
             )),
             worst => Some(worst.join(" ")),
@@ -79,14 +79,15 @@ fn health(active: &NameNodeInfo, findings: &mut Findings) {
     match &active.health {
         Ok(Health::Healthy) => {}
         Ok(Health::Unhealthy(why)) => {
-            findings.warn(format!("It is not healthy: {}.", steps::stated_reason(why)));
+            findings
+                .warn(format!("The active NameNode is unhealthy: {}.", steps::stated_reason(why)));
         }
         Err(error) if error.is_restriction() => {}
         Err(error) if error.is_fault() => {
-            findings.warn(format!("Its health check fails: {error}."));
+            findings.warn(format!("The health check of the active NameNode failed: {error}."));
         }
         Err(_) => {
-            findings.missing.push("the active NameNode does not report its health".to_owned());
+            findings.missing.push("the active NameNode has not reported its health".to_owned());
         }
     }
 }
@@ -98,15 +99,20 @@ fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Finding
     match situation.holder() {
         Some(holder) if *holder == *active.id => {}
         Some(holder) => {
-            findings
-                .warn(format!("However, {} holds the lock, so expect a failover.", brief(holder)));
+            findings.warn(format!(
+                "However, {} holds the election lock, so a failover is expected.",
+                brief(holder)
+            ));
         }
         // No controller takes the lock while automatic failover is paused.
         None if election.lock.is_none() && election.paused.is_some() => {}
         None if election.lock.is_none() => {
-            findings.warn("However, the lock is free, so a standby may take over at any moment.");
+            findings.warn(
+                "However, no NameNode holds the election lock, so a standby may take over at any \
+                 moment.",
+            );
         }
-        None => findings.missing.push("the holder of the lock is unknown".to_owned()),
+        None => findings.missing.push("the holder of the election lock is unknown".to_owned()),
     }
 }
 
@@ -130,19 +136,22 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
         || journal.nodes.iter().any(|node| is_restricted(&node.state));
     match spare {
         Some(spare) if spare < 0 => {
-            let is = if is_certain { "It is" } else { "It may be" };
-            findings.faults.push(format!("{is} about to abort: {}.", situation.quorum()));
+            let quorum = situation.quorum();
+            findings.faults.push(match is_certain {
+                true => format!("The active NameNode is about to abort: {quorum}."),
+                false => format!("The active NameNode may be about to abort: {quorum}."),
+            });
         }
-        Some(0) => {
-            let stops = if is_certain { "stops" } else { "may stop" };
-            findings.warn(format!("The loss of one more JournalNode {stops} the service."));
-        }
+        Some(0) => findings.warn(match is_certain {
+            true => "Losing one more JournalNode would make HDFS unavailable.",
+            false => "Losing one more JournalNode could make HDFS unavailable.",
+        }),
         Some(_) => {}
         None if is_unchecked => {}
         None if total > 0 && silent == total => {
-            findings.missing.push("no JournalNode responds".to_owned());
+            findings.missing.push("no JournalNode is responding".to_owned());
         }
-        None => findings.missing.push("the JournalNodes are unknown".to_owned()),
+        None => findings.missing.push("the list of JournalNodes is unknown".to_owned()),
     }
 }
 
@@ -153,15 +162,14 @@ fn zookeeper(situation: &Situation<'_>, findings: &mut Findings) {
     let is_unchecked = is_restricted(&situation.ns.election) && servers.is_empty()
         || servers.iter().any(|server| server.role == ZooKeeperRole::Restricted);
     match spare {
-        Some(0) => {
-            let ends = if silent == 0 { "ends" } else { "may end" };
-            findings
-                .warn(format!("The loss of one more ZooKeeper server {ends} automatic failover."));
-        }
+        Some(0) => findings.warn(match silent {
+            0 => "Losing one more ZooKeeper server would disable automatic failover.",
+            _ => "Losing one more ZooKeeper server could disable automatic failover.",
+        }),
         Some(_) => {}
         None if is_unchecked => {}
         None if total > 0 && silent == total => {
-            findings.missing.push("no ZooKeeper server reports its role".to_owned());
+            findings.missing.push("no ZooKeeper server has reported its role".to_owned());
         }
         None => findings
             .missing
@@ -186,9 +194,10 @@ fn survival(situation: &Situation<'_>, namenodes: &Margin) -> String {
         2 => "two".to_owned(),
         _ => least.to_string(),
     };
-    let subject = match situation.is_complete {
-        true => "The service",
-        false => "As far as could be checked, the service",
-    };
-    format!("{subject} survives the loss of {number} more {}.", list(&weakest, "or"))
+    let servers = list(&weakest, "or");
+    let sentence = format!("HDFS can tolerate the loss of {number} more {servers}.");
+    match situation.is_complete {
+        true => sentence,
+        false => format!("Based on the checks that could be run, {sentence}"),
+    }
 }

@@ -38,7 +38,7 @@ pub(super) fn of_journalnodes(ns: &NameserviceInfo) -> Margin {
         return unchecked(margin);
     }
     let detail = match margin.total {
-        0 => "no JournalNode is known".to_owned(),
+        0 => "the list of JournalNodes is unknown".to_owned(),
         total => format!("{} of {total} {}{}", margin.working, working_state(ns), needed(&margin)),
     };
     complete(margin, detail)
@@ -55,7 +55,10 @@ fn unchecked(margin: Margin) -> Margin {
 /// regardless of the roles that its servers report.
 pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
     let (Some(total), Some(working)) = (zookeeper.voters, zookeeper.voters_up) else {
-        return complete(Margin::default(), "the voting members are unknown".to_owned());
+        return complete(
+            Margin::default(),
+            "the voting members of the ensemble are unknown".to_owned(),
+        );
     };
     let servers = zookeeper.servers.iter();
     let silent = servers.filter(|one| one.error.is_some() && one.role != ZooKeeperRole::NotServing);
@@ -69,7 +72,7 @@ pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
     if zookeeper.servers.iter().any(|server| server.role == ZooKeeperRole::Restricted) {
         return unchecked(margin);
     }
-    let detail = format!("{working} of {total} voting{}", needed(&margin));
+    let detail = format!("{working} of {total} voters available{}", needed(&margin));
     let margin = complete(margin, detail);
     if was_read && margin.spare.is_some_and(|spare| spare < 0) {
         return Margin { spare: None, summary: summary(None).into(), ..margin };
@@ -91,7 +94,7 @@ pub(super) fn summary(spare: Option<i64>) -> String {
     match spare {
         None => "Unknown".to_owned(),
         Some(0) => "None can fail".to_owned(),
-        Some(spare) if spare < 0 => format!("{} too few", spare.unsigned_abs()),
+        Some(spare) if spare < 0 => format!("{} more needed", spare.unsigned_abs()),
         Some(spare) => format!("{spare} more can fail"),
     }
 }

@@ -116,7 +116,7 @@ impl<'a> Situation<'a> {
         let Margin { working, total, needed, .. } = &self.journal;
         let are = if *working == 1 { "is" } else { "are" };
         let state = margins::working_state(self.ns);
-        format!("{working} of {total} JournalNodes {are} {state}, but a quorum needs {needed}")
+        format!("{working} of {total} JournalNodes {are} {state}, but a quorum requires {needed}")
     }
 }
 
@@ -134,7 +134,11 @@ struct Opinion {
 impl Opinion {
     fn verdict(mut self, situation: Situation<'_>) -> Verdict {
         if self.level != Some(Level::Ok) && self.steps.is_empty() {
-            self.steps.push(step("Run the diagnostics for details:", "zkfc-rs doctor", None));
+            self.steps.push(step(
+                "For more details, run the diagnostic checks:",
+                "zkfc-rs doctor",
+                None,
+            ));
         }
         Verdict {
             level: self.level,
@@ -158,12 +162,12 @@ fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinio
     let holder = situation.holder().filter(|holder| active.iter().any(|node| *node.id == **holder));
     let sentence = match holder {
         Some(holder) => format!(
-            "{} holds the lock. Clients of the other NameNodes may get stale reads.",
+            "{} holds the election lock. Clients of the other NameNodes may get stale reads.",
             brief(holder)
         ),
         None => {
-            "None of them holds the lock. Only one NameNode can write, and clients of the others \
-             may get stale reads."
+            "None of the active NameNodes holds the election lock. Only one NameNode can write, \
+             and clients of the others may get stale reads."
                 .to_owned()
         }
     };
@@ -188,7 +192,7 @@ fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinio
             working: names.len() as u64,
             needed: 1,
             summary: format!("{} are active", names.len()).into(),
-            detail: "only one NameNode may be active".into(),
+            detail: "only one NameNode should be active".into(),
             ..Margin::default()
         },
         steps,

@@ -36,25 +36,30 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     if silent.len() == nodes.len() && !nodes.iter().any(has_failed) {
         return unknown(
             situation,
-            "Nothing is known yet.",
+            "No status is available yet.",
             "No NameNode has been polled.".to_owned(),
         );
     }
     let by = brief(&situation.cluster.by);
     if let Some(holder) = situation.holder().filter(|id| silent.iter().any(|node| *node.id == **id))
     {
-        let why = format!("It holds the lock, but does not respond to {by}.");
+        let why = format!("This NameNode holds the election lock but is not responding to {by}.");
         return maybe(situation, brief(holder), why + &outlook(situation, holder));
     }
     if situation.election().is_none() && !silent.is_empty() {
         if silent.len() == nodes.len() {
             let other =
                 if situation.has_asked_zookeeper() { "ZooKeeper" } else { "any controller" };
-            let why = format!("Neither does {other}: {by} may be isolated by a network partition.");
-            return unknown(situation, "No NameNode responds.", why);
+            let why = format!(
+                "{by} cannot reach {other} either, and may be isolated by a network partition."
+            );
+            return unknown(situation, "No NameNode is responding.", why);
         }
         let names: Vec<_> = silent.iter().map(|node| brief(&node.id)).collect();
-        let why = format!("{by} gets no response, and the holder of the lock is unknown.");
+        let why = format!(
+            "Requests from {by} are getting no response, and the holder of the election lock is \
+             unknown."
+        );
         return maybe(situation, list(&names, "or"), why);
     }
     down(situation, &silent, None)
@@ -63,14 +68,16 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
 /// Handles the case where the NameNodes are running, but this user is not allowed to read their HA
 /// states.
 fn roles_unchecked(situation: &Situation<'_>) -> Opinion {
-    let holder = situation.holder().map(|holder| format!(" {} holds the lock.", brief(holder)));
-    let mut steps = vec![step("Run this as the HDFS superuser:", "zkfc-rs status", None)];
+    let holder =
+        situation.holder().map(|holder| format!(" {} holds the election lock.", brief(holder)));
+    let mut steps =
+        vec![step("Check the status again as the HDFS superuser:", "zkfc-rs status", None)];
     steps.extend(steps::repairs_without_active(situation, false));
     Opinion {
         level: (steps.len() > 1).then_some(Level::Warning),
         headline: "The active NameNode is unknown.".to_owned(),
         sentence: format!(
-            "This user may not read the NameNodes' roles.{}",
+            "The current user is not allowed to read the HA state of the NameNodes.{}",
             holder.unwrap_or_default()
         ),
         namenodes: margin(situation, None),
@@ -91,13 +98,17 @@ fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
     let (sentence, wait) = match transition_ms.filter(|ms| *ms >= SLOW_TRANSITION_MS) {
         Some(ms) => (
             format!("{next} is becoming active ({} s so far).", ms / 1000),
-            "Wait. On a large cluster, replaying edits and computing quotas takes minutes."
+            "Wait for the transition to complete. On a large cluster, replaying edits and \
+             computing quotas can take several minutes."
                 .to_owned(),
         ),
         None => (sentence, usual(&situation.ns.failovers)),
     };
-    let late =
-        step("If the failover takes longer than a minute, check again:", "zkfc-rs status", None);
+    let late = step(
+        "If the failover takes longer than a minute, check the status again:",
+        "zkfc-rs status",
+        None,
+    );
     Opinion {
         level: Some(Level::Warning),
         headline: "No NameNode is active yet.".to_owned(),
@@ -120,9 +131,13 @@ fn usual(failovers: &[Failover]) -> String {
     match (took.iter().min(), took.iter().max()) {
         (Some(least), Some(most)) if took.len() > 1 => {
             let (least, most) = (seconds(*least), seconds(*most));
-            format!("Wait. The last {} failovers took {least} to {most}.", took.len())
+            format!(
+                "Wait for the failover to complete. The last {} failovers took between {least} \
+                 and {most}.",
+                took.len()
+            )
         }
-        _ => "Wait. A failover usually takes a few seconds.".to_owned(),
+        _ => "Wait for the failover to complete, which usually takes a few seconds.".to_owned(),
     }
 }
 
@@ -135,18 +150,20 @@ fn seconds(ms: u64) -> String {
 fn outlook(situation: &Situation<'_>, holder: &str) -> String {
     let Some(holder) = situation.ns.namenode(holder) else { return String::new() };
     if holder.health == Ok(Health::Healthy) {
-        return " It still passes health checks, so no failover will happen.".to_owned();
+        return " The NameNode is still passing its health checks, so no failover will occur."
+            .to_owned();
     }
     let has_controller = holder.controller.listens.is_ok();
     let is_paused = situation.election().is_some_and(|election| election.paused.is_some());
     match situation.ns.health_timeout_ms.filter(|_| has_controller) {
         Some(_) if is_paused => {
-            " If it has failed, no standby will take over, because automatic failover is paused."
+            " If the NameNode has failed, no standby will take over, because automatic failover \
+             is paused."
                 .to_owned()
         }
         Some(limit_ms) => format!(
-            " If it stays unresponsive for {} s, its controller releases the lock and a standby \
-             takes over.",
+            " If the NameNode remains unresponsive for {} s, its controller will release the lock \
+             and a standby will take over.",
             limit_ms.div_ceil(1000)
         ),
         None => String::new(),
@@ -179,7 +196,7 @@ fn unknown(situation: &Situation<'_>, headline: &str, sentence: String) -> Opini
 }
 
 fn elsewhere(situation: &Situation<'_>) -> Step {
-    let text = format!("Check from a host other than {}:", brief(&situation.cluster.by));
+    let text = format!("Check the status from a host other than {}:", brief(&situation.cluster.by));
     step(text, "zkfc-rs status", None)
 }
 
@@ -191,7 +208,7 @@ fn down(
     let headline = match silent {
         [] => "No NameNode is active.",
         _ if run.is_some() => "No NameNode is active.",
-        _ if silent.len() == situation.ns.namenodes.len() => "No NameNode responds.",
+        _ if silent.len() == situation.ns.namenodes.len() => "No NameNode is responding.",
         _ => "No NameNode is known to be active.",
     };
     let old = situation.ns.to_be_fenced.as_deref().map(namenode);
@@ -219,7 +236,7 @@ fn down(
 fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String, Vec<Step>) {
     let (name, next) = (brief(old), namenode(&run.to));
     let sentence = format!(
-        "{} is waiting, because {name} may still be running and cannot be fenced.",
+        "{} is waiting to take over because {name} may still be running and cannot be fenced.",
         brief(next)
     );
     let target = situation.ns.namenode(old);
@@ -234,14 +251,16 @@ fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String
         if run.reason.as_deref().is_some_and(is_login_refused) {
             // The host refused the SSH login, so it must be up.
             if steps.is_empty() {
-                let text =
-                    format!("{host} refuses the SSH login from {}. Find the cause:", brief(next));
+                let text = format!(
+                    "The SSH login from {} to {host} failed. To find the cause, test fencing:",
+                    brief(next)
+                );
                 steps.push(step(text, "zkfc-rs check-fence", situation.host_of(next)));
             }
             let text = format!("Alternatively, make sure that {name} is not running:");
             steps.push(step(text, "hdfs --daemon stop namenode", situation.host_of(old)));
         } else {
-            let off = format!("To make sure that {host} is down, power it off.");
+            let off = format!("Power off {host} to make sure that it is down.");
             steps.push(Step { text: off.into(), ..Step::default() });
         }
         let nameservice = match situation.has_several_nameservices() {
@@ -249,7 +268,8 @@ fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String
             false => String::new(),
         };
         let command = format!("zkfc-rs confirm-fenced {nameservice}{}", argument(old, "NAMENODE"));
-        steps.push(step("Only when you are certain of that, confirm the fencing:", command, None));
+        let text = format!("Only after you have verified that {name} is down, mark it as fenced:");
+        steps.push(step(text, command, None));
     }
     (sentence, steps)
 }
@@ -284,21 +304,19 @@ fn cause(
     if let Some(run) = run {
         let next = brief(namenode(&run.to));
         return match &run.reason {
-            Some(reason) => {
-                format!("{next} cannot take over: {}.", reason.trim_end_matches('.'))
-            }
+            Some(reason) => format!("{next} cannot take over: {}.", reason.trim_end_matches('.')),
             None => format!("{next} has not finished taking over."),
         };
     }
     if election.is_none() && !situation.has_asked_zookeeper() {
-        return "The cause is unknown, because no controller reports the election state."
+        return "The cause is unknown because no controller is reporting the election state."
             .to_owned();
     }
     if is_restricted(&situation.ns.election) {
-        return "The cause is unknown, because this user may not read the election.".to_owned();
+        return "The cause is unknown because this user cannot read the election state.".to_owned();
     }
     if election.is_none() {
-        return "ZooKeeper does not respond, so no standby can take over.".to_owned();
+        return "ZooKeeper is not responding, so no standby can take over.".to_owned();
     }
     if election.is_some_and(|election| election.formatted == Some(false)) {
         return "ZooKeeper is not formatted for automatic failover.".to_owned();
@@ -306,15 +324,16 @@ fn cause(
     if let Some(old) = old {
         let old = brief(old);
         return format!(
-            "{old} was last active and must be fenced before another NameNode takes over."
+            "{old} was the last active NameNode and must be fenced before another can take over."
         );
     }
     if silent.len() == situation.ns.namenodes.len() {
-        return format!("They are down or unreachable from {}.", brief(&situation.cluster.by));
+        let by = brief(&situation.cluster.by);
+        return format!("All NameNodes are down or unreachable from {by}.");
     }
-    match situation.holder() {
-        Some(holder) => format!("{} holds the lock, but has not become active.", brief(holder)),
-        None => "The lock is free.".to_owned(),
+    match situation.holder().map(brief) {
+        Some(holder) => format!("{holder} holds the election lock but has not become active."),
+        None => "No NameNode holds the election lock.".to_owned(),
     }
 }
 

@@ -43,7 +43,7 @@ fn in_safe_mode(
     Opinion {
         level: Some(Level::Trouble),
         headline: format!("{} is active, but in safe mode.", brief(&active.id)),
-        sentence: format!("Writes fail. {}", safe_mode.explanation),
+        sentence: format!("Writes are being rejected. {}", safe_mode.explanation),
         since_ms: situation.ns.down_since_ms,
         steps,
         ..usual
@@ -60,28 +60,37 @@ fn stalled(
     let duration = span(Duration::from_millis(stall.duration_ms));
     let (sign, check) = match stall.sign {
         StallSign::NoReply => (
-            "A read of / gets no reply: the namespace lock is held, or all handlers are busy.",
+            "A request for the status of the root directory has received no reply. Either the \
+             namespace lock is being held or all RPC handlers are busy.",
             step(
                 format!(
-                    "A large delete or a GC pause ends by itself. {id} has stalled for {duration}. A \
-                     thread dump in its .out file shows what it is doing:"
+                    "{id} has been stalled for {duration}. A stall caused by a large delete or a \
+                     GC pause ends without intervention. To see what the NameNode is doing, write \
+                     a thread dump to its .out file:"
                 ),
                 "pkill -QUIT -f proc_namenode",
                 at,
             ),
         ),
         StallSign::UnsyncedEdits => (
-            "Its edits do not reach the JournalNodes, so its own disk may hang.",
-            step(format!("{id} has stalled for {duration}. Check for disk errors:"), "dmesg", at),
+            "The NameNode's edits are not reaching the JournalNodes, so its local disk may be \
+             hung.",
+            step(
+                format!("{id} has been stalled for {duration}. Check for disk errors:"),
+                "dmesg",
+                at,
+            ),
         ),
     };
-    let stop = format!("If {id} does not recover, stop it, so that a standby takes over:");
+    let stop = format!("If {id} does not recover, stop it so that a standby can take over:");
     let mut steps = vec![check, step(stop, "hdfs --daemon stop namenode", at)];
     steps.extend(usual.steps);
     Opinion {
         level: Some(Level::Trouble),
         headline: format!("{id} is active, but has stalled."),
-        sentence: format!("{sign} No failover follows while it passes its health checks."),
+        sentence: format!(
+            "{sign} No failover will occur as long as the NameNode passes its health checks."
+        ),
         since_ms: Some(situation.cluster.at_ms.saturating_sub(stall.duration_ms)),
         steps,
         ..usual
@@ -94,13 +103,16 @@ fn unfinished_restore(situation: &Situation<'_>, active: &NameNodeInfo, usual: O
     let restored_txid = active.known_progress().last_txid;
     let namenodes = situation.ns.namenodes.iter();
     let mut steps: Vec<_> = namenodes.filter_map(|node| join_step(node, restored_txid)).collect();
-    let finish = "Check your files, then let the DataNodes delete what the restore gives up:";
+    let finish = "Verify the restored files, then finish the restore, which allows the DataNodes \
+         to delete the blocks that the restore discarded:";
     steps.push(step(finish, "journalnode restore --finish", None));
     steps.extend(super::steps::servers(situation, Some(active)));
     Opinion {
         level: Some(Level::Trouble),
-        sentence: "A restore is not finished. Until it is, the NameNodes start in safe mode."
-            .into(),
+        sentence:
+            "A restore has not been finished. The NameNodes will start in safe mode until you \
+             finish it."
+                .into(),
         since_ms: situation.ns.down_since_ms,
         steps,
         ..usual
@@ -111,11 +123,15 @@ fn join_step(namenode: &NameNodeInfo, restored_txid: Option<u64>) -> Option<Step
     let id = brief(&namenode.id);
     let text = match namenode.known_progress().last_txid.zip(restored_txid) {
         Some((own, restored)) if own > restored => {
-            format!("{id} has the abandoned timeline. Stop it, run this, and start it:")
+            format!(
+                "{id} still has the namespace from before the restore. Stop {id}, run the \
+                 following command, and then start {id} again:"
+            )
         }
         _ if namenode.role.as_ref().is_err_and(|error| error.is_fault()) => format!(
-            "{id} does not respond. With a checkpoint of the abandoned timeline it cannot start. Unless \
-             it has joined and is loading, run this, and start it:"
+            "{id} is not responding. A NameNode cannot start from a checkpoint of the abandoned \
+             timeline. Unless {id} has already joined the restore and is still loading, run the \
+             following command and then start {id}:"
         ),
         _ => return None,
     };
@@ -132,12 +148,12 @@ pub(super) fn why_none_is_healthy(situation: &Situation<'_>) -> String {
     let in_safe_mode: Vec<_> =
         candidates(situation).filter_map(|node| Some((node, node.known_safe_mode()?))).collect();
     let Some((_, safe_mode)) = in_safe_mode.first() else {
-        return "No NameNode passes its health check.".to_owned();
+        return "No NameNode is passing its health check.".to_owned();
     };
     let names: Vec<_> = in_safe_mode.iter().map(|(node, _)| brief(&node.id)).collect();
     let are = if names.len() == 1 { "is" } else { "are" };
     format!(
-        "No NameNode passes its health check, and {} {are} in safe mode. {}",
+        "No NameNode is passing its health check, and {} {are} in safe mode. {}",
         list(&names, "and"),
         safe_mode.explanation
     )

@@ -77,7 +77,7 @@ fn backup(situation: &Situation<'_>) -> Option<Step> {
         // A snapshot error is the only error that does not stop the archiving of edits.
         let why = archive.error.as_deref()?.strip_prefix("cannot keep snapshots")?;
         let text = format!(
-            "The archiver cannot keep snapshots{}. List the snapshottable directories:",
+            "The archiver cannot maintain snapshots{}. List the snapshottable directories:",
             why.trim_end_matches('.')
         );
         return Some(step(text, "hdfs lsSnapshottableDir", None));
@@ -85,7 +85,7 @@ fn backup(situation: &Situation<'_>) -> Option<Step> {
     let old = span(Duration::from_millis(old_ms));
     let why = archive.error.as_deref().unwrap_or("the archiver is not running");
     let text = format!(
-        "The backup is {old} old: {}. Run the archiver once to test it:",
+        "The backup was last up to date {old} ago: {}. To test the archiver, run it once:",
         why.trim_end_matches('.')
     );
     Some(step(text, format!("journalnode archive --to {} --once", archive.place), None))
@@ -114,16 +114,16 @@ fn excluded(situation: &Situation<'_>, names: &[String]) -> Vec<Step> {
         });
     let logs = self_healing.into_iter().map(|(node, name)| {
         let text = format!(
-            "The writer has excluded {name}, which normally rejoins within seconds. If it does \
-             not, its log gives the reason:"
+            "The active NameNode has stopped writing to {name}. An excluded JournalNode normally \
+             rejoins within seconds. If {name} does not, check its log for the reason:"
         );
         step(text, "journalctl -u journalnode", Some(host(&node.address)))
     });
     let others: Vec<_> = others.into_iter().map(|(_, name)| name.clone()).collect();
     let roll = (!others.is_empty()).then(|| {
         let text = format!(
-            "The writer has excluded {} until the next segment. Roll the edit log now, as the \
-             HDFS superuser:",
+            "The active NameNode has excluded {} from writes until the next segment. To start a \
+             new segment now, roll the edit log as the HDFS superuser:",
             list(&others, "and")
         );
         step(text, situation.dfsadmin("-rollEdits"), None)
@@ -134,7 +134,8 @@ fn excluded(situation: &Situation<'_>, names: &[String]) -> Vec<Step> {
 /// Returns the step for a lagging JournalNode, unless [`disk`] already reports a slow disk.
 fn lagging(node: &JournalNodeInfo, name: &str) -> Option<Step> {
     (node.is(SyncState::Lagging) && node.sync_p99_micros < Some(SLOW_MICROS)).then(|| {
-        let text = format!("{name} lags behind the writer. Check its network and its disk:");
+        let text =
+            format!("{name} is lagging behind the active NameNode. Check its network and disk:");
         step(text, "iostat -x 1", Some(host(&node.address)))
     })
 }
@@ -149,23 +150,21 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
                 false => "systemctl status journalnode",
             };
             Some(step(
-                format!("{name} does not respond. Check whether the JournalNode is running:"),
+                format!("{name} is not responding. Check whether the JournalNode is running:"),
                 command,
                 at,
             ))
         }
         Ok(SyncState::OutOfService) if node.full_disk().is_some() => {
-            let why = node.full_disk().unwrap_or_default();
-            let why = why.trim_start_matches("its disk is ");
-            Some(step(format!("The disk of {name} is {why}. Free some disk space:"), "df -h", at))
+            Some(free_up_space(node, name))
         }
         Ok(SyncState::OutOfService) => {
-            Some(step(format!("The disk of {name} has failed. Check the kernel log:"), "dmesg", at))
+            Some(step(format!("The disk on {name} has failed. Check the kernel log:"), "dmesg", at))
         }
         Ok(SyncState::NotFormatted) if is_java => Some(step(
             format!(
-                "{name} has no journal. If its disk is mounted, copy the directory of another \
-                 JournalNode. Check the mounts first:"
+                "The journal is missing on {name}. If the disk is mounted, copy the journal \
+                 directory from another JournalNode. First, check that the disk is mounted:"
             ),
             "df -h",
             at,
@@ -173,8 +172,8 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
         Ok(SyncState::NotFormatted) => {
             let how = node.reason.as_deref().map(|how| format!(" ({how})")).unwrap_or_default();
             let text = format!(
-                "{name} has no journal{how}. It recovers automatically if its disk is mounted. \
-                 Check the mounts:"
+                "The journal is missing on {name}{how}. The JournalNode recovers automatically as \
+                 long as its disk is mounted. Check that the disk is mounted:"
             );
             Some(step(text, "df -h", at))
         }
@@ -182,19 +181,29 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
     }
 }
 
+/// Returns the step for a JournalNode whose disk has no room for another segment.
+fn free_up_space(node: &JournalNodeInfo, name: &str) -> Step {
+    let free = node.free_bytes.unwrap_or(0) >> 20;
+    let required = node.reserve_bytes.unwrap_or(0) >> 20;
+    let text = format!(
+        "The disk on {name} is full ({free} MiB free, {required} MiB required). Free up disk space:"
+    );
+    step(text, "df -h", Some(host(&node.address)))
+}
+
 fn disk(node: &JournalNodeInfo, name: &str) -> Vec<Step> {
     let at = Some(host(&node.address));
     let is_low = |bytes: &u64| *bytes < LOW_BYTES && node.full_disk().is_none();
     let low = node.free_bytes.filter(is_low).map(|bytes| {
         let text = format!(
-            "The disk of {name} is almost full: {} MiB are free. Free some disk space:",
+            "The disk on {name} is almost full ({} MiB free). Free up disk space:",
             bytes >> 20
         );
         step(text, "df -h", at)
     });
     let slow = node.sync_p99_micros.filter(|micros| *micros >= SLOW_MICROS).map(|micros| {
         let text = format!(
-            "The disk of {name} is slow: a sync takes {} ms. Check the load on the disk:",
+            "The disk on {name} is slow (p99 sync latency: {} ms). Check the load on the disk:",
             micros / 1000
         );
         step(text, "iostat -x 1", at)
@@ -205,12 +214,14 @@ fn disk(node: &JournalNodeInfo, name: &str) -> Vec<Step> {
 fn election(situation: &Situation<'_>) -> Vec<Step> {
     let Some(election) = situation.election() else { return Vec::new() };
     let format = (election.formatted == Some(false)).then(|| {
-        let foreign = match situation.has_several_nameservices()
-            && !situation.ns.is_declared_internal
-        {
-            true => " If it belongs to another cluster, leave it out of dfs.internal.nameservices.",
-            false => "",
-        };
+        let foreign =
+            match situation.has_several_nameservices() && !situation.ns.is_declared_internal {
+                true => {
+                    " If the nameservice belongs to another cluster, omit it from \
+                     dfs.internal.nameservices."
+                }
+                false => "",
+            };
         let text = format!(
             "ZooKeeper has no znode for this nameservice.{foreign} If you are certain that every \
              unresponsive NameNode is down, format ZooKeeper:"
@@ -236,8 +247,10 @@ fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
     let names = distinct(servers.iter().map(|server| &server.address));
     let broken = servers.iter().zip(&names).filter_map(|(server, name)| {
         let error = server.error.as_ref().filter(|_| server.role != ZooKeeperRole::Restricted)?;
-        let text =
-            format!("ZooKeeper on {name}: {}. Check the server:", error.trim_end_matches('.'));
+        let text = format!(
+            "ZooKeeper server {name} has a problem: {}. Check its status:",
+            error.trim_end_matches('.')
+        );
         Some(step(text, "zkServer.sh status", Some(host(&server.address))))
     });
     broken.collect()
@@ -249,7 +262,7 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     if node.role.as_ref().is_err_and(|error| error.is_fault()) {
         let text = match node.is_stopped() {
             true => format!("{id} is not running. Start it:"),
-            false => format!("{id} does not respond. If it is not running, start it:"),
+            false => format!("{id} is not responding. If it is not running, start it:"),
         };
         return Some(step(text, "hdfs --daemon start namenode", at));
     }
@@ -257,7 +270,7 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
         if let Some(safe_mode) = node.known_safe_mode() {
             return Some(leave_safe_mode(situation, node, safe_mode));
         }
-        let text = format!("{id} is not healthy: {}. Check its disks:", stated_reason(why));
+        let text = format!("{id} is unhealthy: {}. Check its disks:", stated_reason(why));
         return Some(step(text, "df -h", at));
     }
     if node.controller.is_down() {
@@ -270,7 +283,8 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
             true => "hdfs --daemon start zkfc",
             false => "systemctl start zkfc-rs",
         };
-        let text = format!("The controller of {id} does not respond. Start it:");
+        let text =
+            format!("The failover controller for {id} is not responding. Start the controller:");
         return Some(step(text, command, at));
     }
     match &node.readiness {
@@ -278,7 +292,10 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
             Some(match node.known_safe_mode() {
                 Some(safe_mode) => leave_safe_mode(situation, node, safe_mode),
                 None => {
-                    let text = format!("{id} is not ready: {}. Check again:", stated_reason(why));
+                    let text = format!(
+                        "{id} is not ready to become active: {}. Check the status again:",
+                        stated_reason(why)
+                    );
                     step(text, "zkfc-rs status", None)
                 }
             })
@@ -298,28 +315,31 @@ pub(super) fn leave_safe_mode(
     match safe_mode.cause {
         SafeModeCause::Manual => {
             let text = format!(
-                "An operator has put {id} into safe mode. When the maintenance is over, run as the HDFS \
-                 superuser:"
+                "An operator has put {id} into safe mode. When the maintenance is complete, run \
+                 the following command as the HDFS superuser:"
             );
             step(text, situation.dfsadmin("-safemode leave"), None)
         }
         SafeModeCause::LowDiskSpace => {
             let text = format!(
-                "{id} is in safe mode because a disk is nearly full. Free some space, then leave safe \
-                 mode with `{}`:",
+                "{id} is in safe mode because a disk is nearly full. Free up disk space, then \
+                 leave safe mode with `{}`:",
                 situation.dfsadmin("-safemode leave")
             );
             step(text, "df -h", at)
         }
         SafeModeCause::MissingBlocks => {
             let text = format!(
-                "{id} leaves safe mode when the DataNodes have reported its blocks. If that takes \
-                 too long, check that they are running:"
+                "{id} will leave safe mode once the DataNodes have reported their blocks. If this \
+                 takes too long, check that the DataNodes are running:"
             );
             step(text, "hdfs --daemon status datanode", Some("each DataNode host"))
         }
         SafeModeCause::Unknown => {
-            let text = format!("{id} is in safe mode. Its web page and its log give the reason:");
+            let text = format!(
+                "{id} is in safe mode. Check its web UI or its log for the reason. To confirm the \
+                 safe mode status, run:"
+            );
             step(text, situation.dfsadmin("-safemode get"), None)
         }
     }
@@ -340,8 +360,8 @@ pub(super) fn fencing_tests(situation: &Situation<'_>, active: &NameNodeInfo) ->
         tests.find_map(|test| remedy(situation, test)).or_else(|| {
             let (id, active_id) = (brief(&standby.id), brief(&active.id));
             let text = match obstacle.is_known {
-                true => format!("{}. Find the cause:", obstacle.why),
-                false => format!("Test that {id} can fence {active_id}:"),
+                true => format!("{}. To find the cause, test fencing:", obstacle.why),
+                false => format!("Test whether {id} can fence {active_id}:"),
             };
             Some(step(text, "zkfc-rs check-fence", Some(host(&standby.address))))
         })

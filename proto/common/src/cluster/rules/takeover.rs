@@ -49,9 +49,9 @@ pub(super) fn of_namenodes(
     let missing = margins::count(missing);
     let spare = (missing == 0 || !ready.is_empty()).then_some(ready.len() as i64);
     let about = match ready.as_slice() {
-        [] if missing > 0 => "; it is unknown whether a standby could take over".to_owned(),
-        [] => ", no standby could take over".to_owned(),
-        ready => format!(", {} could take over", list(ready, "and")),
+        [] if missing > 0 => "; it is unknown whether a standby can take over".to_owned(),
+        [] => ", but no standby can take over".to_owned(),
+        ready => format!(", and {} can take over", list(ready, "and")),
     };
     let margin = Margin {
         spare,
@@ -72,11 +72,12 @@ fn may_stand_by(other: &NameNodeInfo, active: &NameNodeInfo) -> bool {
 /// Returns an obstacle that prevents all NameNodes from taking over.
 fn nameservice_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
     if situation.zookeeper.spare.is_some_and(|spare| spare < 0) {
-        return Some(Obstacle::known("too few ZooKeeper servers respond"));
+        return Some(Obstacle::known("too few ZooKeeper servers are responding"));
     }
     let Some(election) = situation.election() else {
         let is_fault = !is_restricted(&situation.ns.election);
-        return is_fault.then(|| Obstacle::missing("the election in ZooKeeper could not be read"));
+        return is_fault
+            .then(|| Obstacle::missing("the election state could not be read from ZooKeeper"));
     };
     if election.formatted == Some(false) {
         return Some(Obstacle::known("ZooKeeper is not formatted for automatic failover"));
@@ -105,10 +106,10 @@ pub(super) fn readiness(node: &NameNodeInfo) -> Option<Obstacle> {
     let id = brief(&node.id);
     match &node.role {
         Err(error) if error.is_fault() => {
-            return Some(Obstacle::known(format!("{id} does not respond")));
+            return Some(Obstacle::known(format!("{id} is not responding")));
         }
         Err(error) if !error.is_restriction() => {
-            return Some(Obstacle::missing(format!("{id} was not polled")));
+            return Some(Obstacle::missing(format!("{id} has not been polled")));
         }
         Ok(NameNodeState::Initializing) => {
             return Some(Obstacle::known(format!("{id} is starting")));
@@ -118,19 +119,19 @@ pub(super) fn readiness(node: &NameNodeInfo) -> Option<Obstacle> {
     let health = check(
         &node.health,
         &Health::Healthy,
-        [format!("{id} is not healthy"), format!("{id} does not report its health")],
+        [format!("{id} is unhealthy"), format!("{id} has not reported its health")],
     );
     let readiness = check(
         &node.readiness,
         &Readiness::Ready,
-        [format!("{id} is not ready"), format!("{id} does not report whether it is ready")],
+        [format!("{id} is not ready"), format!("{id} has not reported whether it is ready")],
     );
     let controller = check(
         &node.controller.listens,
         &(),
         [
-            format!("the controller of {id} does not respond"),
-            format!("the controller of {id} was not polled"),
+            format!("the controller for {id} is not responding"),
+            format!("the controller for {id} has not been polled"),
         ],
     );
     health.or(readiness).or(controller)
@@ -167,7 +168,7 @@ pub(super) fn fencing(
     let tests = active.fencing.iter().filter(|test| test.by == other.id);
     let Some(test) = tests.max_by_key(|test| test.tested_ms) else {
         let untested =
-            Obstacle::missing(format!("{id} has not tested that it can fence {active_id}"));
+            Obstacle::missing(format!("{id} has not tested whether it can fence {active_id}"));
         return (!is_fencing_unchecked(other)).then_some(untested);
     };
     let limit_ms = situation.cluster.at_ms.saturating_sub(FENCING_TEST_TTL_MS);
@@ -176,10 +177,10 @@ pub(super) fn fencing(
         Some(false) => Some(Obstacle::known(format!("{id} cannot fence {active_id}"))),
         Some(true) if is_recent => None,
         Some(true) => Some(Obstacle::missing(format!(
-            "{id} has not recently tested that it can fence {active_id}"
+            "{id} has not recently tested whether it can fence {active_id}"
         ))),
         None => {
-            Some(Obstacle::missing(format!("{id} could not test that it can fence {active_id}")))
+            Some(Obstacle::missing(format!("{id} could not test whether it can fence {active_id}")))
         }
     }
 }

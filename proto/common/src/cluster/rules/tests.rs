@@ -49,7 +49,10 @@ fn an_active_namenode_in_safe_mode_is_trouble_with_hadoops_reason() {
         });
         assert_eq!((verdict.level, verdict.since_ms), (Some(Level::Trouble), Some(7)));
         assert_eq!(&*verdict.headline, "nn1 is active, but in safe mode.");
-        assert_eq!(*verdict.sentence, explanation.replace("Safe mode is ON.", "Writes fail."));
+        assert_eq!(
+            *verdict.sentence,
+            explanation.replace("Safe mode is ON.", "Writes are being rejected.")
+        );
         assert_eq!(commands(&verdict), [command]);
     }
 }
@@ -88,7 +91,7 @@ fn a_stall_is_trouble_once_it_is_confirmed() {
             (verdict.level, &*verdict.headline),
             (Some(Level::Trouble), "nn1 is active, but has stalled.")
         );
-        assert!(verdict.sentence.contains("No failover follows"), "{verdict}");
+        assert!(verdict.sentence.contains("No failover will occur"), "{verdict}");
     }
 }
 
@@ -110,14 +113,14 @@ fn each_kind_of_denial_is_listed_once_and_raises_no_alarm() {
     let NameserviceInfo { verdict, unchecked, .. } = cluster.judge().nameservices.swap_remove(0);
     assert_eq!((verdict.level, verdict.steps.len()), (Some(Level::Ok), 0), "{verdict}");
     let survives =
-        "As far as could be checked, the service survives the loss of one more NameNode.";
+        "Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode.";
     assert_eq!(&*verdict.sentence, survives);
     let subjects: Vec<_> = unchecked.iter().filter_map(|item| item.split(". ").next()).collect();
     let expected = [
         "The health of nn1 and nn2",
-        "The fencing tests and self-fencing of nn1 and nn2",
+        "The fencing test results and self-fencing status of nn1 and nn2",
         "The state of jn1, jn2 and jn3",
-        "The election in ZooKeeper",
+        "The election state in ZooKeeper",
         "The roles of the ZooKeeper servers",
     ];
     assert_eq!(subjects, expected);
@@ -199,7 +202,7 @@ fn namenodes_that_are_not_started_are_not_blamed_on_the_journalnodes() {
 fn no_takeover_is_promised_while_health_checks_pass() {
     let ns =
         judged(|ns| (ns.namenodes[0].role, ns.health_timeout_ms) = (failed(Silent), Some(45_000)));
-    assert!(ns.verdict.sentence.ends_with("so no failover will happen."), "{}", ns.verdict);
+    assert!(ns.verdict.sentence.ends_with("so no failover will occur."), "{}", ns.verdict);
 }
 
 #[test]

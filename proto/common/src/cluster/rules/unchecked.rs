@@ -17,32 +17,34 @@ struct NameNodeFact {
 const NAMENODE_FACTS: [NameNodeFact; 5] = [
     NameNodeFact {
         what: "The HA state",
-        who_may: "The HDFS superuser may read it.",
+        who_may: "The HDFS superuser can read the HA state.",
         error: |node| restriction(&node.role),
     },
     NameNodeFact {
         what: "The health",
-        who_may: "Only the HDFS superuser may check it.",
+        who_may: "Only the HDFS superuser can run health checks.",
         error: |node| restriction(&node.health).filter(|_| node.role.is_ok()),
     },
     NameNodeFact {
-        what: "The client service",
-        who_may: "The users in security.client.protocol.acl may check it.",
+        what: "The client RPC service",
+        who_may: "The users listed in security.client.protocol.acl can run this check.",
         error: |node| restriction(&node.service_check).or(restriction(&node.safe_mode)),
     },
     NameNodeFact {
         what: "The transaction IDs and checkpoints",
-        who_may: "They are on the NameNode's web server, which denies access to this user.",
+        who_may: "These values come from the NameNode's web server, which denies access to the \
+                  current user.",
         error: |node| restriction(&node.progress),
     },
     NameNodeFact {
-        what: "The fencing tests and self-fencing",
-        who_may: "The users in security.zkfc.protocol.acl may read the controllers' reports.",
+        what: "The fencing test results and self-fencing status",
+        who_may: "The users listed in security.zkfc.protocol.acl can read the controllers' \
+                  reports.",
         error: |node| restriction(&node.controller.implementation),
     },
 ];
 
-const LOG_IN: &str = "This needs a Kerberos ticket; run kinit.";
+const LOG_IN: &str = "This check requires a Kerberos ticket. Run kinit to obtain one.";
 
 pub(super) fn list_all(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Vec<Text> {
     let namenodes = NAMENODE_FACTS.iter().filter_map(|fact| of_namenodes(ns, fact));
@@ -81,8 +83,9 @@ fn fencing(ns: &NameserviceInfo) -> Option<String> {
         .unzip();
     (!names.is_empty()).then(|| {
         format!(
-            "Whether {} can fence {}. Hadoop's ZKFC never tests that. `zkfc-rs check-fence` on {}, run as \
-             the ZKFC's user, prints the result of a test but does not record it.",
+            "Whether {} can fence {}. Hadoop's ZKFC does not test fencing. To test it manually, \
+             run `zkfc-rs check-fence` on {} as the ZKFC's user. The result is printed but not \
+             recorded.",
             list(&names, "and"),
             brief(&active.id),
             list(&hosts, "and")
@@ -92,23 +95,23 @@ fn fencing(ns: &NameserviceInfo) -> Option<String> {
 
 fn journalnodes(ns: &NameserviceInfo) -> Option<String> {
     if let Some(why) = &ns.journal.configuration_error {
-        return Some(format!("The JournalNodes: {why}."));
+        return Some(format!("The JournalNodes cannot be checked: {why}."));
     }
     let nodes = &ns.journal.nodes;
     let error = nodes.iter().find_map(|node| restriction(&node.state))?;
     let names = distinct(nodes.iter().map(|node| &node.address)).into_iter().zip(nodes);
     let denying = names.filter(|(_, node)| restriction(&node.state).is_some());
     let names: Vec<_> = denying.map(|(name, _)| name).collect();
-    let who_may =
-        "The NameNodes' user and others in security.qjournal.service.protocol.acl may read it.";
+    let who_may = "The NameNode user and the other users listed in \
+         security.qjournal.service.protocol.acl can read the state of a JournalNode.";
     Some(format!("The state of {}. {}", list(&names, "and"), advice(error, who_may)))
 }
 
 fn election(ns: &NameserviceInfo) -> Option<String> {
-    let who_may =
-        "The controllers' user may read it, as may any other that ha.zookeeper.acl admits.";
+    let who_may = "The controller's user and any other user allowed by ha.zookeeper.acl can read \
+         the election state.";
     let error = restriction(&ns.election)?;
-    Some(format!("The election in ZooKeeper. {}", advice(error, who_may)))
+    Some(format!("The election state in ZooKeeper. {}", advice(error, who_may)))
 }
 
 fn ensemble(cluster: &ClusterInfo) -> Option<String> {

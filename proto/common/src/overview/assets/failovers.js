@@ -43,6 +43,6 @@ function ended(failover, scale) {
 function failovers(ns) {
   const latest = ns.failovers.slice(0, 6);
   const scale = Math.max(1000, ...latest.map(total));
-  return section('Failovers', latest.length ? 'with the time during which no NameNode was active' : 'none recorded', 'wide',
+  return section('Failovers', latest.length ? 'each bar shows how long no NameNode was active' : 'none recorded', 'wide',
     h('ol', { class: 'failovers' }, latest.map((failover) => ended(failover, scale))));
 }

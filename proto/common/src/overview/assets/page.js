@@ -28,14 +28,14 @@ function choose(nameservices) {
 const elsewhere = { text: 'Open this page on another host, or run:', command: 'zkfc-rs status', host: null };
 
 const NO_NAMESERVICE = {
-  look: 'unknown', headline: 'No nameservice is checked.', sentence: 'The configuration lists only Routers or remote clusters.', steps: [],
+  look: 'unknown', headline: 'There are no nameservices to check.', sentence: 'The configuration lists only Routers or remote clusters.', steps: [],
 };
 
 // `since_ms` is the earliest time at which the outage is known to have existed, so the duration is a lower bound.
 function outage(ns, duration) {
-  if (duration < 1000) return 'This outage was detected just now.';
+  if (duration < 1000) return 'This outage has just been detected.';
   const servesReads = ns.namenodes.some((node) => node.state === 'active' && node.safe_mode && !known(node.stalled_ms));
-  return [servesReads ? 'HDFS has not accepted writes for ' : 'HDFS has been down for ', bold(`${atLeast(duration)}.`)];
+  return [servesReads ? 'HDFS has been rejecting writes for ' : 'HDFS has been down for ', bold(`${atLeast(duration)}.`)];
 }
 
 function currentVerdict(data, ns) {
@@ -76,7 +76,7 @@ function draw() {
   const { data } = state;
   if (!data) {
     if (!state.error) return;
-    const nothing = { look: 'unknown', headline: 'Nothing is known yet.', sentence: `This page cannot load its data: ${state.error}.`, steps: [elsewhere] };
+    const nothing = { look: 'unknown', headline: 'No status is available yet.', sentence: `This page cannot load its data: ${state.error}.`, steps: [elsewhere] };
     announce(nothing, 'HDFS');
     morph(byId('main'), h('main', { id: 'main' }, verdict(nothing)));
     return;
@@ -111,13 +111,13 @@ function render() {
 async function load() {
   try {
     const response = await fetch('overview.json', { cache: 'no-store', signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
-    if (!response.ok) throw new Error(`the server responds with HTTP status ${response.status}`);
+    if (!response.ok) throw new Error(`the server responded with HTTP status ${response.status}`);
     const data = await response.json();
-    if (!data.nameservices.length && !data.notes?.length) throw new Error('the server knows no nameservice');
+    if (!data.nameservices.length && !data.notes?.length) throw new Error('the server reported no nameservices');
     if (data.at_ms === state.data?.at_ms) throw new Error("the timestamp of the server's data has stopped advancing");
     Object.assign(state, { data, got: performance.now(), error: null });
   } catch (error) {
-    state.error = { TimeoutError: 'the server did not respond within 5 s', TypeError: 'the server does not respond' }[error.name] ?? error.message;
+    state.error = { TimeoutError: 'the server did not respond within 5 s', TypeError: 'the server is not responding' }[error.name] ?? error.message;
   }
 }
 

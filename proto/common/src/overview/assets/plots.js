@@ -65,7 +65,7 @@ function plot(title, time, lines, show, { least, scale }) {
       s('svg', { 'aria-hidden': 'true' }, ticks.map((tick) => s('text', { x: 44, y: y(tick) + 4, 'text-anchor': 'end' }, show(tick)))),
       s('svg', {
         class: 'data', viewBox: `${left} 0 ${width} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img',
-        'aria-label': `${title} from ${time.name(0)} to ${time.name(last)}: at most ${show(highest)}`,
+        'aria-label': `${title} from ${time.name(0)} to ${time.name(last)}: maximum ${show(highest)}`,
       },
         ticks.map((tick) => s('path', { class: 'rule', d: `M${left} ${y(tick)}h${width}` })),
         lines.length === 1 && s('path', { class: 'fill', d: area(lines[0].values, y) }),
@@ -106,7 +106,7 @@ function plots(ns) {
   const nodes = named(hours.nodes);
   const lines = (key) => nodes.map((node) => ({ name: node.name, values: node[key] }));
   const slider = count > 1 && h('label', { class: 'time' }, time.isPast ? `Values at ${time.name(at)}` : 'Latest values', h('input', {
-    type: 'range', id: 'time', min: 0, max: count - 1, value: at, 'aria-label': 'Time of the values', 'aria-valuetext': time.name(at),
+    type: 'range', id: 'time', min: 0, max: count - 1, value: at, 'aria-label': 'Time of the displayed values', 'aria-valuetext': time.name(at),
     'data-from': hours.from_ms, 'data-step': hours.step_ms,
   }));
   const period = count > 1 ? `last ${span((count - 1) * hours.step_ms).replace(/ 0 (s|min)$/, '')}` : 'one sample so far';

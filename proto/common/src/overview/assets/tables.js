@@ -10,7 +10,7 @@ function command(step) {
 function verdict({ look, headline, sentence, outage, note, steps }, isAllClear = false) {
   const advice = steps.length > 0
     ? [h('h2', null, 'What to do'), h('ol', null, steps.map((step) => h('li', null, withCommands(step.text), step.command && command(step))))]
-    : isAllClear && h('h2', null, 'Nothing to do');
+    : isAllClear && h('h2', null, 'No action needed');
   return h('section', { class: `verdict is-${look}${advice ? '' : ' no-steps'}`, 'aria-label': 'Verdict' }, mark(look),
     h('div', null, h('h1', null, hidden(`${MARKS[look].word}: `), headline), outage && h('p', { class: 'outage' }, outage),
       h('p', { class: 'sentence' }, sentence), note && h('p', { class: 'note' }, note)),
@@ -68,11 +68,11 @@ function fencingTest(test, tester, now) {
   const by = brief(test.by);
   const tested = known(test.tested_ms) && `tested ${ago(now - test.tested_ms)}`;
   const result = (answer, ...details) => h('div', null, answer, small(details.filter(Boolean).join('; ')));
-  if (test.ok === false) return result(trouble(`no, not by ${by}`), test.found, tested);
+  if (test.ok === false) return result(trouble(`no, ${by} cannot fence it`), test.found, tested);
   // An older server keeps reporting the last successful test of a controller that is down.
   const isTesterDown = tester?.controller_listens === false;
   if (test.ok && !isTesterDown) return result(`yes, by ${by}`, test.method, tested);
-  const reason = (!test.ok && test.found) || (isTesterDown && `the controller of ${by} does not respond`);
+  const reason = (!test.ok && test.found) || (isTesterDown && `the controller for ${by} is not responding`);
   return result(trouble(`not confirmed by ${by}`, 'unknown'), reason, tested && `last ${tested}`);
 }
 
@@ -93,7 +93,7 @@ function namenodes(data, ns) {
     if (node.is_stopped) return [trouble('not running', 'warning'), small(node.state_error)];
     if (!known(node.state)) return node.state_error || node.access_denied ? unanswered(node, node.state_error) : trouble('unknown', 'unknown');
     return [h('span', { class: `role ${node.state}` }, node.state), known(node.since_ms) && small(`for ${span(data.at_ms - node.since_ms)}`),
-      known(node.lag_txns) && small(`${short(node.lag_txns)} transactions behind`)];
+      known(node.lag_txns) && small(`${short(node.lag_txns)} transaction${node.lag_txns === 1 ? '' : 's'} behind`)];
   };
   const health = (node) => {
     const isActive = node.state === 'active';
@@ -101,7 +101,7 @@ function namenodes(data, ns) {
     // A NameNode passes its health check while it is stalled or in safe mode, so "healthy" would mislead.
     const faults = [
       known(node.stalled_ms) && fault('stalled', 'trouble', `for ${atLeast(node.stalled_ms)}`),
-      node.safe_mode && (isActive ? fault('in safe mode', 'trouble', 'writes fail') : fault('in safe mode', 'warning')),
+      node.safe_mode && (isActive ? fault('in safe mode', 'trouble', 'writes are rejected') : fault('in safe mode', 'warning')),
       known(node.state) && node.healthy === false && fault('unhealthy', 'warning', node.health_error),
       known(node.state) && node.healthy && node.ready === false && fault('not ready', 'warning', node.not_ready_reason),
     ].filter(Boolean);
@@ -117,7 +117,7 @@ function namenodes(data, ns) {
     if (!ns.election) return orDash(null);
     return lock?.namenode?.split('/').pop() === node.id ? [bold('yes'), small(`for ${span(data.at_ms - lock.written_ms)}`)] : 'no';
   };
-  const heads = [['NameNode'], ['Role'], ['Health'], ['Holds the lock'], ['Controller'], ['Could be fenced now', 'wide']];
+  const heads = [['NameNode'], ['Role'], ['Health'], ['Holds the lock'], ['Controller'], ['Can be fenced', 'wide']];
   return section('NameNodes', null, 'cards', table('NameNodes', heads, ns.namenodes.map((node) => ({
     cells: [[bold(brief(node.id)), small(brief(node.address))], role(node), health(node), holds(node), controller(node), fencing(node, ns, data.at_ms)],
   }))));
@@ -125,7 +125,7 @@ function namenodes(data, ns) {
 
 // The title and the default explanation of each state in which a JournalNode is not in sync.
 const JOURNALNODE_FAULTS = {
-  behind: ['lagging', 'lacks committed transactions'],
+  behind: ['lagging', 'missing committed transactions'],
   'out-of-step': ['excluded', 'the writer skips this node until the next segment'],
   'out-of-service': ['out of service', 'the disk has failed or is full'],
   'not-formatted': ['not formatted', 'the journal does not exist on this node'],
@@ -140,7 +140,7 @@ function journalnodes(data, ns) {
     const current = syncState(node);
     if (!known(current)) return orDash(null);
     if (current === 'unreachable') return unanswered(node, node.reason);
-    if (current === 'ok') return ['in sync', node.java ? small('judged by its last transaction') : node.standing === 'idle' && small('no writer')];
+    if (current === 'ok') return ['in sync', node.java ? small('based on its last transaction ID') : node.standing === 'idle' && small('no writer')];
     const [title, explanation] = JOURNALNODE_FAULTS[current] ?? [current];
     return [trouble(title, 'warning'), small(node.reason ?? explanation)];
   };

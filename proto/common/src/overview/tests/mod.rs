@@ -38,18 +38,18 @@ macro_rules! states {
 
 states! {
     all_well "all-well.json" "\
-nsd1907: nn1 is active. The service survives the loss of one more NameNode, JournalNode or ZooKeeper server.
+nsd1907: nn1 is active. HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server.
 "
     a_silent_holder_of_the_lock_may_be_active "active-unknown.json" "\
-nsd1907: WARNING: nn1 may be active. It holds the lock, but does not respond to nn02.
-  1. Check from a host other than nn02:
+nsd1907: WARNING: nn1 may be active. This NameNode holds the election lock but is not responding to nn02.
+  1. Check the status from a host other than nn02:
      on any host:  zkfc-rs status
 "
     a_failover_in_progress_advises_waiting "failover-in-progress.json" "\
 nsd1907: WARNING: No NameNode is active yet. nn2 is taking over from nn1.
   since 2026-11-25 03:14:05Z
-  1. Wait. The last 4 failovers took 0.8 s to 7.1 s.
-  2. If the failover takes longer than a minute, check again:
+  1. Wait for the failover to complete. The last 4 failovers took between 0.8 s and 7.1 s.
+  2. If the failover takes longer than a minute, check the status again:
      on any host:  zkfc-rs status
 "
     a_standby_that_cannot_fence_is_no_margin "fencing-would-fail.json" "\
@@ -58,18 +58,18 @@ nsd1907: WARNING: nn1 is active. If the active NameNode fails, no standby will t
      on nn02:  zkfc-rs check-fence
 "
     a_journalnode_that_was_left_out_comes_back_with_a_roll "journalnode-left-out.json" "\
-nsd1907: WARNING: nn1 is active. The loss of one more JournalNode stops the service.
-  1. The writer has excluded jn3 until the next segment. Roll the edit log now, as the HDFS superuser:
+nsd1907: WARNING: nn1 is active. Losing one more JournalNode would make HDFS unavailable.
+  1. The active NameNode has excluded jn3 from writes until the next segment. To start a new segment now, roll the edit log as the HDFS superuser:
      on any host:  hdfs dfsadmin -rollEdits
 "
     hadoops_daemons_get_a_verdict_on_what_can_be_checked "mixed-with-java.json" "\
-nsd1907: nn1 is active. As far as could be checked, the service survives the loss of one more NameNode, JournalNode or ZooKeeper server.
+nsd1907: nn1 is active. Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server.
 "
     an_old_active_that_cannot_be_fenced_needs_a_person "no-active.json" "\
-nsd1907: TROUBLE: No NameNode is active. nn2 is waiting, because nn1 may still be running and cannot be fenced.
+nsd1907: TROUBLE: No NameNode is active. nn2 is waiting to take over because nn1 may still be running and cannot be fenced.
   since 2026-11-25 03:09:49Z
-  1. To make sure that nn01 is down, power it off.
-  2. Only when you are certain of that, confirm the fencing:
+  1. Power off nn01 to make sure that it is down.
+  2. Only after you have verified that nn1 is down, mark it as fenced:
      on any host:  zkfc-rs confirm-fenced nn1
 "
     a_pause_leaves_no_margin "paused.json" "\
@@ -85,20 +85,20 @@ nsd1907: TROUBLE: No NameNode is active. Automatic failover is paused, so no sta
      on nn01:  hdfs --daemon start namenode
 "
     a_full_disk_is_named_and_no_roll_advised "disk-full.json" "\
-nsd1907: WARNING: nn1 is active. The loss of one more JournalNode stops the service.
-  1. The disk of jn2 is full: 0 MiB are free, 64 are needed. Free some disk space:
+nsd1907: WARNING: nn1 is active. Losing one more JournalNode would make HDFS unavailable.
+  1. The disk on jn2 is full (0 MiB free, 64 MiB required). Free up disk space:
      on jn2:  df -h
 "
     each_nameservice_has_its_own_verdict "several-nameservices.json" "\
-archive: nn1 is active. The service survives the loss of one more NameNode, JournalNode or ZooKeeper server.
+archive: nn1 is active. HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server.
 events: WARNING: nn1 is active. If the active NameNode fails, no standby will take over: nn2 cannot fence nn1.
   1. Put the public key of hdfs@events-nn2 into authorized_keys of hdfs on events-nn1. Then test fencing again:
      on events-nn2.hdfs.fra1.example.com:  zkfc-rs check-fence
-warehouse: nn1 is active. The service survives the loss of one more NameNode, JournalNode or ZooKeeper server.
+warehouse: nn1 is active. HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server.
 "
     a_silent_journalnode_may_have_failed "source-silent.json" "\
-nsd1907: WARNING: nn1 is active. The loss of one more JournalNode may stop the service.
-  1. jn2 does not respond. Check whether the JournalNode is running:
+nsd1907: WARNING: nn1 is active. Losing one more JournalNode could make HDFS unavailable.
+  1. jn2 is not responding. Check whether the JournalNode is running:
      on jn2:  systemctl status journalnode
 "
 }

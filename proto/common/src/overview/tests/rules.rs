@@ -31,7 +31,7 @@ fn election(overview: &mut Overview) -> &mut Election {
 
 fn silence(namenode: &mut NameNode) {
     namenode.state = None;
-    namenode.state_error = Some("no answer within 5 s".into());
+    namenode.state_error = Some("no response within 5 s".into());
 }
 
 /// Returns the level, the headline with the sentence, and each command with its host.
@@ -61,16 +61,16 @@ fn a_standby_that_cannot_take_over_is_no_margin() {
     };
     let dead = changed(ALL_WELL, |state| silence(namenode(state, 1)));
     let start = "nn02: hdfs --daemon start namenode";
-    expect(&dead, WARNING, &no_other("nn2 does not respond"), &[start]);
+    expect(&dead, WARNING, &no_other("nn2 is not responding"), &[start]);
     let unwell = changed(ALL_WELL, |state| {
         namenode(state, 1).healthy = Some(false);
         namenode(state, 1).health_error = Some("no disk is left.".into());
     });
-    expect(&unwell, WARNING, &no_other("nn2 is not healthy"), &["nn02: df -h"]);
+    expect(&unwell, WARNING, &no_other("nn2 is unhealthy"), &["nn02: df -h"]);
     let safe_mode = changed(ALL_WELL, |state| namenode(state, 1).ready = Some(false));
     expect(&safe_mode, WARNING, &no_other("nn2 is not ready"), &["any: zkfc-rs status"]);
     let alone = changed(ALL_WELL, |state| namenode(state, 1).controller_listens = Some(false));
-    let why = "the controller of nn2 does not respond";
+    let why = "the controller for nn2 is not responding";
     expect(&alone, WARNING, &no_other(why), &["nn02: systemctl start zkfc-rs"]);
     let java = changed(ALL_WELL, |state| {
         namenode(state, 1).controller_listens = Some(false);
@@ -93,7 +93,7 @@ fn an_unreported_fact_about_a_standby_is_not_assumed_good() {
     for change in changes {
         let verdict = changed(ALL_WELL, |state| change(namenode(state, 1)));
         assert_eq!((verdict.level, verdict.margins.namenodes.spare), (None, None), "{verdict}");
-        assert!(verdict.sentence.contains("survive another failure: "), "{verdict}");
+        assert!(verdict.sentence.contains("tolerate another failure: "), "{verdict}");
     }
 }
 
@@ -101,19 +101,21 @@ fn an_unreported_fact_about_a_standby_is_not_assumed_good() {
 fn a_fencing_test_is_valid_for_an_hour_and_only_for_the_node_that_ran_it() {
     type Change = fn(&mut NameNode);
     let changes: [(&str, Change); 5] = [
-        ("nn2 has not tested that it can fence nn1", |active| active.fencing.clear()),
-        ("nn2 has not tested that it can fence nn1", |active| active.fencing[0].by = "nn3".into()),
-        ("nn2 could not test that it can fence nn1", |active| active.fencing[0].ok = None),
-        ("nn2 has not recently tested that it can fence nn1", |active| {
+        ("nn2 has not tested whether it can fence nn1", |active| active.fencing.clear()),
+        ("nn2 has not tested whether it can fence nn1", |active| {
+            active.fencing[0].by = "nn3".into();
+        }),
+        ("nn2 could not test whether it can fence nn1", |active| active.fencing[0].ok = None),
+        ("nn2 has not recently tested whether it can fence nn1", |active| {
             active.fencing[0].tested_ms = None;
         }),
-        ("nn2 has not recently tested that it can fence nn1", |active| {
+        ("nn2 has not recently tested whether it can fence nn1", |active| {
             active.fencing[0].tested_ms = active.fencing[0].tested_ms.map(|ms| ms - 3_600_000);
         }),
     ];
     for (why, change) in changes {
         let verdict = changed(ALL_WELL, |state| change(namenode(state, 0)));
-        let text = "nn1 is active. It is unknown whether the service can survive another failure: ";
+        let text = "nn1 is active. Cannot determine whether HDFS can tolerate another failure: ";
         expect(&verdict, None, &format!("{text}{why}."), &["nn02: zkfc-rs check-fence"]);
     }
 }
@@ -135,7 +137,7 @@ fn each_standby_that_can_fence_is_one_more_margin() {
         namenode(state, 0).fencing.push(test);
     });
     let text =
-        "nn1 is active. The service survives the loss of one more JournalNode or ZooKeeper server.";
+        "nn1 is active. HDFS can tolerate the loss of one more JournalNode or ZooKeeper server.";
     expect(&tested, Some(Level::Ok), text, &[]);
     assert_eq!(tested.margins.namenodes.summary.to_string(), "2 more can fail");
 }
@@ -146,16 +148,16 @@ fn the_active_namenode_may_have_problems_of_its_own() {
         namenode(state, 0).healthy = Some(false);
         namenode(state, 0).health_error = Some("no disk is left.".into());
     });
-    let text = "nn1 is active. It is not healthy: no disk is left.";
+    let text = "nn1 is active. The active NameNode is unhealthy: no disk is left.";
     expect(&unwell, WARNING, text, &["nn01: df -h"]);
     let other = changed(ALL_WELL, |state| {
         election(state).lock.as_mut().unwrap().namenode = Some("nsd1907/nn2".into());
     });
-    let text = "nn1 is active. However, nn2 holds the lock, so expect a failover.";
+    let text = "nn1 is active. However, nn2 holds the election lock, so a failover is expected.";
     expect(&other, WARNING, text, &["any: zkfc-rs doctor"]);
     let free = changed(ALL_WELL, |state| election(state).lock = None);
-    let text =
-        "nn1 is active. However, the lock is free, so a standby may take over at any moment.";
+    let text = "nn1 is active. However, no NameNode holds the election lock, so a standby may take \
+         over at any moment.";
     expect(&free, WARNING, text, &["any: zkfc-rs doctor"]);
 }
 
@@ -193,19 +195,19 @@ fn too_few_journalnodes_cause_an_outage() {
         }
     };
     let one = changed(ALL_WELL, |state| out_of_service(state, &[2]));
-    let text = "nn1 is active. The loss of one more JournalNode stops the service.";
+    let text = "nn1 is active. Losing one more JournalNode would make HDFS unavailable.";
     expect(&one, WARNING, text, &["jn3: dmesg"]);
     let two = changed(ALL_WELL, |state| out_of_service(state, &[1, 2]));
-    let text = "nn1 is active. It is about to abort: 1 of 3 JournalNodes is in sync, but a quorum needs \
-         2.";
+    let text = "nn1 is active. The active NameNode is about to abort: 1 of 3 JournalNodes is in \
+         sync, but a quorum requires 2.";
     expect(&two, TROUBLE, text, &["jn2: dmesg", "jn3: dmesg"]);
     let silent = changed(ALL_WELL, |state| {
         journalnode(state, 1).state = Some(JournalNodeState::Unreachable);
         journalnode(state, 2).state = Some(JournalNodeState::Unreachable);
         journalnode(state, 2).java = Some(true);
     });
-    let text = "nn1 is active. It may be about to abort: 1 of 3 JournalNodes is in sync, but a quorum \
-         needs 2.";
+    let text = "nn1 is active. The active NameNode may be about to abort: 1 of 3 JournalNodes is \
+         in sync, but a quorum requires 2.";
     let commands = ["jn2: systemctl status journalnode", "jn3: hdfs --daemon status journalnode"];
     expect(&silent, TROUBLE, text, &commands);
 }
@@ -215,8 +217,8 @@ fn nothing_is_known_where_no_journalnode_answers() {
     let verdict = changed(ALL_WELL, |state| {
         (0..3).for_each(|at| journalnode(state, at).state = Some(JournalNodeState::Unreachable));
     });
-    let text = "nn1 is active. It is unknown whether the service can survive another failure: no \
-         JournalNode responds.";
+    let text = "nn1 is active. Cannot determine whether HDFS can tolerate another failure: no \
+         JournalNode is responding.";
     assert_eq!(outline(&verdict).1, text);
     assert_eq!((verdict.level, verdict.margins.journalnodes.spare), (WARNING, None));
     let missing = changed(ALL_WELL, |state| state.nameservices[0].journal = Default::default());
@@ -241,8 +243,8 @@ fn a_disk_is_reported_before_it_fails() {
     });
     assert_eq!(verdict.level, WARNING);
     assert_eq!(outline(&verdict).2, ["jn3: df -h", "jn1: df -h", "jn2: iostat -x 1"]);
-    assert!(verdict.steps[1].text.contains("700 MiB are free"), "{verdict}");
-    assert!(verdict.steps[2].text.contains("a sync takes 2500 ms"), "{verdict}");
+    assert!(verdict.steps[1].text.contains("700 MiB free"), "{verdict}");
+    assert!(verdict.steps[2].text.contains("p99 sync latency: 2500 ms"), "{verdict}");
 }
 
 #[test]
@@ -255,20 +257,20 @@ fn zookeeper_needs_a_majority_for_a_failover() {
         state.zookeeper.voters_up = Some(3 - servers.len() as u64);
     };
     let one = changed(ALL_WELL, |state| lose(state, &[2], "not serving"));
-    let text = "nn1 is active. The loss of one more ZooKeeper server ends automatic failover.";
+    let text = "nn1 is active. Losing one more ZooKeeper server would disable automatic failover.";
     expect(&one, WARNING, text, &["zk3: zkServer.sh status"]);
     let two = changed(ALL_WELL, |state| {
         lose(state, &[1, 2], "unreachable");
         state.nameservices[0].election = None;
     });
     let text = "nn1 is active. If the active NameNode fails, no standby will take over: too few \
-         ZooKeeper servers respond.";
+         ZooKeeper servers are responding.";
     assert_eq!((two.level, outline(&two).1.as_str()), (WARNING, text));
     // The servers may be configured not to report their roles, yet the election could be read.
     let mute = changed(ALL_WELL, |state| lose(state, &[0, 1, 2], "unknown"));
     assert_eq!((mute.margins.zookeeper.spare, mute.margins.namenodes.spare), (None, Some(1)));
     assert!(
-        mute.sentence.ends_with("another failure: no ZooKeeper server reports its role."),
+        mute.sentence.ends_with("another failure: no ZooKeeper server has reported its role."),
         "{mute}"
     );
     let missing = changed(ALL_WELL, |state| state.zookeeper.voters = None);
@@ -282,16 +284,16 @@ fn the_verdict_lists_all_findings_of_the_highest_severity() {
         silence(namenode(state, 1));
         state.zookeeper.voters = None;
     });
-    let text = "The loss of one more JournalNode may stop the service. If the active NameNode fails, no \
-         standby will take over: nn2 does not respond.";
+    let text = "Losing one more JournalNode could make HDFS unavailable. If the active NameNode \
+         fails, no standby will take over: nn2 is not responding.";
     assert_eq!((verdict.level, &*verdict.sentence), (WARNING, text));
 }
 
 #[test]
 fn of_two_actives_the_one_without_the_lock_is_stopped() {
     let both = changed(ALL_WELL, |state| namenode(state, 1).state = Some(NameNodeState::Active));
-    let text = "nn1 and nn2 report that they are active (split-brain). nn1 holds the lock. Clients \
-         of the other NameNodes may get stale reads.";
+    let text = "nn1 and nn2 report that they are active (split-brain). nn1 holds the election \
+         lock. Clients of the other NameNodes may get stale reads.";
     expect(&both, TROUBLE, text, &["nn02: hdfs --daemon stop namenode"]);
     let neither = changed(ALL_WELL, |state| {
         namenode(state, 1).state = Some(NameNodeState::Active);
@@ -309,13 +311,13 @@ fn without_an_active_the_cause_is_named() {
             change(state);
         })
     };
-    let text = "No NameNode is active. nn1 holds the lock, but has not become active.";
+    let text = "No NameNode is active. nn1 holds the election lock but has not become active.";
     expect(&none(|_| {}), TROUBLE, text, &["any: zkfc-rs doctor"]);
     let free = none(|state| {
         election(state).lock = None;
         namenode(state, 0).controller_listens = Some(false);
     });
-    let text = "No NameNode is active. The lock is free.";
+    let text = "No NameNode is active. No NameNode holds the election lock.";
     expect(&free, TROUBLE, text, &["nn01: systemctl start zkfc-rs"]);
     let unprepared = none(|state| election(state).formatted = Some(false));
     let text = "No NameNode is active. ZooKeeper is not formatted for automatic failover.";
@@ -324,14 +326,14 @@ fn without_an_active_the_cause_is_named() {
         (0..2).for_each(|at| journalnode(state, at).state = Some(JournalNodeState::NotFormatted));
     });
     let text = "No NameNode is active. No NameNode can become active: 1 of 3 JournalNodes is available, \
-         but a quorum needs 2.";
+         but a quorum requires 2.";
     expect(&quorum, TROUBLE, text, &["jn1: df -h", "jn2: df -h"]);
     let zookeeper = none(|state| state.nameservices[0].election = None);
-    let text = "No NameNode is active. ZooKeeper does not respond, so no standby can take over.";
+    let text = "No NameNode is active. ZooKeeper is not responding, so no standby can take over.";
     expect(&zookeeper, TROUBLE, text, &["any: zkfc-rs doctor"]);
     let old = none(|state| state.nameservices[0].to_be_fenced = Some("nsd1907/nn9".into()));
-    let text = "No NameNode is active. nn9 was last active and must be fenced before another NameNode \
-         takes over.";
+    let text = "No NameNode is active. nn9 was the last active NameNode and must be fenced before \
+         another can take over.";
     expect(&old, TROUBLE, text, &["any: zkfc-rs doctor"]);
 }
 
@@ -341,15 +343,15 @@ fn if_no_server_responds_the_poller_may_be_partitioned() {
         (0..2).for_each(|at| silence(namenode(state, at)));
         election(state).lock = None;
     });
-    let text = "No NameNode responds. They are down or unreachable from nn01.";
+    let text = "No NameNode is responding. All NameNodes are down or unreachable from nn01.";
     let start = ["nn01: hdfs --daemon start namenode", "nn02: hdfs --daemon start namenode"];
     expect(&down, TROUBLE, text, &start);
     let cut_off = changed(ALL_WELL, |state| {
         (0..2).for_each(|at| silence(namenode(state, at)));
         state.nameservices[0].election = None;
     });
-    let text = "No NameNode responds. Neither does ZooKeeper: nn01 may be isolated by a network \
-         partition.";
+    let text = "No NameNode is responding. nn01 cannot reach ZooKeeper either, and may be isolated \
+         by a network partition.";
     expect(&cut_off, None, text, &["any: zkfc-rs status"]);
     let half = changed(ALL_WELL, |state| {
         silence(namenode(state, 0));
@@ -357,7 +359,7 @@ fn if_no_server_responds_the_poller_may_be_partitioned() {
     });
     assert_eq!((half.level, &*half.headline), (WARNING, "nn1 may be active."));
     let unasked = changed(ALL_WELL, |state| state.nameservices[0].namenodes.clear());
-    assert_eq!((unasked.level, &*unasked.headline), (None, "Nothing is known yet."));
+    assert_eq!((unasked.level, &*unasked.headline), (None, "No status is available yet."));
 }
 
 #[test]
@@ -370,12 +372,12 @@ fn a_journalnode_without_a_controller_does_not_blame_zookeeper() {
         })
     };
     let standby = without(|node| node.state = Some(NameNodeState::Standby));
-    let text = "No NameNode is active. The cause is unknown, because no controller reports the election \
-         state.";
+    let text = "No NameNode is active. The cause is unknown because no controller is reporting the \
+         election state.";
     expect(&standby, TROUBLE, text, &["any: zkfc-rs doctor"]);
     let silent = without(silence);
-    let text = "No NameNode responds. Neither does any controller: nn01 may be isolated by a network \
-         partition.";
+    let text = "No NameNode is responding. nn01 cannot reach any controller either, and may be \
+         isolated by a network partition.";
     expect(&silent, None, text, &["any: zkfc-rs status"]);
 }
 
@@ -407,14 +409,15 @@ fn the_verdict_on_a_frozen_active_predicts_the_failover() {
         state.nameservices[0].silence_limit_ms = Some(45_000);
     };
     let verdict = changed(ALL_WELL, freeze);
-    let text = "nn1 may be active. It holds the lock, but does not respond to nn01. If it stays \
-         unresponsive for 45 s, its controller releases the lock and a standby takes over.";
+    let text = "nn1 may be active. This NameNode holds the election lock but is not responding to \
+         nn01. If the NameNode remains unresponsive for 45 s, its controller will release the lock \
+         and a standby will take over.";
     assert_eq!(outline(&verdict).1, text);
     let alone = changed(ALL_WELL, |state| {
         freeze(state);
         namenode(state, 0).controller_listens = Some(false);
     });
-    assert!(!alone.sentence.contains("takes over"), "{alone}");
+    assert!(!alone.sentence.contains("will take over"), "{alone}");
 }
 
 #[test]
@@ -441,7 +444,7 @@ fn the_remedy_for_a_full_disk_is_free_space_and_not_a_roll() {
         (node.free_bytes, node.reserve_bytes) = (Some(0), Some(100 << 20));
     });
     assert_eq!(outline(&verdict).2, ["jn2: df -h"]);
-    let text = "The disk of jn2 is full: 0 MiB are free, 100 are needed. Free some disk space:";
+    let text = "The disk on jn2 is full (0 MiB free, 100 MiB required). Free up disk space:";
     assert_eq!(&*verdict.steps[0].text, text);
 }
 
