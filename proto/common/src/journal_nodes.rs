@@ -29,8 +29,8 @@ pub struct SharedJournal {
 /// The DNS name that represents all JournalNodes cannot be resolved.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{0} has no address, but it must resolve to all JournalNodes ({GROUP_NAMES}); check DNS and \
-     {SHARED_EDITS_DIR}"
+    "cannot resolve {0}, which must resolve to all JournalNodes because {GROUP_NAMES} is enabled; \
+     check DNS and {SHARED_EDITS_DIR}"
 )]
 pub struct NoAddress(String);
 
@@ -38,7 +38,7 @@ pub struct NoAddress(String);
 impl From<NoAddress> for SharedEditsError {
     fn from(error: NoAddress) -> Self {
         let (key, origin) = (SHARED_EDITS_DIR.to_owned(), "the site files".to_owned());
-        let expected = format!("a name that resolves, but {error}");
+        let expected = format!("a resolvable host name ({error})");
         ConfError::BadValue { key, value: error.0, origin, expected }.into()
     }
 }
@@ -131,8 +131,8 @@ impl Known {
         } else if now != group.found {
             warn!(
                 "the number of JournalNodes in DNS for {name} changed from {before} to {now}; \
-                 still counting {before}. DNS must list all JournalNodes, including those that \
-                 are down. If you removed JournalNodes, restart this process"
+                 still assuming that there are {before}. DNS must list all JournalNodes, \
+                 including those that are down. If you removed JournalNodes, restart this process"
             );
         }
         group.found = now;

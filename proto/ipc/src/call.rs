@@ -61,7 +61,7 @@ impl RequestHeader {
     /// Splits the header off the front of a packet. On failure, returns a description of the
     /// problem.
     pub fn split(packet: &mut Bytes) -> Result<Self, String> {
-        let bytes = split_delimited(packet).ok_or("the packet ends inside the header")?;
+        let bytes = split_delimited(packet).ok_or("the request header is truncated")?;
         let header: RpcRequestHeaderProto =
             hadoop_proto::decode(bytes).map_err(|error| error.to_string())?;
         // As in Hadoop, an unknown enum value is treated as absent.

@@ -21,7 +21,7 @@ pub struct HostPort {
 
 /// An address that Hadoop's `NetUtils.createSocketAddr` would reject.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is not a host:port address: {}", visible_reason(.text, .reason))]
+#[error("{text:?} is not a valid host:port address: {}", visible_reason(.text, .reason))]
 pub struct HostPortError {
     /// The text that was read.
     pub text: String,
@@ -31,7 +31,8 @@ pub struct HostPortError {
 
 /// Returns the reason, or describes a look-alike character if the text contains one.
 fn visible_reason(text: &str, reason: &str) -> String {
-    look_alike(text).map_or_else(|| reason.to_owned(), |found| format!("it has {found}"))
+    look_alike(text)
+        .map_or_else(|| reason.to_owned(), |found| format!("the address contains {found}"))
 }
 
 impl HostPort {
@@ -41,7 +42,8 @@ impl HostPort {
     pub fn parse(text: &str, default_port: u16) -> Result<HostPort, HostPortError> {
         let trimmed = java_trim(text);
         let reject = |reason| HostPortError { text: trimmed.to_owned(), reason };
-        let authority = authority_of(trimmed).ok_or_else(|| reject("a path needs a scheme"))?;
+        let authority = authority_of(trimmed)
+            .ok_or_else(|| reject("an address with a path must also have a scheme"))?;
         let address = authority.rsplit_once('@').map_or(authority, |(_user, address)| address);
         let (host, port) = split_port(address).map_err(reject)?;
         let port = match port {
@@ -60,7 +62,8 @@ impl HostPort {
     /// Resolves the address to the socket address on which a server should listen. Blocks.
     pub fn listen_address(&self) -> io::Result<SocketAddr> {
         let addresses = (self.host.as_str(), self.port).to_socket_addrs()?;
-        prefer_ipv4(addresses).ok_or_else(|| io::Error::other("the name has no address"))
+        prefer_ipv4(addresses)
+            .ok_or_else(|| io::Error::other("the host name does not resolve to any address"))
     }
 }
 
@@ -88,17 +91,17 @@ fn authority_of(text: &str) -> Option<&str> {
 
 fn split_port(address: &str) -> Result<(&str, &str), &'static str> {
     if let Some(rest) = address.strip_prefix('[') {
-        let (host, after) = rest.split_once(']').ok_or("a '[' has no ']'")?;
+        let (host, after) = rest.split_once(']').ok_or("the closing ']' is missing")?;
         Ipv6Addr::from_str(host).map_err(|_| "the text in brackets is not an IPv6 address")?;
         let port = if after.is_empty() { Some("") } else { after.strip_prefix(':') };
-        return Ok((host, port.ok_or("only :port may follow ']'")?));
+        return Ok((host, port.ok_or("the closing ']' may only be followed by :port")?));
     }
     let (host, port) = address.split_once(':').unwrap_or((address, ""));
     match is_host(host) {
         true => Ok((host, port)),
         false => {
-            Err("the host may contain only letters, digits, '-' and '.' (no '_'), or be an IPv6 \
-             address in brackets")
+            Err("the host must be an IPv6 address in brackets, or contain only letters, digits, \
+                 '-' and '.' (no '_')")
         }
     }
 }
@@ -152,14 +155,15 @@ pub enum QuorumJournalUriError {
     },
     /// There is no JournalNode between `//` and `/`.
     #[error(
-        "{text:?} names no JournalNode: expected qjournal://host1:8485;host2:8485;host3:8485/journal"
+        "{text:?} does not list any JournalNodes: expected \
+         qjournal://host1:8485;host2:8485;host3:8485/journal"
     )]
     NoJournalNodes {
         /// The text that was read.
         text: String,
     },
     /// One of the semicolon-separated addresses is invalid.
-    #[error("in {text:?}: {source} (JournalNodes are separated by ';')")]
+    #[error("invalid JournalNode address in {text:?}: {source} (separate JournalNodes with ';')")]
     Address {
         /// The text that was read.
         text: String,
@@ -167,15 +171,15 @@ pub enum QuorumJournalUriError {
         source: HostPortError,
     },
     /// There is no journal ID after the addresses.
-    #[error("{text:?} names no journal: expected qjournal://…/journal")]
+    #[error("{text:?} does not include a journal ID: expected qjournal://…/journal")]
     NoJournalId {
         /// The text that was read.
         text: String,
     },
     /// The journal ID is one that JournalNodes reject.
     #[error(
-        "bad journal id {journal_id:?} in {text:?}: it must not contain '/' or '%' or begin with \
-         '.'"
+        "invalid journal ID {journal_id:?} in {text:?}: the ID must not contain '/' or '%' or \
+         begin with '.'"
     )]
     BadJournalId {
         /// The text that was read.
@@ -313,7 +317,10 @@ mod tests {
         assert!(matches!(error("qjournal://n1;n2:x/j"), E::Address { .. }));
         assert!(matches!(error("qjournal://n1,n2/j"), E::Address { .. }));
         let full_width = error("qjournal://n1:8485；n2:8485/j").to_string();
-        assert!(full_width.contains("it has '；' (U+FF1B) where ';' belongs"), "{full_width}");
+        assert!(
+            full_width.contains("the address contains '；' (U+FF1B) instead of ';'"),
+            "{full_width}"
+        );
         assert!(matches!(error("qjournal://n1"), E::NoJournalId { .. }));
         assert!(matches!(error("qjournal://n1/"), E::NoJournalId { .. }));
         assert!(matches!(error("qjournal://n1/a/b"), E::BadJournalId { .. }));

@@ -15,7 +15,7 @@ use super::values::{java_trim, trimmed_strings};
 #[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
 // Escape the key, because the extra character may be invisible.
 #[display(
-    "{place} has {}, which is not a known key; if {meant} is meant, correct the name",
+    "{place} sets the unknown key {}; did you mean {meant}?",
     found.escape_debug()
 )]
 pub struct Misspelling {
@@ -167,9 +167,9 @@ impl Configuration {
             return misspelling.to_string();
         }
         match self.shown_conf_dir() {
-            Some(directory) => format!("{key} belongs in {} of {directory}", file_of(key)),
+            Some(directory) => format!("{key} belongs in {} in {directory}", file_of(key)),
             None => format!(
-                "{key} belongs in {}, and there is no configuration directory: specify one with \
+                "{key} belongs in {}, but no configuration directory was found; specify one with \
                  --config or HADOOP_CONF_DIR",
                 file_of(key)
             ),
@@ -179,7 +179,7 @@ impl Configuration {
     fn origin_with(&self, key: &str, look_alike: Option<String>) -> String {
         let place = self.place(key);
         match look_alike {
-            Some(found) => format!("{key} is set by {place}, and has {found}"),
+            Some(found) => format!("{key} is set by {place}, and its value contains {found}"),
             None => format!("{key} is set by {place}"),
         }
     }
@@ -276,8 +276,7 @@ mod tests {
         let place = "-D".to_owned();
         let (found, meant) = ("dfs.x\u{a0}".to_owned(), "dfs.x".to_owned());
         let reported = Misspelling { found, meant, place }.to_string();
-        let expected =
-            "-D has dfs.x\\u{a0}, which is not a known key; if dfs.x is meant, correct the name";
+        let expected = "-D sets the unknown key dfs.x\\u{a0}; did you mean dfs.x?";
         assert_eq!(reported, expected);
     }
 
@@ -303,8 +302,8 @@ mod tests {
             ("dfs.a", format!("dfs.a is set by {folder}/hdfs-site.xml")),
             ("dfs.b", format!("dfs.b is set by {folder}/more.xml")),
             ("dfs.c", "dfs.c is set by -D".to_owned()),
-            ("dfs.key", format!("dfs.key belongs in hdfs-site.xml of {folder} (from --config)")),
-            ("ha.key", format!("ha.key belongs in core-site.xml of {folder} (from --config)")),
+            ("dfs.key", format!("dfs.key belongs in hdfs-site.xml in {folder} (from --config)")),
+            ("ha.key", format!("ha.key belongs in core-site.xml in {folder} (from --config)")),
         ] {
             assert_eq!(conf.advice_on(key), advice);
         }
@@ -321,7 +320,10 @@ mod tests {
         conf.set("dfs.a", "node1:8020，node2:8020", "hdfs-site.xml");
         let bad = conf.socket_address("dfs.a", 0).unwrap_err();
         let explained = conf.explain(&bad, bad.key());
-        assert!(explained.ends_with("and has '，' (U+FF0C) where ',' belongs"), "{explained}");
+        assert!(
+            explained.ends_with("and its value contains '，' (U+FF0C) instead of ','"),
+            "{explained}"
+        );
     }
 
     #[test]

@@ -333,10 +333,7 @@ mod tests {
         let conf = load(&["<property name='k&#10;' value='1'/>"]);
         assert_eq!((text(&conf, "k\n"), text(&conf, "k")), (None, None));
         let [warning] = conf.warnings() else { panic!("{:?}", conf.warnings()) };
-        assert!(
-            warning.to_string().starts_with("\"k\\n\" in site-0.xml has no effect"),
-            "{warning}"
-        );
+        assert!(warning.to_string().starts_with("\"k\\n\" in site-0.xml is ignored"), "{warning}");
     }
 
     /// JN-141, JN-142.

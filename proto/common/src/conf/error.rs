@@ -33,7 +33,7 @@ pub enum ProviderProblem {
     )]
     Elsewhere,
     /// The file with the keystore password cannot be read.
-    #[error("{STORE_PASSWORD_FILE} names {}: {source}", path.display())]
+    #[error("{STORE_PASSWORD_FILE}: cannot read {}: {source}", path.display())]
     StorePassword {
         /// The file.
         path: PathBuf,
@@ -42,8 +42,9 @@ pub enum ProviderProblem {
     },
     /// The keystore cannot be read.
     #[error(
-        "{0} (the keystore password is read from the variable {STORE_PASSWORD_VARIABLE} or from \
-         the file named by {STORE_PASSWORD_FILE}, and defaults to {STORE_PASSWORD:?})"
+        "{0} (the keystore password is read from the environment variable \
+         {STORE_PASSWORD_VARIABLE} or from the file named by {STORE_PASSWORD_FILE}, and defaults \
+         to {STORE_PASSWORD:?})"
     )]
     KeyStore(#[from] KeyStoreError),
 }
@@ -70,9 +71,7 @@ pub enum ConfError {
         expected: String,
     },
     /// A password was not found, and a credential provider that may contain it cannot be read.
-    #[error(
-        "{key} has no value, and the credential provider {provider} cannot provide it: {problem}"
-    )]
+    #[error("{key} is not set, and the credential provider {provider} cannot be read: {problem}")]
     Provider {
         /// The requested key.
         key: String,
@@ -83,7 +82,7 @@ pub enum ConfError {
     },
     /// Variables refer to each other in a cycle, as when `${a}` expands to `${b}` and back.
     #[error(
-        "{key} = {value:?}, set by {origin}: still contains variables after {MAX_SUBSTITUTIONS} \
+        "{key} = {value:?}, set by {origin}, still contains variables after {MAX_SUBSTITUTIONS} \
          substitutions; check for variables that refer to each other"
     )]
     SubstitutionTooDeep {
@@ -95,8 +94,12 @@ pub enum ConfError {
         origin: String,
     },
     /// The file is not well-formed XML.
-    #[error("{}:{line}:{column}: not well-formed XML: {problem}; correct the file (`xmllint --noout \
-         {}` shows the error in context)", path.display(), path.display())]
+    #[error(
+        "{}:{line}:{column}: not well-formed XML: {problem}; correct the file (`xmllint --noout \
+         {}` shows the error in context)",
+        path.display(),
+        path.display()
+    )]
     Malformed {
         /// The file.
         path: PathBuf,
@@ -116,14 +119,21 @@ pub enum ConfError {
         source: io::Error,
     },
     /// The file is larger than [`MAX_FILE_BYTES`].
-    #[error("configuration file {} is larger than {MAX_FILE_BYTES} bytes; check that it is the right \
-         file", path.display())]
+    #[error(
+        "configuration file {} is larger than {MAX_FILE_BYTES} bytes; check that it is the right \
+         file",
+        path.display()
+    )]
     TooLarge {
         /// The file.
         path: PathBuf,
     },
     /// The file is not valid UTF-8, and declares no other encoding.
-    #[error("configuration file {} is not UTF-8 from byte {offset} on: save it as UTF-8, or name its encoding in its first line, as in <?xml version=\"1.0\" encoding=\"GBK\"?>", path.display())]
+    #[error(
+        "configuration file {} contains invalid UTF-8 at byte {offset}; save the file as UTF-8, \
+         or declare its encoding on the first line, as in <?xml version=\"1.0\" encoding=\"GBK\"?>",
+        path.display()
+    )]
     NotUtf8 {
         /// The file.
         path: PathBuf,
@@ -131,8 +141,11 @@ pub enum ConfError {
         offset: usize,
     },
     /// The file declares an unknown encoding.
-    #[error("configuration file {} declares the encoding {name:?}, which is not supported: save it as \
-         UTF-8 and declare that in its first line", path.display())]
+    #[error(
+        "configuration file {} declares the unsupported encoding {name:?}; save the file as UTF-8 \
+         and update the declaration on the first line",
+        path.display()
+    )]
     UnknownEncoding {
         /// The file.
         path: PathBuf,
@@ -140,14 +153,20 @@ pub enum ConfError {
         name: String,
     },
     /// The file's entities expand to more than [`MAX_FILE_BYTES`].
-    #[error("the entities (<!ENTITY>) of configuration file {} expand to more than {MAX_FILE_BYTES} \
-         bytes; check that it is the right file", path.display())]
+    #[error(
+        "the entities (<!ENTITY>) in configuration file {} expand to more than {MAX_FILE_BYTES} \
+         bytes; check that it is the right file",
+        path.display()
+    )]
     EntitiesRefused {
         /// The file.
         path: PathBuf,
     },
     /// The target of an `xi:include` does not exist, and there is no `xi:fallback`.
-    #[error("{}: xi:include of {href:?} found nothing and has no <xi:fallback>", path.display())]
+    #[error(
+        "{}: the included file {href:?} was not found, and the xi:include has no xi:fallback",
+        path.display()
+    )]
     IncludeMissing {
         /// The including file.
         path: PathBuf,
@@ -155,7 +174,7 @@ pub enum ConfError {
         href: String,
     },
     /// A file includes itself, directly or indirectly.
-    #[error("{}: xi:include of {href:?} forms an include cycle", path.display())]
+    #[error("{}: including {href:?} would create an xi:include cycle", path.display())]
     IncludeLoop {
         /// The including file.
         path: PathBuf,
@@ -163,13 +182,21 @@ pub enum ConfError {
         href: String,
     },
     /// There are too many includes, or they are nested too deeply.
-    #[error("{}: more than {MAX_INCLUDES} xi:include elements, or nested deeper than {MAX_INCLUDE_DEPTH}", path.display())]
+    #[error(
+        "{}: too many xi:include elements (the limits are {MAX_INCLUDES} elements and \
+         {MAX_INCLUDE_DEPTH} levels of nesting)",
+        path.display()
+    )]
     TooManyIncludes {
         /// The including file.
         path: PathBuf,
     },
     /// The directory given by `--config` or `HADOOP_CONF_DIR` does not exist.
-    #[error("configuration directory {} (from {origin}) does not exist or is not a directory; correct {origin}", path.display())]
+    #[error(
+        "configuration directory {} (from {origin}) does not exist or is not a directory; correct \
+         {origin}",
+        path.display()
+    )]
     NoSuchDirectory {
         /// The directory.
         path: PathBuf,
@@ -183,7 +210,7 @@ pub enum ConfError {
         path: PathBuf,
     },
     /// A generic option at the end of the command line is missing its argument.
-    #[error("option {option} needs an argument")]
+    #[error("option {option} requires an argument")]
     OptionWithoutArgument {
         /// The option as it was written.
         option: String,
@@ -218,7 +245,7 @@ pub enum Warning {
         origin: String,
     },
     /// A value ignored because an earlier file marked the key `<final>`.
-    #[display("{key} is final: the value from {ignored} is ignored")]
+    #[display("{key} is marked final, so the value from {ignored} is ignored")]
     FinalKept {
         /// The key.
         key: String,
@@ -228,7 +255,7 @@ pub enum Warning {
     /// A key with surrounding whitespace, which no lookup can find. The whitespace is kept only if
     /// the name is written as an attribute.
     #[display(
-        "{key:?} in {origin} has no effect, here or in Hadoop's daemons, because its name has \
+        "{key:?} in {origin} is ignored by this program and by Hadoop, because its name has \
          leading or trailing whitespace; remove the whitespace"
     )]
     Unreachable {
@@ -239,12 +266,15 @@ pub enum Warning {
     },
     /// The configuration directory is missing, so only the built-in defaults apply.
     #[display(
-        "no configuration directory (HADOOP_CONF_DIR, $HADOOP_HOME/etc/hadoop, /etc/hadoop/conf): \
-         running on built-in defaults"
+        "no configuration directory found (tried HADOOP_CONF_DIR, $HADOOP_HOME/etc/hadoop and \
+         /etc/hadoop/conf); using the built-in defaults"
     )]
     NoDirectory,
     /// The configuration directory holds neither core-site.xml nor hdfs-site.xml.
-    #[display("{} contains neither core-site.xml nor hdfs-site.xml: running on built-in defaults", directory.display())]
+    #[display(
+        "{} contains neither core-site.xml nor hdfs-site.xml; using the built-in defaults",
+        directory.display()
+    )]
     NoSiteFile {
         /// The directory.
         directory: PathBuf,
@@ -256,7 +286,7 @@ pub enum Warning {
         option: String,
     },
     /// `-D something` without `=`.
-    #[display("-D {argument} is ignored: it has no '='")]
+    #[display("-D {argument} is ignored: expected KEY=VALUE")]
     NotAnAssignment {
         /// The argument of `-D`.
         argument: String,

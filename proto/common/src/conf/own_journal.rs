@@ -15,12 +15,12 @@ use super::nameservices::{
 #[derive(Debug, thiserror::Error)]
 pub enum JournalLookupError {
     /// No key applies to the nameservice.
-    #[error("{SHARED_EDITS_DIR}.{0} is not set in the site files of this host")]
+    #[error("{SHARED_EDITS_DIR}.{0} is not set in the site files on this host")]
     NotSet(String),
     /// The key without a suffix belongs, or may belong, to another nameservice.
     #[error(
-        "{SHARED_EDITS_DIR} has no suffix and cannot be the journal of several nameservices; set \
-         {SHARED_EDITS_DIR}.{0}"
+        "{SHARED_EDITS_DIR} has no nameservice suffix, but several nameservices cannot share one \
+         journal; set {SHARED_EDITS_DIR}.{0}"
     )]
     Ambiguous(String),
     /// A value is invalid.

@@ -26,7 +26,7 @@ impl Configuration {
 
     /// Reads a 32-bit integer, in decimal or `0x` hexadecimal. Overflow is an error.
     pub fn int(&self, key: &str) -> Result<i32, ConfError> {
-        self.parsed(key, "a whole number from -2147483648 to 2147483647", parse_int)
+        self.parsed(key, "an integer from -2147483648 to 2147483647", parse_int)
     }
 
     /// Like [`Configuration::int`], with a default.
@@ -36,7 +36,7 @@ impl Configuration {
 
     /// Reads a 64-bit integer, in decimal or `0x` hexadecimal. Overflow is an error.
     pub fn long(&self, key: &str) -> Result<i64, ConfError> {
-        self.parsed(key, "a whole number of at most 64 bits", parse_long)
+        self.parsed(key, "a 64-bit integer", parse_long)
     }
 
     /// Like [`Configuration::long`], with a default.
@@ -46,7 +46,7 @@ impl Configuration {
 
     /// A number of bytes, with an optional k, m, g, t, p or e (powers of 1024).
     pub fn long_bytes(&self, key: &str) -> Result<i64, ConfError> {
-        let form = "a whole number of bytes, with k, m, g, t, p or e for powers of 1024";
+        let form = "a size in bytes, with an optional suffix k, m, g, t, p or e (powers of 1024)";
         self.parsed(key, form, parse_long_bytes)
     }
 
@@ -68,7 +68,8 @@ impl Configuration {
         Ok(parse_boolean(&value).unwrap_or_else(|| {
             let origin = self.place(key);
             tracing::warn!(
-                "{key} = {value:?}, set by {origin}, is neither true nor false: taken as {default}"
+                "{key} = {value:?}, set by {origin}, is neither true nor false; using the \
+                 default, {default}"
             );
             default
         }))
@@ -93,7 +94,7 @@ impl Configuration {
                 _ => Some(Duration::from_millis(u64::try_from(millis).ok()?)),
             }
         };
-        self.parsed(key, "a duration such as 500ms, 30s or 5m, not negative", read)
+        self.parsed(key, "a non-negative duration such as 500ms, 30s or 5m", read)
     }
 
     /// Like [`Configuration::duration`], with a default.
@@ -207,7 +208,7 @@ mod tests {
         let error =
             conf("dfs.journalnode.handler.count", "5k").int("dfs.journalnode.handler.count");
         let message = error.unwrap_err().to_string();
-        for part in ["dfs.journalnode.handler.count", "5k", "hdfs-site.xml", "whole number"] {
+        for part in ["dfs.journalnode.handler.count", "5k", "hdfs-site.xml", "an integer"] {
             assert!(message.contains(part), "{message}");
         }
     }

@@ -89,7 +89,9 @@ impl Acceptor {
             match accept().await {
                 Ok((stream, peer)) => match Arc::clone(&self.free).try_acquire_owned() {
                     Ok(_permit) => return (stream, Slot { _permit, wanted: self.wanted.clone() }),
-                    Err(_) => debug!("{peer} was disconnected: the connection limit is reached"),
+                    Err(_) => {
+                        debug!("disconnected {peer} because the connection limit has been reached");
+                    }
                 },
                 Err(error) => self.failures.pause(&error).await,
             }

@@ -84,16 +84,19 @@ impl Obstacle {
         let (at, wanted, mode) = (self.path.display(), wanted.display(), self.mode);
         let (owner, user) = (user_name(self.owner), user_name(own));
         let remedy = match self.denial {
-            _ if self.owner == own => format!("`chmod u+rwx {at}`"),
-            Denial::Use => format!("`chown -R {user} {at}`, or start it as {owner}"),
-            Denial::Enter => format!("`chmod o+x {at}`, or start it as {owner}"),
+            _ if self.owner == own => format!("run `chmod u+rwx {at}`"),
+            Denial::Use => format!("run `chown -R {user} {at}`, or start the process as {owner}"),
+            Denial::Enter => format!("run `chmod o+x {at}`, or start the process as {owner}"),
             Denial::Make => {
-                format!("`install -d -o {user} {wanted}` as {owner}, or start it as {owner}")
+                format!(
+                    "run `install -d -o {user} {wanted}` as {owner}, or start the process as \
+                     {owner}"
+                )
             }
         };
         format!(
-            "{at} belongs to {owner} and has mode {mode:03o}, and this process runs as {user}: \
-             {remedy}"
+            "{at} belongs to {owner} and has mode {mode:03o}, but this process is running as \
+             {user}; {remedy}"
         )
     }
 }
@@ -116,8 +119,8 @@ mod tests {
         fs::set_permissions(&directory, fs::Permissions::from_mode(0o500)).unwrap();
         let (user, shown) = (user_name(geteuid().as_raw()), directory.display());
         let expected = format!(
-            "{shown} belongs to {user} and has mode 500, and this process runs as {user}: `chmod \
-             u+rwx {shown}`"
+            "{shown} belongs to {user} and has mode 500, but this process is running as {user}; \
+             run `chmod u+rwx {shown}`"
         );
         // A missing directory would have to be created inside `directory`.
         for path in [directory.clone(), directory.join("a/b")] {
@@ -136,7 +139,7 @@ mod tests {
         ] {
             let found = Obstacle { path: "/data".into(), denial, owner: u32::MAX - 1, mode: 0o700 };
             let message = found.reason(Path::new("/data/jn"));
-            let remedy = format!("{command} start it as 4294967294");
+            let remedy = format!("{command} start the process as 4294967294");
             assert!(message.ends_with(&remedy), "{message}");
         }
     }

@@ -43,8 +43,8 @@ impl Daemon {
     /// giving the command.
     pub fn swap_advice(&self) -> String {
         let precondition = if *self == ZKFC {
-            "begin on the standby's host, because stopping the active NameNode's ZKFC causes a \
-             failover"
+            "start with the standby NameNode's host, because stopping the active NameNode's ZKFC \
+             causes a failover"
         } else {
             "run `journalnode ok-to-stop --wait` first, because the active NameNode aborts without \
              a quorum"
@@ -140,7 +140,7 @@ impl PortOwner {
     pub fn describe(&self, daemon: Daemon) -> String {
         match self {
             Self::Process(process) => process.describe(daemon),
-            Self::User(user) => format!("a process of {user}"),
+            Self::User(user) => format!("a process owned by {user}"),
         }
     }
 }
@@ -188,14 +188,17 @@ impl Obstacle {
         match error.kind() {
             io::ErrorKind::AddrInUse => Self::taken(daemon, PortOwner::of(address)),
             io::ErrorKind::AddrNotAvailable => plain(
-                format!("this host has no address {}", address.ip()),
+                format!("{} is not an address of this host", address.ip()),
                 "assign the address to this host (`ip address` lists the current addresses)",
             ),
             io::ErrorKind::PermissionDenied => plain(
                 format!("port {} is a privileged port", address.port()),
                 "start the daemon as root",
             ),
-            _ => plain("the operating system refused the bind".to_owned(), "correct the cause"),
+            _ => plain(
+                "the operating system refused to bind the address".to_owned(),
+                "resolve the underlying error",
+            ),
         }
     }
 
@@ -210,7 +213,7 @@ impl Obstacle {
             Some(Kind::Ours) => "stop that process first".to_owned(),
             _ => "stop that process (run `ss -ltnp` as root to identify it)".to_owned(),
         };
-        Self { owner, reason: format!("{holder} listens there"), remedy }
+        Self { owner, reason: format!("{holder} is listening on that port"), remedy }
     }
 }
 
@@ -242,7 +245,8 @@ mod tests {
         assert_eq!(error.kind(), io::ErrorKind::AddrInUse);
         let message = explain(JOURNALNODE, address, &error).to_string();
         assert!(
-            message.contains(&format!("(process {}) listens there", std::process::id())),
+            message
+                .contains(&format!("(process {}) is listening on that port", std::process::id())),
             "{message}"
         );
         try_bind(([127, 0, 0, 2], address.port()).into()).unwrap();
@@ -261,24 +265,27 @@ mod tests {
         let java = process(&["/usr/bin/java", "-Xmx1g", JOURNALNODE.java_class]);
         assert_eq!(
             message(JOURNALNODE, &java),
-            "Hadoop's JournalNode (process 7) listens there; replace Hadoop's JournalNode as \
-             described in docs/swap.md (run `journalnode ok-to-stop --wait` first, because the \
-             active NameNode aborts without a quorum)"
+            "Hadoop's JournalNode (process 7) is listening on that port; replace Hadoop's \
+             JournalNode as described in docs/swap.md (run `journalnode ok-to-stop --wait` first, \
+             because the active NameNode aborts without a quorum)"
         );
         assert_eq!(
             message(ZKFC, &process(&["/usr/bin/java", ZKFC.java_class])),
-            "Hadoop's failover controller (process 7) listens there; replace Hadoop's failover \
-             controller as described in docs/swap.md (begin on the standby's host, because \
-             stopping the active NameNode's ZKFC causes a failover)"
+            "Hadoop's failover controller (process 7) is listening on that port; replace Hadoop's \
+             failover controller as described in docs/swap.md (start with the standby NameNode's \
+             host, because stopping the active NameNode's ZKFC causes a failover)"
         );
         let ours = process(&["/usr/bin/journalnode", "--config", "/c"]);
         assert_eq!(
             message(JOURNALNODE, &ours),
-            "journalnode (process 7) listens there; stop that process first"
+            "journalnode (process 7) is listening on that port; stop that process first"
         );
-        assert!(message(ZKFC, &java).starts_with("java (process 7) listens there"));
+        assert!(message(ZKFC, &java).starts_with("java (process 7) is listening on that port"));
         let hidden = PortOwner::User("hdfs".to_owned());
-        assert!(message(JOURNALNODE, &hidden).starts_with("a process of hdfs listens there"));
+        assert!(
+            message(JOURNALNODE, &hidden)
+                .starts_with("a process owned by hdfs is listening on that port")
+        );
     }
 
     #[test]
@@ -287,6 +294,6 @@ mod tests {
         let address = "[2001:db8::1]:8485".parse().unwrap();
         let error = io::ErrorKind::AddrNotAvailable.into();
         let message = explain(JOURNALNODE, address, &error).to_string();
-        assert!(message.contains("this host has no address 2001:db8::1"), "{message}");
+        assert!(message.contains("2001:db8::1 is not an address of this host"), "{message}");
     }
 }

@@ -85,7 +85,7 @@ fn identity(rest: &mut &[u8], version: u32, passwords: &Passwords) -> Result<Ide
 }
 
 fn recover(protected: &[u8], password: &str) -> Result<Vec<u8>, Problem> {
-    let damaged = |error| Problem::Damaged(format!("a private key: {error}"));
+    let damaged = |error| Problem::Damaged(format!("cannot decode a private key: {error}"));
     let ProtectedKey { algorithm, data } = ProtectedKey::from_der(protected).map_err(damaged)?;
     if algorithm.oid == TRIPLE_DES {
         let parameters = algorithm.parameters.to_der().map_err(damaged)?;
@@ -214,7 +214,7 @@ impl Protection {
 
 /// Reads the next serialized Java object.
 fn object<'a>(source: &mut &'a [u8]) -> Result<ByteFields<'a>, Problem> {
-    ByteFields::read(source).ok_or_else(|| damaged("not a Java-serialized key"))
+    ByteFields::read(source).ok_or_else(|| damaged("the data is not a serialized Java key"))
 }
 
 fn bytes<'a>(object: &ByteFields<'a>, field: &str) -> Result<&'a [u8], Problem> {
@@ -222,7 +222,7 @@ fn bytes<'a>(object: &ByteFields<'a>, field: &str) -> Result<&'a [u8], Problem> 
 }
 
 fn damaged(error: impl std::fmt::Display) -> Problem {
-    Problem::Damaged(format!("a key or a secret: {error}"))
+    Problem::Damaged(format!("cannot decode a key or secret: {error}"))
 }
 
 const EC_PUBLIC_KEY: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");

@@ -139,20 +139,20 @@ pub enum Problem {
     #[error("unknown format: expected a JKS, JCEKS or PKCS12 keystore, or a PEM file")]
     Unknown,
     /// The format is known, but the content is invalid.
-    #[error("damaged: {0}")]
+    #[error("the file is damaged: {0}")]
     Damaged(String),
     /// A password is needed, but none is configured.
-    #[error("the keystore needs a password, but none is configured")]
+    #[error("the keystore requires a password, but none is configured")]
     NoPassword,
     /// The keystore password is wrong.
     #[error("the keystore password is wrong, or the file is damaged")]
     WrongPassword,
     /// The keystore password is correct, but the key password is wrong.
-    #[error("the password of the private key is wrong")]
+    #[error("the private key password is wrong")]
     WrongKeyPassword,
     /// A PEM file contains an encrypted key.
     #[error(
-        "its private key is encrypted; decrypt it with `openssl pkey -in FILE`, and make the \
+        "the private key is encrypted; decrypt it with `openssl pkey -in FILE`, and make the \
          result readable only by the daemon's user"
     )]
     EncryptedPem,

@@ -223,9 +223,11 @@ fn parse_rule(text: &str) -> Result<(AuthRule, &str), SecurityError> {
 
 /// Parses `n:format](match)s/from/to/g`, the part of a rule after the opening bracket.
 fn parse_rewrite(body: &str) -> Result<(Rewrite, &str), String> {
-    let (components, rest) = body.split_once(':').ok_or("no ':' after the number of components")?;
-    let components = components.parse().map_err(|_| "no number of components after '['")?;
-    let (format, rest) = rest.split_once(']').ok_or("no ']' after the format")?;
+    let (components, rest) =
+        body.split_once(':').ok_or("expected ':' after the number of components")?;
+    let components =
+        components.parse().map_err(|_| "expected the number of components after '['")?;
+    let (format, rest) = rest.split_once(']').ok_or("expected ']' after the format")?;
     let (matches, rest) = match rest.strip_prefix('(').and_then(|inner| inner.split_once(')')) {
         Some((pattern, rest)) => (Some(compile(&format!(r"\A(?:{pattern})\z"))?), rest),
         None => (None, rest),

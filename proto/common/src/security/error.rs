@@ -11,19 +11,21 @@ pub enum SecurityError {
     #[error(transparent)]
     Conf(#[from] ConfError),
     /// `hadoop.security.authentication` is neither `simple` nor `kerberos`.
-    #[error("hadoop.security.authentication = {value:?} is neither simple nor kerberos")]
+    #[error("hadoop.security.authentication = {value:?} is not valid: expected simple or kerberos")]
     UnknownAuthentication {
         /// The value.
         value: String,
     },
     /// `hadoop.security.auth_to_local.mechanism` is neither `hadoop` nor `MIT`.
-    #[error("hadoop.security.auth_to_local.mechanism = {value:?} is neither hadoop nor MIT")]
+    #[error(
+        "hadoop.security.auth_to_local.mechanism = {value:?} is not valid: expected hadoop or MIT"
+    )]
     UnknownMechanism {
         /// The value.
         value: String,
     },
     /// An `auth_to_local` rule cannot be parsed.
-    #[error("hadoop.security.auth_to_local: bad rule {rule:?}: {reason}")]
+    #[error("invalid rule {rule:?} in hadoop.security.auth_to_local: {reason}")]
     BadRule {
         /// The rule, or all the text from the start of the rule.
         rule: String,
@@ -31,7 +33,9 @@ pub enum SecurityError {
         reason: String,
     },
     /// A principal pattern cannot be parsed.
-    #[error("{key} = {pattern:?} is not a pattern such as jn/*.example.com@EXAMPLE.COM")]
+    #[error(
+        "{key} = {pattern:?} is not valid: expected a pattern such as jn/*.example.com@EXAMPLE.COM"
+    )]
     BadPattern {
         /// The key.
         key: String,
@@ -45,7 +49,7 @@ pub enum SecurityError {
     #[error(transparent)]
     Kerberos(#[from] KerberosError),
     /// An invalid address range.
-    #[error("{key}: {entry:?} is not an address range such as 10.1.0.0/16")]
+    #[error("invalid entry {entry:?} in {key}: expected an address range such as 10.1.0.0/16")]
     BadAddressRange {
         /// The key that contains the entry.
         key: String,
@@ -75,7 +79,10 @@ impl SecurityError {
 
 /// An unknown protection level in `hadoop.rpc.protection`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("hadoop.rpc.protection: no protection named {0:?}")]
+#[error(
+    "unknown protection level {0:?} in hadoop.rpc.protection: expected authentication, integrity \
+     or privacy"
+)]
 pub struct UnknownProtection(pub String);
 
 /// A principal that has no local name. Java: `NoMatchingRule`, `BadFormatString`.
@@ -97,7 +104,10 @@ pub enum NameError {
     },
     /// The rule has an invalid component reference, or refers to a component that the name does not
     /// have.
-    #[error("bad format {format:?} in an auth_to_local rule: {parameter:?} is not $0 to ${last}")]
+    #[error(
+        "invalid format {format:?} in an auth_to_local rule: {parameter:?} is not in the range $0 \
+         to ${last}"
+    )]
     BadFormat {
         /// The format between the brackets.
         format: String,
@@ -107,7 +117,7 @@ pub enum NameError {
         last: usize,
     },
     /// The replacement in the rule's substitution is invalid.
-    #[error("bad replacement of s/{pattern}/ in an auth_to_local rule: {reason}")]
+    #[error("invalid replacement for s/{pattern}/ in an auth_to_local rule: {reason}")]
     BadReplacement {
         /// The pattern of the substitution.
         pattern: String,
@@ -158,17 +168,24 @@ impl Authentication {
 #[derive(Debug, Clone, Error)]
 pub enum KerberosError {
     /// The cargo feature `kerberos` is off.
-    #[error("this binary was built without Kerberos: use one built with the feature `kerberos`")]
+    #[error(
+        "this binary was built without Kerberos support; use a binary built with the `kerberos` \
+         feature"
+    )]
     NotBuiltIn,
     /// A server principal has no host component.
-    #[error("{principal} has no host: a server's principal has the form jn/_HOST@REALM")]
+    #[error(
+        "principal {principal} has no host component; a server principal must have the form \
+         jn/_HOST@REALM"
+    )]
     NoHost {
         /// The principal.
         principal: String,
     },
     /// The keytab cannot be read.
     #[error(
-        "cannot read the keytab {}: {source}. It must belong to the user that this process runs as",
+        "cannot read the keytab {}: {source}. The keytab must belong to the user that this \
+         process runs as",
         path.display()
     )]
     Keytab {
@@ -178,7 +195,7 @@ pub enum KerberosError {
         source: Arc<io::Error>,
     },
     /// The keytab has no key for the principal.
-    #[error("{}: {reason}. `klist -k` on the file lists the principals in the keytab", path.display())]
+    #[error("{}: {reason}. Run `klist -k` on the keytab to list its principals", path.display())]
     NoKey {
         /// The file.
         path: PathBuf,
@@ -202,7 +219,7 @@ pub enum KerberosError {
         reason: String,
     },
     /// A service ticket for a server cannot be obtained.
-    #[error("no ticket for {target}: {reason}{}", trouble.advice())]
+    #[error("cannot obtain a Kerberos ticket for {target}: {reason}{}", trouble.advice())]
     Target {
         /// The server's principal.
         target: String,
@@ -252,8 +269,8 @@ impl KerberosCause {
                 ". Check that the principal exists and that the realm is correct"
             }
             Self::UnknownServer => {
-                ". Check that the server runs as this principal, and that host names are the same \
-                 everywhere"
+                ". Check that the server runs as this principal, and that host names are \
+                 consistent across the cluster"
             }
             Self::WrongKey => ". The key was changed in the KDC. Export the keytab again",
             Self::ClockSkew => ". Synchronize the clocks of this host and the KDC",

@@ -68,7 +68,7 @@ impl Replacement {
 }
 
 fn escaped(rest: &mut &str) -> Result<Part, String> {
-    let c = rest.chars().next().ok_or("nothing follows the last '\\'")?;
+    let c = rest.chars().next().ok_or("the replacement ends with an unescaped '\\'")?;
     *rest = &rest[c.len_utf8()..];
     Ok(Part::Literal(c))
 }
@@ -80,12 +80,12 @@ fn group(rest: &mut &str, pattern: &Regex) -> Result<Part, String> {
         return if known {
             Ok(Part::Named(name.to_owned()))
         } else {
-            Err(format!("no group {name:?}"))
+            Err(format!("the pattern has no group named {name:?}"))
         };
     }
-    let mut number = digit(rest).ok_or("no group number follows '$'")?;
+    let mut number = digit(rest).ok_or("expected a group number after '$'")?;
     if number >= pattern.captures_len() {
-        return Err(format!("no group {number}"));
+        return Err(format!("the pattern has no group {number}"));
     }
     *rest = &rest[1..];
     // Consume digits for as long as they form the number of an existing group.

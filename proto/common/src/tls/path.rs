@@ -124,7 +124,7 @@ impl<'a> Search<'a> {
     fn check_one(&self, one: &X509Certificate<'_>) -> Result<(), CertificateError> {
         self.examined.set(self.examined.get() + 1);
         if self.examined.get() > MAX_EXAMINED {
-            return Err(refused("its chain has too many certificates"));
+            return Err(refused("the certificate chain contains too many certificates"));
         }
         let time =
             |at: i64| UnixTime::since_unix_epoch(std::time::Duration::from_secs(at.max(0) as u64));
@@ -147,7 +147,7 @@ impl<'a> Search<'a> {
         let unknown = one.extensions().iter().find(|one| one.critical && !known(&one.oid));
         match unknown {
             Some(extension) => Err(refused(format!(
-                "its chain has an unsupported critical extension: {}",
+                "the certificate chain has an unsupported critical extension: {}",
                 extension.oid.to_id_string()
             ))),
             None => PublicKey::decode(one.public_key()).map(drop),
@@ -177,7 +177,7 @@ fn check_authority(
     let max_between = check_right_to_sign(authority)?.unwrap_or(MAX_BETWEEN);
     if below.len() > MAX_BETWEEN || between.clone().count() > max_between {
         return Err(refused(format!(
-            "the chain exceeds the path length that the CA {} allows",
+            "the certificate chain exceeds the path length allowed by the CA {}",
             named(authority.subject())
         )));
     }
@@ -185,15 +185,15 @@ fn check_authority(
     let Some(constraints) = constraints else { return Ok(()) };
     if has_distances(authority) {
         return Err(refused(format!(
-            "the name constraints of the CA {} have a minimum or maximum, which Java refuses too; \
-             issue the certificate of the CA again without them",
+            "the name constraints of the CA {} specify a minimum or maximum, which Java also \
+             rejects; reissue the CA certificate without these fields",
             named(authority.subject())
         )));
     }
     if !below.first().into_iter().chain(between).all(|one| allow(constraints.value, one)) {
         return Err(refused(format!(
-            "the CA {} may not sign for names like these; issue the certificate again with names \
-             within the nameConstraints of that CA",
+            "the CA {} is not allowed to sign for the names in the certificate; reissue the \
+             certificate with names that the CA's nameConstraints permit",
             named(authority.subject())
         )));
     }
@@ -209,8 +209,8 @@ fn check_right_to_sign(authority: &X509Certificate<'_>) -> Result<Option<usize>,
             Ok(found.value.path_len_constraint.map(|length| length as usize))
         }
         _ => Err(refused(format!(
-            "it is signed by {}, which is not a CA; reissue the signer's certificate with \
-             `basicConstraints=CA:TRUE`",
+            "the certificate is signed by {}, which is not a CA; reissue the signer's certificate \
+             with `basicConstraints=CA:TRUE`",
             named(authority.subject())
         ))),
     }
@@ -239,8 +239,8 @@ fn check_purpose(owner: &X509Certificate<'_>, side: Side) -> Result<(), Certific
         return Ok(());
     }
     Err(refused(format!(
-        "it is not valid for a TLS {}; reissue it with `keyUsage=digitalSignature` and \
-         `extendedKeyUsage=serverAuth,clientAuth`, or with neither extension",
+        "the certificate is not valid for a TLS {}; reissue it with `keyUsage=digitalSignature` \
+         and `extendedKeyUsage=serverAuth,clientAuth`, or with neither extension",
         if side == Side::Server { "server" } else { "client" }
     )))
 }

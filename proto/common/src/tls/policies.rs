@@ -35,9 +35,9 @@ pub(super) fn check(path: &[&X509Certificate<'_>]) -> Result<(), CertificateErro
     state.count(peer)?;
     if state.until_policy_required == 0 && state.expected.is_empty() {
         return Err(refused(
-            "its chain requires a certificate policy (requireExplicitPolicy), but its certificates \
-             have no policy in common; issue the certificate again with the certificatePolicies of \
-             its CA",
+            "the certificate chain requires a certificate policy (requireExplicitPolicy), but its \
+             certificates have no policy in common; reissue the certificate with the \
+             certificatePolicies of its CA",
         ));
     }
     Ok(())
@@ -66,8 +66,9 @@ impl<'a> PolicyState<'a> {
         let has_qualifiers = named.iter().any(|policy| policy.policy_qualifiers.is_some());
         if is_critical && has_qualifiers && !self.expected.is_empty() {
             return Err(refused(
-                "its chain has a critical certificatePolicies extension with qualifiers, which Java \
-                 refuses too; issue that certificate again with a non-critical extension",
+                "a certificate in the chain has a critical certificatePolicies extension with \
+                 qualifiers, which Java also rejects; reissue that certificate with a \
+                 non-critical extension",
             ));
         }
         let named = named.into_iter().map(|policy| policy.policy_id.clone());
@@ -90,8 +91,8 @@ impl<'a> PolicyState<'a> {
             let (from, to) = (&mapping.issuer_domain_policy, &mapping.subject_domain_policy);
             if *from == ANY_POLICY || *to == ANY_POLICY {
                 return Err(refused(
-                    "a CA in its chain maps anyPolicy, which RFC 5280 forbids; correct the \
-                     policyMappings of that CA",
+                    "a CA in the certificate chain maps anyPolicy, which RFC 5280 forbids; \
+                     correct the policyMappings of that CA",
                 ));
             }
             if self.until_mapping_inhibited > 0 && self.expected.contains(from) {

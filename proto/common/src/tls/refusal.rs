@@ -28,7 +28,10 @@ pub fn explain(error: &Error, truststore: &str) -> Option<String> {
             format!("add the certificate, or the CA that signed it, to {truststore}")
         }
         CertificateError::BadSignature => {
-            format!("its CA may have a new key: add the CA's new certificate to {truststore}")
+            format!(
+                "the issuing CA may have a new key, in which case add the CA's new certificate to \
+                 {truststore}"
+            )
         }
         CertificateError::ExpiredContext { not_after, .. } => {
             let end = i64::try_from(not_after.as_secs()).map(ASN1Time::from_timestamp);
@@ -39,11 +42,11 @@ pub fn explain(error: &Error, truststore: &str) -> Option<String> {
             ));
         }
         CertificateError::NotValidYetContext { .. } => {
-            "compare the clocks of both hosts".to_owned()
+            "check that the clocks of both hosts are synchronized".to_owned()
         }
         CertificateError::NotValidForNameContext { .. } => {
             "reissue the certificate with the host in its subjectAltName, or connect with a name \
-             that it lists"
+             that the certificate lists"
                 .to_owned()
         }
         _ => return Some(error.to_string()),

@@ -101,7 +101,11 @@ pub fn pem_identity(conf: &Configuration) -> Result<Option<IdentitySource>, Conf
         Ok(conf.trimmed(key)?.filter(|path| !path.is_empty()).map(PathBuf::from))
     };
     let half = |key, file: PathBuf| {
-        conf.bad_value(key, &file.to_string_lossy(), "both certificate and key, or neither")
+        conf.bad_value(
+            key,
+            &file.to_string_lossy(),
+            "the certificate and the key to be set together",
+        )
     };
     match (file(CERTIFICATE)?, file(KEY)?) {
         (Some(certificate), Some(key)) => Ok(Some(IdentitySource::Pem { certificate, key })),

@@ -74,8 +74,8 @@ impl PublicKey {
         };
         key.ok_or_else(|| {
             refused(
-                "a key in its chain has an unsupported type; the supported types are RSA with \
-                 1024 to 8192 bits, P-256, P-384, P-521 and Ed25519",
+                "a key in the certificate chain has an unsupported type; the supported types are \
+                 RSA with 1024 to 8192 bits, P-256, P-384, P-521 and Ed25519",
             )
         })
     }
@@ -144,7 +144,8 @@ pub(super) fn check_certificate(
     let algorithm = algorithm(named).filter(|_| *named == certificate.tbs_certificate.signature);
     let algorithm = algorithm.ok_or_else(|| {
         refused(format!(
-            "its chain has an unsupported signature algorithm ({}); sign it again with SHA-256",
+            "a certificate in the chain uses an unsupported signature algorithm ({}); reissue \
+             that certificate with SHA-256",
             match named.algorithm.to_id_string().as_str() {
                 "1.2.840.113549.1.1.4" => "MD5",
                 "1.2.840.113549.1.1.2" => "MD2",

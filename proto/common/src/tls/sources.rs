@@ -40,7 +40,7 @@ impl IdentitySource {
     pub fn certified_key(&self) -> Result<CertifiedKey, TlsError> {
         let Identity { chain, key } = self.read()?;
         let unusable = |reason: &str| TlsError::Unusable(format!("{}: {reason}", self.shown()));
-        let damaged = |_| unusable("its certificate is damaged");
+        let damaged = |_| unusable("the certificate is damaged");
         let owner = chain.first().ok_or_else(|| TlsError::NoIdentity(self.shown()))?;
         let owner = parse(owner).map_err(damaged)?;
         let public = owner.public_key();
@@ -49,12 +49,12 @@ impl IdentitySource {
         let key = signing_key(&key, for_pss).filter(|_| PublicKey::decode(public).is_ok());
         let key = key.ok_or_else(|| {
             unusable(
-                "its private key has an unsupported type; generate an RSA key (2048 bits or more) \
+                "the private key has an unsupported type; generate an RSA key (2048 bits or more) \
                  or a P-256 key",
             )
         })?;
         if !is_half_of(&*key, &public.subject_public_key.data) {
-            return Err(unusable("its private key does not match its certificate"));
+            return Err(unusable("the private key does not match the certificate"));
         }
         Ok(CertifiedKey::new(chain, key))
     }
@@ -173,12 +173,12 @@ pub enum TlsError {
     KeyStore(#[from] KeyStoreError),
     /// A keystore that holds trusted certificates only.
     #[error(
-        "{0}: it contains no private key with a certificate; a server needs both (`keytool -list` \
-         must show a PrivateKeyEntry)"
+        "keystore {0} contains no private key with a certificate; a server needs both (`keytool \
+         -list` must show a PrivateKeyEntry)"
     )]
     NoIdentity(String),
     /// A truststore without a trusted certificate.
-    #[error("{0}: it contains no certificate that can be trusted")]
+    #[error("truststore {0} contains no usable certificates")]
     NobodyTrusted(String),
     /// The key or the certificate is unusable, or does not match the TLS settings.
     #[error("{0}")]

@@ -76,33 +76,43 @@ fn weaknesses(certificate: &CertificateDer<'_>, usage: Use) -> Vec<(String, &'st
     let end = certificate.validity().not_after;
     let left = end.timestamp() - now.as_secs() as i64;
     if left < 0 {
-        add(&format!("expired on {end}"), "renew it now");
+        add(&format!("expired on {end}"), "renew the certificate now");
     } else if left < SOON.as_secs() as i64 {
-        add(&format!("expires on {end}"), "renew it; the daemons reload the file automatically");
+        add(
+            &format!("expires on {end}"),
+            "renew the certificate; the daemons reload the file automatically",
+        );
     }
     if certificate.version() != X509Version::V3 {
         let remedy = match usage {
-            Use::Shown => "reissue it with extensions: `openssl x509 -req -extfile FILE`",
-            Use::Trusted => "ask its owner to reissue it: `openssl req -x509` or `keytool`",
+            Use::Shown => {
+                "reissue the certificate with extensions (`openssl x509 -req -extfile FILE`)"
+            }
+            Use::Trusted => {
+                "ask the certificate's owner to reissue it with `openssl req -x509` or `keytool`"
+            }
         };
         add("uses X.509 version 1, which many programs reject", remedy);
     }
     if let Some(bits) = key_bits(certificate.public_key()).filter(|bits| *bits < 2048) {
-        add(&format!("has a key of only {bits} bits"), "reissue it with RSA 2048 or more");
+        add(
+            &format!("has a key of only {bits} bits"),
+            "reissue the certificate with an RSA key of at least 2048 bits",
+        );
     }
     if usage == Use::Trusted {
         return all;
     }
     let signed = certificate.signature_algorithm.algorithm.to_id_string();
     if ["1.2.840.113549.1.1.5", "1.3.14.3.2.29", "1.2.840.10045.4.1"].contains(&signed.as_str()) {
-        add("is signed with SHA-1", "have its CA sign it again with SHA-256");
+        add("is signed with SHA-1", "ask the CA to reissue the certificate with SHA-256");
     }
     if certificate.version() == X509Version::V3
         && Names::in_certificate(certificate).are_common_alone()
     {
         add(
-            "names its host in the common name alone, which newer clients ignore",
-            "reissue it with the host in its subjectAltName",
+            "has the host name only in its common name, which newer clients ignore",
+            "reissue the certificate with the host in its subjectAltName",
         );
     }
     all

@@ -43,7 +43,7 @@ impl Hosts {
             match answered.recv_timeout(left) {
                 Ok(Ok(addresses)) => good(&host, &what, &addresses),
                 Ok(Err(error)) => bad(&host, &what, &error.to_string()),
-                Err(_) => bad(&host, &what, &format!("no answer within {timeout:?}")),
+                Err(_) => bad(&host, &what, &format!("no response within {timeout:?}")),
             }
         });
         rows.collect()
@@ -66,7 +66,7 @@ fn bad(host: &str, what: &str, why: &str) -> Finding {
         AREA,
         host,
         format!("does not resolve ({what}): {why}"),
-        format!("add {host} to DNS or to /etc/hosts of every host, or correct the name"),
+        format!("add {host} to DNS or to /etc/hosts on every host, or correct the name"),
     )
 }
 

@@ -18,7 +18,7 @@ pub fn check(conf: &Configuration) -> Vec<Finding> {
         )
     });
     let misspellings = conf.misspellings().into_iter().map(|misspelling| {
-        let remedy = format!("rename it to {}, or remove it", misspelling.meant);
+        let remedy = format!("rename the key to {}, or remove it", misspelling.meant);
         Finding::doubtful(AREA, &misspelling.found, &misspelling, remedy)
     });
     [directory(conf)].into_iter().chain(warnings).chain(misspellings).collect()
@@ -27,7 +27,7 @@ pub fn check(conf: &Configuration) -> Vec<Finding> {
 /// The remedy for a key whose value is wrong or missing: where to correct it.
 pub fn remedy(conf: &Configuration, key: &str) -> String {
     let verb = if conf.is_default(key) { "set" } else { "correct" };
-    format!("{verb} it: {}", conf.advice_on(key))
+    format!("{verb} the value: {}", conf.advice_on(key))
 }
 
 fn directory(conf: &Configuration) -> Finding {
@@ -36,7 +36,7 @@ fn directory(conf: &Configuration) -> Finding {
         Some(directory) => Finding::good(AREA, SUBJECT, directory),
         None => {
             let remedy = "specify the directory with --config or HADOOP_CONF_DIR";
-            Finding::doubtful(AREA, SUBJECT, "none: the built-in defaults apply", remedy)
+            Finding::doubtful(AREA, SUBJECT, "not found; using the built-in defaults", remedy)
         }
     }
 }

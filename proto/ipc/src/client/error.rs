@@ -41,7 +41,7 @@ pub enum ClientError {
     #[error(transparent)]
     Kerberos(#[from] KerberosError),
     /// The call timed out.
-    #[error("no answer from {target} within {after:?}")]
+    #[error("no response from {target} within {after:?}")]
     Timeout {
         /// The server that did not answer.
         target: Target,

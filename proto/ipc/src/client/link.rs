@@ -178,7 +178,7 @@ impl PendingCall {
     /// connection, so that the next call resolves the name and connects again.
     fn close_if_silent(&self) {
         if self.link.received.load(Relaxed) == self.received_before {
-            self.link.close("the server does not respond");
+            self.link.close("the server is not responding");
         }
     }
 }

@@ -30,16 +30,16 @@ impl Reply {
     /// be trusted or the server sent FATAL. Source: `Client.Connection.receiveRpcResponse`.
     pub(super) fn parse(mut frame: Bytes, client_id: ClientId) -> Result<Self, ClientError> {
         let header = split_delimited(&mut frame)
-            .ok_or_else(|| ClientError::malformed("the frame ends inside the header"))?;
+            .ok_or_else(|| ClientError::malformed("the response header is truncated"))?;
         let header: RpcResponseHeaderProto = hadoop_proto::decode(header)?;
         check_client_id(header.client_id.as_deref().unwrap_or_default(), client_id)?;
         let call_id = CallId(header.call_id as i32);
         let outcome = match RpcStatusProto::try_from(header.status) {
             Ok(RpcStatusProto::Success) => Ok(split_delimited(&mut frame)
-                .ok_or_else(|| ClientError::malformed("the frame ends inside the message"))?),
+                .ok_or_else(|| ClientError::malformed("the response message is truncated"))?),
             Ok(RpcStatusProto::Error) => Err(exception(header, false)),
             Ok(RpcStatusProto::Fatal) => return Err(ClientError::Remote(exception(header, true))),
-            Err(_) => return Err(ClientError::malformed("unknown status")),
+            Err(_) => return Err(ClientError::malformed("unknown RPC status")),
         };
         if !frame.is_empty() {
             return Err(ClientError::malformed("RPC response length mismatch"));
@@ -52,7 +52,7 @@ fn check_client_id(echoed: &[u8], own: ClientId) -> Result<(), ClientError> {
     if echoed.is_empty() || echoed == own {
         return Ok(());
     }
-    Err(ClientError::malformed("the response is for another client"))
+    Err(ClientError::malformed("the response is addressed to another client"))
 }
 
 fn exception(header: RpcResponseHeaderProto, fatal: bool) -> RemoteException {
@@ -115,12 +115,12 @@ impl Replies {
 /// injected.
 fn token(reply: Reply) -> Result<Bytes, ClientError> {
     if reply.call_id != CallId::SASL {
-        return Err(ClientError::malformed("the server does not wrap its replies"));
+        return Err(ClientError::malformed("the server sent a response without SASL wrapping"));
     }
     let message: RpcSaslProto = hadoop_proto::decode(reply.outcome.map_err(ClientError::Remote)?)?;
     match message.token {
         Some(token) if message.state == SaslState::Wrap as i32 => Ok(token),
-        _ => Err(ClientError::malformed("a SASL message has no wrapped token")),
+        _ => Err(ClientError::malformed("the SASL message contains no wrapped token")),
     }
 }
 

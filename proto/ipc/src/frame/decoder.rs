@@ -27,7 +27,7 @@ pub enum FrameError {
         length: i32,
     },
     /// The length field is above the limit.
-    #[error("frame of {length} bytes is longer than the limit of {limit_bytes}")]
+    #[error("frame of {length} bytes exceeds the limit of {limit_bytes} bytes")]
     TooLong {
         /// The value of the field.
         length: i32,

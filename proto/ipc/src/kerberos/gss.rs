@@ -109,7 +109,7 @@ impl GssContext for Mutex<Context> {
         let mut context = lock(self);
         let token = context.step(token).map_err(|error| {
             // The peer gets no more detail than it would get from Hadoop.
-            debug!(reason = reason(&error), "a Kerberos token was refused");
+            debug!(reason = reason(&error), "rejected a Kerberos token");
             SaslError::gss_initiate_failed()
         })?;
         let token = Some(token).filter(|token| !token.is_empty());
@@ -139,7 +139,9 @@ impl GssContext for Mutex<Context> {
     fn export(&self) -> Result<Bytes, SaslError> {
         match &mut *lock(self) {
             Context::Accepting(context) => context.export().map(Bytes::from).map_err(sasl),
-            Context::Initiating(_) => Err(SaslError::sasl("a client's context cannot be exported")),
+            Context::Initiating(_) => {
+                Err(SaslError::sasl("cannot export the security context of a client"))
+            }
         }
     }
 }

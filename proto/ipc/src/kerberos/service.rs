@@ -53,7 +53,7 @@ impl Service {
             Err(_) => {
                 warn!(
                     principal,
-                    "no answer from the KDC within {STARTUP_KDC_TIMEOUT:?}; starting anyway"
+                    "no response from the KDC within {STARTUP_KDC_TIMEOUT:?}; starting anyway"
                 );
                 // The KDC may still respond, in which case the result is logged.
                 tokio::spawn(async move {
@@ -86,9 +86,9 @@ fn judge(
         Ok(Ok(())) => info!("logged in as {principal}"),
         Ok(Err(error)) if !error.may_pass() => return Err(error),
         Ok(Err(error)) => {
-            warn!("{error}. Starting anyway; outgoing calls fail until the KDC answers");
+            warn!("{error}. Starting anyway; outgoing calls will fail until the KDC responds");
         }
-        Err(panic) => warn!("the login failed: {panic}"),
+        Err(panic) => warn!("Kerberos login failed: {panic}"),
     }
     Ok(())
 }

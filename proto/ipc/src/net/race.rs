@@ -64,7 +64,7 @@ pub(super) async fn race<T, F: Future<Output = io::Result<T>>>(
     for address in tried {
         if failures.iter().all(|(failed, _)| failed != address) {
             let silence =
-                io::Error::new(ErrorKind::TimedOut, format!("no answer within {limit:?}"));
+                io::Error::new(ErrorKind::TimedOut, format!("no response within {limit:?}"));
             failures.push((*address, silence));
         }
     }

@@ -113,7 +113,7 @@ fn look_up(name: &str, has_known: bool) -> Found {
             Err(TryAgain(error.to_string()))
         }
         Err(_) if has_known && !is_name_absent(name) => {
-            Err(TryAgain("no DNS server gave a usable reply".into()))
+            Err(TryAgain("no DNS server returned a usable response".into()))
         }
         Err(error) => Err(NoSuchName(error.to_string())),
     }
@@ -140,7 +140,7 @@ impl Resolver {
         let ended =
             timeout_at(lookup.begun + lookup_timeout, lookup.found.wait_for(Option::is_some));
         let found = match ended.await {
-            Ok(Ok(found)) => found.clone().unwrap_or_else(|| Err(TryAgain("no answer".into()))),
+            Ok(Ok(found)) => found.clone().unwrap_or_else(|| Err(TryAgain("no response".into()))),
             Ok(Err(_)) => Err(TryAgain("the DNS lookup was aborted".into())),
             Err(_) => Err(TryAgain(format!("no DNS server responded within {lookup_timeout:?}"))),
         };
@@ -237,20 +237,22 @@ impl Name {
                 self.known.clear();
                 self.reached.clear();
                 warn!(
-                    "{name} no longer resolves, so its last address is not used any more: {why}; if \
-                     the host still exists, restore its name in DNS or in /etc/hosts"
+                    "{name} no longer resolves, so its last known address has been discarded: \
+                     {why}; if the host still exists, restore its name in DNS or in /etc/hosts"
                 );
                 return;
             }
         }
         match (was_slow, found) {
-            (true, Ok(_)) if !self.is_slow => info!("DNS lookups of {name} are fast again"),
+            (true, Ok(_)) if !self.is_slow => {
+                info!("DNS lookup times for {name} are back to normal");
+            }
             (false, Err(why)) => warn!(
-                "cannot look up {name}, so its last known address is used: {why}; check the name \
-                 servers in /etc/resolv.conf"
+                "the DNS lookup of {name} failed ({why}), so the last known address will be used; \
+                 check the DNS servers in /etc/resolv.conf"
             ),
             (false, Ok(_)) if self.is_slow => warn!(
-                "the DNS lookup of {name} took {took:.1?}; check the name servers in \
+                "the DNS lookup of {name} took {took:.1?}; check the DNS servers in \
                  /etc/resolv.conf"
             ),
             _ => {}
@@ -279,7 +281,7 @@ impl Resolution {
 
 fn unresolved(name: &str, why: &LookupFailure) -> io::Error {
     let text = format!(
-        "{name} has no address: {why}; check the name, /etc/hosts, and the name servers in \
+        "cannot resolve {name}: {why}; check the name, /etc/hosts, and the DNS servers in \
          /etc/resolv.conf"
     );
     io::Error::new(io::ErrorKind::NotFound, text)
@@ -397,7 +399,7 @@ mod tests {
         });
         let error = lost.await.unwrap().unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::NotFound);
-        assert!(error.to_string().starts_with("nn1 has no address: no DNS server"), "{error}");
+        assert!(error.to_string().starts_with("cannot resolve nn1: no DNS server"), "{error}");
         lookups.recv().unwrap().give(Ok(Vec::new()));
         let empty = tokio::join!(resolver.resolve("nn1", 1), async {
             lookups.recv().unwrap().give(Ok(Vec::new()));

@@ -31,7 +31,7 @@ async fn fill(address: SocketAddr) -> Vec<TcpStream> {
 async fn a_name_without_an_address_is_not_found() {
     let error = connect("no-such-host.invalid", 1).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::NotFound);
-    assert!(error.to_string().starts_with("no-such-host.invalid has no address"), "{error}");
+    assert!(error.to_string().starts_with("cannot resolve no-such-host.invalid"), "{error}");
 }
 
 #[tokio::test]
@@ -64,7 +64,7 @@ async fn a_dead_address_does_not_hide_a_live_one() {
     let failures = connect_any(&[dead], limit).await.failures;
     assert_eq!((failures[0].0, failures[0].1.kind()), (dead, ErrorKind::TimedOut));
     let error = connect_within(limit, "127.0.0.3", dead.port()).await.unwrap_err();
-    assert_eq!(error.to_string(), "no answer within 300ms");
+    assert_eq!(error.to_string(), "no response within 300ms");
 }
 
 #[tokio::test]

@@ -21,7 +21,7 @@ pub trait GssContext: Send + Sync {
     /// Exports a server's context, including its keys, for another process. The context remains
     /// usable in this process.
     fn export(&self) -> Result<Bytes, SaslError> {
-        Err(SaslError::sasl("this context cannot be exported"))
+        Err(SaslError::sasl("this security context cannot be exported"))
     }
 }
 
@@ -90,7 +90,7 @@ impl Mechanism for GssMechanism {
             ServerStage::Accepting => self.accept(token),
             ServerStage::AwaitingEmpty if token.is_empty() => self.offer(),
             ServerStage::AwaitingEmpty => {
-                Err(SaslError::sasl("the client sent a token out of turn"))
+                Err(SaslError::sasl("the client sent an unexpected token"))
             }
             ServerStage::AwaitingChoice => self.choose(token),
             ServerStage::Done => Err(SaslError::sasl("GSSAPI authentication already complete")),
@@ -173,7 +173,7 @@ impl GssClient {
     /// early may be an impostor.
     pub(super) fn established(&self) -> Result<Established, SaslError> {
         let ClientStage::Chosen(qop) = self.stage else {
-            return Err(SaslError::sasl("the server ended the negotiation early"));
+            return Err(SaslError::sasl("the server ended the SASL negotiation prematurely"));
         };
         let context = self.context.clone();
         let user = context.peer()?;

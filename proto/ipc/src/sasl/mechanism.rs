@@ -67,7 +67,7 @@ pub trait Wrapper: Send + Sync {
     fn unwrap(&self, token: &[u8]) -> Result<Bytes, SaslError>;
     /// Exports the state that another process needs to continue wrapping and unwrapping.
     fn export(&self) -> Result<ExportedContext, SaslError> {
-        Err(SaslError::sasl("these keys cannot be exported"))
+        Err(SaslError::sasl("the session keys cannot be exported"))
     }
 }
 
@@ -122,7 +122,10 @@ impl Unwrapper {
 
     /// Unwraps a token. Call this only when [`next_packet`](Self::next_packet) has nothing left.
     pub fn unwrap(&mut self, token: &[u8]) -> Result<(), SaslError> {
-        debug_assert!(self.plain.is_empty(), "the packets of the last token come first");
+        debug_assert!(
+            self.plain.is_empty(),
+            "the packets of the previous token must be read first"
+        );
         self.plain = self.wrapper.unwrap(token)?;
         Ok(())
     }

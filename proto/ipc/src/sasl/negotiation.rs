@@ -70,9 +70,9 @@ impl SaslClient {
             }
             (Ok(state), _) => {
                 let state = state.as_str_name();
-                Err(SaslError::sasl(format!("the server sent {state} out of turn")))
+                Err(SaslError::sasl(format!("the server sent the unexpected SASL state {state}")))
             }
-            (Err(_), _) => Err(SaslError::sasl("the server sent an unknown state")),
+            (Err(_), _) => Err(SaslError::sasl("the server sent an unknown SASL state")),
         }
     }
 

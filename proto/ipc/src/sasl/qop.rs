@@ -105,14 +105,15 @@ impl SecurityLayerChoice {
     /// Chooses a protection level from the server's unwrapped offer.
     pub fn of_client(offer: &[u8], protections: QopMask) -> Result<Self, SaslError> {
         let [offered, _, _, _] = *offer else {
-            return Err(SaslError::sasl("the server's offer of a security layer is malformed"));
+            return Err(SaslError::sasl("the server's security layer offer is malformed"));
         };
         let qop = protections.choose(offered).ok_or_else(|| {
             let own = protections.bits();
-            let bits = format!("the server offers {offered:#05b}, this client accepts {own:#05b}");
+            let bits =
+                format!("the server offers {offered:#05b}, but this client accepts {own:#05b}");
             SaslError::sasl(format!(
-                "no common protection with the server ({bits}): \
-                hadoop.rpc.protection must be the same on both sides"
+                "no protection level in common with the server ({bits}); hadoop.rpc.protection \
+                 must be the same on both sides"
             ))
         })?;
         let max_buffer_bytes = if qop.wraps() { MAX_BUFFER_BYTES } else { 0 };
@@ -130,17 +131,18 @@ impl SecurityLayerChoice {
     pub fn parse(bytes: &[u8], offered: QopMask) -> Result<Self, SaslError> {
         let Some(([bits, high, middle, low], authorization_id)) = bytes.split_first_chunk::<4>()
         else {
-            return Err(SaslError::sasl("the client's security layer is too short"));
+            return Err(SaslError::sasl("the client's security layer message is too short"));
         };
         let qop = offered.chosen(*bits).ok_or_else(|| {
-            SaslError::sasl(format!("the client chose a security layer not offered: {bits}"))
+            SaslError::sasl(format!(
+                "the client chose a security layer that was not offered: {bits}"
+            ))
         })?;
         let authorization_id = match authorization_id {
             [] => None,
-            name => Some(
-                String::from_utf8(name.to_vec())
-                    .map_err(|_| SaslError::sasl("the client's authorization id is not UTF-8"))?,
-            ),
+            name => Some(String::from_utf8(name.to_vec()).map_err(|_| {
+                SaslError::sasl("the client's authorization ID is not valid UTF-8")
+            })?),
         };
         let max_buffer_bytes = u32::from_be_bytes([0, *high, *middle, *low]);
         Ok(Self { qop, max_buffer_bytes, authorization_id })

@@ -87,7 +87,10 @@ impl Executor {
             Err(failure) => Response::error(&call.to, &failure),
         };
         if response.len() > self.max_response_size_bytes {
-            warn!(call = %call.to.call_id, method = counted_as, bytes = response.len(), "large response");
+            warn!(
+                call = %call.to.call_id, method = counted_as, bytes = response.len(),
+                "sending an unusually large response"
+            );
         }
         let times = CallTimes {
             enqueue: queued - arrived,
@@ -118,7 +121,7 @@ impl Executor {
     pub(super) fn finish(&self, answered: Answered<'_>, sent: io::Result<()>) {
         let Answered { to, caller, counted_as, succeeded, times, handled, .. } = &answered;
         if let Err(error) = sent {
-            debug!(call = %to.call_id, peer = %caller.address, %error, "reply not sent");
+            debug!(call = %to.call_id, peer = %caller.address, %error, "cannot send the response");
         }
         let times = CallTimes { response: handled.elapsed(), ..*times };
         self.metrics.finish_call(counted_as, *succeeded, times);
@@ -137,7 +140,7 @@ impl Executor {
             Ok(Err(error)) => Outcome::failed(call_failure(error, &method, caller)),
             Err(panic) => {
                 error!(method, panic = panic_text(&*panic), "handler panicked");
-                let text = format!("the handler of {method} failed unexpectedly");
+                let text = format!("the handler for {method} failed unexpectedly");
                 let exception = CallError::Exception(RpcException::new(class_name::RUNTIME, text));
                 Outcome::failed(call_failure(exception, &method, caller))
             }

@@ -14,10 +14,10 @@ use super::session::Shared;
 #[derive(Debug, Error)]
 pub enum HaltError {
     /// A call did not finish before the timeout.
-    #[error("a call did not finish in time")]
+    #[error("an RPC call did not finish in time")]
     Busy,
     /// A connection could not be exported.
-    #[error("cannot duplicate the descriptor of a connection: {0}")]
+    #[error("cannot duplicate the file descriptor of a connection: {0}")]
     Socket(io::Error),
 }
 
@@ -78,7 +78,7 @@ impl HandOverControl {
         let sessions = self.shared.sessions();
         let unparked = sessions.iter().filter(|(id, _)| !self.shared.gate.is_parked(**id));
         for (_, state) in unparked {
-            warn!("closing the connection of a client that does not read its replies");
+            warn!("closing the connection of a client that is not reading its responses");
             state.closed.cancel();
         }
     }

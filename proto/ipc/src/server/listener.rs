@@ -157,7 +157,10 @@ impl Server {
         shared.stopping.cancel();
         tasks.close();
         if timeout(options.shutdown_grace, tasks.wait()).await.is_err() {
-            warn!(calls = shared.calls.len(), "calls still running after the grace period");
+            warn!(
+                calls = shared.calls.len(),
+                "RPC calls are still running after the shutdown grace period"
+            );
             kill.cancel();
             tasks.wait().await;
         }
@@ -264,9 +267,9 @@ impl Server {
         }
         if self.crowded.lock().unwrap_or_else(PoisonError::into_inner).begins() {
             warn!(
-                "{limit} clients are connected, the most that ipc.server.max.connections and the \
-                 open file limit (LimitNOFILE) allow: closing unused connections to accept new \
-                 clients"
+                "reached the connection limit of {limit}, which is determined by \
+                 ipc.server.max.connections and the open file limit (LimitNOFILE); closing unused \
+                 connections to accept new clients"
             );
         }
         let usages = open.map(|(id, state)| self.usage(*id, state));

@@ -35,7 +35,7 @@ impl Router {
         for protocol in protocols.into_iter().chain([meta_info]) {
             let ProtocolDescriptor { name, version, .. } = *protocol.descriptor();
             if router.protocols.entry(name).or_default().insert(version, protocol).is_some() {
-                let text = format!("protocol {name} version {version} is given twice");
+                let text = format!("protocol {name} version {version} is registered twice");
                 return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
             }
         }
@@ -50,7 +50,7 @@ impl Router {
     ) -> Result<(Arc<dyn Protocol>, Call), Failure> {
         // Hadoop's server never replies to a call with a malformed method header.
         let header = split_delimited(&mut body)
-            .ok_or_else(|| invalid("RequestHeaderProto is missing or cut off"))?;
+            .ok_or_else(|| invalid("RequestHeaderProto is missing or truncated"))?;
         let header: RequestHeaderProto =
             hadoop_proto::decode(header).map_err(|error| invalid(error.to_string()))?;
         let name = header.declaring_class_protocol_name;
@@ -61,7 +61,7 @@ impl Router {
             version_mismatch(&name, version, highest)
         })?;
         let request = split_delimited(&mut body)
-            .ok_or_else(|| invalid("the request message is missing or cut off"))?;
+            .ok_or_else(|| invalid("the request message is missing or truncated"))?;
         Ok((protocol, Call { method: header.method_name, request, caller }))
     }
 }

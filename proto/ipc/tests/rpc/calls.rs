@@ -75,7 +75,7 @@ async fn calls_to_unknown_targets_keep_the_connection_open() {
             ("panic", NAME, 1),
             1,
             "java.lang.RuntimeException",
-            "the handler of panic failed unexpectedly",
+            "the handler for panic failed unexpectedly",
         ),
     ];
     for (to, code, class, message) in cases {

@@ -411,7 +411,7 @@ fn a_phony_success_is_refused() {
     assert!(client.process(message(SaslState::Negotiate, kerberos)).is_ok());
     client.initiate(Arc::new(FakeGss::default()), Bytes::from("AP-REQ"));
     let error = client.process(message(SaslState::Success, vec![])).err().unwrap();
-    assert_eq!(error.to_string(), "the server ended the negotiation early");
+    assert_eq!(error.to_string(), "the server ended the SASL negotiation prematurely");
 }
 
 #[test]

@@ -121,7 +121,7 @@ async fn a_call_does_not_wait_for_its_name_servers_or_a_dead_address() {
 
     // The second DNS server fails too.
     let error = resolve("last.test", port).await.unwrap_err().to_string();
-    assert!(error.starts_with("last.test has no address: "), "{error}");
+    assert!(error.starts_with("cannot resolve last.test: "), "{error}");
     client.disconnect().await;
     assert!(call().await < NEXT_SERVER);
     assert!(connect_within(CALL_TIMEOUT, "server.test", port).await.is_ok());

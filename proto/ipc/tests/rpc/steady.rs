@@ -92,7 +92,7 @@ async fn large_and_refused_calls_are_answered_normally() {
     }
     stream.write_all(&call(0, "panic", b"")).await.unwrap();
     let class = "java.lang.RuntimeException";
-    let failed = (1, class, "the handler of panic failed unexpectedly");
+    let failed = (1, class, "the handler for panic failed unexpectedly");
     assert_eq!(read_frame(&mut stream).await.unwrap(), error((0, CLIENT_ID, 0), failed));
     // Calls that are sent together, and something else than a call among them.
     let all = [call(1, "echo", b"a"), ping(), call(2, "echo", b"b"), call(3, "echo", b"c")];

@@ -1,6 +1,6 @@
 //! Finds characters in values that are invisible or look like other characters.
 
-/// Describes the first look-alike character in a value, as in `'，' (U+FF0C) where ',' belongs`.
+/// Describes the first look-alike character in a value, as in `'，' (U+FF0C) instead of ','`.
 /// Returns `None` if there is none.
 pub(in crate::conf) fn look_alike(value: &str) -> Option<String> {
     let (found, meant) = value.chars().find_map(|found| Some((found, meant(found)?)))?;
@@ -9,7 +9,7 @@ pub(in crate::conf) fn look_alike(value: &str) -> Option<String> {
         Meant::Nothing => format!("an invisible character ({code})"),
         Meant::Letter => format!("{found:?} ({code}), which is not a Latin letter"),
         Meant::Plain(' ') => format!("a character that looks like a space ({code})"),
-        Meant::Plain(plain) => format!("'{found}' ({code}) where '{plain}' belongs"),
+        Meant::Plain(plain) => format!("'{found}' ({code}) instead of '{plain}'"),
     })
 }
 
@@ -47,11 +47,11 @@ mod tests {
     #[test]
     fn what_looks_like_another_character_is_named_with_its_code() {
         for (value, found) in [
-            ("node1:8485；node2:8485", "'；' (U+FF1B) where ';' belongs"),
-            ("ns1，ns2", "'，' (U+FF0C) where ',' belongs"),
-            ("node1：8485", "'：' (U+FF1A) where ':' belongs"),
-            ("node1:８485", "'８' (U+FF18) where '8' belongs"),
-            ("“node1:8485”", "'“' (U+201C) where '\"' belongs"),
+            ("node1:8485；node2:8485", "'；' (U+FF1B) instead of ';'"),
+            ("ns1，ns2", "'，' (U+FF0C) instead of ','"),
+            ("node1：8485", "'：' (U+FF1A) instead of ':'"),
+            ("node1:８485", "'８' (U+FF18) instead of '8'"),
+            ("“node1:8485”", "'“' (U+201C) instead of '\"'"),
             ("node1\u{a0}", "a character that looks like a space (U+00A0)"),
             ("node1\u{200b}:8485", "an invisible character (U+200B)"),
             ("nоde1:8485", "'о' (U+043E), which is not a Latin letter"),

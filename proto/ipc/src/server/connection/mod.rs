@@ -203,7 +203,7 @@ pub enum CloseReason {
     #[error("{0}")]
     Fatal(String),
     /// A web browser used the wrong port.
-    #[error("HTTP request on the RPC port")]
+    #[error("received an HTTP request on the RPC port")]
     Http,
     /// The client uses another protocol or RPC version.
     #[error("client uses unsupported RPC version {0}")]
@@ -229,8 +229,8 @@ impl CloseReason {
         let Self::Frame(FrameError::TooLong { length, .. }) = self else { return None };
         let enough = length.unsigned_abs().next_power_of_two().min(i32::MAX.unsigned_abs());
         Some(format!(
-            "A NameNode aborts if its edits are refused: set ipc.maximum.data.length to \
-             {enough} on this node and its peers, and restart them one at a time"
+            "A NameNode aborts if its edits are rejected. Set ipc.maximum.data.length to {enough} \
+             on this node and its peers, and restart them one at a time"
         ))
     }
 }

@@ -198,7 +198,7 @@ impl Connection {
         mut packet: Bytes,
     ) -> Option<M> {
         let decoded = split_delimited(&mut packet)
-            .ok_or_else(|| "the packet ends inside the message".to_owned())
+            .ok_or_else(|| "the message is truncated".to_owned())
             .and_then(|bytes| hadoop_proto::decode(bytes).map_err(|error| error.to_string()));
         match decoded {
             Ok(message) => Some(message),

@@ -151,8 +151,7 @@ pub const _GSS_S_NAME_NOT_MN: OM_uint32 = 18 << GSS_C_ROUTINE_ERROR_OFFSET;
 pub const _GSS_S_BAD_MECH_ATTR: OM_uint32 = 19 << GSS_C_ROUTINE_ERROR_OFFSET;
 
 const LIBRARY: &str = "libgssapi_krb5.so.2";
-const ADVICE: &str =
-    "install krb5-libs on Red Hat's systems, libgssapi-krb5-2 on Debian's, krb5 on SUSE's";
+const ADVICE: &str = "install krb5-libs (Red Hat), libgssapi-krb5-2 (Debian) or krb5 (SUSE)";
 /// The minor status if the library is missing. Any value works except 0, which means success.
 const NO_LIBRARY: OM_uint32 = 1;
 
