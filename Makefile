@@ -1,12 +1,12 @@
-# `make verify` changes nothing. `make fix` rewrites.
+# `make verify` only checks the sources. `make fix` modifies them.
 .PHONY: verify format lint dependencies advisories workflows documentation crates parts packages models simulator seeds fix test fuzz model sim mutants footprint benches rocksdb
 
-# Links this machine's RocksDB, if there is one: see `make rocksdb`.
+# Links against the cached RocksDB library, if there is one. See `make rocksdb`.
 CARGO = . scripts/env; cargo
-# Always the same packages: others would have other features, and compile what is theirs once more.
+# Always select the same packages. A different selection enables different features, which recompiles dependencies.
 CRATES = --workspace --exclude simulation
 
-# All that needs no real Hadoop and no server; `scripts/test` runs the steps one by one.
+# All checks that need neither Hadoop nor a server. `scripts/test` runs these steps one by one.
 verify: format lint documentation crates
 
 format:
@@ -17,11 +17,11 @@ lint:
 	$(CARGO) clippy --workspace --test '*' --all-features -- -D warnings
 	scripts/lint-scripts
 
-# Licences, sources and duplicate versions of the dependencies: see deny.toml.
+# Checks the dependencies' licences, sources and duplicate versions. See deny.toml.
 dependencies:
 	deny="$$(scripts/tool cargo-deny)" && "$$deny" --locked check licenses sources bans
 
-# Known vulnerabilities of the dependencies. Needs the internet, so only the GitHub workflow runs it.
+# Checks the dependencies for known vulnerabilities. This needs internet access, so only the GitHub workflow runs it.
 advisories:
 	deny="$$(scripts/tool cargo-deny)" && "$$deny" --locked check advisories
 
@@ -35,14 +35,14 @@ crates:
 	$(CARGO) test $(CRATES) --quiet
 	$(CARGO) test $(CRATES) --test processes --quiet
 
-# Parts of the daemons beside a real sshd and KDC, and the corpus of the fuzzers.
+# Tests components against a real sshd and KDC, and replays the fuzzing corpus.
 parts:
 	$(CARGO) test $(CRATES) --test fence --test fuzz --test kerberos --quiet
 
 packages:
 	scripts/package/test
 
-# The larger models of the quorum and of the election, and a simulation of many seeds.
+# The larger quorum and election models, and the simulation with many seeds.
 models:
 	$(CARGO) test $(CRATES) --lib --quiet -- --ignored model_tests::larger
 simulator:
@@ -54,38 +54,39 @@ fix:
 	cargo fmt --all
 	$(CARGO) clippy --workspace --all-targets --all-features --fix --allow-dirty --allow-staged
 
-# Everything, real Hadoop included.
+# Runs all tests, including those against real Hadoop.
 test:
 	scripts/test all
 
-# A decoder of bytes from outside: make fuzz TARGET=edits SECONDS=600. See `scripts/fuzz list`.
+# Fuzzes a decoder of untrusted input: make fuzz TARGET=edits SECONDS=600. `scripts/fuzz list` shows the targets.
 fuzz:
 	scripts/fuzz $(TARGET) $(SECONDS)
 
-# Both models in the largest bounds: minutes.
+# Checks both models with their largest bounds. This takes several minutes.
 model:
 	$(CARGO) test --package journalnode --package failover --lib -- --include-ignored --nocapture --test-threads=1 model_tests
 
-# Switches on one known bug after the other: a test must fail for each.
+# Mutation testing: enables one known bug at a time, and checks that a test fails for each.
 mutants:
 	scripts/mutants
 
-# Simulations: `make sim SEEDS=10000`, or one seed with its trace: `make sim SEED=7`.
+# Runs the simulation: `make sim SEEDS=10000`, or `make sim SEED=7` for a single seed with its trace.
 SEEDS ?= 1000
 FIRST ?= 0
 sim:
 	$(CARGO) run --package simulation --bin sim -- \
 	  $(if $(SEED),--seed $(SEED),--seeds $(SEEDS) --first $(FIRST))
 
-# Memory and start-up time beside Java's, in one run.
+# Compares memory use and startup time with Hadoop's JournalNode, in a single run.
 footprint:
 	scripts/footprint
 
-# The engine, the scanner and the frames alone, without disk and network: five minutes with the build.
+# Microbenchmarks of the engine, the scanner and RPC framing, without disk or network I/O. They take five minutes,
+# including the build.
 benches:
 	$(CARGO) bench --package journalnode --package hadoop-ipc \
 	  --bench acceptor --bench scanner --bench frames
 
-# RocksDB's library, outside the target folders.
+# Installs the RocksDB library in the cache, outside the target directories.
 rocksdb:
 	scripts/rocksdb

@@ -1,15 +1,15 @@
-# Sets a shell on x86-64 up to compile and run programs for aarch64. All that it fetches stays in the cache.
+# Sets up a shell on x86-64 to compile and run programs for aarch64. All downloads are kept in the cache.
 #   . scripts/package/aarch64.sh
 # shellcheck shell=bash
 cross="${HDFS_HA_QUORUM_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/hdfs-ha-quorum}/aarch64"
-# The release of RocksDB in Cargo.lock has no published library for ARM. The next one has the same C interface.
+# The RocksDB release in Cargo.lock has no published library for ARM. The next release has the same C interface.
 ROCKSDB=10.5.1 ROCKSDB_JAR_SHA256=0932becb931032701aaf1ff965df9bef5e1e4a8a6b89da172f9e4d962de20fe9
 RUST=1.94.0
 
-# once FOLDER FUNCTION: fills a folder, again if that was interrupted.
+# once FOLDER FUNCTION: populates a directory with FUNCTION, unless an earlier call completed.
 once() {
   [ ! -e "$cross/$1.done" ] || return 0
-  echo "==> fetching $1 for aarch64, once on this machine" >&2
+  echo "==> fetching $1 for aarch64 (once per machine)" >&2
   rm -rf "${cross:?}/$1"
   mkdir -p "$cross"
   "$2" "$cross/$1" >&2
@@ -17,7 +17,7 @@ once() {
 }
 
 fetch_rust() {
-  command -v micromamba >/dev/null || { echo "first run: rustup target add aarch64-unknown-linux-gnu"; exit 1; }
+  command -v micromamba >/dev/null || { echo "the Rust target for aarch64 is missing. Run: rustup target add aarch64-unknown-linux-gnu"; exit 1; }
   micromamba create --yes --quiet --prefix "$1" --channel conda-forge "rust=$RUST" "rust-std-aarch64-unknown-linux-gnu=$RUST"
 }
 
@@ -29,7 +29,8 @@ fetch_rocksdb() {
   patchelf --set-soname "$1/librocksdb.so" "$1/librocksdb.so"
 }
 
-# Debian's libraries and tools, for qemu and the images. With lists of its own, apt leaves this system as it is.
+# Fetches Debian's libraries and tools for qemu and the images. apt uses separate package lists, so this system is not
+# modified.
 fetch_system() {
   local package apt=(apt-get -qq -o APT::Architecture=arm64 -o APT::Architectures=arm64 -o APT::Sandbox::User=root
     -o "Dir::State::Lists=$1/apt/lists" -o Dir::State::Status=/dev/null -o "Dir::Cache=$1/apt" -o Debug::NoLocking=true)
@@ -37,7 +38,7 @@ fetch_system() {
   "${apt[@]}" update
   "${apt[@]}" install --yes --download-only --no-install-recommends libc-bin libstdc++6 libgssapi-krb5-2 bash coreutils openssh-client
   for package in "$1"/apt/archives/*.deb; do dpkg-deb -x "$package" "$1"; done
-  # qemu would show programs this /etc, /proc and so on in the place of the machine's.
+  # Otherwise, qemu would present this /etc, /proc and so on to programs instead of the host's.
   find "$1" -mindepth 1 -maxdepth 1 ! -name bin ! -name lib ! -name usr -exec rm -r {} +
 }
 

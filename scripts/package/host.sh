@@ -1,5 +1,5 @@
-# What the package @PACKAGE@ does to a host beside its files. Every kind of package calls these functions.
-# Starts nothing, restarts nothing, enables nothing.
+# Installation and removal hooks of the package @PACKAGE@. All package formats call these functions.
+# The hooks never start, restart or enable a service.
 set -e
 
 installed() {
@@ -10,23 +10,23 @@ installed() {
   [ -d /run/systemd/system ] || return 0
   systemctl daemon-reload
   if systemctl is-active --quiet @PACKAGE@; then
-    echo "@PACKAGE@ still runs as it was installed before. @NEXT@"
+    echo "The previously installed version of @PACKAGE@ is still running. @NEXT@"
   else
-    echo "@PACKAGE@ is installed and does not run: look at /etc/default/@PACKAGE@, then systemctl enable --now @PACKAGE@"
+    echo "@PACKAGE@ is installed but not running. Review /etc/default/@PACKAGE@, and then run: systemctl enable --now @PACKAGE@"
   fi
 }
 
-# A removal does not end the process: others may depend on it.
+# Removing the package must not stop the daemon, because the cluster may depend on it.
 removing() {
   [ -d /run/systemd/system ] || return 0
   if systemctl is-active --quiet @PACKAGE@; then
-    echo "@PACKAGE@ runs, so it is not removed. First: systemctl stop @PACKAGE@" >&2
+    echo "Cannot remove @PACKAGE@ while it is running. Stop it first: systemctl stop @PACKAGE@" >&2
     exit 1
   fi
   systemctl --no-reload disable @PACKAGE@ >/dev/null 2>&1 || true
 }
 
-# The user hdfs and everything it owns stay.
+# The user hdfs and all of its files are kept.
 removed() {
   [ ! -d /run/systemd/system ] || systemctl daemon-reload || true
 }

@@ -1,42 +1,43 @@
 #!/usr/bin/env bash
-# Starts and stops journalnode and zkfc-rs as Hadoop's script of this name does its own daemons.
-#   hadoop-daemon.sh [--config DIR] start|stop|status journalnode|zkfc [OPTIONS OF THE DAEMON]
+# Starts and stops journalnode and zkfc-rs in the same way as Hadoop's hadoop-daemon.sh does for Hadoop's daemons.
+#   hadoop-daemon.sh [--config DIR] start|stop|status journalnode|zkfc [DAEMON OPTIONS]
 #   hadoop-daemon.sh [--config DIR] --daemon start|stop|status journalnode|zkfc
 #   hadoop-daemon.sh [--config DIR] reload journalnode
-#   hadoop-daemon.sh [--config DIR] run journalnode|zkfc [OPTIONS OF THE DAEMON]
-# `reload` has a new process of the installed version go on where the running one stops; no writer notices.
-# `run` stays in the foreground. Without options it writes the pid file too, for `stop` and `status`.
-# From the environment, and from hadoop-env.sh of the configuration: HADOOP_CONF_DIR, HADOOP_LOG_DIR,
-# HADOOP_PID_DIR, HADOOP_IDENT_STRING, HADOOP_NICENESS, HADOOP_STOP_TIMEOUT. The binaries are looked for in
-# HDFS_HA_QUORUM_BIN, beside this script, and in PATH.
-# Status: 0 done, 1 not done; of `status` 0 runs, 1 died, 3 does not run.
+#   hadoop-daemon.sh [--config DIR] run journalnode|zkfc [DAEMON OPTIONS]
+# `reload` hands over to a new process of the installed version, without interrupting the writer.
+# `run` stays in the foreground. Without daemon options, it also writes the PID file that `stop` and `status` use.
+# These variables are read from the environment and from hadoop-env.sh in the configuration directory:
+# HADOOP_CONF_DIR, HADOOP_LOG_DIR, HADOOP_PID_DIR, HADOOP_IDENT_STRING, HADOOP_NICENESS, HADOOP_STOP_TIMEOUT.
+# The binaries are searched for in HDFS_HA_QUORUM_BIN, then in the directory of this script, and then in PATH.
+# The exit status is 0 on success and 1 on failure. `status` exits with 0 if the daemon is running, 1 if it is dead
+# but its PID file exists, and 3 if it is not running.
 set -euo pipefail
 START_LIMIT_SECONDS=10
-# The daemon itself gives up before that.
+# The daemon abandons a hand-over before this timeout expires.
 RELOAD_LIMIT_SECONDS=60
 LOG_LINES_SHOWN=20
 FOREGROUND_MARK=proc_foreground=true
 
 say_usage() {
-  sed -n '2,12s/^# \?//p' "$0" >&2
+  sed -n '2,13s/^# \?//p' "$0" >&2
   exit 1
 }
 
 fail() { echo "$1" >&2; exit 1; }
 
-# Whose process it is: ours, other, or gone. Process ids are used again, also for Java's daemons.
+# Classifies a PID as "ours", "other" or "gone". A PID may have been reused, even by one of Hadoop's daemons.
 whose() {
   if [ -z "$1" ] || [ ! -e "/proc/$1" ]; then echo gone; return; fi
   local program state
   state="$(sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -c1)" || true
   if [ "$state" = Z ]; then echo gone; return; fi
-  # Of another user's process only the name can be read. An upgrade has replaced the file.
+  # For another user's process, only the name is readable. After an upgrade, the path ends in " (deleted)".
   program="$(readlink "/proc/$1/exe" 2>/dev/null || cat "/proc/$1/comm" 2>/dev/null)" || true
   program="${program% (deleted)}"
   if [ "${program##*/}" = "$binary_name" ]; then echo ours; else echo other; fi
 }
 
-# A pid file that holds anything but a number names nobody.
+# Prints the PID in the PID file, or nothing if the file does not contain a valid PID.
 recorded_pid() {
   local recorded
   recorded="$(head -c 20 "$pid_file" 2>/dev/null | tr -d '[:space:]')" || true
@@ -52,7 +53,7 @@ find_binary() {
   for folder in "${HDFS_HA_QUORUM_BIN:-}" "$(dirname "$(readlink -f "$0")")"; do
     if [ -n "$folder" ] && [ -x "$folder/$binary_name" ]; then echo "$folder/$binary_name"; return; fi
   done
-  command -v "$binary_name" || fail "$binary_name is not in PATH: install it, or set HDFS_HA_QUORUM_BIN"
+  command -v "$binary_name" || fail "$binary_name was not found in PATH. Install it, or set HDFS_HA_QUORUM_BIN"
 }
 
 lock_pid_file() {
@@ -69,15 +70,15 @@ start() {
   lock_pid_file
   pid="$(recorded_pid)"
   case "$(whose "$pid")" in
-    ours) fail "$daemon running as process $pid. Stop it first." ;;
-    other) ! is_java_daemon "$pid" || fail "$daemon of Java running as process $pid. Stop it first." ;;
+    ours) fail "$daemon is already running as process $pid. Stop it first." ;;
+    other) ! is_java_daemon "$pid" || fail "Hadoop's $daemon is running as process $pid. Stop it first." ;;
   esac
   binary="$(find_binary)"
   log_begin="$(log_length)"
   echo "starting $daemon, logging to $log_file"
   : >>"$log_file"
-  # Away from this terminal. The lock stays here. With -D it is found in the list of processes by what Java's
-  # has there: pgrep -f proc_journalnode, ps | grep JournalNode.
+  # Detach the daemon from the terminal, and do not let it inherit the lock. The -D option lets tools find the process
+  # by the same strings as Hadoop's daemon: pgrep -f proc_journalnode, ps | grep JournalNode.
   HADOOP_CONF_DIR="$conf_dir" nice -n "${HADOOP_NICENESS:-0}" \
     setsid "$binary" -D "proc_$daemon=$java_class" "$@" </dev/null >"$out_file" 2>>"$log_file" 9>&- &
   pid=$!
@@ -88,24 +89,25 @@ start() {
       wait "$pid" && status=0 || status=$?
       rm -f "$pid_file"
       tail -c "+$((log_begin + 1))" "$log_file" | tail -n "$LOG_LINES_SHOWN" >&2
-      fail "$daemon ended with status $status; all of it is in $log_file"
+      fail "$daemon exited with status $status. See $log_file for the full log."
     fi
-    # What both daemons say once their ports are bound.
+    # Both daemons log this once their ports are bound.
     if tail -c "+$((log_begin + 1))" "$log_file" | grep -q 'serving '; then return 0; fi
     sleep 0.05
   done
-  echo "$daemon runs as process $pid, and does not serve yet: see $log_file" >&2
+  echo "$daemon is running as process $pid, but is not serving requests yet. See $log_file" >&2
 }
 
 run() {
   local binary pid
   binary="$(find_binary)"
-  # With arguments it may be a tool, such as -formatZK, which must not pass for the daemon.
+  # With arguments, the command may be a tool such as -formatZK, which must not be mistaken for the daemon.
   if [ $# -eq 0 ]; then
     pid="$(recorded_pid)"
-    # A daemon that runs keeps its pid file. As in Hadoop, one that cannot be written prevents no start.
+    # Never overwrite the PID file of a running daemon. As in Hadoop, the daemon starts even if the file is not
+    # writable.
     if [ "$(whose "$pid")" = gone ] || { [ "$(whose "$pid")" = other ] && ! is_java_daemon "$pid"; }; then
-      { mkdir -p "$pid_dir" && echo $$ >"$pid_file"; } || echo "$daemon runs without a pid file" >&2
+      { mkdir -p "$pid_dir" && echo $$ >"$pid_file"; } || echo "cannot write $pid_file; starting $daemon without a PID file" >&2
     fi
     set -- -D "proc_$daemon=$java_class" -D "$FOREGROUND_MARK"
   fi
@@ -118,13 +120,13 @@ stop() {
   case "$(whose "$pid")" in
     gone) echo "no $daemon to stop"; rm -f "$pid_file"; return 0 ;;
     other)
-      ! is_java_daemon "$pid" || fail "process $pid is the $daemon of Java: stop it with its own script"
-      echo "no $daemon to stop: process $pid is another one ($(command_of "$pid"))" >&2
+      ! is_java_daemon "$pid" || fail "process $pid is Hadoop's $daemon. Stop it with Hadoop's own script."
+      echo "no $daemon to stop: PID $pid now belongs to another program ($(command_of "$pid"))" >&2
       rm -f "$pid_file"
       return 0 ;;
   esac
   echo "stopping $daemon"
-  kill "$pid" || fail "process $pid cannot be stopped by this user"
+  kill "$pid" || fail "cannot stop process $pid: this user is not allowed to signal it"
   while [ "$(whose "$pid")" = ours ]; do
     if [ "$waited" -ge $((${HADOOP_STOP_TIMEOUT:-5} * 20)) ]; then
       echo "$daemon did not stop gracefully after ${HADOOP_STOP_TIMEOUT:-5} seconds: killing with kill -9" >&2
@@ -138,38 +140,38 @@ stop() {
     [ "$(whose "$pid")" = ours ] || { rm -f "$pid_file"; return 0; }
     sleep 0.05
   done
-  fail "process $pid does not end: its disk may hang"
+  fail "process $pid has not exited after kill -9; it may be blocked on disk I/O"
 }
 
 reload() {
   local pid owner log_begin end said successor
-  [ "$daemon" = journalnode ] || fail "$daemon has nothing to hand over: stop and start it"
+  [ "$daemon" = journalnode ] || fail "$daemon does not support reload; stop and start it instead"
   lock_pid_file
   pid="$(recorded_pid)"
   [ "$(whose "$pid")" = ours ] || fail "no $daemon to reload"
-  # Whoever waits for it would see it end, and a container would end with it.
-  ! grep -qzx "$FOREGROUND_MARK" "/proc/$pid/cmdline" || fail "$daemon runs in the foreground: stop and start it"
+  # The parent would see the process exit, and a container would stop with it.
+  ! grep -qzx "$FOREGROUND_MARK" "/proc/$pid/cmdline" || fail "cannot reload $daemon while it is running in the foreground; stop and start it instead"
   log_begin="$(log_length)"
   echo "reloading $daemon"
-  kill -USR2 "$pid" || fail "process $pid cannot be told to by this user"
+  kill -USR2 "$pid" || fail "cannot reload process $pid: this user is not allowed to signal it"
   end=$((SECONDS + RELOAD_LIMIT_SECONDS))
   while [ $SECONDS -lt $end ]; do
-    # Before the log is read: what it said last was said before it ended.
+    # Check the process before reading the log, so that the last messages of an exited process are not missed.
     owner="$(whose "$pid")"
     said="$(tail -c "+$((log_begin + 1))" "$log_file")"
     successor="$(sed -nE 's/.*handed over to process ([0-9]+): .*/\1/p' <<<"$said" | tail -n 1)"
     if [ -n "$successor" ]; then
       echo "$successor" >"$pid_file"
-      # It ends in a moment. A caller may look for its number.
+      # Wait for the old process to exit, because the caller may check its PID.
       while [ "$(whose "$pid")" = ours ] && [ $SECONDS -lt $end ]; do sleep 0.05; done
       echo "$daemon is running as process $successor"
       return 0
     fi
     if grep 'hand-over failed, this process' <<<"$said" >&2; then return 1; fi
-    [ "$owner" = ours ] || fail "process $pid ended: start $daemon"
+    [ "$owner" = ours ] || fail "process $pid exited without handing over. Start $daemon again."
     sleep 0.05
   done
-  fail "$daemon has not handed over, and process $pid continues: see $log_file"
+  fail "$daemon did not hand over in time, and process $pid is still running. See $log_file"
 }
 
 status() {
@@ -178,7 +180,7 @@ status() {
   case "$(whose "$pid")" in
     ours) echo "$daemon is running as process $pid"; return 0 ;;
     *)
-      if [ -e "$pid_file" ]; then echo "$daemon is dead, and left $pid_file"; return 1; fi
+      if [ -e "$pid_file" ]; then echo "$daemon is dead, but its PID file $pid_file exists"; return 1; fi
       echo "$daemon is not running"
       return 3 ;;
   esac
@@ -189,7 +191,7 @@ while [ $# -gt 0 ]; do
   case "$1" in
     --config) [ $# -ge 2 ] || say_usage; conf_dir="$2"; shift 2 ;;
     --daemon) shift ;;
-    # What Hadoop's script took for other daemons.
+    # Hadoop's script uses this option for other daemons, so it is accepted and ignored.
     --script) [ $# -ge 2 ] || say_usage; shift 2 ;;
     *) break ;;
   esac
@@ -200,16 +202,16 @@ shift 2
 case "$daemon" in
   journalnode) binary_name=journalnode java_class=org.apache.hadoop.hdfs.qjournal.server.JournalNode ;;
   zkfc) binary_name=zkfc-rs java_class=org.apache.hadoop.hdfs.tools.DFSZKFailoverController ;;
-  *) fail "$daemon is not ours: this script starts journalnode and zkfc" ;;
+  *) fail "unsupported daemon $daemon: this script manages only journalnode and zkfc" ;;
 esac
 
-# Hadoop 2's name for it counts if both are set, as in Hadoop 3.
+# As in Hadoop 3, Hadoop 2's HADOOP_PREFIX takes precedence if both variables are set.
 HADOOP_HOME="${HADOOP_PREFIX:-${HADOOP_HOME:-}}"
 conf_dir="${conf_dir:-${HADOOP_CONF_DIR:-${HADOOP_HOME:+$HADOOP_HOME/etc/hadoop}}}"
 conf_dir="${conf_dir:-/etc/hadoop/conf}"
-[ -d "$conf_dir" ] || fail "there is no configuration directory $conf_dir: give --config DIR"
+[ -d "$conf_dir" ] || fail "configuration directory $conf_dir does not exist; specify one with --config DIR"
 if [ -r "$conf_dir/hadoop-env.sh" ]; then
-  # Written for Hadoop's own script, which is not as strict.
+  # hadoop-env.sh is written for Hadoop's own scripts, which do not use `set -eu`.
   set +eu
   # shellcheck source=/dev/null
   . "$conf_dir/hadoop-env.sh"

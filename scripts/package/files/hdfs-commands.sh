@@ -1,25 +1,25 @@
-# Has Hadoop's own scripts start, stop and ask for journalnode and zkfc-rs in place of Java's daemons:
-# `hdfs --daemon start journalnode`, `hdfs zkfc -formatZK`, start-dfs.sh, hadoop-daemon.sh.
-#   Hadoop 3: link this file into shellprofile.d of the configuration directory
-#   Hadoop 2: make this the last line of hadoop-env.sh; it counts for hadoop-daemon.sh and start-dfs.sh
+# Makes Hadoop's own scripts start, stop and query journalnode and zkfc-rs instead of the Java daemons. This applies
+# to `hdfs --daemon start journalnode`, `hdfs zkfc -formatZK`, start-dfs.sh and hadoop-daemon.sh.
+#   Hadoop 3: link this file into shellprofile.d in the configuration directory.
+#   Hadoop 2: add this as the last line of hadoop-env.sh. It affects hadoop-daemon.sh and start-dfs.sh.
 #     . /usr/lib/hdfs-ha-quorum/hdfs-commands.sh
-# Stop Java's daemons first: from then on their commands are ours.
+# Stop the Java daemons first, because afterwards these commands control only journalnode and zkfc-rs.
 # shellcheck shell=bash
 hdfs_ha_quorum_script="$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/hadoop-daemon.sh"
 
-# Functions of these names go before Hadoop 3's own subcommands.
+# Functions with these names override Hadoop 3's built-in subcommands.
 function hdfs_subcommand_journalnode { hdfs_ha_quorum_execute journalnode "$@"; }
 function hdfs_subcommand_zkfc { hdfs_ha_quorum_execute zkfc "$@"; }
 
 function hdfs_ha_quorum_execute
 {
-  # With --workers, Hadoop runs the same command on each of those hosts after this.
+  # With --workers, Hadoop goes on to run the same command on each worker host.
   if [[ "${HADOOP_WORKER_MODE:-}" = true ]]; then return; fi
   export HADOOP_LOG_DIR HADOOP_PID_DIR HADOOP_IDENT_STRING HADOOP_NICENESS HADOOP_STOP_TIMEOUT
   exec "$hdfs_ha_quorum_script" --config "$HADOOP_CONF_DIR" "${HADOOP_DAEMON_MODE/default/run}" "$@"
 }
 
-# Hadoop 2's hadoop-daemon.sh reads hadoop-env.sh once it knows what to do, and for which daemon.
+# Hadoop 2's hadoop-daemon.sh sources hadoop-env.sh after it has parsed the action and the daemon's name.
 # shellcheck disable=SC2154
 case "${startStop:-} ${command:-}" in
   "start journalnode" | "stop journalnode" | "start zkfc" | "stop zkfc")
