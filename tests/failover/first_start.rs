@@ -49,7 +49,7 @@ fn bootstrap_resumes_after_kills_and_never_formats_over_data() {
         fs::remove_dir_all(site.volume("namenode-1")?.join("name"))?;
         fs::remove_dir_all(site.volume("zookeeper")?.join("data"))?;
         ["zookeeper", "namenode-1"].into_iter().try_for_each(|name| site.start(name))?;
-        site.await_logged("namenode-1", "the cluster was formatted before")?;
+        site.await_logged("namenode-1", "The cluster has already been formatted")?;
         site.start("namenode-0")?;
         site.await_pair()?;
         ensure!(client.exists("hdfs://ns1", "/kept")?, "the namespace is another one");

@@ -34,19 +34,19 @@ fn stalls_and_safe_mode_are_reported_and_cause_no_failover() {
         cluster.bring_up()?;
         let healthy = await_status(&cluster, 0, "nn1 is active; all is well")?;
         ensure!(!healthy.contains("UNHEALTHY"), "{healthy}");
-        stall(&cluster, "hang-disk", "Its edits do not reach the JournalNodes")?;
-        stall(&cluster, "hold-lock", "A read of / gets no reply")?;
+        stall(&cluster, "hang-disk", "The NameNode's edits are not reaching the JournalNodes")?;
+        stall(&cluster, "hold-lock", "A request for the status of the root directory")?;
         cluster.client()?.dfsadmin(&["-safemode", "enter"])?;
         await_status(
             &cluster,
             1,
-            "nn1 is active, but in safe mode. Writes fail. It was turned on manually.",
+            "nn1 is active, but in safe mode. Writes are being rejected. It was turned on manually.",
         )?;
         await_metric(&cluster, "zkfc_namenode_safe_mode{nameservice=\"ns1\",namenode=\"nn1\"")?;
         cluster.client()?.dfsadmin(&["-safemode", "leave"])?;
         await_status(&cluster, 0, "nn1 is active; all is well")?;
         let log = cluster.controllers[1].logged()?;
-        ensure!(!log.contains("took the lock"), "{log}");
+        ensure!(!log.contains("acquired the lock"), "{log}");
         Ok(())
     });
 }

@@ -85,7 +85,7 @@ fn observer(cluster: &HaCluster) -> Result<()> {
     // The controller notices at its next health check, and could still win the election until then.
     let known = match cluster.controllers[2].kind() {
         Java => "Yielding from election",
-        Rust => "an observer does not join the election",
+        Rust => "not joining the election, because the NameNode is an observer",
     };
     cluster.await_logged(2, known)
 }

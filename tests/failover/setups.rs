@@ -55,7 +55,7 @@ fn kerberos() {
         // The exit status is ignored: `doctor` also tries ssh, which may time out on a busy
         // machine.
         asked.run(&["doctor"])?;
-        ensure!(asked.logged()?.contains("3 of 3 answer"), "JournalNodes: {}", asked.logged()?);
+        ensure!(asked.logged()?.contains("3 of 3 responding"), "JournalNodes: {}", asked.logged()?);
         cluster.namenodes[0].kill()?;
         cluster.await_active(1)?;
         cluster.controllers[0].kill()?;
@@ -64,7 +64,7 @@ fn kerberos() {
         // Self-fencing polls the JournalNodes only once another controller could rely on the lease.
         wait_until("the NameNode to be guarded", WAIT_TIMEOUT, || {
             let log = cluster.controllers[1].logged()?;
-            let is_guarded = log.contains("the NameNode is guarded") || or_java(Rust) == Java;
+            let is_guarded = log.contains("self-fencing is enabled") || or_java(Rust) == Java;
             Ok(is_guarded.then_some(()))
         })?;
         // All daemons already have tickets, so a KDC outage must not terminate any of them.

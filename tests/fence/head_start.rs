@@ -168,7 +168,7 @@ async fn a_forced_command_of_the_key_runs_only_when_fencing() {
     fs::write(case.path().join("authorized_keys"), kill + &key).unwrap();
     let (fencer, target) = (sshfence(&sshd, case.options()), target(victim.port()));
     let rows = fencer.check(&target).await;
-    assert!(rows.iter().any(|row| row.found.contains("a command of its own")), "{rows:?}");
+    assert!(rows.iter().any(|row| row.found.contains("has a forced command")), "{rows:?}");
     let ready = fencer.begin_ahead(&target).await;
     assert!(victim.is_alive().unwrap() && victim.answers());
     fencer.fence_with(Some(ready), async { PreparedLogin::default() }, &target).await;

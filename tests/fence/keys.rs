@@ -75,7 +75,7 @@ async fn fc_103_the_report_explains_an_unusable_key() {
         (locked, "needs a passphrase"),
         (open, "chmod 600"),
         (absent, "No such file"),
-        (junk, "ssh cannot read it"),
+        (junk, "ssh cannot read the key"),
     ] {
         let report = fence(&sshd, options(&[&key]), victim.port()).await;
         assert!(reason(&report).contains(output), "{output}: {report}");
@@ -96,7 +96,7 @@ async fn fc_104_an_unresponsive_host_fails_at_the_connect_timeout() {
     let fencer = failover::fence::Fencer::parse(&methods, options).unwrap();
     let started = Instant::now();
     let report = fencer.fence(&target(1)).await;
-    assert!(reason(&report).contains("no login within 300 ms"), "{report}");
+    assert!(reason(&report).contains("the login timed out after 300 ms"), "{report}");
     assert!(started.elapsed() < Duration::from_secs(5), "{:?}", started.elapsed());
 }
 

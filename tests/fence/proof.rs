@@ -25,7 +25,10 @@ async fn fc_100_an_owner_that_ignores_sigterm_is_killed() {
     let (sshd, mut victim) = (case.sshd(), Victim::start().unwrap());
     let report = fence(&sshd, case.options(), victim.port()).await;
     let output = proof(&report);
-    assert!(output.contains(&victim.pid().to_string()) && output.contains("says ss"), "{report}");
+    assert!(
+        output.contains(&victim.pid().to_string()) && output.contains("ss shows that port"),
+        "{report}"
+    );
     assert_eq!(victim.killed_by().unwrap(), Some(9));
 }
 
@@ -45,7 +48,7 @@ async fn fc_101_a_user_without_permission_does_not_fence() {
     let sshd = Sshd::forcing(case.path(), &[&case.key], AS_NOBODY).unwrap();
     let mut victim = Victim::start().unwrap();
     let report = fence(&sshd, case.options(), victim.port()).await;
-    assert!(reason(&report).contains("NameNode's own user"), "{report}");
+    assert!(reason(&report).contains("the user that runs the NameNode"), "{report}");
     assert!(victim.is_alive().unwrap() && victim.answers());
 }
 
@@ -54,7 +57,7 @@ async fn fc_102_a_port_without_an_owner_is_fenced() {
     let case = Case::new();
     let sshd = case.sshd();
     let report = fence(&sshd, case.options(), free_port()).await;
-    assert!(proof(&report).contains("says ss"), "{report}");
+    assert!(proof(&report).contains("ss shows that no process"), "{report}");
 }
 
 /// Tests a single probe, both on a free port and on a port whose owner survives.
@@ -79,7 +82,7 @@ async fn check_probe(tools: &[&str], fakes: &str, name: &str) {
     assert!(reason(&report).contains(&format!("{name} shows that port")), "{report}");
     assert!(victim.is_alive().unwrap());
     let report = fence(&sshd, case.options(), free_port()).await;
-    assert!(proof(&report).contains(&format!("says {name}")), "{report}");
+    assert!(proof(&report).contains(&format!("{name} shows that no process")), "{report}");
 }
 
 #[tokio::test]
@@ -115,7 +118,13 @@ async fn fc_103_without_any_probe_nothing_is_fenced() {
     let sshd = Sshd::forcing(case.path(), &[&case.key], script).unwrap();
     let report = fence(&sshd, case.options(), free_port()).await;
     let why = reason(&report);
-    for tool in ["ss: not there", "/proc/net/tcp: not there", "/dev/tcp", "nc: ", "iproute2"] {
+    for tool in [
+        "ss: command not found",
+        "/proc/net/tcp: command not found",
+        "/dev/tcp",
+        "nc: ",
+        "iproute2",
+    ] {
         assert!(why.contains(tool), "{tool}: {report}");
     }
 }
@@ -126,7 +135,7 @@ async fn fc_103_a_fuser_that_claims_success_needs_a_free_port_too() {
     let script = "fuser() { echo 1; }; PATH=/nowhere; eval \"$SSH_ORIGINAL_COMMAND\"";
     let sshd = Sshd::forcing(case.path(), &[&case.key], script).unwrap();
     let report = fence(&sshd, case.options(), free_port()).await;
-    assert!(reason(&report).contains("no tool on the target can show"), "{report}");
+    assert!(reason(&report).contains("because no probe worked"), "{report}");
 }
 
 /// Hadoop's sshfence fails in this case.
@@ -136,7 +145,7 @@ async fn without_fuser_the_owner_is_found_by_ss() {
     let sshd = Sshd::with_only(case.path(), &[&case.key], &["ss"]).unwrap();
     let mut victim = Victim::start().unwrap();
     let report = fence(&sshd, case.options(), victim.port()).await;
-    assert!(proof(&report).contains("which ss showed"), "{report}");
+    assert!(proof(&report).contains("according to ss"), "{report}");
     assert_eq!(victim.killed_by().unwrap(), Some(9));
     proof(&fence(&sshd, case.options(), free_port()).await);
 }
@@ -147,7 +156,7 @@ async fn without_fuser_and_ss_the_owner_is_found_by_lsof() {
     let sshd = Sshd::with_only(case.path(), &[&case.key], &["lsof"]).unwrap();
     let mut victim = Victim::start().unwrap();
     let report = fence(&sshd, case.options(), victim.port()).await;
-    assert!(proof(&report).contains("which lsof showed"), "{report}");
+    assert!(proof(&report).contains("according to lsof"), "{report}");
     assert_eq!(victim.killed_by().unwrap(), Some(9));
 }
 
@@ -157,7 +166,7 @@ async fn fc_103_without_fuser_ss_and_lsof_a_port_in_use_is_not_fenced() {
     let sshd = Sshd::with_only(case.path(), &[&case.key], &[]).unwrap();
     let mut victim = Victim::start().unwrap();
     let report = fence(&sshd, case.options(), victim.port()).await;
-    assert!(reason(&report).contains("install psmisc"), "{report}");
+    assert!(reason(&report).contains("Install psmisc"), "{report}");
     assert!(victim.is_alive().unwrap());
 }
 
@@ -188,7 +197,7 @@ async fn fc_103_a_hung_command_fails_at_the_deadline() {
     options.ssh.command_deadline = Duration::from_millis(300);
     let started = Instant::now();
     let report = fence(&sshd, options, free_port()).await;
-    assert!(reason(&report).contains("did not end within 300 ms"), "{report}");
+    assert!(reason(&report).contains("did not finish within 300 ms"), "{report}");
     assert!(started.elapsed() < Duration::from_secs(10), "{:?}", started.elapsed());
 }
 

@@ -58,7 +58,7 @@ async fn fc_019_controller_exits_without_zookeeper_if_configured_to() {
     world.ensemble.expire(world.ensemble.lock().unwrap().0);
     let ended = node.ended().await;
     assert_eq!(ended.code, 1);
-    assert!(ended.text.contains("in 2 attempts"), "{}", ended.text);
+    assert!(ended.text.contains("after 2 attempts"), "{}", ended.text);
     assert!(world.nn1.is_active());
 }
 
@@ -135,7 +135,7 @@ async fn an_active_that_no_breadcrumb_names_is_left_alone() {
     let world = World::with_active_nn2().await;
     let node = world.run("nn1").await;
     let Outcome::Failed(why) = node.failover().await.outcome else { panic!("a second active") };
-    assert!(why.contains("ns1/nn2 says that it is active"), "{why}");
+    assert!(why.contains("ns1/nn2 reports that it is active"), "{why}");
     assert!(!world.nn1.is_active() && world.nn2.transitions().is_empty());
     world.nn2.fence();
     node.is("ACTIVE").await;

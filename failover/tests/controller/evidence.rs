@@ -93,8 +93,8 @@ async fn fc_042_silent_host_counts_as_fenced_once_its_epoch_is_superseded() {
     let node = lost.world.run_until("nn1", "ACTIVE").await;
     assert_eq!(lost.epochs()[1..], [OLD_EPOCH + 1; 2]);
     let by = node.fenced_by().unwrap();
-    assert!(by.starts_with("evidence: its host has been silent for"), "{by}");
-    assert!(by.ends_with("promised epoch 8, after 7"), "{by}");
+    assert!(by.starts_with("evidence: the NameNode's host has been unreachable for"), "{by}");
+    assert!(by.ends_with("promised epoch 8 (previously 7)"), "{by}");
     let written = node.failover_that(|record| record.outcome == Outcome::Activated).await;
     let fencing = written.fencing.unwrap();
     assert!(fencing.contains("shell(false)") && fencing.contains("; evidence: "), "{fencing}");
@@ -105,7 +105,7 @@ async fn host_that_refuses_connections_is_not_silent_and_keeps_its_epoch() {
     let lost = LostActive::on_a_living_host().await.with_policy();
     let node = lost.world.run("nn1").await;
     let reason = lost.stays_stuck(&node, "no evidence yet that the NameNode is down").await;
-    assert!(reason.contains("responds: Connection refused"), "{reason}");
+    assert!(reason.contains("responded: Connection refused"), "{reason}");
     assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
 }
 
@@ -124,7 +124,11 @@ async fn silence_without_a_majority_of_journalnodes_is_not_enough() {
     lost.journal[0].kill();
     lost.journal[1].kill();
     let node = lost.world.run("nn1").await;
-    lost.stays_stuck(&node, "getJournalState succeeded on 1 of 3 JournalNodes, 2 needed").await;
+    lost.stays_stuck(
+        &node,
+        "getJournalState succeeded on 1 of 3 JournalNodes, but a quorum requires 2",
+    )
+    .await;
     assert_eq!(lost.epochs()[2], OLD_EPOCH);
 }
 
@@ -134,7 +138,7 @@ async fn a_lost_race_for_the_epoch_is_run_again() {
     lost.journal.iter().for_each(|node| node.expect_rival(20));
     let node = lost.world.run_until("nn1", "ACTIVE").await;
     let by = node.fenced_by().unwrap();
-    assert!(by.ends_with("promised epoch 21, after 20"), "{by}");
+    assert!(by.ends_with("promised epoch 21 (previously 20)"), "{by}");
 }
 
 #[tokio::test]
@@ -156,7 +160,7 @@ async fn controller_that_may_have_lost_the_lock_does_not_raise_the_epoch() {
     until("it holds the lock", || lost.world.ensemble.lock().is_some()).await;
     let (session, _) = lost.world.ensemble.lock().unwrap();
     lost.world.ensemble.disconnect(session);
-    lost.stays_stuck(&node, "ZooKeeper has not confirmed the session for too long").await;
+    lost.stays_stuck(&node, "ZooKeeper has not confirmed the session recently enough").await;
     assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
 }
 

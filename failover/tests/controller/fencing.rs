@@ -84,7 +84,7 @@ async fn a_silent_namenode_on_a_running_host_gets_the_whole_graceful_step() {
     let node = world.run("nn1").await;
     world.nn2.set_behaviour(Behaviour::Hung);
     let fencing = node.failover().await.fencing.unwrap();
-    assert!(fencing.contains("no answer within 1s"), "{fencing}");
+    assert!(fencing.contains("no response within 1s"), "{fencing}");
 }
 
 #[tokio::test]
@@ -187,7 +187,7 @@ async fn fc_008_a_name_that_does_not_resolve_proves_nothing() {
     let node = world.run("nn1").await;
     let timeline = node.failover().await;
     let Outcome::Failed(why) = timeline.outcome else { panic!("{timeline:?}") };
-    assert!(why.contains("the configuration has ns1/nn2"), "{why}");
+    assert!(why.contains("but ns1/nn2 is configured at"), "{why}");
     assert!(!world.nn1.is_active());
 }
 
@@ -235,7 +235,7 @@ async fn a_namenode_that_is_not_configured_steps_down_unless_it_is_of_another_cl
     let running = world.run("nn1").await;
     let timeline = running.failover().await;
     assert!(
-        matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("with cluster ID CID-2"))
+        matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("(cluster ID CID-2)"))
     );
     assert!(other.transitions().is_empty() && !world.nn1.is_active());
     drop(running);

@@ -58,8 +58,8 @@ fn the_first_line_names_the_key_the_file_and_the_remedy() {
             &[],
             1,
             [
-                "dfs.nameservices is empty; list the nameservices there",
-                "hdfs-site.xml of DIR (from --config)",
+                "dfs.nameservices is empty; set it to the names of the cluster's nameservices",
+                "hdfs-site.xml in DIR (from --config)",
             ],
         ),
         (
@@ -67,18 +67,15 @@ fn the_first_line_names_the_key_the_file_and_the_remedy() {
             &[("dfs.nameservice", "ns1")],
             1,
             [
-                "DIR/hdfs-site.xml has dfs.nameservice, which is not a known key",
-                "dfs.nameservices is meant",
+                "DIR/hdfs-site.xml sets the unknown key dfs.nameservice;",
+                "did you mean dfs.nameservices?",
             ],
         ),
         (
             &["dfs.ha.namenodes.ns1"],
             &[("dfs.ha.namenode.ns1", "nn1,nn2")],
             1,
-            [
-                "HA is not enabled for nameservice ns1",
-                "has dfs.ha.namenode.ns1, which is not a known key",
-            ],
+            ["HA is not enabled for nameservice ns1", "sets the unknown key dfs.ha.namenode.ns1;"],
         ),
         (
             &["dfs.ha.automatic-failover.enabled"],
@@ -93,7 +90,7 @@ fn the_first_line_names_the_key_the_file_and_the_remedy() {
             &["ha.zookeeper.quorum"],
             &[],
             1,
-            ["ha.zookeeper.quorum is not set", "belongs in core-site.xml of DIR (from --config)"],
+            ["ha.zookeeper.quorum is not set", "belongs in core-site.xml in DIR (from --config)"],
         ),
         (
             &["ha.zookeeper.quorum"],
@@ -120,7 +117,7 @@ fn the_first_line_names_the_key_the_file_and_the_remedy() {
             &["dfs.ha.namenode.id"],
             &[],
             1,
-            ["set dfs.ha.namenode.id", "dfs.ha.namenode.id belongs in hdfs-site.xml of DIR"],
+            ["set dfs.ha.namenode.id", "dfs.ha.namenode.id belongs in hdfs-site.xml in DIR"],
         ),
         (
             &["dfs.namenode.rpc-address.ns1.nn2"],
@@ -133,7 +130,7 @@ fn the_first_line_names_the_key_the_file_and_the_remedy() {
             &[],
             6,
             [
-                "cannot connect to ZooKeeper at 127.0.0.1:1: no answer from ZooKeeper (127.0.0.1:1: \
+                "cannot connect to ZooKeeper at 127.0.0.1:1: no response from ZooKeeper (127.0.0.1:1: \
                  Connection refused",
                 "ha.zookeeper.quorum is set by DIR/core-site.xml",
             ],
@@ -163,7 +160,7 @@ fn doctor_reports_configuration_errors_before_anything_is_started() {
     let rows = report["findings"].as_array().unwrap();
     for (what, state, remedy) in [
         ("directory", "ok", ""),
-        ("dfs.ha.zkfc.prot", "doubtful", "rename it to dfs.ha.zkfc.port"),
+        ("dfs.ha.zkfc.prot", "doubtful", "rename the key to dfs.ha.zkfc.port"),
         ("ha.health-monitor.rpc-timeout.ms", "bad", "core-site.xml"),
     ] {
         let row = rows.iter().find(|row| row["what"] == what).expect(what);

@@ -112,7 +112,7 @@ async fn killed_namenode_is_detected_before_the_next_check() {
     let report = watched.next().await;
     assert!(killed.elapsed() < MAX_DETECTION_DELAY, "{:?}", killed.elapsed());
     assert_eq!(report.health, Health::NotResponding);
-    assert!(report.why.contains("the process is gone"), "{}", report.why);
+    assert!(report.why.contains("the process has exited"), "{}", report.why);
     assert!(report.detected_after < MAX_DETECTION_DELAY);
 }
 
@@ -133,7 +133,7 @@ async fn namenode_killed_during_a_call_is_detected_immediately() {
     server.kill().await;
     let report = watched.next_change().await;
     assert!(killed.elapsed() < MAX_DETECTION_DELAY, "{:?}", killed.elapsed());
-    assert!(report.why.contains("the process is gone"), "{}", report.why);
+    assert!(report.why.contains("the process has exited"), "{}", report.why);
 }
 
 #[tokio::test]
@@ -148,7 +148,7 @@ async fn fc_085_hung_namenode_gets_exactly_the_rpc_timeout() {
     assert_eq!(report.health, Health::NotResponding);
     assert!(report.detected_after >= limit, "{report:?}");
     assert!(report.detected_after < limit + MAX_DETECTION_DELAY, "{report:?}");
-    assert!(report.why.contains("no answer within 400ms"), "{}", report.why);
+    assert!(report.why.contains("no response within 400ms"), "{}", report.why);
 }
 
 #[tokio::test]

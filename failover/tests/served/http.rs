@@ -139,7 +139,7 @@ async fn every_page_answers() {
     }
     let (line, body) = soon(http_get(address, "/ready")).await;
     assert_eq!(line, "HTTP/1.0 503 Service Unavailable");
-    assert!(body.contains("no session with ZooKeeper"), "{body}");
+    assert!(body.contains("has no ZooKeeper session"), "{body}");
     let (line, body) = soon(http_get(address, "/status")).await;
     assert_eq!(line, "HTTP/1.0 200 OK");
     let status: serde_json::Value = serde_json::from_str(&body).unwrap();

@@ -96,7 +96,7 @@ async fn unresolvable_host_name_is_reported() {
     let namenode = NameNode::new(NameNodeId::new("ns1", "nn1"), nowhere, &options);
     let fault = soon(namenode.get_service_status(CALL_TIMEOUT)).await.unwrap_err();
     assert_eq!(fault.kind, FaultKind::Unresolved);
-    assert!(fault.message.contains("no-such-host.invalid has no address"), "{fault}");
+    assert!(fault.message.contains("cannot resolve no-such-host.invalid"), "{fault}");
 }
 
 #[tokio::test]

@@ -282,7 +282,7 @@ mod tests {
             JournalStatus { directory, standing, reserve_bytes: u64::MAX, ..status("a", true) };
         let readiness = Readiness::new(&[full]).finish();
         let [reason] = readiness.reasons.as_slice() else { panic!("{readiness:?}") };
-        assert!(reason.contains("its disk is full") && !reason.contains("roll"), "{reason}");
+        assert!(reason.contains("the disk is full") && !reason.contains("roll"), "{reason}");
     }
 
     #[test]

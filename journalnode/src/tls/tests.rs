@@ -173,12 +173,12 @@ async fn certificates_that_java_rejects_are_rejected_with_a_remedy() {
         (&format!("RIGHTS=basicConstraints=CA:FALSE{BETWEEN}"), "is not a CA"),
         (
             &format!("RIGHTS='basicConstraints=CA:TRUE\nnameConstraints=permitted;DNS:a'{BETWEEN}"),
-            "for names like these",
+            "for the names in the certificate",
         ),
         (
             "authority $P256; request $P256; sign -days 9; openssl ecparam -name prime256v1 \
              -genkey -noout -out key.pem",
-            "does not match its certificate",
+            "does not match the certificate",
         ),
     ] {
         let refusal = outcome(script).await.expect_err(script);
@@ -223,5 +223,5 @@ fn weak_cryptography_is_reported_with_a_remedy() {
     assert!(!named.found.contains("common name"), "{named:?}");
     make(directory.path(), "authority $P256; request $P256; extend keyUsage=digitalSignature");
     let common = identity(directory.path()).weakness().unwrap().unwrap();
-    assert!(common.found.contains("common name alone"), "{common:?}");
+    assert!(common.found.contains("only in its common name"), "{common:?}");
 }

@@ -245,7 +245,7 @@ mod tests {
         let text = damage_text(50, &Damage::Checksum, Some(7), Some(90));
         assert_eq!(
             text,
-            "invalid operation at byte 50, after transaction 7: the checksum is wrong; the next \
+            "invalid operation at byte 50, after transaction 7: the checksum does not match; the next \
              operation is at byte 90"
         );
         let text = damage_text(8, &Damage::CutOff, None, None);

@@ -79,7 +79,7 @@ fn row(event: &HistoryEvent) -> [Cell; 6] {
     };
     [
         utc_with_ms(event.at_ms).into(),
-        Cell::state(&event.what, tone),
+        Cell::state(event.what.replace("-step", "-sync"), tone),
         shown(event.epoch).into(),
         txids(event).into(),
         shown(event.peer.as_ref()).into(),

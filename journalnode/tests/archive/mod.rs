@@ -71,7 +71,7 @@ fn only_edits_on_a_majority_are_archived() {
     site.archive_up_to(6);
     assert_eq!(restored_ops(&site, &[]), requests::records(1, 6));
     site.quorum.nodes.truncate(1);
-    assert_ended(&site.archive("--once"), 2, "no majority of the JournalNodes");
+    assert_ended(&site.archive("--once"), 2, "cannot read from a majority");
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn purged_edits_are_reported_and_the_next_fsimage_ends_the_gap() {
     finalize(&mut site, 4, 8);
     site.quorum.segment(&ALL, 9, 12);
     site.quorum.purge(9);
-    assert_ended(&site.archive("--once"), 2, "transactions 6 to 8 are purged");
+    assert_ended(&site.archive("--once"), 2, "transactions 6 to 8 have been purged");
     assert_ended(&site.archive("--verify"), 1, "transactions 6 to 12 cannot be restored");
     *site.namenode.image.lock().unwrap() = Some(8);
     site.archive_up_to(12);
@@ -150,7 +150,7 @@ fn nothing_is_written_in_place_of_an_unmounted_disk() {
     (0..30).for_each(|roll| site.quorum.segment(&ALL, 6 + 2 * roll, 7 + 2 * roll));
     assert!(!folder.exists());
     fs::rename(&away, &folder).unwrap();
-    archiver.await_logged("archiving again, up to transaction 65");
+    archiver.await_logged("archiving has resumed; the archive now extends to transaction 65");
     assert_eq!(restored_ops(&site, &[]), requests::records(1, 65));
 }
 
@@ -205,7 +205,7 @@ fn a_formatted_namespace_gets_a_folder_of_its_own() {
     unnoticed(
         &mut site,
         change,
-        "as after -format",
+        "the NameNode was reformatted",
         "CID-test.7, timeline 1: transactions 0 to 9,",
     );
     assert_ended(&site.restore(&["--deleted", "/a"]), 2, "one of CID-test.12345, CID-test.7");

@@ -53,7 +53,7 @@ fn an_interrupted_restore_is_completed_and_keeps_what_it_replaces() {
     let run = |site: &Site, arguments| run_to_the_end(in_place(site, &directories, arguments));
     assert_ended(&run(&site, &["--yes"]), 2, "NameNode nn1 is running");
     site.serving = None;
-    assert_ended(&run(&site, &["--to-txid", "2"]), 2, "Given up in timeline 1: 4 transactions");
+    assert_ended(&run(&site, &["--to-txid", "2"]), 2, "discarded from timeline 1: 4 transactions");
     assert_eq!(names(&directories[0]), ["current"], "nothing is written without a confirmation");
 
     let mut restore = in_place(&site, &directories, &["--to-txid", "2", "--yes"]);
@@ -64,7 +64,7 @@ fn an_interrupted_restore_is_completed_and_keeps_what_it_replaces() {
     restore.wait().unwrap();
     assert!(directories.iter().all(|directory| !directory.join("current").exists()));
     assert_ended(&run(&site, &["--to-txid", "3", "--yes"]), 2, "--in-place --to-txid 2");
-    assert_ended(&run(&site, &["--to-txid", "2"]), 0, "The namespace is restored");
+    assert_ended(&run(&site, &["--to-txid", "2"]), 0, "The namespace has been restored");
 
     let restored = segments(&directories[0].join("current"));
     assert!(restored.last().unwrap().as_str() > "edits_0000000000000301000", "{restored:?}");
@@ -98,7 +98,11 @@ fn edits_that_cannot_be_copied_and_another_namespace_need_consent() {
     assert_ended(&run(&["--yes"]), 2, "add --force");
     assert_ended(&run(&["--yes", "--force"]), 2, "add --namespace CID-test.12345");
     assert!(kept(&directories[0]).is_empty());
-    assert_ended(&run(&["--yes", "--force", "--namespace", "CID-test.12345"]), 0, "is restored");
+    assert_ended(
+        &run(&["--yes", "--force", "--namespace", "CID-test.12345"]),
+        0,
+        "has been restored",
+    );
 }
 
 #[test]
@@ -113,7 +117,7 @@ fn a_half_uploaded_restore_does_not_change_the_archived_history() {
     site.quorum.start_segment(&ALL, 1);
     write(&mut site, &ALL, (1, 1, 2), &[encode_op(24, TxId(1), b""), rest].concat());
     super::finalize(&mut site, 1, 2);
-    assert_ended(&site.archive("--once"), 2, "transaction 1 differs from the archived one");
+    assert_ended(&site.archive("--once"), 2, "transaction 1 differs from the archived copy");
     assert_ended(&site.restore(&["--deleted", "/a"]), 0, "/a was deleted");
 }
 
@@ -140,7 +144,7 @@ fn into_accepts_directories_in_the_syntax_of_the_site_files() {
     site.archive_up_to(5);
     let [one, two] = ["one", "two"].map(|name| site.config.path().join(name));
     let value = format!("file://{},\n file:{}", one.display(), two.display());
-    assert_ended(&site.restore(&["--into", &value]), 0, "a copy for practice");
+    assert_ended(&site.restore(&["--into", &value]), 0, "copy is for rehearsal only");
     assert_eq!(names(&one.join("current")), names(&two.join("current")));
     assert_ended(&site.restore(&["--into", &value]), 2, "move it aside");
 }

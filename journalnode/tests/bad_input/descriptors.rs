@@ -35,7 +35,7 @@ fn idle_connections_do_not_use_up_the_descriptors_needed_for_edits() {
     writer.call("startLogSegment", &requests::start_segment(info(1, 0), 1)).ok::<()>();
 
     let _crowds = [node.rpc, node.http, node.inspect.unwrap()].map(crowd);
-    node.line_with("clients are connected");
+    node.line_with("reached the connection limit");
     writer.call("journal", &requests::journal(info(1, 1), 1, 1, 3)).ok::<()>();
     writer.call("finalizeLogSegment", &requests::finalize(info(1, 2), 1, 3)).ok::<()>();
     writer.call("startLogSegment", &requests::start_segment(info(1, 3), 4)).ok::<()>();
@@ -45,7 +45,7 @@ fn idle_connections_do_not_use_up_the_descriptors_needed_for_edits() {
     next.call("format", &requests::format("other", false)).ok::<()>();
 
     let log = node.log();
-    assert_eq!(log.matches("clients are connected").count(), 1, "{log}");
+    assert_eq!(log.matches("reached the connection limit").count(), 1, "{log}");
     assert!(node.is_running() && !log.contains("panicked"), "{log}");
     assert_eq!(node.stop(Signal::TERM).status, Some(143));
 }

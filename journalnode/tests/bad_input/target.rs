@@ -32,7 +32,7 @@ impl Target {
     pub fn start() -> Self {
         let config = ConfigDir::new(&[]);
         let node = Node::start(config.command());
-        node.line_with("index: ");
+        node.line_with(" index in ");
         let mut connection = RawConnection::open(node.rpc);
         write(&mut connection, HEALTHY);
         let healthy = files(&config.current(HEALTHY));

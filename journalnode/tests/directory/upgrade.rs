@@ -151,7 +151,7 @@ fn a_cluster_id_is_restored_only_from_the_same_namespace() {
     };
     let namenode = "storageType=NAME_NODE\nnamespaceID=12345\nclusterID=CID-x\n";
     for (foreign, why) in [
-        (namenode.replace("12345", "12346"), "of namespace 12346, not 12345"),
+        (namenode.replace("12345", "12346"), "belongs to namespace 12346, not 12345"),
         (namenode.replace("CID-x", ""), "no clusterID either"),
     ] {
         let refusal = restore(&foreign).unwrap_err().to_string();

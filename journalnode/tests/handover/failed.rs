@@ -56,21 +56,21 @@ impl Upgraded {
 fn an_invalid_binary_is_not_started() {
     let upgraded = Upgraded::begin();
     upgraded.install("junk\n");
-    upgraded.fails_with("cannot be started");
+    upgraded.fails_with("cannot start ");
 }
 
 #[test]
 fn a_binary_that_exits_at_once_does_not_take_over() {
     let upgraded = Upgraded::begin();
     upgraded.install("#!/bin/sh\nexit 3\n");
-    upgraded.fails_with("did not get ready");
+    upgraded.fails_with("did not become ready");
 }
 
 #[test]
 fn a_process_killed_before_it_is_ready_does_not_take_over() {
     let upgraded = Upgraded::begin();
     upgraded.install("#!/bin/sh\nkill -9 $$\n");
-    upgraded.fails_with("did not get ready");
+    upgraded.fails_with("did not become ready");
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn a_changed_edits_directory_is_reported_and_not_used() {
     let elsewhere = upgraded.config.path().join("elsewhere").display().to_string();
     let moved = fs::read_to_string(&path).unwrap().replace(&edits, &elsewhere);
     fs::write(path, moved).unwrap();
-    upgraded.fails_with("is not where the configuration says");
+    upgraded.fails_with("the configuration specifies a different directory");
 }
 
 /// A recovery that downloads from an unresponsive peer may take a minute.

@@ -205,7 +205,7 @@ fn a_successor_whose_parent_is_already_dead_exits_without_serving() {
 fn another_version_is_refused_with_the_remedy() {
     let played = Played::begin();
     played.greet(2);
-    played.assert_refused("restart it normally");
+    played.assert_refused("restart the JournalNode instead");
 }
 
 #[test]

@@ -177,9 +177,9 @@ fn the_index_is_opened_again_once_the_old_process_is_gone() {
     let mut node = Node::start(config.command());
     Writing::begin(&node);
     node.hand_over();
-    assert!(!node.line_with(" index: ").contains(" is new"));
+    assert!(!node.line_with(" index in ").contains("building a new index"));
     let log = node.log();
-    assert!(!log.contains("no index"), "{log}");
+    assert!(!log.contains("the index is unavailable"), "{log}");
 }
 
 /// The next process waits only for the end of the previous one.
@@ -197,7 +197,7 @@ fn a_process_hands_over_only_after_its_predecessor_has_exited() {
     node.handed_over();
     let second = node.pid();
     node.signal(Signal::USR2);
-    node.line_with("handing over once it has exited");
+    node.line_with("the hand-over will start after that process exits");
     assert!(is_running(first) && is_running(second));
     writing.write();
     node.handed_over();

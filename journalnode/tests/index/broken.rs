@@ -98,7 +98,7 @@ fn an_index_inside_an_edits_directory_is_refused() {
     let ended = run_to_the_end(command);
     assert_eq!(ended.status, Some(255), "{}", ended.log);
     for text in
-        ["dfs.journalnode.index.dir", "inside an edits directory", "choose a directory outside it"]
+        ["dfs.journalnode.index.dir", "inside an edits directory", "choose a different directory"]
     {
         assert!(ended.log.contains(text), "no {text:?} in:\n{}", ended.log);
     }

@@ -105,7 +105,7 @@ fn an_index_deleted_under_load_disturbs_no_writer() {
         txid += 1;
         std::thread::sleep(std::time::Duration::from_millis(1));
     }
-    node.line_with("was removed; it is built again");
+    node.line_with("was removed; rebuilding it");
     until_metric(&node, "journalnode_index_segments", "1");
     until_metric(&node, READY, "1");
     assert_eq!(node.stop(Signal::TERM).status, Some(143));
@@ -138,7 +138,7 @@ fn a_directory_that_cannot_be_written_leaves_the_journals_alone() {
     // Not even root can create a directory there.
     let config = ConfigDir::new(&[("dfs.journalnode.index.dir", "/proc/index")]);
     let node = Node::start(config.command());
-    let line = node.line_with("no index");
+    let line = node.line_with("the index is unavailable");
     assert!(line.contains("/proc/index") && line.contains("dfs.journalnode.index.dir"), "{line}");
     until_metric(&node, "journalnode_index_state{state=\"off\"}", "1");
     let mut writer = Writer::format(&node);

@@ -164,7 +164,7 @@ async fn a_header_bit_flipped_while_the_process_was_down_is_found() {
     until("it is found", damaged).await;
     let (segment, damage) = journal.status().damaged_segments.remove(0);
     assert_eq!(segment, finished(1, 3));
-    assert!(damage.what.contains("every checksum is good"), "{}", damage.what);
+    assert!(damage.what.contains("all checksums are valid"), "{}", damage.what);
     node.stop().await;
 }
 

@@ -87,7 +87,8 @@ async fn after_a_rebuild_the_history_starts_with_the_facts_in_the_files() {
 
     let node = FollowedNode::start(&place);
     node.journal().await;
-    let expected = ["segment 1-3 finalized", "segment 4-6 finalized", "index built; segments: 2"];
+    let expected =
+        ["segment 1-3 finalized", "segment 4-6 finalized", "index built from 2 segments"];
     until("it is recorded", || node.history().len() >= expected.len()).await;
     assert_eq!(node.history(), expected);
     let query = HistoryQuery { after: Some(1), limit: 1 };

@@ -28,7 +28,7 @@ fn the_service_listens_and_logs_its_address() {
     let node = Node::start(config.command());
     assert!(node.inspect.unwrap().ip().is_loopback());
     assert_eq!(metric(&node).as_deref(), Some("journalnode_inspect_listening 1"));
-    assert!(!node.log().contains("open to every client"), "{}", node.log());
+    assert!(!node.log().contains("accepts unauthenticated requests"), "{}", node.log());
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn the_node_works_with_the_service_disabled() {
     let config = ConfigDir::new(&[(ADDRESS, "off")]);
     let node = Node::start(config.command());
     assert_eq!((node.inspect, metric(&node)), (None, None));
-    assert!(node.log().contains("no inspection service"), "{}", node.log());
+    assert!(node.log().contains("the inspection service is disabled"), "{}", node.log());
     assert!(!node.log().contains("ERROR"), "{}", node.log());
 }
 
@@ -58,7 +58,7 @@ fn a_publicly_reachable_address_causes_a_warning() {
     let config = ConfigDir::new(&[(ADDRESS, "0.0.0.0:0")]);
     let node = Node::start(config.command());
     let log = node.log();
-    let line = log.lines().find(|line| line.contains("open to every client")).unwrap();
+    let line = log.lines().find(|line| line.contains("accepts unauthenticated requests")).unwrap();
     assert!(line.contains("WARN") && line.contains("tls.certificate"), "{line}");
 }
 
@@ -149,7 +149,10 @@ async fn only_a_client_with_a_certificate_from_the_ca_is_admitted() {
     assert!(status(&node, Some(&operator)).await.unwrap().starts_with("3.4.3"));
 
     let refused = status(&node, None).await.unwrap_err();
-    assert!(refused.contains("hung up") && refused.contains("requires TLS"), "{refused}");
+    assert!(
+        refused.contains("closed the connection") && refused.contains("requires TLS"),
+        "{refused}"
+    );
 
     let other = Authority::new();
     let stranger = files(other.vouch_for("stranger"));
@@ -157,7 +160,8 @@ async fn only_a_client_with_a_certificate_from_the_ca_is_admitted() {
     let stranger = TlsFiles { client_ca: operator.client_ca.clone(), ..stranger };
     let refused = status(&node, Some(&stranger)).await.unwrap_err();
     // The node's reason may come too late to be read.
-    let says_so = ["do not trust each other", "a certificate that it trusts"];
+    let says_so =
+        ["TLS authentication between this tool and", "a client certificate that it trusts"];
     assert!(says_so.iter().any(|text| refused.contains(text)), "{refused}");
     assert!(status(&node, Some(&operator)).await.is_ok());
 }
@@ -168,11 +172,11 @@ async fn a_caller_refuses_an_untrusted_node() {
     let node = node_with(&files(authority.vouch_for("node")));
     let operator = files(other.vouch_for("operator"));
     let refused = status(&node, Some(&operator)).await.unwrap_err();
-    assert!(refused.contains("do not trust each other"), "{refused}");
+    assert!(refused.contains("TLS authentication between this tool and"), "{refused}");
 
     let plain = InspectedNode::start(&[]);
     let refused = status(&plain, Some(&operator)).await.unwrap_err();
-    assert!(refused.contains("do not trust each other"), "{refused}");
+    assert!(refused.contains("TLS authentication between this tool and"), "{refused}");
 }
 
 #[test]

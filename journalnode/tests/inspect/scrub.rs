@@ -113,6 +113,6 @@ async fn a_journal_that_is_not_there_is_not_scrubbed() {
     let mut client = inspected.client().await;
     let request = ScrubRequest { journal: Some("other".to_owned()), unpaced: false };
     let refused = client.scrub(request).await.unwrap_err().to_string();
-    assert!(refused.contains("\"other\": it is not formatted"), "{refused}");
+    assert!(refused.contains("\"other\": the journal is not formatted"), "{refused}");
     assert!(!inspected.config.edits().join("other").exists());
 }

@@ -66,7 +66,7 @@ async fn a_watcher_cannot_ask_for_more_than_the_node_gives() {
     let inspected = InspectedNode::start(&[]);
     let mut client = inspected.client().await;
     let refused = client.watch(WatchRequest { min_interval_ms: 5 }).await.unwrap_err();
-    assert!(refused.to_string().contains("must be 100 to 60000"), "{refused}");
+    assert!(refused.to_string().contains("must be between 100 and 60000"), "{refused}");
 }
 
 #[tokio::test]

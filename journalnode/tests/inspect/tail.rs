@@ -91,7 +91,7 @@ async fn purged_transactions_are_an_error_or_skipped_as_requested() {
     assert_eq!(txids(&next(&mut oldest, 3).await), [4, 5, 6]);
     let refused: Status = soon(tail(&inspected, from(Some(1))).await.message()).await.unwrap_err();
     assert_eq!(refused.code(), Code::NotFound, "{refused}");
-    assert!(refused.message().contains("the oldest is 4"), "{refused}");
+    assert!(refused.message().contains("oldest txn ID is 4"), "{refused}");
 }
 
 #[tokio::test]
@@ -122,8 +122,8 @@ async fn an_invalid_start_and_an_unknown_journal_are_refused() {
     let inspected = InspectedNode::formatted(&[]);
     let mut client = inspected.client().await;
     let refused = client.tail(from(Some(0))).await.unwrap_err().to_string();
-    assert!(refused.contains("the first transaction is 1"), "{refused}");
+    assert!(refused.contains("since_txid must be at least 1"), "{refused}");
     let other = TailRequest { journal: "other".to_owned(), ..from(None) };
     let refused = client.tail(other).await.unwrap_err().to_string();
-    assert!(refused.contains("\"other\": it is not formatted"), "{refused}");
+    assert!(refused.contains("\"other\": the journal is not formatted"), "{refused}");
 }

@@ -84,7 +84,7 @@ fn edits_in_a_temporary_directory_are_warned_about() {
     let edits = parent.path().join("edits");
     let config = ConfigDir::new(&[("dfs.journalnode.edits.dir", edits.to_str().unwrap())]);
     let log = Node::start(config.command()).log();
-    let warning = log.lines().find(|line| line.contains("may be emptied at a reboot")).unwrap();
+    let warning = log.lines().find(|line| line.contains("may be emptied on reboot")).unwrap();
     assert!(warning.contains("WARN") && warning.contains("dfs.journalnode.edits.dir"), "{warning}");
 
     let parent = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();

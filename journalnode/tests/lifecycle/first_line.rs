@@ -75,7 +75,7 @@ fn it_names_the_key_the_file_and_the_remedy() {
         (
             &[("dfs.journalnode.handler.count", "many")],
             "dfs.journalnode.handler.count = \"many\", set by DIR/hdfs-site.xml, is not valid: \
-             expected a whole number…",
+             expected an integer…",
         ),
         (
             &[("dfs.journalnode.edits.dir", "edits")],
@@ -89,30 +89,31 @@ fn it_names_the_key_the_file_and_the_remedy() {
         ),
         (
             &[("dfs.journalnode.rpc-address", "no-such-host.invalid:8485")],
-            "dfs.journalnode.rpc-address: no-such-host.invalid does not resolve: …; correct it, or \
+            "cannot resolve host no-such-host.invalid in dfs.journalnode.rpc-address: …; correct \
+             the host name, or \
              add it to DNS or /etc/hosts; dfs.journalnode.rpc-address is set by DIR/hdfs-site.xml",
         ),
         (
             &[("dfs.journalnode.http-bind-host", "no-such-host.invalid")],
-            "dfs.journalnode.http-bind-host: no-such-host.invalid does not resolve: …",
+            "cannot resolve host no-such-host.invalid in dfs.journalnode.http-bind-host: …",
         ),
         (
             // Reserved: no host has it.
             &[("dfs.journalnode.rpc-bind-host", "240.0.0.1")],
-            "cannot listen on 240.0.0.1:0 (dfs.journalnode.rpc-address): …this host has no address \
-             240.0.0.1; …; dfs.journalnode.rpc-bind-host is set by DIR/hdfs-site.xml",
+            "cannot listen on 240.0.0.1:0 (dfs.journalnode.rpc-address): …240.0.0.1 is not an \
+             address of this host; …; dfs.journalnode.rpc-bind-host is set by DIR/hdfs-site.xml",
         ),
         (
             &[SECURE],
             "hadoop.security.authentication = kerberos, but dfs.journalnode.kerberos.principal is \
-             not set; dfs.journalnode.kerberos.principal belongs in hdfs-site.xml of DIR (from \
+             not set; dfs.journalnode.kerberos.principal belongs in hdfs-site.xml in DIR (from \
              --config)",
         ),
         (
             &[SECURE, ("dfs.journalnode.kerberos.principl", PRINCIPAL.1)],
             "hadoop.security.authentication = kerberos, but dfs.journalnode.kerberos.principal is \
-             not set; DIR/hdfs-site.xml has dfs.journalnode.kerberos.principl, which is not a known key; if \
-             dfs.journalnode.kerberos.principal is meant, correct the name",
+             not set; DIR/hdfs-site.xml sets the unknown key dfs.journalnode.kerberos.principl; did you mean \
+             dfs.journalnode.kerberos.principal?",
         ),
         (
             &[SECURE, PRINCIPAL, ("dfs.journalnode.keytab.file", "/no/such.keytab")],
@@ -121,12 +122,12 @@ fn it_names_the_key_the_file_and_the_remedy() {
         ),
         (
             &[("dfs.http.policy", "HTTPS_ONLY")],
-            "dfs.http.policy requires HTTPS, which needs a certificate, and there is no \
-             ssl-server.xml beside hdfs-site.xml; …; dfs.http.policy is set by DIR/hdfs-site.xml",
+            "dfs.http.policy requires HTTPS, which needs a certificate, but ssl-server.xml was not \
+             found in the directory of hdfs-site.xml; …; dfs.http.policy is set by DIR/hdfs-site.xml",
         ),
         (
             &[("dfs.journalnode.index.dir", "index")],
-            "dfs.journalnode.index.dir = index: should be an absolute path, or off; \
+            "dfs.journalnode.index.dir = index: must be an absolute path or \"off\"; \
              dfs.journalnode.index.dir is set by DIR/hdfs-site.xml",
         ),
     ];
@@ -173,7 +174,7 @@ fn the_owner_of_the_port_is_named() {
     ] {
         let config = ConfigDir::new(&[("dfs.journalnode.rpc-address", &address.to_string())]);
         let expected = format!(
-            "cannot listen on {address} (dfs.journalnode.rpc-address): Address already in use: …{who} listens there; {remedy}, or change dfs.journalnode.rpc-address \
+            "cannot listen on {address} (dfs.journalnode.rpc-address): Address already in use: …{who} is listening on that port; {remedy}, or change dfs.journalnode.rpc-address \
              or dfs.journalnode.rpc-bind-host; dfs.journalnode.rpc-address is set by \
              DIR/hdfs-site.xml"
         );
@@ -200,8 +201,8 @@ fn the_owner_of_a_directory_or_file_is_named() {
     fs::set_permissions(config.edits(), std::os::unix::fs::PermissionsExt::from_mode(0o700))
         .unwrap();
     let expected = "Edits directory DIR/edits cannot be used: Permission denied: \
-                    DIR/edits belongs to nobody and has mode 700, and this process runs as root: \
-                    `chown -R root DIR/edits`, or start it as nobody…; dfs.journalnode.edits.dir is \
+                    DIR/edits belongs to nobody and has mode 700, but this process is running as root; \
+                    run `chown -R root DIR/edits`, or start the process as nobody…; dfs.journalnode.edits.dir is \
                     set by DIR/hdfs-site.xml";
     assert_first_line(&config, restricted(&config), expected);
 
@@ -236,14 +237,15 @@ fn only_a_misspelled_key_causes_a_warning() {
         ("my.own.key", "x"),
     ]);
     let log = Node::start(config.command()).log();
-    let warnings: Vec<_> = log.lines().filter(|line| line.contains("not a known key")).collect();
+    let warnings: Vec<_> =
+        log.lines().filter(|line| line.contains("sets the unknown key")).collect();
     let file = config.path().join("hdfs-site.xml").display().to_string();
     assert_eq!(warnings.len(), 2, "{log}");
     for (found, meant) in [
         ("dfs.journalnode.handler.cout", "dfs.journalnode.handler.count"),
         ("dfs.namenode.shared.edit.dir.ns1", "dfs.namenode.shared.edits.dir.ns1"),
     ] {
-        let message = format!("{file} has {found}, which is not a known key; if {meant} is meant");
+        let message = format!("{file} sets the unknown key {found}; did you mean {meant}?");
         assert!(
             warnings.iter().any(|line| line.contains("WARN") && line.contains(&message)),
             "{log}"

@@ -67,7 +67,7 @@ fn a_peer_without_an_address_is_retried_and_one_that_moved_is_found() {
     let hosts = config.path().join("hosts");
     let mut node = Node::start(with_hosts(&hosts, &config.command()));
     RawConnection::open(node.rpc).call("isFormatted", &requests::is_formatted("j"));
-    node.line_with(&format!("{PEER} has no address"));
+    node.line_with(&format!("cannot resolve {PEER}"));
 
     // Write in place, because a new file would not be the mounted one.
     let at = |place: &Place| fs::write(&hosts, format!("{} {PEER}\n", place.address.ip())).unwrap();

@@ -41,7 +41,7 @@ fn begin(node: &Node) -> RawConnection {
     writer.call("format", &requests::format("j", false)).ok::<()>();
     assert_ready(node, "idle");
     writer.call("newEpoch", &requests::new_epoch("j", 1)).ok::<NewEpochResponseProto>();
-    assert_not_ready(node, "waits for the writer");
+    assert_not_ready(node, "is waiting for the writer");
     let start = requests::start_segment(requests::info("j", 1, 0), 1);
     writer.call("startLogSegment", &start).ok::<()>();
     let batch = requests::journal(requests::info("j", 1, 1), 1, 1, 3);
@@ -58,15 +58,15 @@ fn a_node_that_was_restarted_is_not_ready_before_a_segment_started_there() {
     assert_eq!(node.stop(Signal::KILL).status, None);
 
     let node = Node::start(config.command());
-    assert_not_ready(&node, "waits for the writer");
+    assert_not_ready(&node, "is waiting for the writer");
     let mut connection = RawConnection::open(node.rpc);
     // A reader loads the journal, but is not a writer.
     connection.call("getEditLogManifest", &requests::manifest("j", 1, true));
-    assert_not_ready(&node, "waits for the writer");
+    assert_not_ready(&node, "is waiting for the writer");
     let batch = requests::journal(requests::info("j", 1, 2), 1, 4, 1);
     let refused = connection.call("journal", &batch).refused();
     assert!(refused.0.ends_with("JournalOutOfSyncException"), "{refused:?}");
-    assert_not_ready(&node, "out of step");
+    assert_not_ready(&node, "out of sync");
 
     let end = requests::finalize(requests::info("j", 1, 3), 1, 3);
     connection.call("finalizeLogSegment", &end).ok::<()>();
@@ -82,7 +82,7 @@ fn a_heartbeat_reveals_a_missed_batch_in_an_open_segment() {
     let mut writer = begin(&node);
     let heartbeat = HeartbeatRequestProto { req_info: requests::info("j", 1, 5) };
     writer.call("heartbeat", &heartbeat).ok::<()>();
-    assert_not_ready(&node, "out of step");
+    assert_not_ready(&node, "out of sync");
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn a_journal_without_a_cluster_id_is_reported_with_the_remedy_and_served_once_re
     assert!(tool.status().unwrap().success());
     let answer = connection.call("isFormatted", &requests::is_formatted("j"));
     assert!(answer.ok::<IsFormattedResponseProto>().is_formatted);
-    assert_not_ready(&node, "waits for the writer");
+    assert_not_ready(&node, "is waiting for the writer");
 }
 
 /// Starts a node whose journal `j` is kept by these peers too.
@@ -185,7 +185,7 @@ fn an_empty_node_is_ready_in_a_new_cluster_but_not_while_its_peers_hold_the_jour
 
     let ensure_missing = || {
         let (is_ready, text) = page(&empty, "/ready");
-        assert!(!is_ready && text.contains("journal j is not formatted here"), "{text}");
+        assert!(!is_ready && text.contains("journal j is not formatted on this node"), "{text}");
     };
     drop(begin(&peers[0]));
     ensure_missing();
@@ -204,5 +204,5 @@ fn a_node_that_is_wiped_while_it_runs_is_not_ready() {
     let _writers = [begin(&peer), begin(&node)];
     fs::remove_dir_all(configs[1].current("j")).unwrap();
     let (is_ready, text) = page(&node, "/ready");
-    assert!(!is_ready && text.contains("journal j is not formatted here"), "{text}");
+    assert!(!is_ready && text.contains("journal j is not formatted on this node"), "{text}");
 }

@@ -80,7 +80,7 @@ fn a_secure_node_without_a_principal_or_its_key_does_not_start() {
     command.args(["-D", "hadoop.security.authentication=kerberos"]);
     assert_refused(&run_to_the_end(command), &[principal.0, "is not set"]);
     let ended = end_of(&[("hadoop.security.authentication", "token")]);
-    assert_refused(&ended, &["hadoop.security.authentication", "neither simple nor kerberos"]);
+    assert_refused(&ended, &["hadoop.security.authentication", "expected simple or kerberos"]);
 }
 
 #[test]
@@ -98,14 +98,14 @@ fn https_without_a_certificate_says_what_is_missing() {
         }
         assert_refused(&run_to_the_end(config.command()), texts);
     };
-    refused(None, &["there is no ssl-server.xml", "dfs.journalnode.https.tls.certificate"]);
-    refused(Some(&[]), &["ssl-server.xml has no ssl.server.keystore.location"]);
+    refused(None, &["ssl-server.xml was not found", "dfs.journalnode.https.tls.certificate"]);
+    refused(Some(&[]), &["ssl-server.xml does not set ssl.server.keystore.location"]);
     let keystore = ("ssl.server.keystore.location", "/no/such/keystore");
     refused(Some(&[keystore]), &["/no/such/keystore", "No such file"]);
     let provider = ("hadoop.security.credential.provider.path", "jceks://file/x.jceks");
     refused(Some(&[keystore, provider]), &["jceks://file/x.jceks", "ssl.server.keystore.password"]);
     let half = end_of(&[HTTPS, ("dfs.journalnode.https.tls.key", "/k.pem")]);
-    assert_refused(&half, &["/k.pem", "both certificate and key"]);
+    assert_refused(&half, &["/k.pem", "the certificate and the key to be set together"]);
 }
 
 #[test]

@@ -170,7 +170,7 @@ fn a_hanging_disk_does_not_stop_the_watchdog_pings() {
         let promise = prost::Message::encode_to_vec(&requests::new_epoch(journal, 1));
         writer.send(Q_JOURNAL, "newEpoch", &promise).unwrap();
     }
-    node.line_with("and is not done");
+    node.line_with("has not completed after");
     // Discards earlier messages.
     while supervisor.receive_within(Duration::from_millis(1)).is_some() {}
     supervisor.expect_pings(8);

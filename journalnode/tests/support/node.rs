@@ -226,9 +226,9 @@ fn follow(stderr: ChildStderr, log: &Mutex<String>, lines: &Sender<String>) {
     }
 }
 
-/// From `… inspection service on 127.0.0.1:8486`.
+/// From `… inspection service listening on 127.0.0.1:8486`.
 fn inspect_address(log: &str) -> Option<SocketAddr> {
-    log.lines().find_map(|line| address_after("inspection service on ", line))
+    log.lines().find_map(|line| address_after("inspection service listening on ", line))
 }
 
 /// From `… serving RPC on 127.0.0.1:8485, HTTP on 127.0.0.1:8480, HTTPS on 127.0.0.1:8481`.

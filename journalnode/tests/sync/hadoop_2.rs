@@ -171,5 +171,5 @@ async fn a_hadoop_2_peer_that_admits_only_namenodes_is_reported() {
     let (journal, identity) = (JournalId::new(J).unwrap(), Identity::Claimed(None));
     let asked = namespace_of_node(node, &journal, None, identity, &Credentials::default()).await;
     let refusal = asked.unwrap_err().to_string();
-    assert!(refusal.contains("User jn") && refusal.contains("before it is upgraded"), "{refusal}");
+    assert!(refusal.contains("User jn") && refusal.contains("until it is upgraded"), "{refusal}");
 }

@@ -21,7 +21,7 @@ fn row<'a>(report: &'a Value, part: &str, what: &str) -> &'a Value {
 /// The tests keep their files in memory, or in /tmp.
 fn without_tmp(mut report: Value) -> Value {
     let rows = report["findings"].as_array_mut().unwrap();
-    rows.retain(|row| !row["found"].as_str().unwrap().contains("emptied at a reboot"));
+    rows.retain(|row| !row["found"].as_str().unwrap().contains("emptied on reboot"));
     report
 }
 
@@ -50,7 +50,7 @@ fn the_check_passes_and_reports_a_running_daemon() {
     let report = ran.json();
     let who = format!("journalnode (process {})", node.pid());
     let port = row(&report, "ports", "dfs.journalnode.rpc-address");
-    assert_eq!(port["found"], format!("{}: {who} listens there", node.rpc));
+    assert_eq!(port["found"], format!("{}: {who} is listening on that port", node.rpc));
     let journal = config.edits().join("j");
     let journal = row(&report, "directories", journal.to_str().unwrap());
     assert_eq!(journal["found"], format!("in use by {who}"));

@@ -56,7 +56,7 @@ fn damage_ends_the_list_unless_all_is_asked_for() {
     copy.change(FIRST, |content| content[30] ^= 1);
     let ran = dump(&copy, FIRST, &[]);
     assert_eq!(ran.status, 1);
-    assert!(ran.err.contains("no operation at byte 25, after 1: "), "{}", ran.err);
+    assert!(ran.err.contains("invalid operation at byte 25, after transaction 1: "), "{}", ran.err);
     assert!(ran.err.contains("--all"), "{}", ran.err);
     assert!(
         ran.out.contains("operations: 1, transactions 1 to 1; damaged ranges: 1"),

@@ -44,9 +44,9 @@ fn what_cannot_be_known_is_reported_as_unknown() {
     let quorum = Quorum::start(&[]);
     let node = quorum.inspect(0);
     for (arguments, text) in [
-        (vec!["--node", "127.0.0.1:1"], "nothing listens at 127.0.0.1:1"),
-        (vec!["--node", &node], "name one with --journal"),
-        (vec!["--node", &node, "--journal", "j"], "\"j\": it is not formatted"),
+        (vec!["--node", "127.0.0.1:1"], "nothing is listening on 127.0.0.1:1"),
+        (vec!["--node", &node], "specify a journal with --journal"),
+        (vec!["--node", &node, "--journal", "j"], "\"j\": the journal is not formatted"),
         (vec!["--limit", "0"], "--limit"),
     ] {
         let ran = tool(std::iter::once("history").chain(arguments));
@@ -88,7 +88,11 @@ fn damage_is_found_and_the_status_shows_it_too() {
     let ran = scrub(&quorum, &["--unpaced"]);
     assert_eq!(ran.status, 1, "{ran:?}");
     assert!(ran.out.starts_with("damaged: journal j, segment 1-3: "), "{}", ran.out);
-    assert!(ran.out.contains("not replaced: no other JournalNode to ask"), "{}", ran.out);
+    assert!(
+        ran.out.contains("not replaced: there is no other JournalNode to fetch a copy from"),
+        "{}",
+        ran.out
+    );
     let lines = scrub(&quorum, &["--json"]).json_lines();
     assert_eq!((&lines[0]["verdict"], &lines[1]["damaged"]), (&"damaged".into(), &1.into()));
 }
@@ -96,9 +100,9 @@ fn damage_is_found_and_the_status_shows_it_too() {
 #[test]
 fn an_unreachable_node_or_a_disabled_service_is_reported() {
     for (arguments, text) in [
-        (vec!["--node", "127.0.0.1:1"], "nothing listens at 127.0.0.1:1"),
+        (vec!["--node", "127.0.0.1:1"], "nothing is listening on 127.0.0.1:1"),
         (vec!["-D", "dfs.journalnode.inspect-address=off"], "--node HOST:PORT"),
-        (vec!["-D", "dfs.journalnode.inspect-address=127.0.0.1:1"], "nothing listens"),
+        (vec!["-D", "dfs.journalnode.inspect-address=127.0.0.1:1"], "nothing is listening"),
         (vec!["-D", "dfs.journalnode.inspect.tls.key=/k"], "certificate, key and client-ca"),
         (vec!["--node", "a_b:1"], "--node"),
         (vec!["surplus"], "unknown argument"),

@@ -136,7 +136,7 @@ fn the_first_index_build_reports_its_progress() {
     fs::remove_file(config.current("j").join("edits_inprogress_0000000000000007916")).unwrap();
     let node = Node::start(config.command());
     let uri = format!("dfs.namenode.shared.edits.dir=qjournal://{}/j", node.rpc);
-    let remark = format!("  {}: 0 % of its index is built\n", node.rpc);
+    let remark = format!("  {}: the index is 0% built\n", node.rpc);
     let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         let ran = status(&uri, &[]);
@@ -201,7 +201,7 @@ fn a_node_that_cannot_list_its_segments_is_shown_with_its_other_data() {
     assert!(ran.out.contains(refusal), "{refusal} is not in {}", ran.out);
     // The NameNode aborts if it loses one more JournalNode before the next roll.
     assert!(ran.out.contains("2 of 3 in sync, 2 needed: quorum"), "{}", ran.out);
-    assert!(ran.out.contains("if it does not rejoin within seconds"), "{}", ran.out);
+    assert!(ran.out.contains("does not rejoin within a few seconds"), "{}", ran.out);
 }
 
 #[test]

@@ -120,7 +120,7 @@ fn purged_transactions_are_skipped_with_a_notice() {
         let ran = tool(way.iter().chain(&["--from-start", "--count", "3"]));
         assert_eq!(txids(&ran), [4, 5, 6], "{way:?}");
         assert!(
-            ran.err.contains("transactions 1 to 3 are purged: continuing with 4"),
+            ran.err.contains("transactions 1 to 3 have been purged; continuing from 4"),
             "{}",
             ran.err
         );
@@ -137,8 +137,8 @@ fn a_source_that_cannot_be_followed_is_reported() {
         (vec!["-D", uri], "failed before 1 of 1 nodes succeeded; 127.0.0.1:1: cannot connect"),
         (vec!["-D", uri, "--journal", "k"], "no such journal"),
         (vec!["-D", "hadoop.security.authentication=kerberos", "-D", uri], "Kerberos"),
-        (vec!["--node", "127.0.0.1:1"], "nothing listens at 127.0.0.1:1"),
-        (vec!["--node", &node, "--journal", "k"], "\"k\": it is not formatted"),
+        (vec!["--node", "127.0.0.1:1"], "nothing is listening on 127.0.0.1:1"),
+        (vec!["--node", &node, "--journal", "k"], "\"k\": the journal is not formatted"),
         (vec!["--since", "0"], "--since"),
         (vec!["--since", "1", "--from-start"], "--from-start"),
         (vec!["surplus"], "unknown argument"),

@@ -52,7 +52,10 @@ fn json_names_file_reason_and_remedy() {
     assert_eq!((&finding["severity"], &finding["code"]), (&"damage".into(), &"operation".into()));
     assert!(finding["to_do"].as_str().unwrap().contains("another JournalNode"));
     let human = verify(&copy.root()).out;
-    assert!(human.contains(&format!("damage: current/{FIRST}: no operation at byte")), "{human}");
+    assert!(
+        human.contains(&format!("damage: current/{FIRST}: invalid operation at byte")),
+        "{human}"
+    );
     assert!(human.contains("to do: stop this JournalNode"), "{human}");
 }
 
@@ -178,7 +181,11 @@ fn a_running_journalnode_is_noticed_and_not_disturbed() {
     let before = fs::read(&lock).unwrap();
     let ran = verify(&config.edits());
     assert_eq!(ran.status, 0, "{ran:?}");
-    assert!(ran.out.contains(&format!("(process {}) is running here", node.pid())), "{}", ran.out);
+    assert!(
+        ran.out.contains(&format!("(process {}) is using this directory", node.pid())),
+        "{}",
+        ran.out
+    );
     assert_eq!(fs::read(&lock).unwrap(), before);
     // Still locked, and still served.
     connection.call("journal", &requests::journal(requests::info("j", 1, 1), 1, 1, 3));

@@ -140,7 +140,7 @@ fn upgrade(cluster: &mut Cluster) -> Result<()> {
     // With -upgrade a NameNode comes up active by itself.
     cluster.mkdirs("/upgraded")?;
     let log = cluster.archive()?;
-    ensure!(log.contains("upgraded or rolled back: beginning timeline"), "{log}");
+    ensure!(log.contains("upgraded or rolled back; starting timeline"), "{log}");
     Ok(())
 }
 

@@ -137,7 +137,7 @@ fn lose_kdc_and_active(root: &Path, kdc: &mut Kdc, cluster: &mut Cluster) -> Res
     let logs = ["jn1", "jn2"].map(|node| root.join(node).join(format!("{node}-rust.log")));
     let is_said = logs.iter().any(|log| {
         let text = fs::read_to_string(log).unwrap_or_default();
-        text.contains("the KDC does not answer: nn/")
+        text.contains("the KDC is not responding; allowing nn/")
     });
     ensure!(is_said || cluster.journalnodes[0].kind() != Rust, "it had a ticket");
     cluster.mkdirs("/after")?;
@@ -166,7 +166,7 @@ fn come_back_wiped(cluster: &mut Cluster) -> Result<()> {
     let open = other.in_progress()?.into_iter().max().context("no segment in progress")?;
     let log = cluster.journalnodes[1].daemon()?.log().to_owned();
     let waits =
-        format!("cannot rejoin yet: the segment that starts at txid {open} is not finished");
+        format!("the quorum yet: the segment that starts at txid {open} is still in progress");
     wait_until("the reason to wait", SYNC_TIMEOUT, || {
         Ok(fs::read_to_string(&log)?.contains(&waits).then_some(()))
     })?;

@@ -69,7 +69,8 @@ fn name_a_slow_disk(cluster: &mut Cluster, slow: &Path) -> Result<()> {
         let log = fs::read_to_string(&log)?;
         Ok(log.lines().find(|line| line.contains(text)).map(str::to_owned))
     };
-    let warned = wait_until("the disk is named", WAIT_TIMEOUT, || printed("and is not done"))?;
+    let warned =
+        wait_until("the disk is named", WAIT_TIMEOUT, || printed("has not completed after"))?;
     let directory = cluster.journal_dirs()[0].root().display().to_string();
     ensure!(warned.contains(&directory) && warned.contains(" mounted at "), "{warned}");
     wait_until("the metric shows it", WAIT_TIMEOUT, || {
@@ -79,7 +80,7 @@ fn name_a_slow_disk(cluster: &mut Cluster, slow: &Path) -> Result<()> {
     })?;
     load.await_more(100)?;
     fs::remove_file(slow)?;
-    wait_until("it is back", WAIT_TIMEOUT, || printed("is done, after"))?;
+    wait_until("it is back", WAIT_TIMEOUT, || printed("finished after"))?;
 
     load.await_more(50)?;
     load.stop_without_failures()?;

@@ -41,7 +41,10 @@ fn wait_for_safe_mode(cluster: &mut Cluster) -> Result<()> {
     cluster.client()?.dfsadmin(&["-fs", &active, "-safemode", "enter"])?;
     cluster.journalnodes[0].terminate()?;
     cluster.journalnodes[0].start()?;
-    await_logged(&mut cluster.journalnodes[0], "cannot roll now: SafeModeException")?;
+    await_logged(
+        &mut cluster.journalnodes[0],
+        "cannot roll the edit log at the moment: SafeModeException",
+    )?;
     cluster.client()?.dfsadmin(&["-fs", &active, "-safemode", "leave"])?;
     await_in_sync(&cluster.journalnodes[0], WAIT_TIMEOUT).map(drop)
 }
@@ -96,7 +99,7 @@ fn a_node_that_may_not_roll_says_so_and_its_peers_give_up_waiting() {
         cluster.journalnodes.iter_mut().for_each(|node| node.launch_through(nobody.clone()));
         cluster.bring_up()?;
         let (_, checked) = tool_through(&nobody, &cluster.journalnodes[0], &["check"])?;
-        ensure!(checked.contains("nobody may not roll the edit log"), "{checked}");
+        ensure!(checked.contains("nobody is not allowed to roll the edit log"), "{checked}");
 
         let load = start_load(&cluster, "denied")?;
         cluster.journalnodes[0].terminate()?;
@@ -105,15 +108,18 @@ fn a_node_that_may_not_roll_says_so_and_its_peers_give_up_waiting() {
             let log = fs::read_to_string(cluster.namenodes[0].log())?;
             Ok((log.matches("ClientProtocol.rollEdits from").count() >= 3).then_some(()))
         })?;
-        ensure!(times_logged(&mut cluster.journalnodes[0], "user nobody may not roll")? == 1);
+        ensure!(
+            times_logged(&mut cluster.journalnodes[0], "user nobody is not allowed to roll")? == 1
+        );
         conclude(&cluster, &load, "without the permission")?;
 
         let excluded = cluster.journalnodes[0].rpc_address();
         let log = cluster.journalnodes[1].daemon()?.log().to_owned();
         cluster.journalnodes[1].terminate()?;
         let log = fs::read_to_string(log)?;
-        let error =
-            log.lines().find(|line| line.contains("ERROR") && line.contains("stopping after 2s"));
+        let error = log
+            .lines()
+            .find(|line| line.contains("ERROR") && line.contains("shutting down after waiting 2s"));
         ensure!(error.is_some_and(|line| line.contains(&excluded.to_string())), "{log}");
         Ok(())
     });

@@ -70,7 +70,7 @@ fn one_journalnode_helps_two_of_hadoop_2_7() {
 
 /// Ends with all daemons stopped.
 fn restart_in_any_order(cluster: &mut Cluster) -> Result<()> {
-    ensure_tool(&cluster.journalnodes[0], &["check"], 0, "may roll the edit log")?;
+    ensure_tool(&cluster.journalnodes[0], &["check"], 0, "is allowed to roll the edit log")?;
     kill_each(cluster).context("kill -9")?;
     restart_in_turn(cluster).context("one after the other")?;
     restart_all_at_once(cluster).context("all at once")?;
@@ -196,5 +196,5 @@ fn notice_a_restart_on_a_quiet_cluster(cluster: &mut Cluster) -> Result<()> {
     }
     ensure_tool(ours, &["ok-to-stop", "--wait", "--timeout", "1"], 1, "Waiting for up to 1 s")?;
     ensure_tool(ours, &["ok-to-stop", "127.0.0.1"], 2, "several JournalNodes match")?;
-    ensure_tool(ours, &["ok-to-stop", "127.0.0.1:1"], 2, "Name one of these JournalNodes")
+    ensure_tool(ours, &["ok-to-stop", "127.0.0.1:1"], 2, "specify one of these JournalNodes")
 }

@@ -24,7 +24,10 @@ fn zkfc_rs_recognizes_its_own_breadcrumb_and_fences_an_unconfigured_namenode() {
     WorkDir::run("failover.breadcrumb", |root| {
         let server = Chroot::create()?;
         let (mut cluster, itself) = spelled_differently(root, &server, Rust)?;
-        ensure!(itself.contains("no previous active to fence, rewriting it"), "{itself}");
+        ensure!(
+            itself.contains("no NameNode needs to be fenced; rewriting the breadcrumb"),
+            "{itself}"
+        );
         leave(&cluster, "nn9")?;
         cluster.controllers[0].start()?;
         // nn9 has the address of nn1, so it is the same NameNode under another name.

@@ -94,7 +94,10 @@ async fn the_role_of_a_server_is_asked_over_tls(secure: &Secure, other: &Authori
 
     let distrusting = secure.controller(keystore.clone(), other.certificate())?;
     let output = distrusting.stdout(2, &["status"]).await?;
-    ensure!(output.contains("no TLS") && output.contains("UnknownIssuer"), "{output}");
+    ensure!(
+        output.contains("TLS connection failed") && output.contains("UnknownIssuer"),
+        "{output}"
+    );
 
     let output = secure.controller(keystore, missing)?.stdout(2, &["status"]).await?;
     ensure!(output.contains(&format!("{address} unknown")), "{output}");
@@ -114,7 +117,7 @@ async fn fc_016_an_untrusted_caller_is_named_and_changes_nothing(
     ensure!(output.contains("UnknownIssuer") && output.contains("truststore"), "{output}");
     let stranger = secure.controller(other.issue("stranger")?, truststore)?;
     let output = stranger.stderr(6, &["-formatZK"], "").await?;
-    ensure!(output.contains("trusts the certificate of"), "{output}");
+    ensure!(output.contains("trusts the certificate in"), "{output}");
     known.stderr(3, &[], "").await?;
     Ok(())
 }

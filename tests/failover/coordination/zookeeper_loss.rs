@@ -85,7 +85,7 @@ fn zkfc_rs_waits_for_zookeeper_and_rejoins_the_election() {
         lose_data(root, &mut server)?;
         wait_until("the active NameNode to be noticed", WAIT_TIMEOUT, || {
             let log = controlled.controllers[active].logged()?;
-            Ok(log.contains("this NameNode is active: creating the znode").then_some(()))
+            Ok(log.contains("this NameNode is active; recreating the").then_some(()))
         })?;
         // The active NameNode has not changed, and can be replaced.
         controlled.await_active(active)?;

@@ -116,7 +116,7 @@ fn check_archive(cluster: &Federation) -> Result<()> {
 fn check_pause(cluster: &Federation) -> Result<()> {
     let alice = cluster.alice();
     for line in ["zkfc-rs pause", "zkfc-rs resume"] {
-        ensure_contains(&alice.run(2, line)?, &["pass --nameservice with one of ns1, ns2"])?;
+        ensure_contains(&alice.run(2, line)?, &["--nameservice to select one of: ns1, ns2"])?;
     }
     alice.run(0, "zkfc-rs pause --nameservice ns2")?;
     let resumed = alice.json(0, "zkfc-rs resume --nameservice ns1 --json")?;

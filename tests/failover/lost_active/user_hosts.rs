@@ -73,7 +73,7 @@ fn a_partitioned_namenode_is_suspended_by_its_controller() {
         hosts.format_and_start([Rust, Rust], JournalNodeKind::Java, &patient)?;
         let load = Load::start(hosts.client(), "cut", NAMESERVICE, &root.join("cut.acked"))?;
         load.await_more(50)?;
-        hosts.await_logged("nn01", "the NameNode is guarded")?;
+        hosts.await_logged("nn01", "self-fencing is enabled")?;
 
         // Clients can still reach nn01.
         let others = ["node1", "node2", "node3", "nn02"];
@@ -95,7 +95,7 @@ fn a_partitioned_namenode_is_suspended_by_its_controller() {
         NAMENODES.into_iter().try_for_each(|host| hosts.lab.cut(host))?;
         hosts.await_logged("nn02", "the NameNode is suspended: neither ZooKeeper nor")?;
         hosts.lab.heal("nn02")?;
-        hosts.await_logged("nn02", "the NameNode is resumed after")?;
+        hosts.await_logged("nn02", "resumed the NameNode after")?;
         hosts.lab.heal("nn01")?;
         conclude(&hosts, &load, "nn02")
     });
@@ -107,7 +107,7 @@ fn await_lease_after_the_kill(hosts: &UserHosts) -> Result<()> {
     let log = hosts.lab.host("nn01")?.log("zkfc");
     wait_until("nn1 to rejoin the election, and nn2 to have a lease", WAIT_TIMEOUT, || {
         let log = fs::read_to_string(&log)?;
-        let has_rejoined = log.rfind("the NameNode is standby") > log.rfind(KILLED);
+        let has_rejoined = log.rfind("the NameNode is now standby") > log.rfind(KILLED);
         Ok((has_rejoined && hosts.has_lease("nn02")?).then_some(()))
     })
 }
@@ -138,8 +138,8 @@ fn evidence_from_hadoop_journalnodes_replaces_fencing(
     load: &Load,
 ) -> Result<()> {
     hosts.lab.cut("nn01")?;
-    hosts.await_logged("nn02", "the NameNode does not respond: logging in to its host")?;
-    hosts.await_logged("nn02", "by evidence: its host has been silent for")?;
+    hosts.await_logged("nn02", "the NameNode is not responding; logging in to its host")?;
+    hosts.await_logged("nn02", "using evidence: the NameNode's host has been unreachable for")?;
     hosts.await_state("nn2", "active")?;
     hosts.await_logged("nn02", "failover from nsd1907/nn1 to nsd1907/nn2 done")?;
     load.await_more(30)?;
@@ -185,7 +185,7 @@ fn a_dns_outage_causes_no_split_brain(hosts: &mut UserHosts) -> Result<()> {
     hosts.await_state("nn2", "active")?;
     let state = hosts.client().haadmin(&["-getServiceState", "nn1"])?;
     ensure!(state.contains("standby"), "nn1 is {state}, and nn2 active");
-    hosts.await_logged("nn02", "check the name servers")
+    hosts.await_logged("nn02", "check the DNS servers")
 }
 
 /// Partitions the active's host, and waits until the controller of the standby `id` needs an

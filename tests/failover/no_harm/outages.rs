@@ -32,7 +32,11 @@ fn both_namenodes_survive_when_zookeeper_returns_before_the_journalnodes() {
             TimedFault(ControllerDown(Active, Shutdown::Stop), 30..48),
         ]);
         let outcome = run_unharmed(testbed, &schedule)?;
-        ensure_logged(&outcome, "not taking over, because a promotion would fail", true)
+        ensure_logged(
+            &outcome,
+            "not taking over, because the transition to active would fail",
+            true,
+        )
     });
 }
 
@@ -68,10 +72,10 @@ fn a_new_controller_resumes_the_namenode_without_the_watchdog_and_the_tools_expl
             testbed.signal_watchdog(Active, rustix::process::Signal::KILL)?;
             testbed.hosts.kill(active, UserProcess::Controller)?;
             let doctor = testbed.hosts.tool_output(active, "zkfc-rs", &["doctor", "--json"])?;
-            ensure_names_suspension(&doctor, "by its controller, which no longer responds")
+            ensure_names_suspension(&doctor, "by its controller, which is no longer responding")
         })?;
         ensure_unharmed(&schedule, &outcome)?;
-        ensure_logged(&outcome, "the previous controller has suspended the NameNode", true)
+        ensure_logged(&outcome, "the previous controller suspended the NameNode", true)
     });
 }
 
@@ -125,7 +129,7 @@ fn nothing_is_suspended_while_zookeeper_and_dns_are_down_and_the_journalnodes_re
         let schedule = idle(&[TimedFault(ZooKeeperDown(Frozen), 0..20)]);
         let outcome = testbed.run(&schedule)?;
         ensure_unharmed(&schedule, &outcome)?;
-        ensure_logged(&outcome, "check the name servers", true)?;
+        ensure_logged(&outcome, "check the DNS servers", true)?;
         ensure_logged(&outcome, SUSPENDED, false)
     });
 }

@@ -24,7 +24,7 @@ fn the_lease_of_a_dead_or_frozen_controller_is_not_relied_on() {
             let outcome = testbed.run(&idle(&[partition, TimedFault(fault, 3..26)]))?;
             println!("{fault:?}: {outcome}");
             ensure!(outcome.stale_reads == 0 && outcome.has_recovered, "{outcome}");
-            ensure_logged(&outcome, "its controller has no current lease record", true)?;
+            ensure_logged(&outcome, "the NameNode's controller has no current lease record", true)?;
         }
         Ok(())
     });

@@ -39,7 +39,7 @@ fn a_transition_that_outlasts_both_timeouts_causes_one_failover() {
         })?;
         ensure_unharmed(&schedule, &outcome)?;
         ensure!(outcome.failovers == 1, "{outcome}");
-        ensure_logged(&outcome, "graceful failover done", true)?;
+        ensure_logged(&outcome, "graceful failover completed", true)?;
         let status = status.unwrap_or_default();
         println!("{status}");
         ensure!(
@@ -124,7 +124,7 @@ fn a_standby_in_safe_mode_only_wins_if_no_other_standby_is_ready() {
         cluster.client()?.dfsadmin(&["-fs", &uri, "-safemode", "enter"])?;
         let refused = cluster.controllers[0].run(&["failover", "nn2"])?;
         ensure!(refused.code() == Some(1) && cluster.namenodes[0].state()? == "active");
-        cluster.await_logged(0, "it is not ready, so writes would fail")?;
+        cluster.await_logged(0, "the NameNode is not ready, so writes would fail")?;
         for (active, ready) in [(0, 2), (2, 0), (0, 2)] {
             cluster.controllers[active].terminate()?;
             cluster.await_active(ready)?;

@@ -64,7 +64,7 @@ fn planted_faults_are_found_each_with_its_fix() {
         )?;
         let row = finding(&report, "breadcrumb", "ActiveBreadCrumb")?.to_string();
         ensure!(row.contains("old1") && row.contains("nn1, nn2"), "the exact mismatch: {row}");
-        expect(&report, "journalnodes", "majority", "bad", "start JournalNodes")?;
+        expect(&report, "journalnodes", "majority", "bad", "start the missing JournalNodes")?;
         expect(&report, "fencing", "nsd1907/nn2", "bad", "")?;
         let fencing = finding(&report, "fencing", "nsd1907/nn2")?.to_string();
         ensure!(fencing.contains("/nonexistent/id_rsa"), "{fencing}");
@@ -125,7 +125,7 @@ fn doctor_checks_each_journalnode_and_the_quorum() {
             let report = tool.json(1, &["doctor", "--json"]).await?;
             let row = finding(&report, "journalnodes", &addresses[0])?.to_string();
             ensure!(row.contains("not formatted"), "{row}");
-            expect(&report, "journalnodes", "majority", "bad", "start JournalNodes")?;
+            expect(&report, "journalnodes", "majority", "bad", "start the missing JournalNodes")?;
             format(&nodes).await?;
             let report = tool.json(1, &["doctor", "--json"]).await?;
             expect(&report, "journalnodes", "majority", "ok", "")?;
@@ -134,11 +134,17 @@ fn doctor_checks_each_journalnode_and_the_quorum() {
             expect(&report, "clocks", &addresses[0], "ok", "")?;
             nodes[0].kill()?;
             let report = tool.json(1, &["doctor", "--json"]).await?;
-            expect(&report, "journalnodes", &addresses[0], "doubtful", "start it")?;
+            expect(
+                &report,
+                "journalnodes",
+                &addresses[0],
+                "doubtful",
+                "then start the JournalNode",
+            )?;
             expect(&report, "journalnodes", "majority", "ok", "")?;
             nodes[1].kill()?;
             let report = tool.json(1, &["doctor", "--json"]).await?;
-            expect(&report, "journalnodes", "majority", "bad", "start JournalNodes")
+            expect(&report, "journalnodes", "majority", "bad", "start the missing JournalNodes")
         })
     });
 }

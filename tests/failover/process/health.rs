@@ -77,7 +77,7 @@ impl Watch {
         while self.next()?.health != Health::Healthy {}
         namenode.signal(Signal::KILL)?;
         let report = self.next_change(Health::NotResponding)?;
-        ensure!(report.why.ends_with("the process is gone"), "{report:?}");
+        ensure!(report.why.ends_with("the process has exited"), "{report:?}");
         namenode.kill()
     }
 

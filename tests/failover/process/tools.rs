@@ -54,7 +54,7 @@ pub(crate) async fn check_operator_tools(ensemble: &mut ZooKeeperEnsemble) -> Re
 
     paused_and_resumed(&tool, &*lock.open().await?).await?;
     let output = tool.stderr(1, &["confirm-fenced", "nn1", "--yes"], "").await?;
-    ensure!(output.contains("says that it is active"), "{output}");
+    ensure!(output.contains("reports that it is active"), "{output}");
 
     one_member_down(ensemble, &tool).await?;
     active.kill().await;
@@ -78,7 +78,7 @@ async fn paused_and_resumed(tool: &Zkfc, other: &dyn LockSession) -> Result<()> 
     let text = tool.stdout(1, &["status"]).await?;
     ensure!(text.contains(" paused automatic failover at "), "{text}");
     let text = tool.stdout(0, &["resume"]).await?;
-    ensure!(text.contains("is resumed"), "{text}");
+    ensure!(text.contains("has been resumed"), "{text}");
     let text = tool.stdout(0, &["resume"]).await?;
     ensure!(text.contains("was not paused"), "{text}");
     ensure!(other.ledger().paused().await?.is_none());
@@ -105,13 +105,15 @@ async fn dead_host(
         "{text}"
     );
     let other = tool.stderr(1, &["confirm-fenced", "nn2", "--yes"], "").await?;
-    ensure!(other.contains("the breadcrumb names nsd1907/nn1"), "{other}");
+    ensure!(other.contains("the breadcrumb refers to nsd1907/nn1"), "{other}");
     let asked = tool.stderr(1, &["confirm-fenced", "nn1"], "n\n").await?;
-    ensure!(asked.contains("certainly gone?") && asked.contains("nothing was changed"), "{asked}");
+    ensure!(asked.contains("nn1 is down?") && asked.contains("nothing was changed"), "{asked}");
     ensure!(winner.ledger().confirmation().await?.is_none());
     let reason = ["confirm-fenced", "nsd1907/nn1", "--yes", "--reason", "power is off"];
     tool.stderr(0, &reason, "").await?;
-    ensure!(tool.stdout(1, &["status"]).await?.contains("confirmed   nsd1907/nn1 is gone"));
+    ensure!(
+        tool.stdout(1, &["status"]).await?.contains("confirmed   nsd1907/nn1 was reported as down")
+    );
     let taken = winner.ledger().take_confirmation(0).await?.context("the word is there")?;
     ensure!(taken.why == "power is off", "{taken:?}");
     ensure!(winner.ledger().take_confirmation(0).await?.is_none(), "it is used once");
@@ -120,12 +122,12 @@ async fn dead_host(
     let renamed = node("nsd1907", "old1", still_active.address, 8019);
     winner.write_breadcrumb(renamed, Some(0)).await?;
     let output = tool.stderr(1, &["confirm-fenced", "old1", "--yes"], "").await?;
-    ensure!(output.contains("says that it is active"), "where the breadcrumb has it: {output}");
+    ensure!(output.contains("reports that it is active"), "where the breadcrumb has it: {output}");
     Ok(())
 }
 
 async fn recorded(tool: &Zkfc, winner: &dyn LockSession) -> Result<()> {
-    ensure!(tool.stdout(0, &["history"]).await?.contains("no failover is recorded"));
+    ensure!(tool.stdout(0, &["history"]).await?.contains("no failovers have been recorded"));
     for (at_ms, outcome) in [(1, Outcome::Activated), (2, Outcome::Failed("no key".to_owned()))] {
         let record = FailoverRecord { outcome, ..failover(at_ms) };
         winner.ledger().record(record).await?;

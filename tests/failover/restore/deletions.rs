@@ -21,7 +21,7 @@ fn deleted_data_comes_back_from_snapshots_and_the_trash_while_hdfs_runs() {
             "nn01",
             "zkfc-rs doctor --json || true",
             0,
-            "no trash, no protected directories",
+            "trash is disabled, no directories are protected",
         )?;
         site.put("/data/a/file", 1)?;
         site.put("/data/b/file", 2)?;
@@ -29,7 +29,7 @@ fn deleted_data_comes_back_from_snapshots_and_the_trash_while_hdfs_runs() {
         site.hosts.client().mkdirs(URI, &format!("/data/{ODD_NAME}"))?;
         let archiver = site.start_archiver("--snapshot /data --snapshot-interval 1h")?;
         await_snapshots(&site, "/data", |names| !names.is_empty())?;
-        site.expect("nn01", "zkfc-rs doctor --json || true", 0, "has snapshots")?;
+        site.expect("nn01", "zkfc-rs doctor --json || true", 0, "protected by: snapshots")?;
         from_a_snapshot(&site).context("snapshot")?;
         from_the_trash(&site).context("trash")?;
         site.expect("client", &format!("{DELETED} /unprotected"), 0, "THE DATA IS PROBABLY GONE")?;
@@ -48,7 +48,7 @@ fn from_a_snapshot(site: &Accident) -> Result<()> {
     site.dfs("-createSnapshot /data later")?;
     site.await_replica_deleted(3)?;
     await_archived(site)?;
-    let advice = follow(site, "'/data/*'", "A snapshot has")?;
+    let advice = follow(site, "'/data/*'", "A snapshot contains")?;
     ensure!(!advice.contains(['\u{1b}']) && !advice.contains("GONE"), "{advice}");
     site.ensure_content("/data/a/file", 1)?;
     site.ensure_content("/data/b.recovered-*/file", 2)?;

@@ -179,8 +179,8 @@ impl Accident {
     pub(super) fn join_and_finish(&mut self, other: &str, arguments: &[&str]) -> Result<()> {
         self.expect(other, "journalnode restore --join", 0, "has the restored namespace")?;
         self.start_namenode(other, arguments, "standby")?;
-        let refusal = self.await_output("client", "journalnode restore --finish", "Add --yes")?;
-        ensure!(refusal.contains("DataNodes have all"), "{refusal}");
+        let refusal = self.await_output("client", "journalnode restore --finish", "add --yes")?;
+        ensure!(refusal.contains("DataNodes have reported all"), "{refusal}");
         for host in NAMENODES {
             // Neither NameNode is only waiting for the 30 s of `dfs.namenode.safemode.extension`.
             let page = "jmx?get=Hadoop:service=NameNode,name=NameNodeInfo::Safemode";

@@ -51,7 +51,7 @@ fn start_with_outdated_keys(site: &Accident, objects: &ObjectServer) -> Result<D
     let log = format!("cat {}", archiver.log().display());
     site.await_output("client", &log, "InvalidAccessKeyId")?;
     objects.configure(host)?;
-    site.await_output("client", &log, "archiving again")?;
+    site.await_output("client", &log, "archiving has resumed")?;
     Ok(archiver)
 }
 
@@ -70,8 +70,8 @@ fn undo_deletions(site: &mut Accident) -> Result<()> {
     let dry_run = advice.lines().find(|line| line.contains("--without")).context("no advice")?;
     site.expect("nn02", dry_run, 0, "Nothing was changed")?;
     let restore = dry_run.replace("--dry-run", "--in-place --yes");
-    let output = site.expect("nn02", &restore, 0, "/data/b comes back as /recovered-")?;
-    ensure!(output.contains("Given up: nothing"), "{output}");
+    let output = site.expect("nn02", &restore, 0, "/data/b will be recovered as /recovered-")?;
+    ensure!(output.contains("No archived transactions will be discarded"), "{output}");
     site.start_namenode("nn02", &[], "active")?;
     ensure_refused_until_joined(site, "nn01")?;
     site.join_and_finish("nn01", &[])?;
@@ -105,7 +105,7 @@ fn go_back_in_time(site: &mut Accident) -> Result<()> {
     site.stop_namenodes()?;
     let restore = format!("{RESTORE} --timeline 2 --to-txid {txid} --in-place");
     site.expect("nn01", &restore, 2, "; data: 603.3 KiB")?;
-    site.expect("nn01", &format!("{restore} --yes"), 0, "The namespace is restored")?;
+    site.expect("nn01", &format!("{restore} --yes"), 0, "The namespace has been restored")?;
     site.start_namenode("nn01", &[], "active")?;
     ensure_refused_until_joined(site, "nn02")?;
     ensure!(site.has_replica(5)?, "a later block was deleted before --finish");
@@ -121,7 +121,7 @@ fn ensure_refused_until_joined(site: &mut Accident, host: &str) -> Result<()> {
     site.hosts.start_namenode(host)?;
     site.hosts.await_namenode_end(host, "FileNotFoundException")?;
     site.expect(host, "zkfc-rs status", 1, "journalnode restore --join")?;
-    site.expect(host, "journalnode restore --finish --yes", 2, "does not respond").map(drop)
+    site.expect(host, "journalnode restore --finish --yes", 2, "is not responding").map(drop)
 }
 
 /// Returns the name of the restored namespace. From now on the archive has two namespaces.
@@ -139,7 +139,7 @@ fn undo_a_format(site: &mut Accident) -> Result<String> {
     let namespace = list.split([' ', ',']).nth(1).context("no namespace")?;
     let restore =
         format!("{RESTORE} --namespace {namespace} --to-time '{before}' --in-place --yes");
-    site.expect("nn01", &restore, 0, "The namespace is restored")?;
+    site.expect("nn01", &restore, 0, "The namespace has been restored")?;
     site.start_namenode("nn01", &[], "active")?;
     site.restart_datanode()?;
     site.join_and_finish("nn02", &[])?;
@@ -168,7 +168,7 @@ fn replace_a_lost_quorum(site: &mut Accident, namespace: &str) -> Result<()> {
     for name in ["nn01", "nn02"] {
         fs::remove_dir_all(site.hosts.lab.host(name)?.var_hadoop().join("dfs/name"))?;
     }
-    site.expect("nn01", &format!("{restore} --in-place --yes"), 2, "needs all JournalNodes")?;
+    site.expect("nn01", &format!("{restore} --in-place --yes"), 2, "requires all JournalNodes")?;
     site.hosts.start_journalnodes()?;
     site.expect("nn01", &format!("{restore} --in-place --yes"), 0, "zkfc-rs -formatZK")?;
     site.expect("nn01", "zkfc-rs -formatZK -force", 0, "")?;

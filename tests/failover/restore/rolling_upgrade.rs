@@ -36,7 +36,7 @@ fn a_point_inside_a_rolling_upgrade_from_hadoop_2_7_is_restored() {
         site.stop_namenodes()?;
         let restore = "journalnode restore --from $PLACE --in-place --yes";
         let output = site.expect("nn01", restore, 0, "-rollingUpgrade started")?;
-        ensure!(output.contains("keeps the old journal in"), "{output}");
+        ensure!(output.contains("saved the old journal in"), "{output}");
         site.start_namenode("nn01", &STARTED, "active")?;
         site.join_and_finish("nn02", &STARTED)?;
         site.ensure_content("/before", 1)?;

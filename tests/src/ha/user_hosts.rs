@@ -376,7 +376,7 @@ impl UserHosts {
     pub fn count_stops(&self) -> Result<usize> {
         let count = |name| {
             let log = fs::read_to_string(self.lab.host(name)?.log("zkfc"))?;
-            Ok(log.matches("the lease has expired: sent SIGSTOP").count())
+            Ok(log.matches("the lease has expired; sent SIGSTOP").count())
         };
         NAMENODES.into_iter().map(count).sum()
     }

@@ -163,7 +163,7 @@ impl FailoverController {
         wait_until("the pages of a controller", START_TIMEOUT, || {
             let log = self.logged()?;
             let mut found =
-                log.lines().filter_map(|line| line.split("HTTP server listens on ").nth(1));
+                log.lines().filter_map(|line| line.split("HTTP server listening on ").nth(1));
             Ok(found.next_back().map(|address| address.trim().parse()).transpose()?)
         })
     }
