@@ -182,6 +182,24 @@ fn the_owner_of_the_port_is_named() {
     }
 }
 
+#[test]
+fn two_services_on_one_port_are_not_blamed_on_another_process() {
+    // The listener reserves the port, on another address than the one that the node binds.
+    let reserved = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = format!("127.0.0.2:{}", reserved.local_addr().unwrap().port());
+    let config = ConfigDir::new(&[
+        ("dfs.journalnode.rpc-address", &address),
+        ("dfs.journalnode.http-address", &address),
+    ]);
+    let expected = format!(
+        "cannot listen on {address} (dfs.journalnode.rpc-address): Address already in use: this \
+         process already uses that port for another service; give each service its own port, or \
+         change dfs.journalnode.rpc-address or dfs.journalnode.rpc-bind-host; \
+         dfs.journalnode.rpc-address is set by DIR/hdfs-site.xml"
+    );
+    assert_first_line(&config, config.command(), &expected);
+}
+
 /// Drops two capabilities, so that file permissions apply to root as to any other user.
 fn restricted(config: &ConfigDir) -> Command {
     let daemon = config.command();

@@ -203,6 +203,13 @@ impl Obstacle {
     }
 
     fn taken(daemon: Daemon, owner: Option<PortOwner>) -> Self {
+        if let Some(PortOwner::Process(process)) = &owner
+            && process.pid == std::process::id()
+            && process.kind(daemon) == Kind::Ours
+        {
+            let reason = "this process already uses that port for another service".to_owned();
+            return Self { owner, reason, remedy: "give each service its own port".to_owned() };
+        }
         let holder = match &owner {
             Some(owner) => owner.describe(daemon),
             None => "an unidentified process".to_owned(),
