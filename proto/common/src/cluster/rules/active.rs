@@ -119,7 +119,9 @@ fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Finding
 /// Warns about failing fencing methods in cases where self-fencing still allows a slower failover.
 fn slow_fencing(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Findings) {
     let waiting = situation.ns.namenodes.iter().filter(|other| {
-        other.is(NameNodeState::Standby) && takeover::waits_for_self_fencing(active, other)
+        other.is(NameNodeState::Standby)
+            && takeover::waits_for_self_fencing(active, other)
+            && !takeover::is_blocked(situation, active, other)
     });
     let obstacles = waiting.filter_map(|other| takeover::fencing(situation, active, other));
     for obstacle in obstacles.filter(|obstacle| obstacle.is_known) {

@@ -95,6 +95,16 @@ fn obstacle(
     readiness(other).or_else(|| fencing(situation, active, other).filter(|_| !can_wait))
 }
 
+/// Whether `other` is known to be unable to take over from `active`.
+pub(super) fn is_blocked(
+    situation: &Situation<'_>,
+    active: &NameNodeInfo,
+    other: &NameNodeInfo,
+) -> bool {
+    let found = nameservice_obstacle(situation).or_else(|| obstacle(situation, active, other));
+    found.is_some_and(|obstacle| obstacle.is_known)
+}
+
 /// Whether `other` can take over even if every fencing method fails, by waiting a few seconds for
 /// `active` to fence itself. Hadoop's ZKFC does not support this.
 pub(super) fn waits_for_self_fencing(active: &NameNodeInfo, other: &NameNodeInfo) -> bool {

@@ -188,6 +188,19 @@ fn self_fencing_substitutes_for_failing_methods_but_does_not_hide_them() {
 }
 
 #[test]
+fn a_standby_that_cannot_take_over_is_not_expected_to_take_over_slowly() {
+    let verdict = changed(include_str!("../testdata/paused.json"), |state| {
+        namenode(state, 0).self_fencing = Some(true);
+        namenode(state, 0).fencing[0].ok = Some(false);
+        namenode(state, 1).controller_java = Some(false);
+    });
+    assert_eq!(
+        &*verdict.sentence,
+        "If the active NameNode fails, no standby will take over: automatic failover is paused."
+    );
+}
+
+#[test]
 fn too_few_journalnodes_cause_an_outage() {
     let out_of_service = |state: &mut Overview, nodes: &[usize]| {
         for at in nodes {
