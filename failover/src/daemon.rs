@@ -56,6 +56,17 @@ pub enum Exit {
 }
 
 impl Exit {
+    /// Returns the cause of the exit, for the log.
+    fn cause(self) -> &'static str {
+        match self {
+            Self::Failed => "a fatal error",
+            Self::Terminated => "SIGTERM",
+            Self::Interrupted => "SIGINT",
+            Self::HungUp => "SIGHUP",
+            Self::Replaced => "SIGUSR2",
+        }
+    }
+
     /// Returns the shutdown mode for this exit reason.
     fn stop(self) -> Stop {
         match self {
@@ -230,7 +241,7 @@ impl Daemon {
         let exit = tokio::select! {
             ended = &mut running => failed(ended),
             exit = stop => {
-                info!("stopping: {exit:?}");
+                info!("stopping after {}", exit.cause());
                 supervisor.stopping();
                 // Stop the lease keeper while the controller still holds the lock.
                 if let Some(keeper) = &keeper {

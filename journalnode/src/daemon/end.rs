@@ -72,7 +72,7 @@ impl ShutdownCause {
     pub(super) fn announce(&self, supervisor: &Supervisor) {
         match self {
             Self::Stopped(exit) => {
-                info!("stopping: {exit:?}");
+                info!("stopping after {}", exit.cause());
                 supervisor.stopping();
             }
             Self::Replaced(successor) => supervisor.main_process(successor.pid()),
@@ -153,6 +153,16 @@ pub enum Exit {
 }
 
 impl Exit {
+    /// Returns the cause of the exit, for the log.
+    fn cause(self) -> &'static str {
+        match self {
+            Self::StartFailed => "a failed start",
+            Self::Terminated => "SIGTERM",
+            Self::Interrupted => "SIGINT",
+            Self::Replaced => "a hand-over",
+        }
+    }
+
     /// Returns the status that the parent process sees.
     pub fn status(self) -> u8 {
         match self {

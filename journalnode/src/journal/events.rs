@@ -73,12 +73,10 @@ impl Journal {
             Effect::Discard { from } => {
                 warn!(%journal, txid = from.0, "discarded the segments from this txid onward");
             }
-            Effect::PreUpgrade
-            | Effect::Upgrade(_)
-            | Effect::FinalizeUpgrade
-            | Effect::Rollback => {
-                info!(%journal, "{effect:?} done");
-            }
+            Effect::PreUpgrade => info!(%journal, "prepared the journal for an upgrade"),
+            Effect::Upgrade(_) => info!(%journal, "upgraded the journal"),
+            Effect::FinalizeUpgrade => info!(%journal, "finalized the upgrade"),
+            Effect::Rollback => info!(%journal, "rolled back the upgrade"),
             _ => {}
         }
     }

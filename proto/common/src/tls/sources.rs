@@ -138,7 +138,7 @@ impl Trust {
         Self::from_certificates(found.certs.into_iter()).ok_or_else(|| {
             let problem = "no truststore is configured (ssl.client.truststore.location in ssl-client.xml), \
                  and this host has no system CA certificates";
-            TlsError::Unusable(format!("{problem} {}", reasons.join("; ")))
+            TlsError::Unusable([vec![problem.to_owned()], reasons].concat().join("; "))
         })
     }
 

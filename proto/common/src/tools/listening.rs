@@ -1,5 +1,6 @@
 //! Checks whether a daemon can listen on its configured addresses.
 
+use std::io::ErrorKind::{AddrInUse, AddrNotAvailable, PermissionDenied};
 use std::net::SocketAddr;
 
 use super::finding::Finding;
@@ -16,7 +17,10 @@ pub fn check(daemon: Daemon, conf: &Configuration, key: &str, address: SocketAdd
         return Finding::good(AREA, key, format!("{address} is free"));
     };
     let Obstacle { owner, reason, remedy } = Obstacle::of(daemon, address, &error);
-    let found = format!("{address}: {reason}");
+    let found = match error.kind() {
+        AddrInUse | AddrNotAvailable | PermissionDenied => format!("{address}: {reason}"),
+        _ => format!("{address}: {reason} ({error})"),
+    };
     match owner.as_ref().map(|owner| owner.kind(daemon)) {
         Some(Some(Kind::Ours)) => Finding::good(AREA, key, found),
         // The owner of the port may be this daemon, running as another user.
