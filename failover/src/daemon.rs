@@ -132,7 +132,7 @@ impl Daemon {
     /// identity, if any.
     #[expect(
         clippy::too_many_lines,
-        reason = "the order of the steps decides which fault is reported"
+        reason = "the order of the steps determines which error is reported"
     )]
     pub async fn start(
         settings: Arc<ControllerSettings>,

@@ -135,7 +135,7 @@ async fn fc_103_a_fuser_that_claims_success_needs_a_free_port_too() {
     let script = "fuser() { echo 1; }; PATH=/nowhere; eval \"$SSH_ORIGINAL_COMMAND\"";
     let sshd = Sshd::forcing(case.path(), &[&case.key], script).unwrap();
     let report = fence(&sshd, case.options(), free_port()).await;
-    assert!(reason(&report).contains("because no probe worked"), "{report}");
+    assert!(reason(&report).contains("because every probe failed"), "{report}");
 }
 
 /// Hadoop's sshfence fails in this case.

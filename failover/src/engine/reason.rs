@@ -506,7 +506,11 @@ impl fmt::Display for Reason {
                 write!(f, "asking {others} and then active NameNode {active} to leave the election")
             }
             Self::PeerNotCeded { peer, why } => {
-                write!(f, "continuing without {peer}, which did not leave the election: {why}")
+                write!(
+                    f,
+                    "{peer} did not leave the election: {why}; continuing the graceful \
+                     failover anyway"
+                )
             }
             Self::ActiveCeded(peer) => write!(f, "{peer} has left the election"),
             Self::FailoverEnded(Ok(())) => f.write_str("graceful failover completed"),

@@ -140,7 +140,11 @@ impl Silence {
     fn note(&mut self, begun: Instant, probe: ProbeResult) {
         let gap = self.last_probe.map(|last_probe| begun.saturating_duration_since(last_probe));
         if let Some(gap) = gap.filter(|gap| *gap > Self::MAX_GAP) {
-            self.interrupt(format!("the host was not probed for {} s", gap.as_secs()));
+            self.interrupt(format!(
+                "the host was not probed for {} s, so it may have been \
+                 reachable during that time",
+                gap.as_secs()
+            ));
         }
         self.last_probe = Some(begun);
         match probe {

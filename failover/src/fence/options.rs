@@ -64,7 +64,7 @@ impl FenceOptions {
 /// Whether logins are kept open for `sshfence`. This is the default.
 pub(crate) fn keeps_logins(conf: &Configuration) -> bool {
     conf.boolean_or(KEEP_LOGIN, true).unwrap_or_else(|error| {
-        warn!("not keeping an SSH connection open for fencing: {error}");
+        warn!("cannot keep an SSH connection open for fencing: {error}");
         false
     })
 }

@@ -57,19 +57,20 @@ impl Page {
             let is = bit(state == status.elector);
             self.gauge(
                 "elector_state",
-                "1 for the current elector state.",
+                "State of the elector: 1 for the current state, 0 for the others.",
                 &[("state", state)],
                 is,
             );
         }
         for health in HEALTH {
             let (name, is) = (health.to_string(), bit(health == status.health));
-            let help = "1 for the current health state of the local NameNode.";
+            let help = "Health of the local NameNode: 1 for the current state, 0 for the others.";
             self.gauge("namenode_health", help, &[("health", &name)], is);
         }
         for state in SERVICE_STATES {
             let (name, is) = (state.to_string(), bit(state == status.service_state));
-            let help = "1 for the expected HA state of the local NameNode.";
+            let help = "HA state that the local NameNode should have: 1 for that state, 0 for the \
+                 others.";
             self.gauge("service_state", help, &[("state", &name)], is);
         }
     }
@@ -108,7 +109,13 @@ impl Page {
         self.gauge("delay_remaining_seconds", help, &[], delay);
         if let Some(owner) = &status.lock_owner {
             let labels = [("namenode", owner.id.namenode.as_str())];
-            self.gauge("lock_owner", "1 for the NameNode that holds the lock.", &labels, 1.0);
+            self.gauge(
+                "lock_owner",
+                "1 if the NameNode in the label holds the election \
+                 lock.",
+                &labels,
+                1.0,
+            );
         }
         let stuck = status.stuck_fencing.as_ref();
         let help = "How long fencing has been failing while no NameNode is active; 0 if fencing is \

@@ -101,7 +101,7 @@ impl Observations {
             at_ms: now_ms,
             from: Some(id(&from)),
             to: id(&active.id),
-            why: "observed externally; the cause is unknown".into(),
+            why: "the failover was detected by polling, so its cause is unknown".into(),
             outcome: Outcome::Activated,
             by: by.clone(),
             phases: Phases { total_ms: Some(now_ms.saturating_sub(until_ms)), ..Phases::default() },

@@ -42,7 +42,7 @@ pub mod cluster {
     name = "zkfc-rs",
     version,
     long_version = hadoop_common::command_line::BUILD,
-    about = "A replacement for the HDFS ZKFailoverController, and its tools",
+    about = "A replacement for the HDFS ZKFailoverController, with administration tools",
     long_about = LONG_ABOUT,
     after_long_help = AFTER_HELP,
     subcommand_value_name = "TOOL",
@@ -54,7 +54,7 @@ struct CommandLine {
 }
 
 const LONG_ABOUT: &str = "\
-A replacement for the HDFS ZKFailoverController, and its tools.
+A replacement for the HDFS ZKFailoverController, with administration tools.
 
 If no tool is given, zkfc-rs runs as the failover controller of the NameNode on this host. It \
 reads the same site files as Hadoop's ZKFC. Hadoop's generic options may come before or after the \

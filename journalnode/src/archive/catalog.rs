@@ -208,7 +208,10 @@ impl Catalog {
         let range = |one: &RestorableRange| format!("{} to {}", one.image.txid, one.last);
         let ranges: Vec<_> = self.ranges().iter().map(range).collect();
         if ranges.is_empty() {
-            bail!("transaction {txid} cannot be restored, because the timeline has no fsimage");
+            bail!(
+                "transaction {txid} cannot be restored, because the timeline has no complete \
+                 fsimage"
+            );
         }
         bail!(
             "transaction {txid} cannot be restored; the archive covers transactions {}",

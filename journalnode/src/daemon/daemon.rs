@@ -90,7 +90,7 @@ impl Daemon {
 
     #[expect(
         clippy::too_many_lines,
-        reason = "the order of the steps decides which fault is reported"
+        reason = "the order of the steps determines which error is reported"
     )]
     async fn start_on(
         mut conf: Configuration,

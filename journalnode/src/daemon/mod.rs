@@ -2,7 +2,7 @@
 //! JournalNode.
 
 mod bind;
-#[allow(clippy::module_inception, reason = "the type the folder is about")]
+#[allow(clippy::module_inception, reason = "the file is named after the main type of the module")]
 mod daemon;
 mod end;
 mod handover;

@@ -215,7 +215,7 @@ pub(super) fn cut(disk: &dyn Disk, path: &Path, last: TxId) -> Result<(), Storag
         return Ok(());
     }
     tracing::warn!(path = %path.display(), bytes = scan.valid_bytes,
-        "truncating the remains of a batch that was never acknowledged");
+        "truncating a partially written batch that was never acknowledged");
     file.set_len(scan.valid_bytes)?;
     Ok(file.sync_all()?)
 }

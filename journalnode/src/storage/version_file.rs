@@ -59,7 +59,7 @@ pub(super) fn restore_cluster_id(
     }
     let cluster_id = there.text("clusterID").unwrap_or_default().to_owned();
     if cluster_id.is_empty() {
-        return refused("this file has no clusterID either".to_owned());
+        return refused("the given VERSION file has no clusterID either".to_owned());
     }
     if info.cluster_id == cluster_id {
         return Ok(info);

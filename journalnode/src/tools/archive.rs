@@ -295,7 +295,7 @@ async fn keep_taking_snapshots(
             Some(failure) if Some(failure) != earlier_failure.as_ref() => {
                 warn!("{failure}; retrying");
             }
-            None if earlier_failure.is_some() => info!("snapshots are working again"),
+            None if earlier_failure.is_some() => info!("snapshots are being created again"),
             _ => {}
         }
         sleep(if taken.is_ok() { pause } else { SNAPSHOT_RETRY_INTERVAL }).await;
@@ -360,7 +360,11 @@ fn write_metrics(
         at_ms as f64 / 1e3,
     );
     if let Some(at_ms) = snapshots_ms {
-        let kind = ("gauge", "Unix time of the latest interval in which all snapshots were taken.");
+        let kind = (
+            "gauge",
+            "Unix time of the last snapshot interval in which every directory \
+             was snapshotted.",
+        );
         let name = ("zkfc_backup_snapshot_timestamp_seconds", "");
         metrics.add(name, kind, &[("nameservice", nameservice)], at_ms as f64 / 1e3);
     }

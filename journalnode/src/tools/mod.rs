@@ -37,7 +37,7 @@ use tokio::runtime;
     name = "journalnode",
     version,
     long_version = hadoop_common::command_line::BUILD,
-    about = "A drop-in replacement for the HDFS JournalNode, and its tools",
+    about = "A drop-in replacement for the HDFS JournalNode, with administration tools",
     long_about = LONG_ABOUT,
     after_long_help = AFTER_HELP,
     subcommand_value_name = "TOOL",
@@ -49,7 +49,7 @@ pub struct Tools {
 }
 
 const LONG_ABOUT: &str = "\
-A drop-in replacement for the HDFS JournalNode, and its tools.
+A drop-in replacement for the HDFS JournalNode, with administration tools.
 
 Without a tool name, this program runs as a JournalNode and reads the same site files as Hadoop's \
 JournalNode. Arguments that start scripts pass to Hadoop's JournalNode, such as JVM options and \

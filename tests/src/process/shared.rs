@@ -22,7 +22,7 @@ pub struct Shared<T> {
 
 impl<T: Send + Sync + 'static> Shared<T> {
     /// Creates the place for a process that is not started yet.
-    #[allow(clippy::new_without_default, reason = "it is for a static")]
+    #[allow(clippy::new_without_default, reason = "the constant initializes a static")]
     pub const fn new() -> Self {
         Self { running: Mutex::new(None) }
     }

@@ -66,7 +66,8 @@ impl PeerLogin {
             let began = Instant::now();
             let mut login = log_in(conf, peer).await;
             let is_open = login.is_open();
-            debug!(peer = %peer.id, is_open, "attempted an SSH login in case of a failover");
+            debug!(peer = %peer.id, is_open, "attempted an SSH login to prepare for a possible \
+                 failover");
             // If the login has failed, the fencing test reports the reason, and a failover tries
             // again.
             let has_failed = !is_open || {

@@ -64,7 +64,13 @@ impl Check {
         let listening = probe.check_port(connection).await;
         match &listening {
             Listening::Yes(by) | Listening::No(by) => {
-                self.good("port probe", format!("{by} works on the target"));
+                self.good(
+                    "port probe",
+                    format!(
+                        "{by} is available on the target and can check \
+                     the port"
+                    ),
+                );
             }
             Listening::Unknown(why) => {
                 self.bad("port probe", why, "install iproute2 (ss) on the target");

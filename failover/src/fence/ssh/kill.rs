@@ -231,7 +231,7 @@ pub(super) async fn owners(
 
 fn no_proof(port: u16, why: &str) -> String {
     format!(
-        "cannot determine whether port {port} is free, because no probe worked ({why}); install \
+        "cannot determine whether port {port} is free, because every probe failed ({why}); install \
          iproute2 (ss) on the target"
     )
 }

@@ -143,7 +143,7 @@ async fn obtain_namespace(
         let Some(was_interrupted) = was_interrupted(directories)? else { return Ok(()) };
         let step = match lock {
             Ok(lock) => next_step(Facts { was_interrupted, peer, lock, journals }),
-            Err(error) => Step::Wait(format!("{error:#}")),
+            Err(error) => Step::Wait(format!("waiting for {error:#}")),
         };
         let done = match step {
             Step::Lock => survey.lock(LockChange::Take).await.map(drop),
@@ -175,14 +175,14 @@ async fn cluster_id_step(federation: &Federation<'_>) -> ClusterIdStep {
     match federation.facts().await {
         Ok(facts) => choose_cluster_id(&facts),
         Err(error) if error.is::<ConfError>() => ClusterIdStep::Refuse(error.to_string()),
-        Err(error) => ClusterIdStep::Wait(format!("{error:#}")),
+        Err(error) => ClusterIdStep::Wait(format!("waiting for {error:#}")),
     }
 }
 
 /// Sleeps until the next poll. Logs the reason unless it equals `awaited`, the previous reason.
 async fn wait_for(what: String, awaited: &mut String) -> Result<()> {
     if what != *awaited {
-        log(format_args!("waiting for {what}"));
+        log(format_args!("{what}"));
         *awaited = what;
     }
     sleep(POLL_INTERVAL).await;

@@ -41,15 +41,15 @@ pub(super) enum Step {
     Lock,
     Format,
     CopyFrom(String),
-    /// Wait and decide again. The string describes the awaited condition.
+    /// Log this message, wait, and decide again.
     Wait(String),
 }
 
 pub(super) fn next_step(facts: Facts) -> Step {
     let copy_later = || {
-        let why = "another NameNode to start so that its fsimage can be copied. The cluster has \
-                   already been formatted and will not be formatted again. If no NameNode has the \
-                   namespace, see docs/restore.md";
+        let why = "waiting for another NameNode to start so that its fsimage can be copied. The \
+             cluster has already been formatted and will not be formatted again. If no NameNode \
+             has the namespace, see docs/restore.md";
         Step::Wait(why.to_owned())
     };
     if let Some(peer) = facts.peer {
@@ -58,9 +58,12 @@ pub(super) fn next_step(facts: Facts) -> Step {
     match (facts.lock, facts.journals) {
         (FormatLock::Spent, _) | (_, Journals::Used) => copy_later(),
         (FormatLock::Held(holder), _) => {
-            Step::Wait(format!("{holder} to format the namespace and start"))
+            Step::Wait(format!("waiting for {holder} to format the namespace and start"))
         }
-        (_, Journals::Unknown(why)) => Step::Wait(format!("all JournalNodes to respond: {why}")),
+        (_, Journals::Unknown(why)) => Step::Wait(format!(
+            "waiting for all JournalNodes to \
+             respond: {why}"
+        )),
         (FormatLock::Ours, _) => Step::Format,
         // Someone has formatted the journals manually from another host.
         (FormatLock::Free, Journals::Unused) if !facts.was_interrupted => copy_later(),
@@ -196,7 +199,7 @@ pub(super) enum ClusterIdStep {
     Format(Option<String>),
     /// Store this cluster ID in ZooKeeper, and decide again. `None` stands for a random ID.
     Propose(Option<String>),
-    /// Wait and decide again. The string describes the awaited condition.
+    /// Log this message, wait, and decide again.
     Wait(String),
     /// Fail with this error message.
     Refuse(String),
@@ -234,7 +237,7 @@ pub(super) fn choose_cluster_id(facts: &FederationFacts) -> ClusterIdStep {
     let awaited = others().find_map(|other| {
         let why = other.reason_to_wait(&facts.local_nameservice)?;
         Some(format!(
-            "the cluster ID of {}: {why}. If you know the ID, pass -clusterId",
+            "waiting for the cluster ID of {}: {why}. If you know the ID, pass -clusterId",
             other.name
         ))
     });

@@ -101,8 +101,8 @@ fn majority(name: &str, nodes: &[JournalNodeInfo]) -> Finding {
     let (subject, found) =
         (majority_of(name), format!("{up} of {all} responding, {needed} needed"));
     if up < needed {
-        let remedy =
-            "start the missing JournalNodes; no NameNode can become active without a majority";
+        let remedy = "start the missing JournalNodes; no NameNode can become active without a quorum of \
+             JournalNodes";
         return Finding::bad(AREA, subject, found, remedy);
     }
     if all < 3 {

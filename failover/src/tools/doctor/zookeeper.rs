@@ -120,8 +120,8 @@ fn member(member: &Member) -> Finding {
             ENSEMBLE,
             address,
             fault,
-            "check the server's log, then start the server; the ensemble remains available as long \
-             as a majority of voters are running",
+            "check the server's log, then start the server; the ensemble remains available as \
+             long as a majority of the voters are running",
         ),
     }
 }
@@ -136,10 +136,15 @@ fn majority(members: &Members, has_session: bool) -> Finding {
     let doubtful = |found: &str, remedy| Finding::doubtful(ENSEMBLE, "majority", found, remedy);
     // One DNS name may stand for several servers, and only one of them was queried.
     if has_session && (!are_roles_known || up < needed) {
-        Finding::good(ENSEMBLE, "majority", "a session was opened, so a majority is running")
+        Finding::good(
+            ENSEMBLE,
+            "majority",
+            "a session was established, so the ZooKeeper ensemble \
+             has a quorum",
+        )
     } else if !has_session && up < needed {
         let remedy =
-            "start the missing voters; no NameNode can become active until a majority is running";
+            "start the missing voters; no NameNode can become active until ZooKeeper has a quorum";
         Finding::bad(ENSEMBLE, "majority", found, remedy)
     } else if voters == 1 {
         let found =
@@ -334,7 +339,11 @@ mod tests {
         assert!(lost.found.starts_with("1 of 3 voters responding, 2 needed"), "{}", lost.found);
         let by_one_name = majority(&two_down, true);
         assert_eq!(by_one_name.verdict, Verdict::Good);
-        assert_eq!(by_one_name.found, "a session was opened, so a majority is running");
+        assert_eq!(
+            by_one_name.found,
+            "a session was established, so the ZooKeeper ensemble has a \
+             quorum"
+        );
     }
 
     /// This happens, for example, if the user may not read the keytab.

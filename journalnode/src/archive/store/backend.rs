@@ -34,7 +34,10 @@ impl Backend {
             return Ok(Self { client, root, directory: None, sends_checksums });
         }
         let found = fs::metadata(path).with_context(|| {
-            format!("cannot access the backup location {path} (check that the directory exists and that its disk is mounted)")
+            format!(
+                "cannot access the backup location {path} (create the directory or mount its \
+                 disk)"
+            )
         })?;
         ensure!(found.is_dir(), "{path} is not a directory");
         let client = LocalFileSystem::new_with_prefix(path);

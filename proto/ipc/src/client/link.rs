@@ -164,9 +164,12 @@ impl PendingCall {
     /// Waits for the reply or for the end of the connection; `None` at the deadline.
     pub(super) async fn answer(mut self, deadline: Instant) -> Option<Result<Bytes, ClientError>> {
         match timeout_at(deadline, &mut self.answer).await {
-            Ok(answer) => {
-                Some(answer.unwrap_or_else(|_| Err(ClientError::closed("the client was dropped"))))
-            }
+            Ok(answer) => Some(answer.unwrap_or_else(|_| {
+                Err(ClientError::closed(
+                    "the RPC client has been \
+                     shut down",
+                ))
+            })),
             Err(_) => {
                 self.close_if_silent();
                 None

@@ -68,7 +68,11 @@ impl Destination {
         }
         let has = |kind| failures.iter().any(|(_, error)| error.kind() == kind);
         let (kind, remedy) = if has(ErrorKind::ConnectionRefused) {
-            (ErrorKind::ConnectionRefused, "the server is not running, or its address is wrong")
+            (
+                ErrorKind::ConnectionRefused,
+                "either the server is not running or its address is \
+                 wrong",
+            )
         } else {
             let first = failures.first().map_or(ErrorKind::NotFound, |(_, error)| error.kind());
             let kind = if has(ErrorKind::TimedOut) { ErrorKind::TimedOut } else { first };

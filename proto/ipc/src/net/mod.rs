@@ -10,7 +10,14 @@ mod race;
 mod resolver;
 #[cfg(feature = "simulation")]
 mod simulated;
-#[cfg_attr(feature = "simulation", allow(unreachable_pub, reason = "inside of others then"))]
+#[cfg_attr(
+    feature = "simulation",
+    allow(
+        unreachable_pub,
+        reason = "the simulated network wraps \
+     this module"
+    )
+)]
 mod system;
 
 use std::{io, net::SocketAddr, time::Duration};

@@ -73,7 +73,7 @@ async fn an_error_names_host_address_cause_and_remedy() {
     assert_eq!(error.kind(), ErrorKind::ConnectionRefused);
     let text = error.to_string();
     assert!(text.starts_with("localhost at ") && text.contains("at 127.0.0.1: Conn"), "{text}");
-    assert!(text.ends_with("; the server is not running, or its address is wrong"), "{text}");
+    assert!(text.ends_with("; either the server is not running or its address is wrong"), "{text}");
 }
 
 #[tokio::test]

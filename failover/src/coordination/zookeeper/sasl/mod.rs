@@ -100,7 +100,10 @@ async fn by_password(
     let Some(proof) = connection.log_in(response.text.as_bytes()).await? else { return Ok(false) };
     match value(&String::from_utf8_lossy(&proof), "rspauth") {
         Some(proof) if proof == response.proof => Ok(true),
-        _ => Err(failure("the server did not prove that it knows the password")),
+        _ => Err(failure(
+            "the server's DIGEST-MD5 response is invalid, so the server could not be \
+             authenticated",
+        )),
     }
 }
 
