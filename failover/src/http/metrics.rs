@@ -179,7 +179,8 @@ impl Page {
             let labels = [("nameservice", name), ("level", &level), ("sentence", &sentence)];
             self.gauge(
                 "verdict",
-                "Always 1; the labels contain the verdict shown on the overview page.",
+                "Always 1; the labels contain the overall cluster status, as shown on the \
+                 overview page.",
                 &labels,
                 1.0,
             );

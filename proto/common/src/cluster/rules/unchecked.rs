@@ -17,7 +17,7 @@ struct NameNodeFact {
 const NAMENODE_FACTS: [NameNodeFact; 5] = [
     NameNodeFact {
         what: "The HA state",
-        who_may: "The HDFS superuser can read the HA state.",
+        who_may: "To read the HA state, run this check as the HDFS superuser.",
         error: |node| restriction(&node.role),
     },
     NameNodeFact {
@@ -27,7 +27,7 @@ const NAMENODE_FACTS: [NameNodeFact; 5] = [
     },
     NameNodeFact {
         what: "The client RPC service",
-        who_may: "The users listed in security.client.protocol.acl can run this check.",
+        who_may: "Only the users listed in security.client.protocol.acl can run this check.",
         error: |node| restriction(&node.service_check).or(restriction(&node.safe_mode)),
     },
     NameNodeFact {
@@ -38,7 +38,7 @@ const NAMENODE_FACTS: [NameNodeFact; 5] = [
     },
     NameNodeFact {
         what: "The fencing test results and self-fencing status",
-        who_may: "The users listed in security.zkfc.protocol.acl can read the controllers' \
+        who_may: "Only the users listed in security.zkfc.protocol.acl can read the controllers' \
                   reports.",
         error: |node| restriction(&node.controller.implementation),
     },
@@ -102,13 +102,13 @@ fn journalnodes(ns: &NameserviceInfo) -> Option<String> {
     let names = distinct(nodes.iter().map(|node| &node.address)).into_iter().zip(nodes);
     let denying = names.filter(|(_, node)| restriction(&node.state).is_some());
     let names: Vec<_> = denying.map(|(name, _)| name).collect();
-    let who_may = "The NameNode user and the other users listed in \
+    let who_may = "Only the NameNode user and the other users listed in \
          security.qjournal.service.protocol.acl can read the state of a JournalNode.";
     Some(format!("The state of {}. {}", list(&names, "and"), advice(error, who_may)))
 }
 
 fn election(ns: &NameserviceInfo) -> Option<String> {
-    let who_may = "The controller's user and any other user allowed by ha.zookeeper.acl can read \
+    let who_may = "Only the controller's user and other users allowed by ha.zookeeper.acl can read \
          the election state.";
     let error = restriction(&ns.election)?;
     Some(format!("The election state in ZooKeeper. {}", advice(error, who_may)))
