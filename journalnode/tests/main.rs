@@ -9,12 +9,12 @@
     reason = "a test may fail"
 )]
 
-mod by_hand;
 mod conformance;
 mod containment;
 mod crash;
 mod directory;
 mod edits;
+mod external_changes;
 mod golden;
 mod http;
 mod long_log;

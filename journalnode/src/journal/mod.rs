@@ -3,10 +3,10 @@
 //! replies.
 
 mod backup;
-mod by_hand;
 mod catch_up;
 mod edits;
 mod events;
+mod external_changes;
 mod hand_over;
 pub(crate) mod history_event;
 mod status;

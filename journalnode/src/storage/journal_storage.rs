@@ -14,7 +14,7 @@ use hadoop_common::mutant;
 
 use super::disk::{Disk, DiskError, DiskFile, HeldLock, LockAttempt, OpenMode};
 use super::error::StorageError;
-use super::finished_segments::Purged;
+use super::finalized_segments::Purged;
 use super::format::StorageOptions;
 use super::journal_files::JournalFiles;
 use super::layout::{
@@ -23,7 +23,7 @@ use super::layout::{
 use super::segment_writer::{AppendFailure, ExportedSegment, SegmentWriter};
 use super::small_files::{BestEffortLong, PersistentLong};
 use super::{
-    finished_segments, format, layout, paxos_file, rewrite_unsynced, upgrade, version_file,
+    finalized_segments, format, layout, paxos_file, rewrite_unsynced, upgrade, version_file,
 };
 use crate::engine::{Contents, Effect, Outcome, Rejoin};
 use crate::types::{Epoch, LayoutVersion, PaxosRecord, SegmentFile, StorageInfo, TxId};
@@ -234,7 +234,7 @@ impl JournalStorage {
             Effect::InstallSynced { first, last } => self.install_synced(*first, *last)?,
             Effect::ReplaceDamaged { first, last, .. } => {
                 let file = SegmentFile::finalized(*first, *last);
-                finished_segments::replace(self.disk.as_ref(), &self.layout, file)?;
+                finalized_segments::replace(self.disk.as_ref(), &self.layout, file)?;
             }
             _ => return self.apply_to_directory(effect),
         }
@@ -248,12 +248,12 @@ impl JournalStorage {
         match effect {
             Effect::Purge { min_to_keep, last_opened } => {
                 let (left, purged) =
-                    finished_segments::purge(disk, &layout, *min_to_keep, *last_opened)?;
+                    finalized_segments::purge(disk, &layout, *min_to_keep, *last_opened)?;
                 self.purged = purged;
                 self.accepted.retain(|first, _| first >= min_to_keep);
                 return Ok(Outcome::Reloaded(self.contents(left)?));
             }
-            Effect::Discard { from } => finished_segments::discard(disk, &layout, *from)?,
+            Effect::Discard { from } => finalized_segments::discard(disk, &layout, *from)?,
             Effect::Format { info, force } => self.format(info, *force)?,
             Effect::Rejoin(request) => self.rejoin(request)?,
             Effect::PreUpgrade => {
@@ -415,7 +415,7 @@ impl JournalStorage {
         }
         // A segment that this process wrote and trimmed does not have to be scanned.
         if self.trimmed.take().as_ref() != Some(&from) {
-            finished_segments::cut(self.disk.as_ref(), &from, last)?;
+            finalized_segments::cut(self.disk.as_ref(), &from, last)?;
         }
         match self.rename_new(&from, &to) {
             Err(error) if error.is_already_exists() => Err(StorageError::IllegalState(format!(

@@ -8,7 +8,7 @@
 pub mod content;
 pub mod disk;
 mod error;
-mod finished_segments;
+mod finalized_segments;
 mod format;
 mod journal_files;
 mod journal_storage;

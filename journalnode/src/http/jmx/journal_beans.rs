@@ -12,7 +12,7 @@ use tokio::task::spawn_blocking;
 use super::bean::{Bean, Value};
 use super::process_beans;
 use crate::http::Site;
-use crate::http::figures::{JournalMetric, Reading, counters, gauges};
+use crate::http::journal_metrics::{JournalMetric, Reading, counters, gauges};
 use crate::http::site::Shared;
 use crate::journal::Journal;
 use crate::metrics::{MachineStatistics, ProcessStatistics};

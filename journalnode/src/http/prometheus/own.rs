@@ -4,7 +4,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use hadoop_common::prometheus::{Exposition, Labels};
 
 use crate::http::Site;
-use crate::http::figures::{JournalMetric, counters, gauges};
+use crate::http::journal_metrics::{JournalMetric, counters, gauges};
 use crate::http::site::InspectState;
 use crate::index::IndexStatus;
 use crate::journal::{Journal, JournalStatus, WriterRelation};
