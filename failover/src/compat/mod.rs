@@ -52,6 +52,26 @@ pub(crate) mod tools {
     pub use crate::tools::operator as wishes;
 }
 
+pub(crate) mod tools_check_fence {
+    pub use crate::tools::check_fence::CheckFenceArgs as Options;
+}
+
+pub(crate) mod tools_doctor {
+    pub use crate::tools::doctor::DoctorArgs as Options;
+}
+
+pub(crate) mod tools_history {
+    pub use crate::tools::history::HistoryArgs as Options;
+}
+
+pub(crate) mod tools_observe {
+    pub use crate::tools::observe::ObserveArgs as Options;
+}
+
+pub(crate) mod tools_status {
+    pub use crate::tools::status::StatusArgs as Options;
+}
+
 // In the first release, the compiler implemented both traits automatically. They are still valid,
 // because the server never changes the state that it shares through its trait objects.
 impl UnwindSafe for StatusServer {}

@@ -28,13 +28,13 @@ pub use crate::cluster::{TargetCheck, check_fencing as check};
 #[command(after_help = "\
 Example:
   sudo -u hdfs zkfc-rs check-fence")]
-pub struct Options {
+pub struct CheckFenceArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
 }
 
-pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
+pub(super) async fn run(context: &Context, options: &CheckFenceArgs) -> anyhow::Result<ToolExit> {
     let local = context.local();
     let mut checks = Vec::new();
     for settings in &context.nameservices {
@@ -127,6 +127,8 @@ fn check_json(check: &TargetCheck) -> Value {
         "error": rows.err(),
     })
 }
+
+pub use crate::compat::tools_check_fence::Options;
 
 #[cfg(test)]
 mod tests {

@@ -40,7 +40,7 @@ const LAG_POLL_INTERVAL: Duration = Duration::from_millis(250);
 #[command(after_help = "\
 Example:
   sudo -u hdfs zkfc-rs failover nn2")]
-pub(super) struct FailoverOptions {
+pub(super) struct FailoverArgs {
     /// The NameNode to make active: nn2, or nameservice/nn2.
     namenode: String,
     /// The maximum time to wait for the standby to catch up before failing over anyway.
@@ -51,7 +51,7 @@ pub(super) struct FailoverOptions {
     json: bool,
 }
 
-pub(super) async fn run(context: &Context, options: &FailoverOptions) -> anyhow::Result<ToolExit> {
+pub(super) async fn run(context: &Context, options: &FailoverArgs) -> anyhow::Result<ToolExit> {
     let (settings, target) = context.namenode(&options.namenode)?;
     let find = |id: &NameNodeId| settings.good_namenodes().find(|one| one.id == *id);
     let names = || settings.good_namenodes().map(|one| one.id.namenode.as_str());
@@ -114,7 +114,7 @@ fn check_target(
 
 async fn fail_over(
     context: &Context,
-    options: &FailoverOptions,
+    options: &FailoverArgs,
     calls: &CallOptions,
     active: &NameNodeSettings,
     target: &NameNodeSettings,

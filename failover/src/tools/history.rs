@@ -24,7 +24,7 @@ use crate::coordination::ledger::{FailoverRecord, Outcome};
 #[command(after_help = "\
 Example:
   zkfc-rs history --limit 5")]
-pub struct Options {
+pub struct HistoryArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
@@ -35,7 +35,7 @@ pub struct Options {
 
 type Histories<'a> = Vec<(&'a str, Vec<FailoverRecord>)>;
 
-pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
+pub(super) async fn run(context: &Context, options: &HistoryArgs) -> anyhow::Result<ToolExit> {
     let mut histories = Vec::new();
     for settings in &context.nameservices {
         let mut history = with_ledger(settings, async |ledger| ledger.history().await).await?;
@@ -125,6 +125,8 @@ fn time(ms: Option<u64>) -> String {
         _ => format!("{:.1} s", ms as f64 / 1e3),
     }))
 }
+
+pub use crate::compat::tools_history::Options;
 
 #[cfg(test)]
 mod tests {

@@ -102,16 +102,16 @@ enum Request {
 
 #[derive(Debug, Subcommand)]
 enum Tool {
-    Status(status::Options),
-    History(history::Options),
-    CheckFence(check_fence::Options),
-    Doctor(doctor::Options),
-    Observe(observe::Options),
-    Failover(failover::FailoverOptions),
+    Status(status::StatusArgs),
+    History(history::HistoryArgs),
+    CheckFence(check_fence::CheckFenceArgs),
+    Doctor(doctor::DoctorArgs),
+    Observe(observe::ObserveArgs),
+    Failover(failover::FailoverArgs),
     Pause(operator::PauseOptions),
     Resume(operator::ResumeOptions),
     ConfirmFenced(operator::ConfirmOptions),
-    Bootstrap(bootstrap::BootstrapOptions),
+    Bootstrap(bootstrap::BootstrapArgs),
 }
 
 /// The tool names. If the first argument is one of them, the binary runs that tool, not the daemon.

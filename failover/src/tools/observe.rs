@@ -26,14 +26,14 @@ use crate::settings::{NameserviceSettings, pages_for_others};
 Examples:
   zkfc-rs observe --config /etc/hadoop/conf
   zkfc-rs observe --listen 0.0.0.0:8029")]
-pub struct Options {
+pub struct ObserveArgs {
     /// The address to listen on. To allow access from other hosts, use an external address of this
     /// host or 0.0.0.0.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:8029")]
     listen: String,
 }
 
-pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
+pub(super) async fn run(context: &Context, options: &ObserveArgs) -> anyhow::Result<ToolExit> {
     let server = bind(&options.listen).await.map_err(|error| {
         let other =
             "choose another address with --listen. If a controller is running on this host, it \
@@ -71,3 +71,5 @@ async fn bind(listen: &str) -> io::Result<StatusServer> {
     let mut found = lookup_host((address.host.as_str(), address.port)).await?;
     StatusServer::bind(found.next().ok_or(io::ErrorKind::NotFound)?)
 }
+
+pub use crate::compat::tools_observe::Options;

@@ -32,7 +32,7 @@ const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 Examples:
   zkfc-rs status --config /etc/hadoop/conf
   zkfc-rs status --watch")]
-pub struct Options {
+pub struct StatusArgs {
     /// Print one JSON object instead of tables.
     #[arg(long)]
     json: bool,
@@ -47,7 +47,7 @@ pub struct Options {
     watch: Option<u64>,
 }
 
-pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
+pub(super) async fn run(context: &Context, options: &StatusArgs) -> anyhow::Result<ToolExit> {
     let collector = context.collector(NameserviceSettings::all(&context.conf)?, Reader::Tool);
     loop {
         let snapshot = collector.poll_until_certain().await;
@@ -72,7 +72,7 @@ fn exit(nameservices: &[NameserviceSnapshot]) -> ToolExit {
     }
 }
 
-impl Options {
+impl StatusArgs {
     fn print(&self, snapshot: &ClusterSnapshot) -> io::Result<()> {
         let mut out = io::stdout().lock();
         if self.json {
@@ -346,6 +346,8 @@ fn member(member: &Member) -> Value {
         "error": member.role.as_ref().err().map(ToString::to_string),
     })
 }
+
+pub use crate::compat::tools_status::Options;
 
 #[cfg(test)]
 mod tests {

@@ -71,6 +71,46 @@ pub(crate) mod sync {
     pub use crate::sync::RejoinBlocked as NotYet;
 }
 
+pub(crate) mod tools_archive {
+    pub use crate::tools::archive::ArchiveArgs as Options;
+}
+
+pub(crate) mod tools_check {
+    pub use crate::tools::check::CheckArgs as Options;
+}
+
+pub(crate) mod tools_dump {
+    pub use crate::tools::dump::DumpArgs as Options;
+}
+
+pub(crate) mod tools_history {
+    pub use crate::tools::history::HistoryArgs as Options;
+}
+
+pub(crate) mod tools_restore {
+    pub use crate::tools::restore::RestoreArgs as Options;
+}
+
+pub(crate) mod tools_scrub {
+    pub use crate::tools::scrub::ScrubArgs as Options;
+}
+
+pub(crate) mod tools_set_cluster_id {
+    pub use crate::tools::set_cluster_id::SetClusterIdArgs as Options;
+}
+
+pub(crate) mod tools_status {
+    pub use crate::tools::status::StatusArgs as Options;
+}
+
+pub(crate) mod tools_tail {
+    pub use crate::tools::tail::TailArgs as Options;
+}
+
+pub(crate) mod tools_verify {
+    pub use crate::tools::verify::VerifyArgs as Options;
+}
+
 impl SegmentFetcher {
     /// The former name of [`Self::with_credentials`].
     #[deprecated(note = "renamed to `with_credentials`")]

@@ -134,7 +134,7 @@ fn decode<M: Message + Default>(value: &[u8]) -> Result<M, StoreError> {
 
 /// A finalized segment that was read completely and whose transactions are all in order.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
-pub(super) struct FinishedSegment {
+pub(super) struct FinalizedSegment {
     /// Length of header and operations, in bytes.
     #[prost(uint64, tag = "1")]
     pub(super) content_bytes: u64,

@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost::Message;
 
-use super::entries::{Entries, FinishedSegment, from_millis, to_millis};
+use super::entries::{Entries, FinalizedSegment, from_millis, to_millis};
 use super::key;
 use super::key::Keys;
 use super::store::{Batch, StoreError};
@@ -106,7 +106,7 @@ impl Entries {
     pub(super) fn write_finished(
         &self,
         journal: &JournalId,
-        segment: FinishedSegment,
+        segment: FinalizedSegment,
         record: &SegmentRecord,
     ) -> Result<(), StoreError> {
         let (keys, mut batch) = (Keys::new(journal), Batch::default());
@@ -280,7 +280,7 @@ mod tests {
     #[test]
     fn indexing_does_not_overwrite_a_scrub_record() {
         let (entries, journal) = (entries(), journal());
-        let segment = FinishedSegment { content_bytes: 90, len_bytes: 99 };
+        let segment = FinalizedSegment { content_bytes: 90, len_bytes: 99 };
         let file = SegmentFile::finalized(TxId(1), TxId(9));
         entries.write_record(&journal, &record(1, 9)).unwrap();
         let other = SegmentRecord { digest: Digest([8; 16]), ..record(1, 9) };

@@ -1,4 +1,4 @@
-use super::entries::FinishedSegment;
+use super::entries::FinalizedSegment;
 use super::store::StoreError;
 use crate::editlog::{Checkpoint, Position, Record, Records};
 use crate::storage::StorageError;
@@ -86,7 +86,7 @@ impl<'a> SegmentWalk<'a> {
     pub(crate) fn finish(
         mut self,
         last: TxId,
-    ) -> Result<Option<(FinishedSegment, Digest)>, PacedReadError> {
+    ) -> Result<Option<(FinalizedSegment, Digest)>, PacedReadError> {
         if self.expected() != last.next() {
             return Ok(None);
         }
@@ -94,7 +94,7 @@ impl<'a> SegmentWalk<'a> {
             return Ok(None);
         };
         let len_bytes = self.file.bytes_read();
-        let segment = FinishedSegment { content_bytes: offset, len_bytes };
+        let segment = FinalizedSegment { content_bytes: offset, len_bytes };
         Ok(self.file.digest().map(|digest| (segment, digest)))
     }
 
@@ -255,10 +255,10 @@ mod tests {
         };
         let good = segment(1..=3);
         let content_bytes = good.len() as u64;
-        let whole = FinishedSegment { content_bytes, len_bytes: content_bytes };
+        let whole = FinalizedSegment { content_bytes, len_bytes: content_bytes };
         assert_eq!(finished(&good, 3), Some(whole));
         let padded = [good.clone(), vec![OP_INVALID; 500_000]].concat();
-        let with_padding = FinishedSegment { len_bytes: content_bytes + 500_000, ..whole };
+        let with_padding = FinalizedSegment { len_bytes: content_bytes + 500_000, ..whole };
         assert_eq!(finished(&padded, 3), Some(with_padding));
         assert_eq!((finished(&good, 2), finished(&good, 4)), (None, None));
     }

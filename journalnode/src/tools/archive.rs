@@ -44,7 +44,7 @@ Examples:
   journalnode archive --to /mnt/backup/hdfs
   journalnode archive --to s3://bucket/hdfs --keep 30d --snapshot /data --snapshot /user
   journalnode archive --to s3://bucket/hdfs --verify")]
-pub struct Options {
+pub struct ArchiveArgs {
     /// The backup location: a directory, or the URL of a folder in a bucket (s3://, gs:// or
     /// az://). Credentials are read from the same sources that the cloud provider's own tools use.
     #[arg(long, value_name = "PLACE")]
@@ -115,7 +115,7 @@ const MAX_SNAPSHOTS: u32 = 10_000;
 const SNAPSHOT_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Runs the archiver until the process is interrupted.
-pub fn run(options: &Options) -> ToolExit {
+pub fn run(options: &ArchiveArgs) -> ToolExit {
     let ended = block_on(async {
         let mut terminate = signal(SignalKind::terminate())?;
         tokio::select! {
@@ -131,7 +131,7 @@ pub fn run(options: &Options) -> ToolExit {
     ended.unwrap_or_else(failed)
 }
 
-impl Options {
+impl ArchiveArgs {
     async fn run(&self) -> Result<ToolExit> {
         let store = Store::open(&self.to)?;
         if self.verify {
@@ -414,6 +414,8 @@ pub(super) fn chosen(quorums: Vec<Quorum>, journal: Option<&str>) -> Result<Quor
         }
     }
 }
+
+pub use crate::compat::tools_archive::Options;
 
 #[cfg(test)]
 mod tests {

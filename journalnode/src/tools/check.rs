@@ -46,7 +46,7 @@ const DNS_TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// Exit status: 0 if no check is rated bad, 1 if a check is rated bad, 2 for an invalid option.
 #[derive(Clone, Debug, Args)]
-pub struct Options {
+pub struct CheckArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
@@ -56,11 +56,11 @@ pub struct Options {
 }
 
 /// Checks everything and prints to standard output.
-pub fn run(options: &Options) -> ToolExit {
+pub fn run(options: &CheckArgs) -> ToolExit {
     block_on(check_node(options)).unwrap_or_else(failed)
 }
 
-async fn check_node(options: &Options) -> anyhow::Result<ToolExit> {
+async fn check_node(options: &CheckArgs) -> anyhow::Result<ToolExit> {
     let generic = parse_generic(&options.generic, "check")?;
     let findings = match generic.read(Environment::of_process()) {
         Ok(conf) => examine(&conf).await,
@@ -335,3 +335,5 @@ fn check_journal(journal: &Path) -> Finding {
         }
     }
 }
+
+pub use crate::compat::tools_check::Options;

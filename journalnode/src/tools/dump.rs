@@ -22,7 +22,7 @@ use crate::storage::disk::{Disk, DiskError, DiskFile, OpenMode, RealDisk};
 #[command(after_help = "\
 Example:
   journalnode dump current/edits_0000000000000000001-0000000000000000003")]
-pub struct Options {
+pub struct DumpArgs {
     /// An edits file: edits_* or edits_inprogress_*
     file: PathBuf,
     /// Print one JSON object per line.
@@ -34,7 +34,7 @@ pub struct Options {
 }
 
 /// Lists the file on standard output.
-pub fn run(options: &Options) -> ToolExit {
+pub fn run(options: &DumpArgs) -> ToolExit {
     let file = match RealDisk.open(&options.file, OpenMode::Read) {
         Ok(file) => file,
         Err(error) => return ToolExit::failed("journalnode", error),
@@ -56,7 +56,7 @@ fn is_into_file() -> bool {
 }
 
 struct Dump<'a, W: Write> {
-    options: &'a Options,
+    options: &'a DumpArgs,
     out: W,
     progress: &'a Progress,
     summary: Summary,
@@ -226,6 +226,8 @@ impl fmt::Display for Summary {
         write!(f, "; damaged ranges: {damaged}; {} of padding", counted(padding_bytes, "byte"))
     }
 }
+
+pub use crate::compat::tools_dump::Options;
 
 #[cfg(test)]
 mod tests {

@@ -24,7 +24,7 @@ use super::{block_on, failed, load_conf};
 Examples:
   journalnode history --limit 10
   journalnode history --journal nsd1907")]
-pub struct Options {
+pub struct HistoryArgs {
     /// Print one JSON line per event instead of a table.
     #[arg(long)]
     json: bool,
@@ -37,14 +37,14 @@ pub struct Options {
 }
 
 /// Queries the node and prints to standard output.
-pub fn run(options: &Options) -> ToolExit {
+pub fn run(options: &HistoryArgs) -> ToolExit {
     match block_on(options.events()) {
         Ok(events) => ToolExit::of("journalnode", options.print(&events).map(|()| ToolExit::Clean)),
         Err(error) => failed(error),
     }
 }
 
-impl Options {
+impl HistoryArgs {
     async fn events(&self) -> anyhow::Result<Vec<HistoryEvent>> {
         let conf = load_conf(&self.asked.generic, "history")?;
         let mut client = self.asked.connect(&conf).await?;
@@ -109,6 +109,8 @@ fn json(event: &HistoryEvent) -> Value {
         "note": event.note,
     })
 }
+
+pub use crate::compat::tools_history::Options;
 
 #[cfg(test)]
 mod tests {

@@ -83,17 +83,17 @@ Examples:
 
 #[derive(Debug, Subcommand)]
 enum Tool {
-    Verify(verify::Options),
-    Check(check::Options),
-    Dump(dump::Options),
-    Status(status::Options),
-    OkToStop(ok_to_stop::OkToStopOptions),
-    History(history::Options),
-    Scrub(scrub::Options),
-    Tail(tail::Options),
-    SetClusterId(set_cluster_id::Options),
-    Archive(archive::Options),
-    Restore(restore::Options),
+    Verify(verify::VerifyArgs),
+    Check(check::CheckArgs),
+    Dump(dump::DumpArgs),
+    Status(status::StatusArgs),
+    OkToStop(ok_to_stop::OkToStopArgs),
+    History(history::HistoryArgs),
+    Scrub(scrub::ScrubArgs),
+    Tail(tail::TailArgs),
+    SetClusterId(set_cluster_id::SetClusterIdArgs),
+    Archive(archive::ArchiveArgs),
+    Restore(restore::RestoreArgs),
     #[command(flatten)]
     Documents(Documents),
 }

@@ -35,7 +35,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 Examples:
   journalnode ok-to-stop --wait && systemctl restart journalnode
   journalnode ok-to-stop node2")]
-pub(super) struct OkToStopOptions {
+pub(super) struct OkToStopArgs {
     /// The JournalNode, as HOST or HOST:PORT. The default is the JournalNode on this host.
     node: Option<String>,
     /// Wait until the node can be stopped.
@@ -67,11 +67,11 @@ struct JournalVerdict<'a> {
     writer: WriterState,
 }
 
-pub(super) fn run(options: &OkToStopOptions) -> ToolExit {
+pub(super) fn run(options: &OkToStopArgs) -> ToolExit {
     block_on(check(options)).unwrap_or_else(failed)
 }
 
-async fn check(options: &OkToStopOptions) -> anyhow::Result<ToolExit> {
+async fn check(options: &OkToStopArgs) -> anyhow::Result<ToolExit> {
     let conf = load_conf(&options.generic, "ok-to-stop")?;
     let journals = journals_of(&conf, options.node.as_deref()).await?;
     let deadline = Instant::now() + Duration::from_secs(options.timeout.into());

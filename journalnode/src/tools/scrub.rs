@@ -29,7 +29,7 @@ use crate::inspect::InspectClient;
 Examples:
   journalnode scrub
   journalnode scrub --journal nsd1907 --unpaced")]
-pub struct Options {
+pub struct ScrubArgs {
     /// Print JSON lines: one for each finding, and a summary.
     #[arg(long)]
     json: bool,
@@ -41,11 +41,11 @@ pub struct Options {
 }
 
 /// Starts the scrub and prints its findings to standard output.
-pub fn run(options: &Options) -> ToolExit {
+pub fn run(options: &ScrubArgs) -> ToolExit {
     block_on(options.scrub()).unwrap_or_else(failed)
 }
 
-impl Options {
+impl ScrubArgs {
     async fn scrub(&self) -> anyhow::Result<ToolExit> {
         let conf = load_conf(&self.asked.generic, "scrub")?;
         let client = self.asked.connect(&conf).await?;
@@ -164,6 +164,8 @@ fn exit(summary: &ScrubSummary) -> ToolExit {
         _ => ToolExit::Found,
     }
 }
+
+pub use crate::compat::tools_scrub::Options;
 
 #[cfg(test)]
 mod tests {

@@ -21,7 +21,7 @@ use crate::storage::disk::RealDisk;
 #[command(after_help = "\
 Example:
   journalnode set-cluster-id /var/hadoop/journal/nsd1907 /var/hadoop/dfs/name/current")]
-pub struct Options {
+pub struct SetClusterIdArgs {
     /// The journal directory (the parent of `current`).
     directory: PathBuf,
     /// Another VERSION file of the same namespace, from the `current` directory of a NameNode
@@ -30,8 +30,8 @@ pub struct Options {
 }
 
 /// Repairs the file and prints the result to standard output.
-pub(super) fn run(options: &Options) -> ToolExit {
-    let Options { directory, version } = options;
+pub(super) fn run(options: &SetClusterIdArgs) -> ToolExit {
+    let SetClusterIdArgs { directory, version } = options;
     let from = if version.is_dir() { version.join("VERSION") } else { version.clone() };
     match JournalStorage::restore_cluster_id(&RealDisk, directory.clone(), &from) {
         Ok(info) => {
@@ -42,3 +42,5 @@ pub(super) fn run(options: &Options) -> ToolExit {
         Err(error) => ToolExit::failed("journalnode", error),
     }
 }
+
+pub use crate::compat::tools_set_cluster_id::Options;

@@ -37,7 +37,7 @@ use crate::types::{JournalId, TxId};
 Examples:
   journalnode tail --config /etc/hadoop/conf
   journalnode tail --node 127.0.0.1:8486 --from-start --count 100")]
-pub struct Options {
+pub struct TailArgs {
     /// Start with this transaction instead of the next one that is committed.
     #[arg(long, value_name = "TXID", value_parser = clap::value_parser!(i64).range(1..),
         conflicts_with = "from_start")]
@@ -53,7 +53,7 @@ pub struct Options {
 }
 
 /// Follows the edits and prints them to standard output.
-pub fn run(options: &Options) -> ToolExit {
+pub fn run(options: &TailArgs) -> ToolExit {
     match block_on(options.until_interrupted()) {
         Ok(()) => ToolExit::Clean,
         Err(error) if is_closed_pipe(&error) => ToolExit::Clean,
@@ -61,7 +61,7 @@ pub fn run(options: &Options) -> ToolExit {
     }
 }
 
-impl Options {
+impl TailArgs {
     async fn until_interrupted(&self) -> anyhow::Result<()> {
         tokio::select! {
             interrupted = tokio::signal::ctrl_c() => Ok(interrupted?),
@@ -283,6 +283,8 @@ fn explain(error: impl Into<anyhow::Error>) -> anyhow::Error {
          Alternatively, follow a single node with --node HOST:PORT",
     )
 }
+
+pub use crate::compat::tools_tail::Options;
 
 #[cfg(test)]
 mod tests {

@@ -57,7 +57,7 @@ Examples:
   zkfc-rs bootstrap && hdfs namenode
   zkfc-rs bootstrap -clusterId CID-production
   zkfc-rs bootstrap --hdfs /opt/hadoop/bin/hdfs -D dfs.ha.namenode.id=nn1")]
-pub(super) struct BootstrapOptions {
+pub(super) struct BootstrapArgs {
     /// The path to Hadoop's hdfs command
     #[arg(long, value_name = "PROGRAM", default_value = "hdfs")]
     hdfs: PathBuf,
@@ -92,7 +92,7 @@ fn parse_cluster_id(text: &str) -> Result<String, &'static str> {
 /// Bootstraps the local NameNode. `generic` holds Hadoop's generic options from the command line.
 pub(super) async fn run(
     context: &Context,
-    options: &BootstrapOptions,
+    options: &BootstrapArgs,
     generic: &[String],
 ) -> Result<ToolExit> {
     let explain = |failure: StartFailure| anyhow!("{}", failure.explain(&context.conf));
@@ -269,7 +269,7 @@ mod tests {
         let mut words: Vec<_> = line.split(' ').map(str::to_owned).collect();
         normalize_arguments(&mut words);
         let matches =
-            BootstrapOptions::augment_args(clap::Command::new("")).try_get_matches_from(words);
+            BootstrapArgs::augment_args(clap::Command::new("")).try_get_matches_from(words);
         matches.ok()?.remove_one("cluster_id")
     }
 

@@ -43,13 +43,13 @@ pub use hadoop_common::tools::finding::{Finding, Verdict};
 #[command(after_help = "\
 Example:
   sudo -u hdfs zkfc-rs doctor")]
-pub struct Options {
+pub struct DoctorArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
 }
 
-pub(super) async fn run(context: &Context, options: &Options) -> anyhow::Result<ToolExit> {
+pub(super) async fn run(context: &Context, options: &DoctorArgs) -> anyhow::Result<ToolExit> {
     let collector = context.collector(NameserviceSettings::all(&context.conf)?, Reader::Tool);
     let (snapshot, start) = tokio::join!(collector.poll_until_certain(), check_start(context));
     let examinations = snapshot.nameservices.iter().filter_map(|view| {
@@ -166,6 +166,8 @@ async fn check_login(context: &Context, options: KerberosOptions) -> Finding {
 fn remedy(context: &Context, failure: &StartFailure) -> String {
     failure.key().map(|key| site_files::remedy(&context.conf, &key)).unwrap_or_default()
 }
+
+pub use crate::compat::tools_doctor::Options;
 
 #[cfg(test)]
 mod tests {

@@ -50,7 +50,7 @@ Examples:
   journalnode restore --join
   journalnode restore --finish
   journalnode restore --from s3://bucket/hdfs --to-txid 5081 --into /tmp/practice")]
-pub struct Options {
+pub struct RestoreArgs {
     /// The backup location: the value that was passed to `journalnode archive --to`.
     #[arg(long, value_name = "PLACE", required_unless_present_any = ["join", "finish"])]
     from: Option<String>,
@@ -101,11 +101,11 @@ pub struct Options {
 }
 
 /// Runs the requested action and prints to standard output.
-pub fn run(options: &Options) -> ToolExit {
+pub fn run(options: &RestoreArgs) -> ToolExit {
     block_on(options.run()).unwrap_or_else(failed)
 }
 
-impl Options {
+impl RestoreArgs {
     async fn run(&self) -> Result<ToolExit> {
         if self.list {
             return self.list().await;
@@ -240,3 +240,5 @@ impl Options {
 fn cluster(conf: &Configuration, quorum: &Quorum) -> Result<Cluster> {
     Cluster::new(conf, quorum.nameservice.as_deref(), &quorum.uri)
 }
+
+pub use crate::compat::tools_restore::Options;

@@ -42,7 +42,7 @@ const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 Examples:
   journalnode status --config /etc/hadoop/conf
   journalnode status --watch 5")]
-pub struct Options {
+pub struct StatusArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
@@ -55,11 +55,11 @@ pub struct Options {
 }
 
 /// Queries the nodes and prints to standard output.
-pub fn run(options: &Options) -> ToolExit {
+pub fn run(options: &StatusArgs) -> ToolExit {
     block_on(query(options)).unwrap_or_else(|error| ToolExit::failed("journalnode", error))
 }
 
-async fn query(options: &Options) -> anyhow::Result<ToolExit> {
+async fn query(options: &StatusArgs) -> anyhow::Result<ToolExit> {
     let options = options.clone().with_trailing()?;
     let conf = load_conf(&options.generic, "status")?;
     let access = user_access(&conf)?;
@@ -113,7 +113,7 @@ impl QuorumPoller {
     }
 }
 
-impl Options {
+impl StatusArgs {
     /// Extracts the tool's own options from the arguments that follow the first generic option.
     fn with_trailing(mut self) -> anyhow::Result<Self> {
         let mut arguments = std::mem::take(&mut self.generic).into_iter();
@@ -160,13 +160,15 @@ fn seconds(text: &str) -> anyhow::Result<u64> {
     seconds.ok_or_else(|| anyhow::anyhow!("--watch expects a number of seconds, not {text:?}"))
 }
 
+pub use crate::compat::tools_status::Options;
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn options(generic: &[&str]) -> anyhow::Result<Options> {
+    fn options(generic: &[&str]) -> anyhow::Result<StatusArgs> {
         let generic = generic.iter().map(|argument| (*argument).to_owned()).collect();
-        Options { json: false, watch: None, generic }.with_trailing()
+        StatusArgs { json: false, watch: None, generic }.with_trailing()
     }
 
     #[test]

@@ -39,7 +39,7 @@ const MARKS: [&str; 4] = ["current", "previous", "previous.tmp", "removed.tmp"];
 Examples:
   journalnode verify /var/hadoop/journal
   journalnode verify --json /var/hadoop/journal/nsd1907")]
-pub struct Options {
+pub struct VerifyArgs {
     /// A journal directory, or an edits directory that contains journals.
     directory: PathBuf,
     /// Print one JSON object instead of text.
@@ -48,7 +48,7 @@ pub struct Options {
 }
 
 /// Checks the journals and prints to standard output.
-pub fn run(options: &Options) -> ToolExit {
+pub fn run(options: &VerifyArgs) -> ToolExit {
     let journals = match journals(&options.directory) {
         Ok(journals) if journals.is_empty() => {
             let directory = options.directory.display();
@@ -196,3 +196,5 @@ fn finding_json(finding: &Finding) -> Value {
         "to_do": finding.problem.advice(),
     })
 }
+
+pub use crate::compat::tools_verify::Options;
