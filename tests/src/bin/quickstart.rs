@@ -33,6 +33,6 @@ fn run(words: &[&str]) -> Result<()> {
         [Front::OWNER] => Tour::start(&folder)?.show(),
         [Front::OWNER, "--keep"] => Tour::start(&folder)?.keep(),
         [Front::OWNER, "--java"] => Tour::keep_javas(&folder),
-        _ => bail!("the options are --keep, which leaves the cluster running, --java and --stop"),
+        _ => bail!("usage: scripts/quickstart [--keep | --java | --stop]"),
     }
 }

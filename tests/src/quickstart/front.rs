@@ -57,7 +57,8 @@ impl Front {
             End::Done => {
                 self.owner.stop()?;
                 println!(
-                    "\nStopped and cleaned up; `scripts/quickstart --keep` leaves it running."
+                    "\nStopped and cleaned up. To keep the cluster running, use \
+                     `scripts/quickstart --keep`."
                 );
                 return Ok(());
             }
@@ -66,26 +67,27 @@ impl Front {
         }
         match self.folder.exists() {
             true => bail!(
-                "everything is stopped; the logs of each host are in {} until the next run",
+                "the quickstart failed and has stopped the cluster; the logs are kept in {} until \
+                 the next run",
                 self.folder.display()
             ),
-            false => bail!("interrupted; everything is stopped and cleaned up"),
+            false => bail!("interrupted; the cluster has been stopped and removed"),
         }
     }
 
     fn make_room(&self) -> Result<()> {
         ensure!(
             rustix::process::geteuid().is_root(),
-            "the hosts of the cluster are network namespaces: run this as root"
+            "run the quickstart as root, because it creates a network namespace for each host"
         );
         if let Some(pid) = self.owner.running() {
             bail!(
-                "a cluster is running here already (process {pid} owns it): look at it with \
-                 `{} status`, or end it with `scripts/quickstart --stop`",
+                "a quickstart cluster is already running (PID {pid}); inspect it with `{} \
+                 status`, or stop it with `scripts/quickstart --stop`",
                 self.folder.join("bin/zkfc-rs").display(),
             );
         }
-        self.owner.stop().context("clean up after an earlier run")?;
+        self.owner.stop().context("cannot clean up after an earlier run")?;
         fs::create_dir_all(&self.folder)?;
         // The first run downloads Hadoop and prints a notice.
         ClassPath::of_hadoop(Release::of_this_run()?.hadoop).map(drop)
@@ -114,9 +116,9 @@ impl Front {
         // Use a separate process group, so that only the front process receives Ctrl-C.
         command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped());
         command.stderr(fs::File::create(self.folder.join("owner.log"))?);
-        let child = command.spawn().context("start the owner of the cluster")?;
+        let child = command.spawn().context("cannot start the process that runs the cluster")?;
         let pid = child.id().and_then(|pid| Pid::from_raw(pid.cast_signed()));
-        self.owner.note(pid.context("the owner of the cluster ended at once")?)?;
+        self.owner.note(pid.context("the process that runs the cluster exited immediately")?)?;
         Ok(child)
     }
 }

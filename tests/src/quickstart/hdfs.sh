@@ -1,14 +1,14 @@
 #!/bin/sh
-# What `hdfs` of Hadoop's release archive does, as far as it is needed here; and like its
-# hadoop-daemon.sh: hdfs --daemon start|stop|status namenode|datanode|zkfc|journalnode.
-# Runs on the host `client`, or where bin/HOST calls it.
+# A minimal version of Hadoop's `hdfs` command, including
+# `hdfs --daemon start|stop|status namenode|datanode|zkfc|journalnode`.
+# It runs on the host `client`, unless it is called through bin/HOST.
 here=$(cd "$(dirname "$0")/.." && pwd)
 [ -n "${QUICKSTART_HOST:-}" ] || exec "$here/bin/client" "$0" "$@"
 files="$here/$QUICKSTART_HOST"
 
 fail() { echo "hdfs: $*" >&2; exit 1; }
 
-# A process that has ended may still be listed, until its parent takes notice.
+# A process that has exited remains listed as a zombie until its parent reaps it.
 is_running() {
   state=$(sed 's/.*) //' "/proc/${pid:-none}/stat" 2>/dev/null) && [ "${state%% *}" != Z ]
 }
@@ -20,23 +20,23 @@ daemon() {
     "start no")
       setsid "$0" "$2" </dev/null >>"$files/$2.log" 2>&1 &
       echo $! >"$files/$2.pid"
-      echo "$2 of $QUICKSTART_HOST: process $!, log $files/$2.log" ;;
-    # As Hadoop's: the next start must not find it. The controller hands over before it ends.
+      echo "started $2 on $QUICKSTART_HOST as PID $!; logging to $files/$2.log" ;;
+    # Wait for the exit, as Hadoop's script does, so that the next start does not find the process.
     "stop yes") kill "$pid"; while is_running; do sleep 0.1; done ;;
-    "start yes") fail "$2 of $QUICKSTART_HOST runs already (process $pid)" ;;
-    "status yes") echo "$2 of $QUICKSTART_HOST runs (process $pid)" ;;
-    *) fail "$2 of $QUICKSTART_HOST does not run" ;;
+    "start yes") fail "$2 is already running on $QUICKSTART_HOST (PID $pid)" ;;
+    "status yes") echo "$2 is running on $QUICKSTART_HOST (PID $pid)" ;;
+    *) fail "$2 is not running on $QUICKSTART_HOST" ;;
   esac
 }
 
 tool() {
   class=$1
   shift
-  # Tools print their answer, and warnings alone beside it.
+  # Tools log only warnings, so that their output stays readable.
   exec @JAVA_TOOL@ "$class" "$@"
 }
 
-# A host with the file `java` starts Hadoop's daemons, and any other ours.
+# A host starts Hadoop's daemons if it has the file `java`, and otherwise the Rust daemons.
 ours_or_javas() {
   case "$command" in
     zkfc) ours=zkfc-rs class=tools.DFSZKFailoverController ;;

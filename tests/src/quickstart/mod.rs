@@ -82,17 +82,17 @@ impl<'a> Commands<'a> {
     /// Returns the steps of docs/swap.md for this cluster.
     pub fn ladder(&self, page: &str) -> String {
         format!(
-            "The steps of docs/swap.md, after `cd {}`:
+            "To follow the steps of docs/swap.md, run `cd {}` and then:
 
-1  bin/zkfc-rs observe --listen 0.0.0.0:8029      # its page is {page}
+1  bin/zkfc-rs observe --listen 0.0.0.0:8029      # serves the overview at {page}
 2  mkdir backup; bin/journalnode archive --to backup --once
 3  bin/node1 hdfs --daemon stop journalnode; rm node1/java; bin/node1 hdfs --daemon start journalnode
    bin/hdfs dfsadmin -rollEdits; bin/journalnode status
-4  the same on node2 and node3
+4  repeat step 3 on node2 and node3
 5  bin/nn02 hdfs --daemon stop zkfc; rm nn02/java; bin/nn02 hdfs --daemon start zkfc
-6  bin/hdfs haadmin -failover nn1 nn2, and the same on nn01
+6  bin/hdfs haadmin -failover nn1 nn2; then repeat step 5 on nn01
 
-A host with the file HOST/java starts Java's daemons: to go back, `touch` it instead of `rm`.",
+A host starts Hadoop's daemons if the file HOST/java exists. To roll back, use `touch` instead of `rm`.",
             self.folder.display()
         )
     }
@@ -103,14 +103,14 @@ A host with the file HOST/java starts Java's daemons: to go back, `touch` it ins
             "Five things to try:
 
   cd {}
-  bin/zkfc-rs status                        see which NameNode is active; --watch 1 follows it
-  bin/hdfs haadmin -failover nn2 nn1        make nn1 active, as planned, with Hadoop's own tool
-  kill -9 $(cat nn01/namenode.pid)          kill it; bin/zkfc-rs history has the failover
-  bin/nn01 hdfs --daemon start namenode     start it again, as the standby
+  bin/zkfc-rs status                        see which NameNode is active; --watch 1 keeps polling
+  bin/hdfs haadmin -failover nn2 nn1        perform a planned failover with Hadoop's own tool
+  kill -9 $(cat nn01/namenode.pid)          kill nn1; bin/zkfc-rs history shows the failover
+  bin/nn01 hdfs --daemon start namenode     restart nn1 as the standby
   bin/nn01 zkfc-rs doctor                   check whether the next failover would work
 
-bin/HOST COMMAND runs a command on node1 to node3, nn01, nn02 or client, and bin/HOST alone a shell.
-Logs are HOST/PROCESS.log, process ids HOST/PROCESS.pid.",
+bin/HOST COMMAND runs a command on node1 to node3, nn01, nn02 or client. bin/HOST opens a shell.
+Logs are in HOST/PROCESS.log, and PIDs are in HOST/PROCESS.pid.",
             self.folder.display()
         )
     }

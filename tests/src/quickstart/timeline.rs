@@ -26,14 +26,14 @@ impl Timeline {
         let detected = detected_in(log, killed)?;
         let since = |at: u64| at.saturating_sub(killed);
         let steps = vec![
-            ("the kill of the active NameNode", 0),
-            ("its controller has noticed, and gives up the lock", detected),
-            ("the standby's controller holds the lock", since(locked)),
-            ("sshfence has made sure that the old active is gone", since(fenced)),
-            ("the breadcrumb is written, the standby told to become active", since(promoted)),
-            ("it is active", since(active)),
+            ("the active NameNode is killed", 0),
+            ("its controller detects the failure and releases the lock", detected),
+            ("the standby's controller acquires the lock", since(locked)),
+            ("sshfence confirms that the old NameNode is down", since(fenced)),
+            ("the controller writes the breadcrumb and promotes the standby", since(promoted)),
+            ("the standby is active", since(active)),
             (
-                "a client's first write is acknowledged",
+                "the client's next write is acknowledged",
                 since(acked.context("no operation was acknowledged after the failover")?),
             ),
         ];
@@ -78,12 +78,11 @@ impl fmt::Display for Timeline {
         }
         if let [.., (_, promoted), (_, active), (_, acked)] = self.steps.as_slice() {
             let (namenode, client) = (active - promoted.min(active), acked - active.min(acked));
-            let parts = "ms by the controllers,";
-            write!(
+            writeln!(
                 f,
-                "  {promoted} {parts} {namenode} ms by the NameNode, {client} ms by the client"
+                "  time spent: controllers {promoted} ms, NameNode {namenode} ms, client retry \
+                 {client} ms"
             )?;
-            writeln!(f, " until it tried again")?;
         }
         Ok(())
     }

@@ -30,11 +30,11 @@ const CONTROLLER_PORT: u16 = 8029;
 const JOURNALNODE_PORT: u16 = 8480;
 /// Host, port, path, and what is seen there.
 const PAGES: [(&str, u16, &str, &str); 5] = [
-    ("nn02", CONTROLLER_PORT, "/overview", "the whole cluster on one page"),
+    ("nn02", CONTROLLER_PORT, "/overview", "the overview of the whole cluster"),
     ("nn02", CONTROLLER_PORT, "/status", "the state of the failover controller of nn2"),
-    ("nn02", CONTROLLER_PORT, "/metrics", "its metrics, for Prometheus"),
+    ("nn02", CONTROLLER_PORT, "/metrics", "the Prometheus metrics of that controller"),
     ("node1", JOURNALNODE_PORT, "/", "the JournalNode on node1"),
-    ("node1", JOURNALNODE_PORT, "/ready", "whether its journal is in step"),
+    ("node1", JOURNALNODE_PORT, "/ready", "whether that JournalNode is in sync"),
 ];
 const OURS: FailoverControllerKind = FailoverControllerKind::Rust;
 
@@ -48,13 +48,13 @@ pub struct Tour {
 impl Tour {
     /// Starts a cluster from nothing, in the order of the user's notes.
     pub fn start(folder: &Path) -> Result<Self> {
-        say("six hosts on this machine: node1, node2, node3, nn01, nn02, client");
+        say("creating six hosts on this machine: node1, node2, node3, nn01, nn02, client");
         let mut more = Site::new();
         more.set(STATUS_HTTP_ADDRESS, format!("0.0.0.0:{CONTROLLER_PORT}"));
         let hosts = UserHosts::create(folder, KeyKind::RsaOpenSsh, &more)?;
         let roles = hosts.zookeeper_roles()?;
         let roles: Vec<_> = roles.iter().map(|(name, role)| format!("{name} {role}")).collect();
-        say(&format!("ZooKeeper runs: {}", roles.join(", ")));
+        say(&format!("ZooKeeper is running: {}", roles.join(", ")));
         let mut tour = Self { folder: folder.to_owned(), hosts };
         tour.format()?;
         tour.start_all()?;
@@ -97,21 +97,21 @@ impl Tour {
     /// Like [`Self::show`], but keeps the cluster running until this process is killed.
     pub fn keep(mut self) -> Result<()> {
         self.fail_over()?;
-        say("waiting until nn1 is out of safe mode");
+        say("waiting for nn1 to leave safe mode");
         wait_until("nn1 to leave safe mode", SAFE_MODE_TIMEOUT, || {
             let client = self.hosts.client();
             let output = client.dfsadmin(&["-fs", "hdfs://nn01:8020", "-safemode", "get"])?;
             Ok(output.contains("OFF").then_some(()))
         })?;
         let commands = Commands::write(&self.folder, &self.hosts)?;
-        println!("\nEverything is left running; `scripts/quickstart --stop` ends it.\n");
+        println!("\nThe cluster is still running; `scripts/quickstart --stop` shuts it down.\n");
         println!("{}\n\n{}", self.pages()?, commands.hints());
         self.stay()
     }
 
     /// Starts a cluster with only Hadoop's daemons, and runs until this process is killed.
     pub fn keep_javas(folder: &Path) -> Result<()> {
-        say("six hosts on this machine, with Java's JournalNodes and controllers");
+        say("creating six hosts on this machine, with Hadoop's JournalNodes and ZKFCs");
         // This is the only key type that both Hadoop's sshfence and a current sshd support.
         let mut hosts = UserHosts::create(folder, KeyKind::EcdsaPem, &Site::new())?;
         hosts.format_and_start([FailoverControllerKind::Java; 2], JournalNodeKind::Java, &[])?;
@@ -119,7 +119,8 @@ impl Tour {
         let commands = Commands::write_for_javas(folder, &hosts)?;
         let page = hosts.lab.host("client")?.forward(CONTROLLER_PORT)?;
         println!(
-            "\nnn1 is active. Everything is left running; `scripts/quickstart --stop` ends it.\n"
+            "\nnn1 is active. The cluster is still running; `scripts/quickstart --stop` shuts it \
+             down.\n"
         );
         println!("{}", commands.ladder(&format!("http://{page}")));
         Self { folder: folder.to_owned(), hosts }.stay()
@@ -148,8 +149,8 @@ impl Tour {
         let load = Load::start(self.hosts.client(), "quickstart", URI, &self.folder.join("acked"))?;
         load.await_more(PROGRESS_OPERATIONS)?;
         let (acked, pid) = (load.acked()?, self.hosts.namenode_pid("nn01")?);
-        say(&format!("a client writes to {URI}: {acked} operations acknowledged so far"));
-        say(&format!("kill -9 of the active NameNode (nn01, process {pid})"));
+        say(&format!("a client is writing to {URI}: {acked} operations acknowledged so far"));
+        say(&format!("killing the active NameNode with kill -9 (nn01, PID {pid})"));
         let killed = now_ms()?;
         self.hosts.kill_namenode("nn01")?;
         self.hosts.await_state("nn2", "active")?;
@@ -157,7 +158,7 @@ impl Tour {
         let timeline = self.timeline(&load, killed)?;
         println!("\n{timeline}");
         self.check(&load, &file)?;
-        say("nn01: hdfs namenode, again; it comes back as the standby");
+        say("restarting the NameNode on nn01, which comes back as the standby");
         self.hosts.start_namenode("nn01")?;
         self.hosts.await_state("nn1", "standby")?;
         for (binary, tool) in
@@ -176,7 +177,7 @@ impl Tour {
         fs::write(&file, bytes)?;
         let output = self.hosts.client().dfs(&["-put", &file.display().to_string(), FILE])?;
         ensure!(output.is_empty(), "hdfs dfs -put: {output}");
-        say(&format!("hdfs dfs -put: {FILE}, {} MiB, is on the DataNode", FILE_BYTES >> 20));
+        say(&format!("uploaded {FILE} ({} MiB) with hdfs dfs -put", FILE_BYTES >> 20));
         Ok(file)
     }
 
@@ -196,16 +197,16 @@ impl Tour {
     fn check(&self, load: &Load, file: &Path) -> Result<()> {
         load.stop()?;
         load.ensure_all_there(URI)?;
-        say(&format!("all {} acknowledged operations are there", load.acked()?));
+        say(&format!("all {} acknowledged operations survived the failover", load.acked()?));
         let read = self.folder.join("read");
         let output = self.hosts.client().dfs(&["-get", FILE, &read.display().to_string()])?;
         ensure!(output.is_empty(), "hdfs dfs -get: {output}");
-        ensure!(fs::read(&read)? == fs::read(file)?, "{FILE} is not what was written");
-        say(&format!("{FILE} reads as it was written"));
+        ensure!(fs::read(&read)? == fs::read(file)?, "{FILE} differs from the uploaded file");
+        say(&format!("{FILE} is identical to the uploaded file"));
         self.hosts.client().dfsadmin(&["-fs", "hdfs://nn02:8020", "-rollEdits"])?;
         let segments = JournalDir::ensure_equal(&self.hosts.journal_dirs()?)?;
-        ensure!(segments > 0, "no finished segment is on two JournalNodes");
-        say("the finished segments of the JournalNodes are equal");
+        ensure!(segments > 0, "no finalized segment exists on more than one JournalNode");
+        say("the finalized segments are identical on all JournalNodes");
         Ok(())
     }
 }
