@@ -66,8 +66,8 @@ async fn log_in(settings: &ControllerSettings) -> Result<Option<Service>, StartF
     }
 }
 
-/// Logs the version and notes about the configuration. Call this after every step that can fail, so
-/// that the first log line of a failed start is the error.
+/// Logs the version and notes about the configuration. Call this only after the last startup step
+/// that can fail, so that the first log line of a failed start is the error.
 fn log_configuration(conf: &Configuration, settings: &ControllerSettings) {
     let NameNodeSettings { id, service_address, .. } = &settings.local;
     info!("zkfc-rs {BUILD}, configured for NameNode {id} at {service_address}");
@@ -94,7 +94,8 @@ async fn serve(
     let opened = LockService::open(&first).await;
     let session = opened.map_err(|error| unreachable_at(&settings, &error, &refusals))?;
     let (settings, lock) = (Arc::new(settings), Arc::new(lock));
-    // Once the port is open, a stop signal may arrive at any time.
+    // Install the signal handlers before the port opens, because a script that waits for the port
+    // may send a stop signal at once.
     let mut stop = pin!(stop_signal().map_err(|error| StartFailure::Signals(error.to_string()))?);
     let starting = Daemon::start(Arc::clone(&settings), secure, lock, Arc::clone(&session));
     let started = tokio::select! {
@@ -186,7 +187,8 @@ fn failed_at(settings: &ControllerSettings, error: LockError) -> StartFailure {
 pub enum FormatOutcome {
     /// ZooKeeper is prepared.
     Formatted,
-    /// ZooKeeper was already formatted, and the operator did not agree to format it again.
+    /// ZooKeeper was already formatted, and the operator did not agree to format it again, or
+    /// `-nonInteractive` disabled the prompt.
     Denied,
     /// A controller holds the lock, and `-force` was not given twice.
     Locked(LockOwner),

@@ -48,8 +48,8 @@ impl ElectionView {
     }
 
     /// Returns the old active NameNode that must be fenced before another takes over. `are_active`
-    /// has an entry for each NameNode that reports its role. If it is empty, this returns `None`,
-    /// because a NameNode may still be active.
+    /// has an entry for each NameNode that reports its role. If that list is empty, this returns
+    /// `None`, because a NameNode may still be active.
     pub(crate) fn to_be_fenced(&self, are_active: &[bool]) -> Option<String> {
         let breadcrumb = self.breadcrumb.as_ref()?;
         let is_own =
@@ -85,7 +85,7 @@ impl NodeRecord {
         }
     }
 
-    /// Returns the NameNode that the znode names, as text.
+    /// Returns the NameNode that the znode names, or the reason why the data is invalid, as text.
     pub fn text(&self) -> String {
         self.node.as_ref().map_or_else(Clone::clone, ToString::to_string)
     }

@@ -199,7 +199,7 @@ impl NameNodeView {
     }
 
     /// Returns whether the NameNode is ready to become active: `yes`, `safe mode` or `no`. Returns
-    /// `None` if the NameNode is not a standby or does not respond.
+    /// `None` if the NameNode is active, is an observer, or does not respond.
     pub fn ready_word(&self) -> Option<&'static str> {
         let status = self.status.as_ref().ok()?;
         match (status.state, &status.not_ready_reason) {

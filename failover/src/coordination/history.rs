@@ -78,10 +78,10 @@ pub struct FailoverRecord {
     /// The time at which the failover ended, in milliseconds since 1970, by the clock of the
     /// winner's host.
     pub at_ms: u64,
-    /// The previous active; `None` if there was none or it is unknown.
+    /// The previous active NameNode; `None` if there was none or it is unknown.
     #[serde(with = "as_text::optional", default)]
     pub from: Option<NameNodeId>,
-    /// The new active.
+    /// The NameNode that became active, or that failed to become active.
     #[serde(with = "as_text")]
     pub to: NameNodeId,
     /// The reason for the failover.
@@ -106,8 +106,8 @@ impl FailoverRecord {
     }
 
     /// Adds the cause and the duration of the outage, as reported by the old active NameNode's
-    /// controller. A report that begins long before the observed outage belongs to an earlier
-    /// outage, and is ignored.
+    /// controller. If the start of the outage was observed, a report that begins long before that
+    /// start belongs to an earlier outage, and is ignored.
     pub(crate) fn explain(&mut self, outage_ms: u64, mut cause: String) {
         let total_ms = self.phases.total_ms;
         if !self.is_lower_bound() && outage_ms > total_ms.saturating_add(MAX_REPORT_LEAD_MS) {

@@ -15,9 +15,9 @@ pub use super::history::{FailoverRecord, History, Outcome, Phases};
 
 /// The data that is kept beside the lock of a nameservice.
 ///
-/// A failover does not depend on the ledger, and continues if the ledger is unreachable.
+/// A failover continues even if it cannot be recorded in the ledger.
 pub trait Ledger: Send + Sync + 'static {
-    /// Adds a failover to the history, and removes the oldest record if the history is full.
+    /// Adds a failover to the history, and removes the oldest records if the history is full.
     /// Recording the same failover again has no effect.
     fn record(&self, failover: FailoverRecord) -> BoxFuture<'_, Result<(), LedgerError>>;
 
@@ -66,8 +66,8 @@ pub trait Ledger: Send + Sync + 'static {
         Box::pin(async { Ok(()) })
     }
 
-    /// Withdraws the self-fencing lease. Once this has succeeded, no other controller relies on the
-    /// lease.
+    /// Withdraws the self-fencing lease. Once this has succeeded, no other controller can start
+    /// relying on the lease. This method does not check whether a controller already relies on it.
     fn withdraw_self_fencing(&self) -> BoxFuture<'_, Result<(), LedgerError>> {
         Box::pin(async { Ok(()) })
     }
@@ -77,8 +77,9 @@ pub trait Ledger: Send + Sync + 'static {
         Box::pin(async { Ok(false) })
     }
 
-    /// Whether the holder of the lock can rely on the self-fencing lease of the NameNode in the
-    /// breadcrumb. If so, every later holder can rely on it too.
+    /// Returns whether the holder of the lock can rely on the self-fencing lease of the NameNode in
+    /// the breadcrumb. If so, the lease is marked as relied on, so that every later holder can rely
+    /// on it too.
     fn rely_on_self_fencing(&self, _old: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
         Box::pin(async { Ok(false) })
     }
@@ -119,7 +120,7 @@ pub enum LedgerError {
         /// The path of the znode.
         path: String,
     },
-    /// The breadcrumb to which the confirmation refers no longer exists.
+    /// The breadcrumb to which a confirmation or a lease refers has been replaced or deleted.
     #[error("the breadcrumb has changed; check which NameNode it names before confirming again")]
     BreadcrumbChanged,
 }

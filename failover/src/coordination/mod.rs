@@ -97,7 +97,7 @@ pub trait LockSession: Send + Sync + 'static {
 
     /// Takes a marked lock from another session and writes the breadcrumb in one transaction, so
     /// that the lock is never free. Fails with `BadVersion` or `NoNode` if the lock is not marked
-    /// or the breadcrumb has changed. No watch notifies this session of the change.
+    /// or the breadcrumb has changed. This call does not set a watch on the new lock.
     fn take_over(
         &self,
         data: Bytes,
@@ -157,7 +157,8 @@ pub enum SessionEvent {
     /// The lock was deleted.
     #[display("lock deleted")]
     LockDeleted,
-    /// The lock was written, or the watch on it was lost: query it again.
+    /// The lock was written, or a change may have been missed. The caller must query the lock
+    /// again.
     #[display("lock changed")]
     LockChanged,
     /// The lock was taken.

@@ -84,8 +84,8 @@ impl Fencer {
         }
     }
 
-    /// Like [`begin`](Self::begin), for a login that is kept until a failover. Also prepares the
-    /// target as far as possible.
+    /// Like [`begin`](Self::begin), for a login that is kept until a failover. Also starts a shell
+    /// on the target, unless the key has a forced command.
     pub async fn begin_ahead(&self, target: &FenceTarget) -> PreparedLogin {
         match self.first_ssh() {
             Some(ssh) => PreparedLogin::new(ssh.log_in_ahead(target).await, target),
@@ -116,8 +116,8 @@ impl Fencer {
     }
 
     /// Like [`fence_from`](Self::fence_from), but also uses the existing login `ready` if it still
-    /// leads to the right host ([`PreparedLogin::leads_to`]). The first login to succeed in fencing
-    /// counts.
+    /// leads to the right host ([`PreparedLogin::leads_to`]). Both logins then try to fence the
+    /// NameNode in parallel, and the first success counts.
     pub async fn fence_with(
         &self,
         ready: Option<PreparedLogin>,
@@ -209,8 +209,9 @@ impl Fencer {
     }
 }
 
-/// The SSH login that [`Fencer::begin`](super::Fencer::begin) has opened in advance for the first
-/// method. It has not affected the target yet. Dropping it closes the connection.
+/// The SSH login that [`Fencer::begin`](super::Fencer::begin) has attempted in advance for the
+/// first method. It is empty if that method is not `sshfence`. The login has not affected the
+/// NameNode yet. Dropping it closes the connection.
 #[derive(Debug, Default)]
 pub struct PreparedLogin {
     login: Option<Login>,

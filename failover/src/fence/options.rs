@@ -37,7 +37,7 @@ const KNOWN_HOSTS_FILE: &str = "dfs.ha.zkfc.rs.fencing.ssh.known-hosts-file";
 /// configuration file.
 const CLIENT_CONFIG: &str = "dfs.ha.zkfc.rs.fencing.ssh.config-file";
 
-/// The key for the directory of ssh's control sockets, which exist while a method runs.
+/// The key for the directory of ssh's control sockets. Each open login has one socket.
 pub(super) const RUN_DIR: &str = "dfs.ha.zkfc.rs.run-dir";
 
 /// The key that decides whether the controller of a standby keeps a login open on the hosts of the
@@ -61,7 +61,8 @@ impl FenceOptions {
     }
 }
 
-/// Whether logins are kept open for `sshfence`. This is the default.
+/// Whether logins are kept open for `sshfence`. Returns true if the key is not set, and false if
+/// its value is invalid.
 pub(crate) fn keeps_logins(conf: &Configuration) -> bool {
     conf.boolean_or(KEEP_LOGIN, true).unwrap_or_else(|error| {
         warn!("cannot keep an SSH connection open for fencing: {error}");
@@ -197,7 +198,7 @@ pub struct SshOptions {
     /// The private keys, tried in order. They must have no passphrase, and may be of any type and
     /// format that ssh supports.
     pub key_files: Vec<PathBuf>,
-    /// The timeout for connecting and logging in.
+    /// The timeout for connecting and logging in. It starts after the DNS lookup.
     pub connect_timeout: Duration,
     /// The total timeout of the commands that run on the target after the login. Hadoop has none.
     pub command_deadline: Duration,
@@ -205,7 +206,7 @@ pub struct SshOptions {
     pub known_hosts: KnownHosts,
     /// The configuration file for ssh. By default none is read, as with Hadoop's `sshfence`.
     pub client_config: Option<PathBuf>,
-    /// The directory in which a method creates the subdirectory for its control socket.
+    /// The directory in which each login creates the subdirectory for its control socket.
     pub run_dir: PathBuf,
 }
 

@@ -182,8 +182,8 @@ pub enum CommaRule {
     Unambiguous,
     /// A command with a comma fails, as in Hadoop 2.10 and later.
     Java,
-    /// The comma is part of the command. Only `word,word` fails, because no program has such a
-    /// name.
+    /// The comma is part of the command. Only an argument of the form `word,word` fails, because it
+    /// is almost certainly two commands.
     WholeText,
 }
 
@@ -249,7 +249,8 @@ fn java_split(argument: &str) -> Vec<&str> {
 
 /// The kernel's limit for an argument or variable, in bytes (`MAX_ARG_STRLEN`).
 const MAX_STRING_BYTES: usize = 128 << 10;
-/// A property counts as a secret if a component of its name contains one of these words.
+/// A property counts as a secret if a component of its name contains one of these words, or is
+/// exactly `auth`.
 const SECRET_WORDS: [&str; 4] = ["password", "passwd", "secret", "credential"];
 
 /// The variables that a fencing script gets in addition to the controller's environment.
@@ -335,8 +336,8 @@ fn is_secret(key: &str) -> bool {
 /// The options of `shell(…)`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShellOptions {
-    /// The timeout for a command. A command that runs longer is killed with all its children, and
-    /// counts as failed. Hadoop waits indefinitely.
+    /// The timeout for a command; `None` means no timeout. A command that runs longer is killed
+    /// with its whole process group, and counts as failed. Hadoop waits indefinitely.
     pub deadline: Option<Duration>,
     /// The meaning of a comma.
     pub comma: CommaRule,

@@ -89,7 +89,7 @@ impl StatusServer {
         Ok(Self { listener, address, for_others: None, reports: None, login: None })
     }
 
-    /// Restricts other hosts to these pages.
+    /// Allows other hosts to read only these pages.
     #[must_use]
     pub fn open_to_others(self, pages: Vec<String>) -> Self {
         Self { for_others: Some(pages), ..self }
@@ -101,7 +101,8 @@ impl StatusServer {
         Self { reports: Some(reports), ..self }
     }
 
-    /// Adds the metric of the controller's Kerberos ticket, if it has one.
+    /// Sets the Kerberos login whose ticket expiry is exported as a metric. Without a login, the
+    /// metric is 0.
     #[must_use]
     pub fn logged_in(self, login: Option<Login>) -> Self {
         Self { login, ..self }

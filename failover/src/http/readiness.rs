@@ -15,7 +15,8 @@ pub(super) struct Readiness {
 impl Readiness {
     /// A controller is ready if its ZooKeeper session is alive and it is in the election, or if it
     /// has left the election on purpose (it is paused, or its NameNode is an observer). A paused
-    /// controller is not ready if no NameNode is active.
+    /// controller is not ready if no NameNode is active, and no controller is ready while its
+    /// fencing keeps failing.
     pub(super) fn of_controller(status: &ControllerStatus, overview: Option<&ClusterInfo>) -> Self {
         let mut reasons = Vec::new();
         reasons.extend(session_fault(status));
@@ -53,7 +54,8 @@ fn outage(overview: &ClusterInfo, status: &ControllerStatus) -> Option<String> {
     is_down.then(|| format!("{} {}", verdict.headline, verdict.sentence))
 }
 
-/// A controller that stays out of the election closes its session.
+/// Whether the controller is paused or its NameNode is an observer. Such a controller may have
+/// closed its session, which is not a fault.
 fn is_out_on_purpose(status: &ControllerStatus) -> bool {
     status.paused
         || status.service_state == ServiceState::Observer

@@ -34,8 +34,8 @@ pub struct ControllerStatus {
     pub delay_remaining_seconds: f64,
     /// Set while fencing of an old active NameNode keeps failing.
     pub stuck_fencing: Option<StuckFencing>,
-    /// The time since this controller wrote the breadcrumb, in seconds. `None` unless its NameNode
-    /// is active, because another controller may have overwritten the breadcrumb.
+    /// The time since this controller wrote the breadcrumb, in seconds. `None` unless the elector's
+    /// state is `ACTIVE`, because another controller may have overwritten the breadcrumb.
     pub breadcrumb_age_seconds: Option<f64>,
     /// The most recent failovers that this controller took part in, newest first.
     pub failovers: Vec<FailoverSummary>,
@@ -83,7 +83,8 @@ pub struct FailoverSummary {
     pub to: String,
     /// The reason for the failover.
     pub reason: String,
-    /// The method that fenced the old active NameNode; `None` if there was nothing to fence.
+    /// The method that fenced the old active NameNode, or the reason why fencing was not needed. It
+    /// is `None` if there was nothing to fence, or if fencing failed.
     pub fenced_by: Option<String>,
     /// The duration of the failover, in seconds.
     pub seconds: f64,

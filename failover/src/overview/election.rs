@@ -159,7 +159,7 @@ fn latency(answer: &str) -> Option<(f64, u64)> {
     Some((values.next()?.parse().ok()?, values.next()?.parse().ok()?))
 }
 
-/// Returns the state of the ensemble, with the votes that it reports.
+/// Returns the state of the ensemble, including the numbers of voters and the size of a majority.
 pub(super) fn ensemble(members: &Members, servers: Vec<ZooKeeperServerInfo>) -> EnsembleInfo {
     if servers.is_empty() {
         return EnsembleInfo::default();
@@ -212,7 +212,7 @@ fn failover(record: FailoverRecord) -> Failover {
         },
         by: record.by.into(),
         phases: Phases {
-            // This time appears only in the log of the old active NameNode's controller.
+            // The history does not store the detection time separately; `lock_ms` includes it.
             noticed_ms: None,
             lock_ms,
             fence_ms,

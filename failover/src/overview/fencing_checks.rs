@@ -55,7 +55,8 @@ impl FencingTests {
     /// Requests a new test, and waits briefly for its result.
     pub(crate) async fn renew(&self) {
         let mut ended = self.0.ended.subscribe();
-        // The first test has not finished yet, and runs without a request.
+        // No test has finished yet: either the tests are disabled, or the first test will run
+        // without a request.
         let Some(last) = *ended.borrow_and_update() else { return };
         let renewed = async {
             sleep_until(last + MIN_TEST_INTERVAL).await;

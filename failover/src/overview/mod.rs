@@ -1,7 +1,7 @@
 //! Collects the cluster overview for the controller and the tools.
 //!
-//! A [`Collector`] polls the cluster when the overview is read, and only then. [`FencingTests`] tests in
-//! advance whether another NameNode could be fenced.
+//! A [`Collector`] polls the cluster when the overview is read, and only then. [`FencingTests`]
+//! tests in advance whether another NameNode could be fenced.
 
 mod collector;
 mod election;

@@ -16,8 +16,8 @@ use super::collector::Collector;
 use crate::rpc::Reports;
 use crate::types::locked;
 
-/// The interval between polls of the cluster. Detection of a failover can be delayed by this much,
-/// or more.
+/// The interval between polls of the cluster. A failover may be detected this much later, plus the
+/// duration of a poll.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// The number of failovers that are remembered.

@@ -25,7 +25,8 @@ pub struct ControllerSettings {
     pub peers: Vec<NameNodeSettings>,
     /// The address of the RPC server; port 0 for any port.
     pub rpc_bind: HostPort,
-    /// The address of the status pages, if they are served.
+    /// The configured address of the status pages. It is `None` if the key is `off`, and also if
+    /// the key is not set, in which case the pages are served on the loopback interface.
     pub http_address: Option<HostPort>,
     /// The controller's identity in a secure cluster.
     pub kerberos: Option<KerberosOptions>,
@@ -83,7 +84,8 @@ impl ControllerSettings {
         })
     }
 
-    /// Returns this controller's nameservice, in the form that the tools use.
+    /// Returns this controller's nameservice, in the form that the tools use. The fields
+    /// `automatic_failover` and `evidence` are empty, and `zookeeper` has only the local settings.
     pub(crate) fn nameservice(&self) -> NameserviceSettings {
         let name = self.local.id.nameservice.clone();
         let order = namenode_ids(&self.conf, &name).unwrap_or_default();
@@ -179,7 +181,7 @@ impl ControllerSettings {
         self.unread_provider().or_else(|| self.missing_login())
     }
 
-    /// Returns a warning about an unset key whose default was different in Hadoop 2.7.
+    /// Returns a note about an unset key whose default was different in Hadoop 2.7.
     pub fn changed_default(&self) -> Option<String> {
         self.conf.is_default(keys::SESSION_TIMEOUT).then(|| {
             format!(

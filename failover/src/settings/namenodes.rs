@@ -156,7 +156,7 @@ pub struct NameNodeSettings {
     pub zkfc_port: u16,
     /// The NameNode's `dfs.ha.fencing.methods`; `None` if it is not configured.
     pub fencing_methods: Option<String>,
-    /// The NameNode's `dfs.namenode.kerberos.principal`, with `_HOST` replaced.
+    /// The NameNode's `dfs.namenode.kerberos.principal`, as configured. `_HOST` is not replaced.
     pub principal: Option<String>,
     /// The NameNode's complete configuration, with values as written. Fencing scripts receive it as
     /// their environment.
@@ -172,7 +172,7 @@ impl NameNodeSettings {
     /// Returns the possible addresses of the web server, with the newer default first.
     pub fn web_addresses(&self) -> impl Iterator<Item = &HostPort> {
         let port = if self.https { HADOOP_2_HTTPS_PORT } else { HADOOP_2_HTTP_PORT };
-        // Listed only if the configuration does not set the address.
+        // `addresses` contains Hadoop 2's default only if the configuration sets no web address.
         let of_hadoop_2 = self.addresses.iter().find(|address| address.port == port);
         std::iter::once(&self.http_address).chain(of_hadoop_2)
     }

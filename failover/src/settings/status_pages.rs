@@ -10,7 +10,8 @@ pub const OPEN_PAGES: &str = "hadoop.http.authentication.kerberos.endpoint.white
 
 /// Returns the pages that other hosts may read, or `None` if they may read all pages. The
 /// controller's HTTP port supports neither Kerberos nor TLS. So if the cluster's web pages require
-/// either, other hosts can read only the pages listed in [`OPEN_PAGES`].
+/// either, or if its metrics are restricted to administrators, other hosts can read only the pages
+/// listed in [`OPEN_PAGES`].
 pub fn pages_for_others(conf: &Configuration) -> Result<Option<Vec<String>>, ConfError> {
     let is = |key, value| conf.trimmed(key).map(|set| set.as_deref() == Some(value));
     let is_closed = is("hadoop.http.authentication.type", "kerberos")?

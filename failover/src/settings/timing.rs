@@ -72,9 +72,10 @@ pub(super) fn count(
 pub struct HealthSettings {
     /// The interval between health checks.
     pub check_interval: Duration,
-    /// The pause after a failed check.
+    /// The pause before the next check after the NameNode has been found to be not responding.
     pub sleep_after_disconnect: Duration,
-    /// The pause between two attempts to create a proxy.
+    /// The pause between two attempts of Hadoop's ZKFC to create an RPC proxy. The value is
+    /// validated, but has no effect in `zkfc-rs`.
     pub connect_retry_interval: Duration,
     /// The number of retries after a refused connection.
     pub connect_retries: u32,
@@ -89,8 +90,8 @@ pub struct HealthSettings {
 pub struct TransitionSettings {
     /// The timeout for a transition to active.
     pub new_active_timeout: Duration,
-    /// The timeout for a transition to standby. After ceding, a controller stays out of the
-    /// election for twice this time.
+    /// The timeout for a transition to standby. In a graceful failover, the other controllers are
+    /// asked to stay out of the election for twice this time, but for at most two minutes.
     pub graceful_fence_timeout: Duration,
     /// The number of retries after a connection attempt to the old active NameNode times out.
     pub graceful_fence_retries: u32,
@@ -98,8 +99,8 @@ pub struct TransitionSettings {
     pub graceful_connect_timeout: Duration,
     /// The timeout for all other connection attempts.
     pub connect_timeout: Duration,
-    /// The number of retries after a connection attempt times out, unless a more specific key
-    /// applies.
+    /// The number of retries that Hadoop's RPC client makes after a connection attempt times out.
+    /// The value is validated, but has no effect in `zkfc-rs`.
     pub connect_retries_on_timeouts: u32,
     /// The delay between connection attempts.
     pub connect_retry_pause: Duration,

@@ -118,7 +118,8 @@ fn check_servers(quorum: &str) -> Result<(), StartFailure> {
     Ok(())
 }
 
-/// Removes the spaces from the server list. ZooKeeper's Java client tolerates them.
+/// Removes empty entries, and the spaces around each entry, from the server list. ZooKeeper's Java
+/// client tolerates them.
 fn without_blanks(quorum: &str) -> String {
     let servers = quorum.split(',').map(str::trim).filter(|server| !server.is_empty());
     servers.collect::<Vec<_>>().join(",")
@@ -198,7 +199,8 @@ pub struct ZooKeeperSettings {
     pub acl: Vec<AclEntry>,
     /// The credentials, in the order in which they are sent.
     pub auth: Vec<AuthEntry>,
-    /// The number of retries for a request that gets no response.
+    /// The number of retries for a request that gets no response. For `-formatZK`, it is the total
+    /// number of attempts.
     pub operation_retries: u32,
     /// The certificates, if TLS is enabled.
     pub tls: Option<TlsFiles>,

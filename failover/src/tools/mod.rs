@@ -1,7 +1,6 @@
-//! The tools in the daemon's binary: `status`, `history`, `check-fence`, `doctor`, `observe`, `pause`,
-//! `resume`, `confirm-fenced`. The last three store a request in ZooKeeper; the others change
-//! nothing. `failover` performs a planned failover, and `bootstrap` prepares a NameNode for its first
-//! start.
+//! The tools in the daemon's binary. `status`, `history`, `check-fence`, `doctor` and `observe`
+//! change nothing. `pause`, `resume` and `confirm-fenced` store or delete a request in ZooKeeper.
+//! `failover` performs a planned failover, and `bootstrap` prepares a NameNode for its first start.
 //!
 //! Each tool has three parts: its data (plain values without I/O), its queries and its output.
 //! [`cluster`] holds the data types that several tools share.

@@ -1,5 +1,5 @@
-//! `zkfc-rs pause`, `resume` and `confirm-fenced`. Each command stores an operator's request in
-//! ZooKeeper, where the controllers watch for it, so no controller needs an open port.
+//! `zkfc-rs pause`, `resume` and `confirm-fenced`. Each command stores or deletes an operator's
+//! request in ZooKeeper, where the controllers watch for it, so no controller needs an open port.
 
 use std::io::{stderr, stdin};
 
@@ -218,10 +218,11 @@ pub enum Refusal {
     /// There is no breadcrumb, so no NameNode needs fencing.
     #[error("there is no breadcrumb, so no NameNode needs to be fenced")]
     NoBreadcrumb,
-    /// The breadcrumb names another NameNode.
+    /// The breadcrumb names another NameNode, or cannot be decoded.
     #[error("the breadcrumb refers to {0}; only that NameNode needs to be fenced")]
     AnotherOne(String),
-    /// The NameNode's controller holds the lock, so it is alive.
+    /// The NameNode's controller holds the lock, so that controller is running and no other
+    /// NameNode is taking over.
     #[error("{0} does not need to be fenced, because its controller is running and holds the lock")]
     HoldsLock(NameNodeId),
     /// ZooKeeper could not be read.

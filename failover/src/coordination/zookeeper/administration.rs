@@ -135,8 +135,8 @@ impl Administration {
         }
     }
 
-    /// Retries an operation after a lost connection, up to the same number of times as Hadoop's
-    /// `zkDoWithRetries`.
+    /// Retries an operation after a lost connection or a version conflict. It makes at most as many
+    /// attempts as Hadoop's `zkDoWithRetries`.
     async fn retrying<T, F, A>(&self, mut attempt: F) -> Result<T, LockError>
     where
         F: FnMut() -> A,

@@ -163,7 +163,9 @@ impl LeaseStore {
         }
     }
 
-    /// Announces, for the life of this session, that this controller could rely on a lease.
+    /// Announces with an ephemeral znode that this controller could rely on a lease. Call this
+    /// regularly: an existing znode is left unchanged, and it may belong to an earlier session that
+    /// is about to expire.
     pub(crate) async fn register_candidate(&self, own: &NameNodeId) -> Result<(), LedgerError> {
         if self.is_candidate(own).await? {
             return Ok(());

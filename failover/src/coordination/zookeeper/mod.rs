@@ -65,7 +65,8 @@ impl Refusals {
 }
 
 impl Ensemble {
-    /// Returns the configured ensemble. Reads the certificates.
+    /// Returns the configured ensemble. Reads the certificates and the keytab, if they are
+    /// configured.
     pub fn new(settings: &ZooKeeperSettings) -> Result<Self, StartFailure> {
         #[cfg(not(feature = "tls"))]
         if let Some(files) = &settings.tls {

@@ -129,7 +129,8 @@ impl LockSession for ZooKeeperSession {
             let (stays, mode) = (CreateMode::Persistent, CreateMode::Ephemeral);
             for ancestor in self.paths().components().into_iter().filter(|path| path != parent) {
                 match client.create(ancestor, b"", acl, stays).await {
-                    // This client may lack write permission on the ancestors of an existing znode.
+                    // ZooKeeper checks the permission first, so it can return `NoAuth` for an
+                    // ancestor that already exists.
                     Ok(()) | Err(LockError::NodeExists | LockError::NoAuth) => {}
                     Err(error) => return Err(error),
                 }

@@ -99,8 +99,9 @@ impl Znodes {
         self.client.multi(&[condition, Operation::Delete { path, version: Some(version) }]).await
     }
 
-    /// Waits for the next change of a znode, which does not have to exist. The future also
-    /// completes when changes can no longer be reported.
+    /// Sets a watch on a znode, which does not have to exist, and returns a future that completes
+    /// at the znode's next change. The future also completes when changes can no longer be
+    /// reported.
     pub async fn watch(
         &self,
         path: &str,

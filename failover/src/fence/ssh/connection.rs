@@ -134,10 +134,11 @@ async fn text_of(mut stream: Option<impl AsyncRead + Unpin>) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Reads a stream to EOF.
+/// Reads a stream to EOF, or until `MAX_OUTPUT_BYTES` have been read.
 async fn read_all(stream: &mut Option<impl AsyncRead + Unpin>, into: &mut Vec<u8>) {
     if let Some(stream) = stream {
-        // Partial output is still useful; the exit status shows whether it is complete.
+        // Ignore a read error: partial output is still useful, and a lost connection is reported
+        // with the command's result.
         let _ = stream.take(MAX_OUTPUT_BYTES).read_to_end(into).await;
     }
 }

@@ -24,7 +24,8 @@ pub(super) const NO_SUCH_COMMAND: i32 = 127;
 /// The interval at which the control socket is polled while ssh connects.
 const POLL_INTERVAL: Duration = Duration::from_millis(3);
 
-/// How long to wait for sshd's debug messages about the key after a login. An old sshd sends none.
+/// How long to wait for sshd's debug messages about the key after a login. An old sshd may send
+/// none.
 const REMARK_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How long to wait for ssh to exit after SIGTERM.
@@ -174,7 +175,8 @@ pub(super) enum Remarks {
 }
 
 /// Returns whether sshd's remarks mention a forced command, or `None` if there are no remarks yet.
-/// Before OpenSSH 7.7, sshd reports no other key options.
+/// Since OpenSSH 7.7, sshd lists all options of the key. An older sshd sends `Forced command`
+/// instead, and sends no remark for a key without options.
 fn forced_command_in(log: &str) -> Option<bool> {
     let remarks =
         log.lines().filter_map(|line| line.split_once("Remote: ").map(|(_, message)| message));

@@ -15,7 +15,7 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval between checks of the port.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The number of checks of the port in one remote command, 50 ms apart.
+/// The maximum number of checks of the port in one remote command, 50 ms apart.
 const REMOTE_CHECKS: u32 = 40;
 
 /// The prefix of the lines that separate the output of several commands.
@@ -61,8 +61,9 @@ impl Kill<'_> {
     }
 
     /// Kills the process and polls the port in a single remote command, because each command costs
-    /// two round trips and some login shells start slowly. Returns `None` if the shell does not run
-    /// the script, for example because of a forced command.
+    /// two round trips and some login shells start slowly. Returns `None` if the script's output
+    /// does not arrive, for example because the key has a forced command or the connection was
+    /// lost.
     async fn kill_and_check(&mut self, fuser: &str) -> Option<(CommandResult, Option<Listening>)> {
         let port = self.probe.port;
         // Print everything in one write. On a slow link, TCP delays each further write by a round

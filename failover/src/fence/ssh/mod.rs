@@ -25,8 +25,9 @@ use super::{CheckResult, FenceTarget, Outcome};
 pub use super::options::{KnownHosts, SshOptions};
 pub(super) use control_master::ControlDir;
 
-/// How long an existing login may keep trying to fence a host that new logins cannot reach. Such a
-/// host is dead, unless a firewall allows only established connections.
+/// How long an existing login may keep trying to fence a host that new logins cannot reach. The
+/// period starts when fencing starts. Such a host is dead, unless a firewall allows only
+/// established connections.
 const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
 /// The error messages of ssh that mean that the host is unreachable.

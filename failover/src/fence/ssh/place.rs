@@ -20,7 +20,8 @@ pub(super) struct SshTarget<'a> {
 pub(super) enum KnownAs {
     /// `[host]:port`, or `host` at the standard port.
     HostAndPort,
-    /// `host`. ssh also tries this name on a nonstandard port.
+    /// `host`. On a nonstandard port, ssh normally falls back to this name, but it does not do so
+    /// with `HostKeyAlias`.
     Host,
 }
 

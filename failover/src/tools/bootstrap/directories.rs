@@ -17,9 +17,10 @@ pub(super) const DIRECTORY_KEYS: [&str; 2] = ["dfs.namenode.name.dir", "dfs.name
 const TRANSITIONS: [&str; 4] =
     ["removed.tmp", "finalized.tmp", "lastcheckpoint.tmp", "previous.checkpoint"];
 
-/// The state before an upgrade. While an upgrade is not finalized, `-bootstrapStandby` creates
-/// `previous.tmp` without an fsimage, downloads the fsimage, writes VERSION, and then renames the folder to
-/// `previous`. So these two folders prove a namespace only if they contain data.
+/// The directory that holds the state before an upgrade. While an upgrade is not finalized,
+/// `-bootstrapStandby` creates `previous.tmp` without an fsimage, downloads the fsimage, writes
+/// VERSION, and then renames the directory to `previous`. So these two directories prove a
+/// namespace only if they contain data.
 const PREVIOUS: &str = "previous";
 const PREVIOUS_TMP: &str = "previous.tmp";
 
@@ -81,8 +82,8 @@ impl Directories {
         self.0.iter().try_fold(Content::Nothing, |most, path| Ok(most.max(content(path)?)))
     }
 
-    /// Removes each `previous` folder that contains no data. `-bootstrapStandby` refuses to run during an
-    /// upgrade if an earlier attempt has left that folder.
+    /// Removes each `previous` directory that contains no data. `-bootstrapStandby` refuses to run
+    /// during an upgrade if an earlier attempt has left that directory.
     pub(super) fn remove_empty_previous(&self) -> Result<()> {
         for previous in self.0.iter().map(|path| path.join(PREVIOUS)) {
             if previous.exists() && names(&previous)?.iter().all(|name| holds_no_data(name)) {

@@ -31,8 +31,9 @@ const MAX_ERROR_PAGE_BYTES: usize = 64 << 10;
 
 /// The nameservices other than the local NameNode's.
 pub(super) struct Federation<'a> {
-    /// The site files as written. In the survey's configuration, the values of the local NameNode have
-    /// replaced the plain keys, which other nameservices may rely on.
+    /// The tool's context, which has the site files as written. In the survey's configuration, the
+    /// values of the local NameNode have replaced the plain keys, which other nameservices may rely
+    /// on.
     pub(super) context: &'a Context,
     pub(super) survey: &'a Survey<'a>,
     /// The value of `-clusterId`.
@@ -71,7 +72,8 @@ impl Federation<'_> {
         })
     }
 
-    /// Stores the proposal of the local nameservice, unless it has one. `None` proposes a random ID.
+    /// Stores the proposal of the local nameservice, unless it has one. `None` proposes a random
+    /// ID.
     pub(super) async fn propose(&self, cluster_id: Option<String>) -> Result<()> {
         let cluster_id = cluster_id.unwrap_or_else(random_cluster_id);
         self.with_znodes(async |znodes| {
@@ -145,8 +147,9 @@ impl Federation<'_> {
         Ok((state, read_proposal(znodes, &paths, name).await?))
     }
 
-    /// A Router also responds to `versionRequest`, so the server must first prove that it is a NameNode.
-    /// Only NameNodes serve `HAServiceProtocol`; without HA they reply with `ServiceFailedException`.
+    /// Queries a server for its cluster ID. A Router also responds to `versionRequest`, so the
+    /// server must first prove that it is a NameNode. Only NameNodes serve `HAServiceProtocol`;
+    /// without HA they reply with `ServiceFailedException`.
     async fn query_server(&self, server: &NameNodeAddress) -> Servers {
         let NameNodeAddress { nameservice, namenode, address } = server.clone();
         let id = NameNodeId::new(nameservice.unwrap_or_default(), namenode.unwrap_or_default());
@@ -192,10 +195,11 @@ impl Federation<'_> {
         journal_of_quorum(&join_all(responses).await)
     }
 
-    /// Returns the cluster ID of a journal on one JournalNode; `None` if the journal is not formatted.
+    /// Returns the cluster ID of a journal on one JournalNode; `None` if the journal is not
+    /// formatted.
     ///
-    /// No RPC reports the ID to a NameNode. But every release names it when it refuses a download for
-    /// another namespace (`GetJournalEditServlet`).
+    /// No RPC reports the ID to a NameNode. But every release names it when it refuses a download
+    /// for another namespace (`GetJournalEditServlet`).
     async fn cluster_id_at(
         &self,
         node: &HostPort,
@@ -248,12 +252,13 @@ fn journal_of_quorum(responses: &[Result<Option<String>, String>]) -> OtherJourn
     }
 }
 
-/// Returns the JournalNode's own cluster ID from its error page. The quotes depend on the web server.
+/// Returns the JournalNode's own cluster ID from its error page. The way in which the quotes are
+/// escaped depends on the web server.
 fn cluster_id_in_refusal(page: &str) -> Option<String> {
     let (quoted, _) = page.split_once(" and clusterId ")?.1.split_once(" but the requesting")?;
     let mut quotes = ["'", "&apos;", "&#39;", "&#039;", "&#x27;"].into_iter();
     let id = quotes.find_map(|quote| quoted.strip_prefix(quote)?.strip_suffix(quote))?;
-    // An ID with an HTML entity would be adopted in its escaped form.
+    // Reject an ID with an HTML entity, because it would be adopted in its escaped form.
     (!id.is_empty() && !id.contains('&')).then(|| id.to_owned())
 }
 

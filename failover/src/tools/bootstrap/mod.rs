@@ -77,8 +77,8 @@ pub(super) fn normalize_arguments(arguments: &mut [String]) {
     }
 }
 
-/// Hadoop sends the cluster ID to JournalNodes in a colon-separated list, and would read a leading dash
-/// as an option.
+/// Validates a cluster ID. Hadoop sends the ID to JournalNodes in a colon-separated list, and would
+/// read a leading dash as an option.
 fn parse_cluster_id(text: &str) -> Result<String, &'static str> {
     let has_separator = text.contains(|c: char| c == ':' || c.is_whitespace());
     if text.is_empty() || text.starts_with('-') || has_separator {

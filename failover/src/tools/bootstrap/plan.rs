@@ -108,7 +108,8 @@ pub(super) enum OtherZnodes {
 #[derive(Clone, Debug)]
 pub(super) struct OtherNameservice {
     pub(super) name: String,
-    /// Whether `dfs.internal.nameservices` is set. Nameservices that the key omits are never queried.
+    /// Whether `dfs.internal.nameservices` is set. Nameservices that the key omits are never
+    /// queried.
     pub(super) is_declared_internal: bool,
     pub(super) is_ha: bool,
     pub(super) shares_journalnodes: bool,
@@ -125,8 +126,9 @@ impl OtherNameservice {
             || matches!(self.znodes, OtherZnodes::New | OtherZnodes::Formatted)
     }
 
-    /// Shared JournalNodes are evidence for the journal only, and not for the NameNodes: a remote
-    /// cluster without a key of its own inherits the plain `dfs.namenode.shared.edits.dir`.
+    /// Whether the nameservice's journal belongs to this cluster. Shared JournalNodes are evidence
+    /// for the journal only, and not for the NameNodes: a remote cluster without a key of its own
+    /// inherits the plain `dfs.namenode.shared.edits.dir`.
     fn is_journal_in_cluster(&self) -> bool {
         self.is_in_cluster() || self.shares_journalnodes
     }
@@ -173,8 +175,8 @@ impl OtherNameservice {
 
 /// A cluster ID that a nameservice has stored in ZooKeeper before its format.
 ///
-/// Each nameservice creates its own proposal and then reads the others. It therefore sees every older
-/// proposal, and all nameservices find the same oldest proposal.
+/// Each nameservice creates its own proposal and then reads the others. It therefore sees every
+/// older proposal, and all nameservices find the same oldest proposal.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Proposal {
     /// The ZooKeeper transaction that created the proposal.

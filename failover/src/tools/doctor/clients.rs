@@ -1,8 +1,8 @@
 //! How long HDFS clients wait for a NameNode whose host is lost, and the settings that shorten the
 //! wait.
 //!
-//! A host without power resets no connections. A client therefore waits for its own timeouts, however
-//! soon the standby is promoted.
+//! A host without power resets no connections. A client therefore waits for its own timeouts,
+//! however soon the standby is promoted.
 
 use std::time::Duration;
 

@@ -136,7 +136,7 @@ async fn check_port(context: &Context, key: &'static str, address: &HostPort) ->
         }
     };
     let found = listening::check(ZKFC, &context.conf, key, address);
-    // Hadoop's ZKFC does the same job, so it is not an error if that process uses the port.
+    // Hadoop's ZKFC does the same job, so it is at most a warning if that process uses the port.
     let owner = PortOwner::of(address).and_then(|owner| owner.kind(ZKFC));
     if owner == Some(Kind::Javas) { found.at_most(Verdict::Doubtful) } else { found }
 }

@@ -134,7 +134,8 @@ fn majority(members: &Members, has_session: bool) -> Finding {
     let are_roles_known =
         members.seen.iter().all(|seen| !matches!(seen.role, Err(MemberFault::Disabled)));
     let doubtful = |found: &str, remedy| Finding::doubtful(ENSEMBLE, "majority", found, remedy);
-    // One DNS name may stand for several servers, and only one of them was queried.
+    // A session proves that there is a quorum, even if too few voters were seen: one DNS name may
+    // stand for several servers, of which only one was queried.
     if has_session && (!are_roles_known || up < needed) {
         Finding::good(
             ENSEMBLE,
@@ -186,7 +187,8 @@ const ZNODES: &str = "znodes";
 /// The permissions to write, create, delete and administer.
 const CHANGES: u8 = 2 | 4 | 8 | 16;
 
-/// Checks whether ZooKeeper is formatted, the ACLs of its znodes, and operators' requests.
+/// Checks whether ZooKeeper is formatted, the ACLs of its znodes, the lock, and whether automatic
+/// failover is paused.
 pub(super) fn check_znodes(view: &NameserviceSnapshot) -> Vec<Finding> {
     // Another check reports a missing session.
     let Ok(election) = &view.election else { return Vec::new() };

@@ -35,7 +35,7 @@ pub(super) struct Servers {
     count: usize,
     /// The number of rounds since the last call to [`Servers::found`].
     rounds: u32,
-    /// The server of the last session.
+    /// The server that last accepted the session.
     last: Option<SocketAddr>,
 }
 
@@ -165,8 +165,8 @@ impl Servers {
     }
 }
 
-/// Returns the maximum time without a message from a server. It is short enough to try two other
-/// servers before the session expires.
+/// Returns the maximum time without a message from a server. It is short enough to leave more than
+/// half of the session timeout for trying other servers.
 pub(super) fn read_timeout(session_timeout: Duration) -> Duration {
     session_timeout * 2 / 5
 }

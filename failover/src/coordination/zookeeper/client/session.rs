@@ -25,7 +25,7 @@ pub(super) struct Session {
     /// The session ID; 0 until the ensemble has assigned an ID.
     pub(super) id: SessionId,
     password: Bytes,
-    /// The session timeout.
+    /// The session timeout: the requested value until the ensemble has granted a timeout.
     pub(super) timeout: Duration,
     /// The last transaction that this client has seen. A server that has not seen it yet refuses
     /// the session.

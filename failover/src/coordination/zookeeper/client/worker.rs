@@ -16,8 +16,8 @@ use super::{Connection, ServerRefusal};
 use crate::coordination::{LockError, SessionEvent};
 use crate::types::locked;
 
-/// The timeout for the ensemble to confirm that a session is closed. It is short because a process
-/// that is asked to stop is killed after 5 s.
+/// The timeout for the ensemble to confirm that a session is closed. It is short because Hadoop's
+/// stop script kills a process 5 s after asking it to stop.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A request on its way to the server.
