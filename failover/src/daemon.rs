@@ -203,7 +203,8 @@ impl Daemon {
         })
     }
 
-    /// Starts a second process of this binary as the lease watchdog. See [`watchdog`].
+    /// Arranges for a second process of this binary to start as the lease watchdog when the first
+    /// lease begins. See [`watchdog`].
     pub(crate) fn attach_watchdog(&self, generic_options: &[String]) {
         watchdog::attach(&self.enforcer, generic_options);
     }
@@ -421,7 +422,7 @@ fn call_options(
     }
 }
 
-/// Monitors the local NameNode over a separate connection.
+/// Creates the monitor of the local NameNode, which has its own connection.
 fn health_monitor(
     settings: &ControllerSettings,
     options: &CallOptions,

@@ -18,8 +18,8 @@ pub async fn run(
     run_with(conf, arguments, Some(generic_options)).await
 }
 
-/// Returns the settings that `zkfc-rs doctor` recommends for clients of a Hadoop version, or `None` if
-/// the version cannot be parsed.
+/// Returns the settings that `zkfc-rs doctor` recommends for clients of a Hadoop version, or `None`
+/// if the version cannot be parsed.
 pub fn recommended_client_settings(version: &str) -> Option<Vec<(&'static str, String)>> {
     clients::recommended_settings(version)
 }

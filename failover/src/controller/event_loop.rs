@@ -518,7 +518,7 @@ pub struct EventLoopParts {
     pub session: Arc<dyn LockSession>,
     /// The requested session timeout. It determines the tick interval while there is no session.
     pub session_timeout: Duration,
-    /// The maximum interval between two iterations, if a watchdog requires such a limit.
+    /// The maximum interval between two iterations, if systemd's watchdog requires such a limit.
     pub longest_turn: Option<Duration>,
     /// The NameNodes and their controllers.
     pub namenodes: NameNodes,

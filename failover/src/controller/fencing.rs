@@ -33,10 +33,13 @@ const RECONNECT_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Fences one old active NameNode (`ZKFailoverController.doFence`).
 ///
-/// The graceful step comes first: it queries the state and calls `transitionToStandby`, on a
-/// separate connection. The fencing methods run, in order, only if that step fails. A NameNode that
-/// steps down is therefore never killed, even if an SSH login is ready by then. Evidence is
-/// considered last, if it is enabled. Dropping the future terminates all child processes.
+/// Nothing is fenced if a majority of JournalNodes is unreachable, because the promotion would
+/// fail. Otherwise the graceful step comes first: it queries the state and calls
+/// `transitionToStandby`, on a separate connection. The fencing methods run, in order, only if that
+/// step fails. A NameNode that steps down is therefore never killed, even if an SSH login is ready
+/// by then. While the methods run, the expiry of the NameNode's self-fencing lease also counts as
+/// success. Evidence is considered last, if it is enabled. Dropping the future terminates all child
+/// processes.
 pub(super) struct Fencing {
     pub(super) namenodes: Arc<NameNodes>,
     pub(super) node: ActiveNode,
@@ -109,7 +112,7 @@ impl Fencing {
         let namenode = peer.client_at(&old.namenode.service_address);
         let status = match old.difference {
             None => peer.state(&namenode, limit).await,
-            // Only configured addresses are watched.
+            // The polls only cover the configured address, so their results do not apply here.
             Some(_) => peer.request_state(&namenode, limit).await,
         };
         let status = match status {
@@ -210,8 +213,9 @@ impl ForcedFencing {
         Self { peer, ready: AbortOnDropHandle::new(ready), needed }
     }
 
-    /// Runs the methods, and collects evidence if all fail. Returns the outcome and a description
-    /// of all attempts. `fault` is the failure of the graceful step.
+    /// Runs the methods, and meanwhile waits for the self-fencing lease to expire. Falls back on
+    /// evidence if neither succeeds. Returns the outcome and a description of all attempts. `fault`
+    /// is the failure of the graceful step.
     async fn apply(
         self,
         fencing: &Fencing,

@@ -40,7 +40,8 @@ impl ControllerHandle {
         (Self { inputs, latest, own }, mailbox)
     }
 
-    /// Returns the state that the local NameNode was last told to enter, or has last reported.
+    /// Returns the state that the engine expects of the local NameNode. The state that the NameNode
+    /// reports may differ.
     pub(crate) fn service_state(&self) -> ServiceState {
         self.latest.read().status.service_state
     }

@@ -17,7 +17,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The maximum number of failovers that wait to be recorded.
 const MAX_UNWRITTEN: usize = 16;
 
-/// The background tasks that read and write the ledger. Failures are logged and otherwise ignored.
+/// The background tasks that read and write the ledger. A failure is logged and may be retried, but
+/// never stops the controller.
 pub(super) struct LedgerWriter {
     inputs: Inputs,
     /// The operator requests that have been passed to the engine.

@@ -74,8 +74,8 @@ impl NameNodes {
     /// Creates the clients without calling any NameNode. `options` apply to every call.
     pub fn new(settings: Arc<ControllerSettings>, options: CallOptions) -> Self {
         let local = &settings.local;
-        // A NameNode that refuses connections is not active, and the health monitor checks it
-        // again.
+        // Refused connections are not retried: such a NameNode is not active, and the health
+        // monitor checks it again.
         let once = options.clone().without_retries();
         let own = NameNode::new(local.id.clone(), rpc_target(&local.service_address), &once);
         let peers = settings.peers.iter().map(|peer| Peer::new(&settings, peer.clone(), &options));
@@ -229,7 +229,8 @@ impl NameNodes {
         })
     }
 
-    /// Returns the addresses for thread dumps of the local NameNode; none if dumps are disabled.
+    /// Returns the addresses for thread dumps of the local NameNode; none if dumps are disabled or
+    /// the NameNode's web server uses HTTPS.
     pub(super) fn thread_dumps(&self) -> Vec<ThreadDump> {
         let local = &self.settings.local;
         let timeout = self.settings.health.thread_dump_timeout.filter(|_| !local.https);

@@ -123,7 +123,8 @@ impl Sessions {
     }
 }
 
-/// A request for the lock that can also take over the lock of an earlier session of this controller.
+/// A request for the lock that can also take over the lock of an earlier session of this
+/// controller.
 ///
 /// A controller that was killed, or that left its session on purpose, still holds the lock until
 /// the session expires. The same is true of a session that a ZooKeeper leader reported as expired

@@ -21,8 +21,8 @@ use crate::types::{ServiceState, locked};
 /// The timeout for connecting to a JournalNode.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The timeout for a JournalNode's response before a takeover. A NameNode gives up on slower nodes too
-/// (`dfs.qjournal.write-txns.timeout.ms`).
+/// The timeout for a JournalNode's response before a takeover. A NameNode gives up on slower nodes
+/// too (`dfs.qjournal.write-txns.timeout.ms`).
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The timeout for each server's response before a step-down. A caller is waiting for the

@@ -2,7 +2,7 @@ use std::time::{Duration, Instant};
 
 use crate::engine::Reason;
 
-/// The longest ZooKeeper outage that counts as a delay.
+/// The maximum delay that a ZooKeeper outage accounts for, however long the outage was.
 const MAX_OUTAGE: Duration = Duration::from_secs(60);
 
 /// Tracks how long outages have delayed this controller's lock request.

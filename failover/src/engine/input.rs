@@ -53,7 +53,8 @@ pub(crate) struct Survey {
     pub(crate) has_zookeeper: bool,
     /// False if the local NameNode reports that it is not ready, for example in safe mode.
     pub(crate) is_ready: bool,
-    /// The other NameNodes that are standby and have a running controller.
+    /// The other NameNodes that are standby and have a running controller. Before a takeover, they
+    /// are queried only if the local NameNode is not ready.
     pub(crate) standbys: Vec<Standby>,
 }
 

@@ -47,7 +47,7 @@ pub enum Event {
     Session(SessionSeq, SessionEvent),
     /// A call has returned.
     Answered(CallId, Answer),
-    /// The health of the local NameNode has changed.
+    /// The health of the local NameNode, which may be the same as in the previous event.
     Health(Health),
     /// An essential task has terminated: the health monitor, or a task that was executing a call.
     /// The text names the task. The controller exits, as Hadoop's ZKFC does.
@@ -74,7 +74,7 @@ pub enum Event {
     Timer(Timer),
     /// A periodic event that reports the current time.
     Tick,
-    /// Ignore all events until resumed.
+    /// Pause automatic failover: this node neither joins nor leaves the election by itself.
     Pause {
         /// The caller.
         caller: String,
@@ -145,7 +145,8 @@ pub enum SessionEvent {
 pub enum Stop {
     /// Give the lock to another controller at once (SIGTERM).
     HandOver,
-    /// Leave the session open for the next process to resume. The NameNode keeps its state.
+    /// Leave the session open, so that the next process can take over the lock. The NameNode keeps
+    /// its state.
     Detach,
 }
 
@@ -159,9 +160,12 @@ pub enum Timer {
     Rejoin,
     /// Try again to open a session.
     Reopen,
-    /// Request the lock again after lost connections.
+    /// Check the lock again, and request it if it is free. This timer is set after lost
+    /// connections, while the znode of the nameservice is missing, and after a survey has delayed a
+    /// takeover.
     RetryLock,
-    /// Request the lock after the head start of the other nodes.
+    /// Request the lock after the head start of the other nodes. They get a head start if this node
+    /// is flapping, or if another NameNode is still active after a ZooKeeper outage.
     FlapGuard,
     /// Stop waiting for controllers of NameNodes that are not active.
     CedePeers,
@@ -178,7 +182,7 @@ pub enum Command {
     OpenSession(SessionSeq),
     /// Close a session, or stop opening it. Its lock is released immediately.
     CloseSession(SessionSeq),
-    /// Detach a session without ending it, so that the next process can resume it.
+    /// Abandon a session without closing it, so that its lock remains for the next process.
     DetachSession(SessionSeq),
     /// Start the given [`Call`]. Its response carries the same ID.
     Call(CallId, Call),
@@ -227,7 +231,8 @@ pub enum Call {
         version: i32,
     },
     /// Make sure that this NameNode is not active: check whether it is already standby or observer,
-    /// then call `transitionToStandby`, then run its fencing methods.
+    /// then call `transitionToStandby`, then run its fencing methods or wait for its self-fencing
+    /// lease to expire.
     Fence {
         /// The old active, as named in the breadcrumb.
         node: ActiveNode,
@@ -294,7 +299,7 @@ pub struct Status {
     pub recent_activations: usize,
 }
 
-/// A NameNode whose fencing fails repeatedly.
+/// An old active NameNode that this node has recently failed to fence, at least once.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stuck {
     /// The old active.

@@ -8,9 +8,11 @@
 //! # How split-brain is prevented
 //!
 //! A controller takes the lock, fences the old active NameNode, writes the breadcrumb and calls
-//! `transitionToActive`, in that order. Each step requires a *lease*. The lease is valid if the
-//! time since the ensemble last confirmed the session is less than the session timeout minus a
-//! margin. During that time, the ensemble cannot have given the lock to another node.
+//! `transitionToActive`, in that order. Writing the breadcrumb and calling `transitionToActive`
+//! each require a *lease*. Fencing does not, but it is aborted if the session expires or the
+//! process stalls. The lease is valid if the time since the ensemble last confirmed the session is
+//! less than the session timeout minus a margin. During that time, the ensemble cannot have given
+//! the lock to another node.
 //!
 //! The `transitionToActive` call itself carries no lease. The call goes to the same host, so it is
 //! assumed to arrive within the margin. If another node wins the election later, it fences this
@@ -25,9 +27,9 @@
 //!
 //! # How healthy NameNodes are protected
 //!
-//! A NameNode does not respond while self-fencing has suspended it, or while it is becoming active.
-//! The engine has caused these states or knows of them, so it does not count the missing responses
-//! as a failure.
+//! A NameNode does not respond while self-fencing has suspended it, and may not respond while it is
+//! becoming active. The engine has caused these states or knows of them, so it does not count the
+//! missing responses as a failure.
 //!
 //! In both transitions, a NameNode aborts if it cannot reach a majority of JournalNodes. The daemon
 //! therefore checks the JournalNodes (a *survey*) before it requests the lock for a standby, and

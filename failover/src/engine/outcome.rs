@@ -9,9 +9,10 @@ use crate::types::{Health, NameNodeId, ServiceState};
 /// The outcome of fencing the old active.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum FenceOutcome {
-    /// The NameNode accepted `transitionToStandby`, or a fencing method proved that it is down.
+    /// The NameNode accepted `transitionToStandby`, a fencing method proved that it is down, or its
+    /// self-fencing lease has expired.
     Fenced {
-        /// The successful step: `transitionToStandby`, or the method as configured.
+        /// The successful step: `transitionToStandby`, `self-fencing`, or the method as configured.
         by: String,
     },
     /// The breadcrumb names this node, under another name of its host.
@@ -24,7 +25,9 @@ pub enum FenceOutcome {
     Evident(Evidence),
     /// Nothing proved that the NameNode is down.
     Failed(String),
-    /// The breadcrumb contradicts the configuration. The text describes the difference.
+    /// The breadcrumb does not match the configuration and cannot be used for fencing, for example
+    /// because it contains an invalid name or its address now belongs to another namespace. The
+    /// text gives the reason.
     Mismatched(String),
 }
 

@@ -87,7 +87,8 @@ pub enum Reason {
     },
     /// ZooKeeper has lost its data, and this node's NameNode is active.
     RestoringLock,
-    /// ZooKeeper has lost its data, and this node's NameNode is not active.
+    /// ZooKeeper has lost its data, and this node cannot restore the lock, usually because its
+    /// NameNode is not active.
     ParentMissing {
         /// The time until the next check.
         again_in: Duration,
@@ -117,14 +118,14 @@ pub enum Reason {
     Namesake(ActiveNode),
     /// Another node was active last.
     ForeignBreadcrumb(ActiveNode),
-    /// The breadcrumb names a node that is not configured.
+    /// The breadcrumb does not match the configuration and cannot be used for fencing.
     BadBreadcrumb {
-        /// The difference from the configuration.
+        /// The reason why the breadcrumb cannot be used.
         mismatch: String,
         /// The time until the next attempt.
         again_in: Duration,
     },
-    /// The breadcrumb cannot be read.
+    /// The breadcrumb's data cannot be decoded.
     UnreadableBreadcrumb {
         /// The error in the breadcrumb's data.
         why: String,

@@ -18,8 +18,7 @@ pub struct Settings {
     pub graceful_fence_timeout: Duration,
     /// The timeout of `transitionToActive` (`ha.failover-controller.new-active.rpc-timeout.ms`).
     pub new_active_timeout: Duration,
-    /// The time after which a stopping controller leaves the election even if the handover is not
-    /// complete.
+    /// The time after which a stopping controller exits even if the handover is not complete.
     pub stop_timeout: Duration,
     /// The time for which an old active NameNode may report that it is still starting before the
     /// fencing methods are run.
@@ -91,11 +90,11 @@ impl Settings {
 /// graceful failover is requested by an operator, so it does not wait and is not counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FlapGuard {
-    /// The number of activations that are allowed without a wait.
+    /// The highest number of recent activations with which a node still takes the lock at once.
     pub activations: usize,
     /// The period in which activations count.
     pub window: Duration,
-    /// The wait before the first activation above that number.
+    /// The wait of a node whose recent activations exceed `activations` by one.
     pub first_wait: Duration,
     /// The longest wait.
     pub longest_wait: Duration,

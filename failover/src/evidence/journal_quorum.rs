@@ -19,8 +19,8 @@ const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtoco
 /// The timeout of each call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The text in an error message that shows that the JournalNode has meanwhile promised a higher
-/// epoch (`Journal.newEpoch`).
+/// The part of an error message that shows that the JournalNode has already promised the same or a
+/// higher epoch (`Journal.newEpoch`).
 const STALE_EPOCH_ERROR: &str = "<= last promise";
 
 /// The number of attempts to get a higher epoch when another writer was faster.
@@ -36,7 +36,8 @@ pub(crate) struct JournalQuorum {
 }
 
 impl JournalQuorum {
-    /// Creates the clients without sending anything.
+    /// Creates a quorum that has no clients yet. `moved` resolves the JournalNodes and creates the
+    /// clients.
     pub(crate) fn new(uri: &SharedJournal, nameservice: &str, options: &CallOptions) -> Self {
         Self {
             uri: uri.clone(),
@@ -70,9 +71,9 @@ impl JournalQuorum {
         self.clients.iter().map(|client| client.target().to_string()).collect()
     }
 
-    /// Fails if a majority of JournalNodes is certainly unreachable. A node that refuses this caller
-    /// counts as reachable, and so does a node whose name does not resolve: the NameNode may have
-    /// other credentials, and may know the address.
+    /// Fails if a majority of JournalNodes is certainly unreachable. A node that denies access to
+    /// this caller counts as reachable, and so does a node whose name does not resolve: the
+    /// NameNode may have other credentials, and may know the address.
     pub(crate) async fn check_reachable(self, limit: Duration) -> Result<(), String> {
         let this = self.moved().await.ok().flatten().unwrap_or(self);
         let request = this.state_request();
@@ -123,7 +124,7 @@ impl JournalQuorum {
 
     /// Makes a majority of JournalNodes promise an epoch that no writer uses
     /// (`QuorumJournalManager.createNewUniqueEpoch`). From then on, no earlier writer can reach a
-    /// majority. The next active NameNode chooses an even higher epoch. `check_lease` is checked in
+    /// majority. The next active NameNode chooses an even higher epoch. `check_lease` is called in
     /// each round, immediately before the promises are requested.
     pub(crate) async fn promise(
         self,

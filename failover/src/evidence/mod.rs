@@ -339,8 +339,8 @@ mod tests {
         ((listener, queued), address.port())
     }
 
-    /// The port of a closed listener would not be reliable: a child process that another test
-    /// starts keeps the listener open for a moment.
+    /// A port that refuses connections. The port of a closed listener would not be reliable: a
+    /// child process that another test starts keeps the listener open for a moment.
     const REFUSING_PORT: u16 = 1;
 
     #[tokio::test]

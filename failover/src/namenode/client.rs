@@ -32,9 +32,9 @@ impl BoundedClient {
         }
     }
 
-    /// Calls an RPC method and waits at most `limit` for the response. A refused connection is
-    /// retried up to the configured number of times, but a request that has been sent is never
-    /// retried.
+    /// Calls an RPC method and waits at most `limit` for the response. If the connection is refused
+    /// or the host is unreachable, connecting is retried up to the configured number of times, but
+    /// a request that has been sent is never retried.
     pub(crate) async fn call<Req: Message, Resp: Required>(
         &self,
         limit: Duration,

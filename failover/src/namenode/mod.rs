@@ -1,8 +1,7 @@
 //! The controller's client for NameNodes (`HAServiceProtocol`).
 //!
-//! [`NameNode`] makes one call at a time, with a timeout that includes connecting.
-//! [`HealthMonitor`] watches a NameNode and reports its health. [`ThreadDump`] logs an unhealthy
-//! NameNode's threads.
+//! [`NameNode`] makes the calls, each with a timeout that includes connecting. [`HealthMonitor`]
+//! watches a NameNode and reports its health. [`ThreadDump`] logs an unhealthy NameNode's threads.
 
 mod client;
 mod fault;

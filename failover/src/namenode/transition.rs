@@ -67,8 +67,8 @@ impl TransitionProgress {
         Self { timeout, samples: VecDeque::new() }
     }
 
-    /// Records a sample, and returns whether to keep waiting. `cpu_time` is `None` if the process is
-    /// stopped or not visible.
+    /// Records a sample, and returns whether to keep waiting. `cpu_time` is `None` if the process
+    /// is stopped or not visible.
     fn record(&mut self, elapsed: Duration, cpu_time: Option<Duration>) -> bool {
         self.samples.retain(|(at, _)| elapsed.saturating_sub(*at) <= CPU_WINDOW);
         let is_working = cpu_time.zip(self.samples.front()).is_some_and(|(now, (at, then))| {
@@ -84,7 +84,8 @@ impl TransitionProgress {
 mod tests {
     use super::*;
 
-    /// Returns the second at which the wait ends, given the CPU time in milliseconds at each second.
+    /// Returns the second at which the wait ends, given the CPU time in milliseconds at each
+    /// second.
     fn gives_up_at(cpu_ms: impl Fn(u64) -> Option<u64>) -> u64 {
         let mut progress = TransitionProgress::new(Duration::from_secs(60));
         let mut keeps_waiting = |second| {

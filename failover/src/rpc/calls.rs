@@ -64,7 +64,7 @@ pub enum CallFailure {
     /// A peer's controller did not respond in time.
     #[error("{0}")]
     PeerTimedOut(String),
-    /// The lock names a NameNode that is not configured.
+    /// The lock's data is invalid, or names a NameNode that is not configured.
     #[error("{0}")]
     Unexpected(String),
 }

@@ -26,7 +26,8 @@ pub(crate) struct ElectionState {
     pub(crate) is_paused: bool,
     pub(crate) is_in_election: bool,
     pub(crate) session: Option<Arc<dyn LockSession>>,
-    /// The time of the last promotion. Each promotion has a new breadcrumb, and may have a new epoch.
+    /// The time of the last promotion. Each promotion has a new breadcrumb, and may have a new
+    /// epoch.
     pub(crate) promoted_at: Option<Instant>,
 }
 
@@ -56,7 +57,8 @@ pub(super) struct LeasedNameNode {
 #[derive(Clone, Default)]
 pub(crate) struct LeaseEnforcer {
     state: Arc<Mutex<EnforcerState>>,
-    /// Signals every change of the role, the pause or the session.
+    /// Signals every change of the role, the pause, the participation in the election or the
+    /// session.
     election_changes: watch::Sender<()>,
 }
 
@@ -83,8 +85,8 @@ struct SentSuspension {
 }
 
 impl LeaseEnforcer {
-    /// Calls `listener` with true before each suspension and with false after it. It is called at once
-    /// if the NameNode is suspended now.
+    /// Calls `listener` with true before each suspension and with false after it. The listener is
+    /// called at once if the NameNode is suspended now.
     pub(crate) fn on_suspension(&self, listener: impl Fn(bool) + Send + 'static) {
         let mut state = locked(&self.state);
         if state.suspension.is_some() {
@@ -127,8 +129,9 @@ impl LeaseEnforcer {
         state.send_heartbeat();
     }
 
-    /// Starts or updates the lease with epochs that were read since `election`. Returns false, and does
-    /// nothing, if this controller has not held the lock all that time.
+    /// Starts or updates the lease with epochs that were read after the state `election` was
+    /// captured. Returns false, and does nothing, if this controller has not held the lock all that
+    /// time.
     pub(super) fn grant(
         &self,
         election: &ElectionState,
@@ -274,7 +277,8 @@ impl EnforcerState {
         warn!("the lease has expired; sent SIGSTOP to the NameNode");
     }
 
-    /// Checks that a suspended process is in the stopped state. The kernel drops some signals silently.
+    /// Checks that a suspended process is in the stopped state. The kernel drops some signals
+    /// silently.
     fn verify_suspension(&mut self, process: NameNodeProcess, now: Duration) {
         let Some(suspension) = &mut self.suspension else { return };
         match (suspension.is_verified, process.is_halted()) {

@@ -90,7 +90,8 @@ impl LeaseKeeper {
     }
 
     /// Continues the lease of a previous process from its record in ZooKeeper. A NameNode in the
-    /// stopped state counts as suspended by that process.
+    /// stopped state counts as suspended by that process. If the NameNode is running, its lease
+    /// continues only if the record cannot be withdrawn.
     pub(crate) async fn recover(&self, session: &dyn LockSession) {
         let Some(store) = session.lease_store() else { return };
         let Ok(Some(record)) = store.record_of(&self.own).await else { return };
@@ -119,7 +120,8 @@ impl LeaseKeeper {
         thread::Builder::new().name("lease-keeper".to_owned()).spawn(move || {
             let _guards = (ticker, stopped.drop_guard());
             runtime.block_on(async {
-                // The loops are independent: a renewal may wait for DNS or ZooKeeper for a long time.
+                // The loops are independent: a renewal may wait for DNS or ZooKeeper for a long
+                // time.
                 let work = async { tokio::join!(self.renew_forever(), self.poll_forever()) };
                 stop.run_until_cancelled(work).await;
                 self.withdraw_before_exit().await;

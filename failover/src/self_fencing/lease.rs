@@ -55,9 +55,9 @@ pub(super) enum LeaseAction {
 /// The conclusion from the epochs that the JournalNodes report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum EpochVerdict {
-    /// No majority has promised a higher epoch.
+    /// A majority still reports the same epochs, so no majority can have promised a higher epoch.
     Unchanged,
-    /// A majority has promised a higher epoch, so this NameNode can never write again.
+    /// A majority has promised a higher epoch, so this NameNode can no longer write.
     Superseded,
     /// Too few JournalNodes agree.
     Unknown,
@@ -130,9 +130,9 @@ impl Lease {
 
     /// Advances to the phase that is due, and returns the signal to send.
     ///
-    /// `has_open_segment` is only called for a superseded NameNode. Another controller may have made it
-    /// standby just before the suspension, and a suspended process cannot report that. But only an
-    /// active NameNode has an in-progress segment open.
+    /// `has_open_segment` is only called for a superseded NameNode. Another controller may have
+    /// made the NameNode standby just before the suspension, and a suspended process cannot report
+    /// that. But only an active NameNode has an in-progress segment open.
     pub(super) fn advance(
         &mut self,
         now: Duration,

@@ -9,7 +9,7 @@ use super::expiry_wait;
 use super::lease::{Lease, LeaseAction};
 
 const STEP_MS: u64 = 1000;
-/// The keeper may be late by this many steps. This includes a clock that runs 10% slow.
+/// The lease may be enforced this many steps late. This includes a clock that runs 10% slow.
 const LATEST: u64 = 1;
 /// The length of a run in steps.
 const END: u64 = 7;
@@ -115,7 +115,8 @@ impl Model for PowerCut {
             actions.push(Action::Restart);
         }
         if world.has_lock {
-            // Nothing happens before.
+            // The lock is lost at the start of the run, because nothing happens while it is held.
+            // After the other controller has given up, the lock may be lost again.
             if world.now == 0 || self.may_give_up && world.has_given_up {
                 actions.push(Action::LoseLock);
             }

@@ -14,8 +14,9 @@ use crate::self_fencing::expiry_wait;
 use crate::settings::self_fencing;
 use crate::types::ActiveNode;
 
-/// How long the fencing methods may run before the epoch is raised. If the host is up, they finish
-/// sooner and the JournalNodes are not contacted.
+/// How long the fencing methods may run before the epoch is raised. If the host is up, the methods
+/// usually succeed sooner, and the epoch stays as it is. If the host does not respond, the methods
+/// get no head start.
 const HEAD_START: Duration = Duration::from_millis(400);
 
 /// Waits for the old active NameNode's lease to expire. See [`crate::self_fencing`].

@@ -196,7 +196,8 @@ impl OutageTracker {
         if let Some(last) = last {
             // The old active may have served for a long time after the lock became free.
             record.limit(millis(now.duration_since(last.seen_at)));
-            // A NameNode that steps down leaves no breadcrumb, and a failed promotion overwrites it.
+            // A NameNode that steps down leaves no breadcrumb, and a failed promotion overwrites
+            // the breadcrumb of the old active NameNode.
             if record.from.is_none() || record.is_own() {
                 record.from = Some(last.id.clone());
             }

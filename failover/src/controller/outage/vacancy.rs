@@ -1,8 +1,8 @@
 //! What the lock and the breadcrumb show about promotions by other controllers.
 //!
 //! Every controller, including Hadoop's ZKFC, takes the lock and writes the breadcrumb before it
-//! promotes its NameNode. So no other NameNode was promoted while this controller saw the lock free, or
-//! between two reads that returned the same version of the breadcrumb.
+//! promotes its NameNode. So no other NameNode was promoted while this controller saw the lock
+//! free, or between two reads that returned the same version of the breadcrumb.
 
 use std::time::Instant;
 

@@ -47,8 +47,9 @@ pub(crate) struct Peer {
     silent_since: Mutex<Option<Instant>>,
     activity: Mutex<Activity>,
     login: PeerLogin,
-    /// The probe of the NameNode's host. It runs while the NameNode does not respond or does not
-    /// step down.
+    /// The probe of the NameNode's host. If evidence is enabled, the probe starts when the NameNode
+    /// stops responding or is slow to step down. It runs until the NameNode is fenced or the watch
+    /// expires.
     host: Mutex<Option<Arc<HostWatch>>>,
 }
 

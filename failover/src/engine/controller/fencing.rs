@@ -4,8 +4,8 @@ use super::{Controller, Task};
 use crate::engine::{BackOff, Breadcrumb, Evidence, Reason, Refusal, RequestId, Stuck, Time};
 use crate::types::{ActiveNode, NameNodeId};
 
-/// A fencing failure is forgotten after this long without another attempt. By then, another node
-/// holds the lock and has taken over.
+/// A fencing failure is no longer reported after this long without another attempt. This node would
+/// have tried again if no other node had taken over.
 const FAILURE_TTL: Duration = Duration::from_secs(600);
 
 /// The record of failed fencing attempts.

@@ -66,9 +66,9 @@ impl Controller {
     }
 
     /// Handles the state that the NameNode reports at each check (`verifyChangedServiceState`).
-    /// Reports during a transition are ignored. If an observer's controller has won the lock, it
-    /// releases the lock before it fences or requests an epoch, because the NameNode would refuse
-    /// to become active.
+    /// During a transition, a report is recorded but not compared with the requested state. If an
+    /// observer's controller has won the lock, it releases the lock before it fences or requests an
+    /// epoch, because the NameNode would refuse to become active.
     pub(super) fn take_report(&mut self, reported: ServiceState) {
         self.namenode.reported = Some(reported);
         self.note_confirmed_state(reported);

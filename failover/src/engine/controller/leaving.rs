@@ -12,7 +12,7 @@ impl Controller {
     /// Leaves the election (`quitElection(true)`). The breadcrumb stays, so the next winner fences
     /// this node. Hadoop's ZKFC also quits without requiring fencing while its NameNode
     /// initializes. At that point the NameNode is not confirmed to be standby, so this controller
-    /// avoids fencing only when it cedes.
+    /// avoids fencing only after a confirmed step-down, when it cedes or stops.
     pub(super) fn quit(&mut self, why: LeaveReason) {
         let rejoining = self.out.cancel_timer(Timer::Rejoin);
         if self.elector.want || rejoining {

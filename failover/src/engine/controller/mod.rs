@@ -71,7 +71,7 @@ struct NameNodeState {
     responsive_from: Time,
 }
 
-/// The controller's part in the election: joined, paused or stopping.
+/// Whether the controller is paused, is stopping or has exited.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Lifecycle {
     paused: bool,

@@ -29,8 +29,8 @@ pub(super) struct TakeoverChecks {
 impl Controller {
     /// Requests the lock, after a survey if the local NameNode would have to be promoted.
     ///
-    /// The survey precedes the lock, because the old active's controller demotes its NameNode as soon
-    /// as it sees another holder.
+    /// The survey precedes the lock request, because the old active's controller demotes its
+    /// NameNode as soon as it sees another holder.
     pub(super) fn request_lock(&mut self) {
         let is_active = self.namenode.reported == Some(ServiceState::Active);
         if !self.has_surveys || is_active {

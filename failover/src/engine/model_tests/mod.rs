@@ -7,9 +7,10 @@
 //! contact, measured by the clock of the session's node.
 //!
 //! The model is limited to two nodes and at most two faults per run, of the kinds that each test
-//! names. Within these limits every interleaving is checked, about 800,000 states in all. The IDs
-//! of calls and sessions only grow, so no run is cyclic. Each run reaches a final state, in which a
-//! NameNode must be active.
+//! names. Within these limits every interleaving is checked. The largest checks have over a million
+//! states. The IDs of calls and sessions only grow, so no run is cyclic. Each run reaches a final
+//! state, in which a NameNode must be active, unless ZooKeeper has lost its data and an operator is
+//! needed.
 //!
 //! `cargo test` runs the checks that take a second or two, mostly with one fault per run.
 //! `scripts/test all` also runs `larger`, and `make model` runs all checks.

@@ -10,8 +10,8 @@ impl Sim {
         self.handle(EngineInput::HealthCheckTimedOut { since })
     }
 
-    /// Returns a controller whose session expired while its NameNode was suspended, and that has the
-    /// lock again.
+    /// Returns a controller whose session expired while its NameNode was suspended, and that has
+    /// the lock again.
     fn suspended_with_new_lock() -> Self {
         let mut sim = Self::active();
         sim.handle(EngineInput::Suspended).session(SessionEvent::Expired);

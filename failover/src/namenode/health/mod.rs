@@ -98,8 +98,8 @@ impl HealthMonitor {
         Self { process: Some(process), ..self }
     }
 
-    /// Passes every timeout to `listener` instead of reporting the NameNode as not responding. Only the
-    /// engine knows whether the controller itself keeps the NameNode from responding.
+    /// Passes every timeout to `listener` instead of reporting the NameNode as not responding. Only
+    /// the engine knows whether the controller itself keeps the NameNode from responding.
     pub(crate) fn on_timeout(
         self,
         listener: impl Fn(TimedOutCheck) + Send + Sync + 'static,

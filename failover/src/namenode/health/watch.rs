@@ -30,7 +30,8 @@ const MAX_BREAKS: u32 = 3;
 ///   retry follows a second later.
 ///
 /// A restarting NameNode also counts as gone, because the new process starts as standby. A silent
-/// NameNode never counts as gone before the RPC timeout, because a GC pause looks the same.
+/// NameNode never counts as gone before the RPC timeout, because a GC pause looks the same. The
+/// monitor shortens that timeout only for a process that a signal has suspended.
 #[derive(Debug)]
 pub(super) struct HealthWatch {
     settings: HealthSettings,
@@ -179,7 +180,8 @@ pub(super) enum Failure {
     Refused,
     /// The connection broke during the call.
     Broken(HowClosed),
-    /// Any other failure. There was no response, but that proves nothing.
+    /// Any other failure, such as a timeout or an exception. The NameNode counts as not responding
+    /// without another check.
     Other,
 }
 
