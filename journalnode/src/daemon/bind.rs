@@ -125,7 +125,8 @@ pub fn raise_descriptor_limit() {
     }
 }
 
-/// An error that prevents the daemon from starting. Nothing was changed.
+/// An error that prevents the daemon from starting. No journal was modified, but a missing edits
+/// directory may have been created.
 #[derive(Debug, Error)]
 pub enum StartError {
     /// The configuration cannot be read.

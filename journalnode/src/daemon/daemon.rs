@@ -187,8 +187,8 @@ impl Daemon {
     }
 
     /// Serves until `stop` resolves and the quorum can do without this node, or until a new process
-    /// takes over. Then finishes the requests in flight and releases the directories, or leaves them to
-    /// the new process.
+    /// takes over. Then finishes the requests in flight and releases the directories, or leaves
+    /// them to the new process.
     pub async fn serve(mut self, stop: impl Future<Output = Exit>) -> Exit {
         let mut stop = pin!(stop);
         let (stopping, stopped) = watch::channel(false);
@@ -251,8 +251,9 @@ impl Daemon {
         info!("serving RPC on {}{}", self.rpc_address(), web_addresses(&self.http));
     }
 
-    /// Starts the tasks that two processes must not run at the same time, once the previous process
-    /// has exited: fetching from peers, scrubbing, the index.
+    /// Starts fetching from peers once the previous process has exited. The result signals that
+    /// moment to the other tasks that two processes must not run at the same time, such as
+    /// scrubbing and indexing.
     fn start_background_tasks(&mut self) -> SoleOwner {
         let alone = SoleOwner::default();
         match self.predecessor.take() {

@@ -10,7 +10,7 @@ use tracing::{error, info};
 
 use super::handover::{HandOverState, Program, Successor};
 
-/// A daemon that can hand over to a new process.
+/// Everything that the daemon needs to start a hand-over when one is requested.
 pub(super) struct HandOverTrigger {
     pub(super) program: Program,
     pub(super) requests: HandOverRequests,
@@ -187,7 +187,8 @@ pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
     })
 }
 
-/// Waits for another SIGTERM or SIGINT. The handlers are only installed when the future is first polled.
+/// Waits for another SIGTERM or SIGINT. The handlers are only installed when the future is first
+/// polled.
 pub(super) async fn second_signal() {
     match stop_signal() {
         Ok(signal) => drop(signal.await),
@@ -195,7 +196,7 @@ pub(super) async fn second_signal() {
     }
 }
 
-/// Requests to hand over to a new process: SIGUSR2.
+/// The stream of SIGUSR2 signals, each of which requests a hand-over to a new process.
 #[derive(Debug)]
 pub struct HandOverRequests(Signal);
 

@@ -23,7 +23,7 @@ use crate::types::JournalId;
 #[derive(Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Readiness {
     ready: bool,
-    /// Journals in service.
+    /// Journals that are ready: those in `in_step` and those in `idle`.
     journals: Vec<String>,
     /// Journals in service that have an in-progress segment and a recent request from the writer.
     in_step: Vec<String>,
@@ -33,7 +33,7 @@ pub(super) struct Readiness {
     waiting: Vec<String>,
     /// The reasons for not being ready.
     reasons: Vec<String>,
-    /// All journals that are loaded.
+    /// All journals that are loaded or have failed to load.
     #[serde(skip)]
     seen: BTreeSet<String>,
 }
@@ -179,8 +179,8 @@ pub(super) async fn live() -> Response<Body> {
     page(TEXT, "ok")
 }
 
-/// Serves `/ready`: 200 if this node is in sync with the writer or is known to be idle, otherwise
-/// 503 with the reasons.
+/// Serves `/ready`: 200 if every journal is in sync with its writer, is known to be idle, or is
+/// waiting to be formatted, and otherwise 503 with the reasons.
 pub(super) async fn ready(State(shared): State<Arc<Shared>>) -> Response<Body> {
     for journal in shared.site.node.loaded() {
         journal.detect_changes().await;

@@ -51,7 +51,7 @@ pub(super) fn router(shared: Arc<Shared>) -> Router {
         .with_state(shared)
 }
 
-/// Rules that apply to every request.
+/// Applies the checks and the response headers that are common to all requests.
 async fn around(State(shared): State<Arc<Shared>>, request: Request, next: Next) -> Response<Body> {
     let ongoing = Activity::begin(&shared.activity);
     let mut response = match *request.method() {
@@ -157,7 +157,7 @@ const REFUSAL: &str = "Unauthenticated users are not authorized to access this p
 /// The user name of unauthenticated browsers (`StaticUserWebFilter`).
 const STATIC_USER: &str = "hadoop.http.staticuser.user";
 
-/// Whether this page is refused because it is for administrators only
+/// Whether the caller is denied access to a page that is restricted to administrators
 /// (`HttpServer2.hasAdministratorAccess`).
 ///
 /// `caller` is the authenticated user. If there is none, the `user.name` parameter is used, as in

@@ -49,7 +49,7 @@ pub struct Site {
 pub(super) struct Shared {
     pub(super) site: Arc<Site>,
     pub(super) options: HttpOptions,
-    /// The address of this server.
+    /// The address of the listener that is announced to peers.
     pub(super) address: SocketAddr,
     /// Limits the number of concurrent segment transfers.
     pub(super) transfers: Arc<Semaphore>,
@@ -85,7 +85,7 @@ const DEFAULT_IDLE_MS: i32 = 60_000;
 
 const HEADER_PREFIX: &str = "hadoop.http.header.";
 
-/// The maximum number of concurrent connections. Hadoop does not have this key.
+/// The maximum number of concurrent connections per port. Hadoop does not have this key.
 const MAX_CONNECTIONS_KEY: &str = "dfs.journalnode.http.max-connections";
 
 /// Limits of the HTTP server.
@@ -96,7 +96,8 @@ pub struct HttpOptions {
     pub idle_timeout: Duration,
     /// The maximum size of a request's head, in bytes (`hadoop.http.max.request.header.size`).
     pub max_header_bytes: usize,
-    /// The maximum number of concurrent connections. Further connections wait to be accepted.
+    /// The maximum number of concurrent connections per port. Further connections wait to be
+    /// accepted.
     pub max_connections: usize,
     /// Headers added to every response (`hadoop.http.header.<Name>`).
     pub extra_headers: Vec<(HeaderName, HeaderValue)>,

@@ -1,4 +1,5 @@
-//! The web UI: static files built into the binary, filled from `/jmx` by the browser.
+//! The web UI. Its static files are built into the binary, and the browser fills them with data
+//! from `/jmx`.
 
 use std::sync::Arc;
 

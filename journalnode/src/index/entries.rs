@@ -69,7 +69,8 @@ impl Entries {
         self.put(Keys::new(journal).known(), known.encode_to_vec())
     }
 
-    /// Removes the entries for a journal's files, but keeps its history.
+    /// Removes the entries for a journal's files and the mark that the journal is known, but keeps
+    /// its history.
     pub(super) fn forget_files(&self, journal: &JournalId) -> Result<(), StoreError> {
         let (from, to) = Keys::new(journal).files();
         let mut batch = Batch::default();

@@ -15,7 +15,8 @@ use crate::journal::{Journal, JournalSummary};
 use crate::storage::paced_file::{PacedFile, ReadPace, SegmentRecord};
 use crate::types::{SegmentFile, TxId};
 
-/// The delay before retrying an unreadable finalized segment. The scrub reports such segments.
+/// The minimum delay before retrying an unreadable finalized segment. The scrub reports such
+/// segments.
 const RETRY_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The parts of the index that are needed to follow a journal.

@@ -23,7 +23,7 @@ use crate::journal::{Journal, JournalSummary};
 use crate::storage::paced_file::ReadPace;
 use crate::types::JournalId;
 
-/// The interval at which every journal is checked.
+/// The polling interval while any journal is changing.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The maximum polling interval while no journal changes. Each poll wakes two threads.

@@ -3,8 +3,9 @@
 //!
 //! The index follows the journals in the background, so no journal waits for it or is affected by
 //! its failure. It can be deleted at any time, because the code that follows the files also
-//! rebuilds the index from them. It must not be inside an edits directory, where Hadoop's
-//! JournalNode treats every subdirectory as a journal.
+//! rebuilds the index from them. The scrub's results are then lost, and the history restarts with
+//! the times at which the remaining segments were finalized. The index must not be inside an edits
+//! directory, where Hadoop's JournalNode treats every subdirectory as a journal.
 
 mod entries;
 mod events;
@@ -190,7 +191,7 @@ pub struct IndexOptions {
 pub struct IndexStatus {
     /// Whether the index is available.
     pub state: IndexState,
-    /// The index directory; `None` if there is no index, or if it is in memory only.
+    /// The index directory; `None` if the index is disabled.
     pub directory: Option<PathBuf>,
     /// The approximate size, in bytes.
     pub size_bytes: u64,

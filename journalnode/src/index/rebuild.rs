@@ -8,7 +8,8 @@ use tracing::info;
 
 use super::IndexState;
 
-/// If fewer segments than this are missing, they are read without logging progress.
+/// If fewer segments than this are missing, they are read without logging progress, unless a
+/// journal is being indexed for the first time.
 const MANY: u64 = 8;
 
 /// The delay before the first progress message. Most rebuilds finish sooner.
@@ -17,7 +18,7 @@ const FIRST_REPORT_DELAY: Duration = Duration::from_secs(10);
 /// The interval between subsequent progress messages.
 const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The progress in reading the segments that were missing when the index was opened.
+/// The progress in reading the finalized segments that are missing from the index.
 #[derive(Debug)]
 pub(crate) struct Rebuild {
     done: u64,

@@ -19,7 +19,7 @@ const MAX_WAITING: usize = 4096;
 pub(super) struct Shared {
     pub(super) options: IndexOptions,
     pub(super) counters: Counters,
-    /// A number that is incremented when the followers' knowledge of the index becomes invalid.
+    /// Incremented to make the follower discard its in-memory view of the index and reload it.
     pub(super) generation: AtomicU64,
     pub(super) event_queued: Notify,
     state: watch::Sender<IndexState>,

@@ -24,7 +24,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// `rm` fail with "Directory not empty".
 const REMOVAL_DELAY: Duration = Duration::from_secs(1);
 
-/// The time limit for running queries before the store is closed without waiting for them.
+/// How long closing the store waits for running queries to finish.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(1);

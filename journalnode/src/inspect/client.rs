@@ -31,7 +31,7 @@ pub struct InspectClient {
 }
 
 impl InspectClient {
-    /// Connects, with a certificate if the node requires one.
+    /// Connects to a node, using mutual TLS if `tls` is given.
     pub async fn connect(
         node: &HostPort,
         tls: Option<&TlsFiles>,

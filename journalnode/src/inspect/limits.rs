@@ -1,4 +1,4 @@
-//! The limits for one caller of the inspection service.
+//! The limits and timeouts of the inspection service.
 
 use std::time::Duration;
 

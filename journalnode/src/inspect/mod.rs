@@ -1,6 +1,7 @@
 //! The inspection service: a gRPC interface on its own port for operators and tests
 //! (`proto/inspect/v1`). It does not affect the write path: it accesses journals only as a reader,
-//! and a slow caller blocks only itself.
+//! and a slow caller blocks only itself. The exception is a requested scrub, which can mark and
+//! replace damaged segments.
 
 mod client;
 mod context;

@@ -13,7 +13,8 @@ pub enum InspectOptions {
     Off {
         /// The reason.
         reason: String,
-        /// Whether the service was configured explicitly, in which case the reason is logged.
+        /// Whether the service was configured explicitly, in which case the reason is logged as a
+        /// warning.
         asked_for: bool,
     },
     /// Enabled on its own address.

@@ -49,8 +49,8 @@ impl Tail {
         Ok(Self { journal, progress, next, describer, with_bytes: request.with_bytes })
     }
 
-    /// Sends the committed transactions, then new ones as they are committed. Reads nothing ahead
-    /// of the caller.
+    /// Sends the committed transactions, then new ones as they are committed. Reading pauses while
+    /// the caller's response queue is full.
     pub(super) async fn run(mut self, answers: ResponseSender<TailResponse>) -> Result<(), Status> {
         let mut missing_since = None;
         loop {

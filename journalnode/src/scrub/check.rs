@@ -20,11 +20,13 @@ pub(super) struct Checked {
 
 #[derive(Clone, Debug)]
 pub(super) enum ScrubVerdict {
-    /// The segment is intact, and has this record.
+    /// The segment is intact. The value is its new record.
     Sound(SegmentRecord),
-    /// The segment is damaged. The content is included if the file can be read to the end.
+    /// The segment is damaged. The content is included only if all checksums are valid, which means
+    /// that the segment merely differs from its record.
     Damaged(SegmentDamage, Option<Content>),
-    /// The segment is temporarily unreadable, which does not indicate damage.
+    /// The segment could not be verified, for example because it is temporarily unreadable or its
+    /// layout is too old. This does not indicate damage.
     Unknown(String),
     /// The process is shutting down.
     Stopped,
@@ -139,7 +141,8 @@ pub enum Finding {
         /// The reason why the segment was not repaired; `None` if a peer's copy has replaced it.
         not_healed: Option<String>,
     },
-    /// The segment is temporarily unreadable, which does not indicate damage.
+    /// The segment could not be verified, for example because it is temporarily unreadable or its
+    /// layout is too old. This does not indicate damage.
     Unknown(String),
     /// The segment was purged in the meantime.
     Gone,

@@ -25,7 +25,7 @@ pub(super) struct Repair<'a> {
     pub(super) segment: SegmentFile,
     /// The length and digest that were recorded while the segment was intact.
     pub(super) record: Option<&'a SegmentRecord>,
-    /// The length and digest of the local file, if it can be read to the end.
+    /// The length and digest of the local content, if all its checksums are valid.
     pub(super) ours: Option<Identity>,
 }
 
@@ -127,17 +127,17 @@ pub(super) enum Choice {
     Take(usize),
     /// The local copy is correct, and its record is wrong.
     Ours,
-    /// No peer has a copy.
+    /// No intact copy could be fetched from any peer.
     NoCopy,
     /// The copies differ, and no version has a majority.
     Disagreement,
 }
 
-/// Chooses the copy to use. A copy that matches the local record wins. If there is no record, it is
-/// enough that all fetched copies are identical. Otherwise a majority of all nodes must have the
-/// same copy.
+/// Chooses the copy to use. A copy that matches the local record wins. Failing that, the local file
+/// is kept if it matches a peer's copy. Otherwise a majority of all nodes must have the same copy
+/// or, if there is no record, all fetched copies must be identical.
 ///
-/// `ours` identifies the local content, if it can be read to the end.
+/// `ours` identifies the local content, if all its checksums are valid.
 pub(super) fn choose(
     nodes: usize,
     has_record: bool,

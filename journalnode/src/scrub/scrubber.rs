@@ -298,8 +298,9 @@ impl ScrubState {
         self.idle_until.is_some_and(|(same, until)| same == version && Instant::now() < until)
     }
 
-    /// Pauses for at most [`MAX_IDLE_INTERVAL`], because the age of a check depends on the wall
-    /// clock, which can jump. Does not pause if a segment was replaced and must be checked again.
+    /// Suspends the search for due segments. The pause lasts at most [`MAX_IDLE_INTERVAL`], because
+    /// the age of a check depends on the wall clock, which can jump. There is no pause if a segment
+    /// was replaced and must be checked again.
     fn become_idle(&mut self, version: u64, segments: &[SegmentFile], interval: Duration) {
         let known = |one: &SegmentFile| self.good.contains_key(one) || self.later.contains_key(one);
         if !segments.iter().all(known) {
@@ -369,7 +370,7 @@ pub struct ScrubTotals {
     pub damaged: u64,
     /// Damaged segments that a peer's copy has replaced.
     pub healed: u64,
-    /// Segments that could not be read.
+    /// Segments that could not be verified.
     pub unknown: u64,
 }
 

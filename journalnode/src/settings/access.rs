@@ -60,11 +60,12 @@ pub(super) fn local_users(conf: &Configuration) -> Result<AuthToLocal, SettingsE
 
 type Keys = Arc<dyn Negotiator>;
 
-/// Returns the keys for all pages, with `hadoop.http.authentication.type=kerberos`.
+/// Returns the keys that protect all pages if `hadoop.http.authentication.type` is `kerberos`.
 ///
 /// Clients request a ticket for `HTTP/host` regardless of the configured principal, and Hadoop's
 /// JournalNode looks for that key in the keytab. Hadoop's JournalNode does not start without the
-/// key. `journalnode` does, because edits matter more than web pages.
+/// key. `journalnode` starts anyway if the keytab has a key for the configured service, because
+/// edits matter more than web pages.
 fn filter_keys(conf: &Configuration, users: &AuthToLocal) -> Result<Keys, SettingsError> {
     let principal = conf.required(keys::HTTP_PRINCIPAL)?;
     let keytab = PathBuf::from(conf.required(keys::HTTP_KEYTAB)?);

@@ -106,7 +106,8 @@ pub(super) fn sync_options(
     })
 }
 
-/// systemd and Kubernetes kill a process 30 s after the stop signal.
+/// The packaged systemd unit kills the process 30 s after the stop signal, and so does Kubernetes
+/// by default.
 const DEFAULT_SHUTDOWN_WAIT: Duration = Duration::from_secs(20);
 
 pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, ConfError> {
@@ -123,7 +124,7 @@ pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, Co
 /// One week. Bit rot takes months, and checkpoints purge most segments before they are a week old.
 const DEFAULT_SCRUB_INTERVAL: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// 8 MiB/s does not noticeably slow down edit log writes, and covers 600 GiB per day.
+/// 8 MiB/s does not noticeably slow down edit log writes, and covers 675 GiB per day.
 const SCRUB_BANDWIDTH: i64 = 8 << 20;
 
 pub(super) fn scrub_options(conf: &Configuration) -> Result<ScrubOptions, ConfError> {

@@ -36,7 +36,8 @@ pub fn user_credentials(conf: &Configuration) -> Result<Credentials, SettingsErr
     introduced(conf, &credentials(conf), login.map_err(SecurityError::from)?.as_ref())
 }
 
-/// Returns the identities with which a JournalNode calls its peers and the NameNodes, and its user name.
+/// Returns the identities with which a JournalNode calls its peers and the NameNodes, and its user
+/// name.
 pub(crate) fn node_access(
     conf: &Configuration,
     credentials: &Credentials,

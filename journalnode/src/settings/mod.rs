@@ -55,7 +55,8 @@ pub struct Settings {
     pub edits_dir: PathBuf,
     /// `dfs.journalnode.edits.dir.<nameservice>`, where set.
     pub edits_dirs_by_nameservice: BTreeMap<String, PathBuf>,
-    /// The edits directories to create and check at startup. The others are created on first use.
+    /// The nameservices whose edits directories are created and checked at startup; `None` stands
+    /// for the default directory. The other directories are created on first use.
     pub edits_dirs_at_start: Vec<Option<String>>,
     /// The address of the RPC server.
     pub rpc_address: SocketAddr,
@@ -69,7 +70,7 @@ pub struct Settings {
     pub rpc: ServerOptions,
     /// Options for the journals' files and caches.
     pub journals: JournalOptions,
-    /// The timeout for downloading a segment from a peer.
+    /// The timeout for downloading a segment from a peer during a recovery.
     pub transfer_timeout: Duration,
     /// The bandwidth limit for serving a segment, in bytes per second; `None` for no limit.
     pub transfer_bandwidth: Option<u64>,
@@ -238,7 +239,8 @@ pub enum SettingsError {
 }
 
 impl SettingsError {
-    /// Returns the key to correct or, for a missing value, the key that makes the value required.
+    /// Returns the key to set or correct. For a missing certificate, this is `dfs.http.policy`,
+    /// which makes the certificate required.
     pub fn key(&self) -> Option<&str> {
         match self {
             Self::Conf(error) => error.key(),

@@ -62,7 +62,8 @@ fn callers(
     Ok(TrustSource { path, passwords })
 }
 
-/// Returns the file that names the keystore of the HTTPS port, if there is one.
+/// Returns the configuration that names the keystore of the HTTPS port (usually `ssl-server.xml`),
+/// if there is one.
 pub fn server_store(conf: &Configuration) -> Option<Configuration> {
     let resource = SslResource::read(conf, keys::SSL_SERVER_RESOURCE, SERVER_PREFIX);
     resource.ok().flatten().map(|resource| resource.conf)

@@ -29,10 +29,10 @@ pub const AUTHORIZATION: &str = "org.apache.hadoop.security.authorize.Authorizat
 /// Failures of a SASL negotiation.
 pub const SASL: &str = "javax.security.sasl.SaslException";
 
-/// An unhealthy NameNode (`HCFE`).
+/// An unhealthy NameNode.
 pub const HEALTH_CHECK_FAILED: &str = "org.apache.hadoop.ha.HealthCheckFailedException";
 
-/// An HA state transition failed (`SFE`).
+/// An HA state transition failed.
 pub const SERVICE_FAILED: &str = "org.apache.hadoop.ha.ServiceFailedException";
 
 /// The server cannot handle the call yet, and the client should retry.

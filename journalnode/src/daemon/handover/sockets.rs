@@ -33,7 +33,7 @@ pub(crate) trait Listener: Sized {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Addresses {
     pub(crate) rpc: SocketAddr,
-    /// This and the following addresses are `None` if they are not served.
+    /// The HTTP, inspection and HTTPS addresses are each `None` if that port is not served.
     pub(crate) http: Option<SocketAddr>,
     pub(crate) inspect: Option<SocketAddr>,
     pub(crate) https: Option<SocketAddr>,

@@ -17,8 +17,9 @@ use crate::journal::{ExportedJournal, FrozenJournal, Journal};
 
 /// The timeout for the new process to become ready. This process keeps serving in the meantime.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
-/// The timeout for calls in flight after the server stops reading new calls. Together with
-/// [`VERIFY_TIMEOUT`], it must stay below the NameNode's timeout of 20 seconds.
+/// The timeout for calls in flight after the server stops reading new calls. It applies a second
+/// time to freezing the journals. Both waits plus [`VERIFY_TIMEOUT`] must stay below the NameNode's
+/// timeout of 20 seconds.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(4);
 /// Time limit for a killed process to exit.
 const KILL_TIMEOUT: Duration = Duration::from_secs(2);

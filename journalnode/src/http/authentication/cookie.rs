@@ -154,7 +154,8 @@ impl Signer {
             ),
             None => {}
         }
-        // Without randomness TLS and Kerberos fail too, so no caller can be authenticated.
+        // If the system provides no randomness, the secret is all zeros. TLS and Kerberos also fail
+        // on such a system.
         let secret = ring::rand::generate::<[u8; 32]>(&SystemRandom::new());
         let secret = secret.map(ring::rand::Random::expose).unwrap_or_default();
         Self(Key::new(HMAC_SHA256, &secret))

@@ -116,7 +116,8 @@ impl Filter {
         Ok(Some(token))
     }
 
-    /// Renews the cookie. If an inactivity timeout is set, each request gets a new cookie.
+    /// Admits the holder of a valid cookie. If an inactivity timeout is set and cookies are not
+    /// persistent, each request gets a new cookie.
     fn renew_cookie(&self, token: AuthToken, kind: Kind, request: &Parts) -> Admission {
         let interval = self.options.max_inactive.filter(|_| !self.options.cookie.is_persistent);
         let renewed = interval.map(|interval| token.clone().renewed(millis_in(interval)));

@@ -47,8 +47,8 @@ fn collect(shared: &Shared) -> Vec<Bean> {
 }
 
 /// `Journal-<jid>` (`JournalMetrics`). Attributes that Hadoop lacks come last: segments closed
-/// after a disk failure, whether the journal accepts changes, free space, cache size, the writer
-/// and its state.
+/// after a disk failure, whether the journal accepts changes, free space, cache size, damaged
+/// segments, stall time, the writer and its state.
 fn journal_bean(journal: &Journal, host: &str) -> Bean {
     let (status, metrics) = (journal.status(), journal.metrics());
     let mut journal_bean = Bean::hadoop(&format!("Journal-{}", status.id), Some("JournalNode"))

@@ -116,7 +116,7 @@ pub(super) fn jvm_metrics(machine: &MachineStatistics, process: &ProcessStatisti
         .gauge("ThreadsTerminated", threads.ended)
 }
 
-/// `UgiMetrics`: without security there are no logins and no group lookups.
+/// `UgiMetrics`: all values are 0, because this process does not count logins or group lookups.
 pub(super) fn ugi_metrics(host: &str) -> Bean {
     Bean::hadoop("UgiMetrics", Some("UgiMetrics"))
         .tag("Context", "ugi")

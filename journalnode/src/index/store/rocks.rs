@@ -60,7 +60,8 @@ impl Store for RocksStore {
         Ok(last.filter(|(key, _)| from <= key.as_slice() && key.as_slice() <= through))
     }
 
-    /// Writes without a sync. Entries lost in a power failure are rebuilt from the edits.
+    /// Writes without a sync. Entries lost in a power failure are rebuilt from the edits, except
+    /// for history events.
     fn write(&self, batch: Batch) -> Result<(), StoreError> {
         let mut changes = WriteBatch::default();
         for change in batch.into_changes() {

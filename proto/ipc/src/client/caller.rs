@@ -93,8 +93,9 @@ impl Client {
         self.link(there).await.map(drop)
     }
 
-    /// Waits until the connection ends, whether or not calls are in flight. Returns `None`
-    /// immediately if not connected, or if the connection ended without a reason.
+    /// Waits until the connection ends, whether or not calls are in flight. Returns immediately if
+    /// the latest connection has already ended. Returns `None` if the client has never connected,
+    /// or has not reconnected since `disconnect`.
     pub async fn disconnected(&self) -> Option<Disconnected> {
         let link = self.link.lock().await.clone()?;
         let error = link.pending.ended().await?;
@@ -102,7 +103,7 @@ impl Client {
     }
 
     /// Returns the server address of the latest connection; `None` if the client has never
-    /// connected.
+    /// connected, or has not reconnected since `disconnect`.
     pub async fn peer(&self) -> Option<SocketAddr> {
         self.link.lock().await.as_ref().map(|link| link.peer)
     }

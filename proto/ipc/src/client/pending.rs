@@ -77,7 +77,8 @@ impl Pending {
         }
     }
 
-    /// Closes the connection if it was unused for `max_idle`. Returns whether it did.
+    /// Closes the connection if it was unused for `max_idle`. Returns whether the connection is
+    /// closed now.
     pub(super) fn close_if_unused(&self, max_idle: Duration) -> bool {
         let mut state = self.lock();
         if state.calls.is_empty() && state.last_used.elapsed() >= max_idle {

@@ -8,7 +8,7 @@ pub const INBOX_BYTES: usize = 16 * 1024;
 
 /// The maximum buffer size allocated for a large frame before its data arrives. Beyond this size,
 /// the buffer doubles as data arrives, so a length field alone cannot force a large allocation. A 1
-/// MiB batch fits together with its headers, and is never copied.
+/// MiB batch fits together with its headers, so its buffer never has to grow.
 pub const FIRST_RESERVE_BYTES: usize = 1024 * 1024 + 4 * 1024;
 
 const LENGTH_BYTES: usize = 4;

@@ -1,6 +1,6 @@
-//! The only module that resolves host names, opens connections and names a socket type. The sockets
-//! are tokio's. With the feature `simulation`, they are turmoil's inside a simulation and tokio's
-//! outside.
+//! Resolves host names, opens connections and defines the asynchronous socket types for the rest of
+//! this crate. The sockets are tokio's. With the feature `simulation`, they are turmoil's inside a
+//! simulation and tokio's outside.
 //!
 //! A [`Destination`] is a server whose name has been resolved. As in Hadoop, a connect timeout does
 //! not include the DNS lookup, because DNS may be slow while the server is healthy.

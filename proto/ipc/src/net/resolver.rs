@@ -101,8 +101,8 @@ fn start_system_lookup(answer: Resolution) {
     }
 }
 
-/// Calls `getaddrinfo`, which blocks. On some systems it reports an outage of DNS as "no such name",
-/// so that result is confirmed before it discards a known address.
+/// Calls `getaddrinfo`, which blocks. On some systems it reports an outage of DNS as "no such
+/// name", so that result is confirmed before it discards a known address.
 fn look_up(name: &str, has_known: bool) -> Found {
     let hints = AddrInfoHints { socktype: SockType::Stream.into(), ..AddrInfoHints::default() };
     match getaddrinfo(Some(name), None, Some(hints)) {

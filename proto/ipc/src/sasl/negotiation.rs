@@ -76,7 +76,8 @@ impl SaslClient {
         }
     }
 
-    /// Continues with the requested context and its first token.
+    /// Returns the INITIATE message, given the security context that the caller created and its
+    /// first token.
     pub fn initiate(&mut self, context: Arc<dyn GssContext>, token: Bytes) -> RpcSaslProto {
         let asked = std::mem::replace(&mut self.stage, Stage::Proving(GssClient::new(context)));
         let auths = match asked {

@@ -148,7 +148,7 @@ impl SecurityLayerChoice {
         Ok(Self { qop, max_buffer_bytes, authorization_id })
     }
 
-    /// A client may only act as itself.
+    /// Checks that the client asks to act only as itself.
     pub fn check_authorization_id(&self, user: &str) -> Result<(), SaslError> {
         match &self.authorization_id {
             Some(wanted) if wanted != user => {

@@ -1,9 +1,10 @@
 //! Threads that read a call, run it and write its reply, so that no thread has to wake another.
 //! They serve busy connections, whose clients send calls back to back, as a writing NameNode does.
 //!
-//! While there are few busy connections, each thread stays with one of them and blocks on its socket.
-//! With more, the threads take the connections from an epoll set in the order in which their calls
-//! arrive. A thread then finds its next call without sleeping, and no connection is starved.
+//! While there are few busy connections, each thread stays with one of them and blocks on its
+//! socket. With more, the threads take the connections from an epoll set in the order in which
+//! their calls arrive. A thread then finds its next call without sleeping, and no connection is
+//! starved.
 
 use std::{
     collections::HashMap,
@@ -29,8 +30,8 @@ use tokio::{runtime::Handle, task::spawn_blocking};
 /// compete for the CPU, and some connections would then wait several times as long as others.
 const THREADS: usize = 4;
 
-/// The number of threads while calls are slow. Such calls wait for a disk, which can sync for several of
-/// them at once. Hadoop's JournalNode has five handlers by default.
+/// The number of threads while calls are slow. Such calls wait for a disk, which can sync for
+/// several of them at once. Hadoop's JournalNode has five handlers by default.
 const THREADS_FOR_SLOW_CALLS: usize = 8;
 
 /// The average duration at which calls start to count as slow.

@@ -26,14 +26,16 @@ use super::{
 };
 use crate::net::{Passed, adopt};
 
-/// The time after which a session takes back a connection that is idle or whose call is still running.
+/// The time after which a session takes back a connection that is idle or whose call is still
+/// running.
 const RETURN_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The time that a thread waits for its socket before it checks for other events.
 const SOCKET_TIMEOUT: Duration = Duration::from_millis(10);
 
-/// The number of consecutive prompt reads after which a connection is lent. A call costs the workers
-/// twice the CPU time that it costs a call thread, and lending costs about as much as one call.
+/// The number of consecutive reads without a pause after which a connection is lent. A call costs
+/// the async workers twice the CPU time that it costs a call thread, and lending costs about as
+/// much as one call.
 const STEADY_READS: u32 = 4;
 
 /// A connection whose socket is in blocking mode.
@@ -144,8 +146,8 @@ impl LentConnection {
         }
     }
 
-    /// Reads until a call is complete. If the threads are shared, it reads at most once, and only if
-    /// `may_read` says that data has arrived.
+    /// Reads until a call is complete. If the threads are shared, it reads at most once, and only
+    /// if `may_read` says that data has arrived.
     fn next_step(
         &self,
         blocking: &mut BlockingConnection,
@@ -185,8 +187,8 @@ impl LentConnection {
         executor.finish(answered, written);
     }
 
-    /// Puts the connection into the queue of `threads`, or returns it to the session. Returns whether the
-    /// thread is to continue.
+    /// Puts the connection into the queue of `threads`, or returns it to the session. Returns false
+    /// if the thread has been replaced and must exit.
     fn release(&self, blocking: Box<BlockingConnection>, threads: Option<&CallThreads>) -> bool {
         let mut slot = self.slot();
         // Checked under the lock, because the session checks the slot only once after an
@@ -210,7 +212,8 @@ impl LentConnection {
 impl LentConnection {
     async fn await_return(&self, threads: &Arc<CallThreads>) -> io::Result<Session> {
         loop {
-            // All sessions check at the same moments, so that one wake-up of a worker serves them all.
+            // All sessions check at the same moments, so that one wake-up of a worker serves them
+            // all.
             let elapsed =
                 Duration::from_millis(self.shared.now_ms() % RETURN_TIMEOUT.as_millis() as u64);
             threads.adapt();
@@ -286,7 +289,8 @@ impl Session {
         self.steady_reads = if paused < RETURN_TIMEOUT { self.steady_reads + 1 } else { 0 };
     }
 
-    /// Prepares a loan if this connection is busy and no call is in flight.
+    /// Prepares a loan if this connection is busy, has no call in flight, and has no SASL
+    /// protection.
     pub(super) fn try_loan(&mut self) -> Option<Loan> {
         let all_free = self.state.free_calls.available_permits()
             == self.shared.max_calls_per_connection as usize;

@@ -205,7 +205,7 @@ pub struct MetricsSnapshot {
     pub open_connections_per_user: BTreeMap<String, u64>,
     /// `NumDroppedConnections`: connections refused because the connection limit was reached.
     pub dropped_connections: u64,
-    /// `NumInProcessHandler`: calls that a handler is processing.
+    /// `NumInProcessHandler`: calls that a handler is processing, or whose reply is being written.
     pub calls_in_flight: u64,
     /// `CallQueueLength`: accepted calls that no handler has started yet.
     pub call_queue_length: u64,

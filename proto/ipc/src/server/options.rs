@@ -3,7 +3,7 @@ use std::{sync::Arc, time::Duration};
 use super::Authorize;
 use crate::sasl::Auth;
 
-/// The limits and settings of a server. The defaults are Hadoop's.
+/// The limits and settings of a server. Settings that also exist in Hadoop have Hadoop's defaults.
 #[derive(Clone)]
 pub struct ServerOptions {
     /// The maximum size of a request, in bytes (`ipc.maximum.data.length`).
@@ -17,8 +17,9 @@ pub struct ServerOptions {
     /// The maximum total size of accepted but unfinished requests across all connections. A larger
     /// request is counted as exactly this size.
     pub max_queued_bytes: usize,
-    /// The maximum number of connections; 0 for no limit (`ipc.server.max.connections`). At the
-    /// limit, a new connection replaces an unused connection, or else is accepted and closed.
+    /// The maximum number of connections; 0 for no configured limit (`ipc.server.max.connections`).
+    /// A share of the open file limit always applies as well. At the limit, a new connection
+    /// replaces an unused connection, or else is accepted and closed.
     pub max_connections: usize,
     /// The maximum number of connections waiting to be accepted (`ipc.server.listen.queue.size`).
     pub listen_backlog: u32,

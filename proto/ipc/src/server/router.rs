@@ -42,13 +42,15 @@ impl Router {
         Ok(router)
     }
 
-    /// Splits the body of a packet into its method and its request.
+    /// Splits the body of a packet into its method and its request, and selects the protocol that
+    /// handles the call.
     pub fn route(
         &self,
         mut body: Bytes,
         caller: Arc<Caller>,
     ) -> Result<(Arc<dyn Protocol>, Call), Failure> {
-        // Hadoop's server never replies to a call with a malformed method header.
+        // Hadoop's server never replies to a call with a malformed method header. This server
+        // replies with an error.
         let header = split_delimited(&mut body)
             .ok_or_else(|| invalid("RequestHeaderProto is missing or truncated"))?;
         let header: RequestHeaderProto =

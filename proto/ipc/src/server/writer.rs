@@ -34,7 +34,8 @@ pub(super) struct Writer {
 }
 
 struct Side {
-    /// The write half of the socket; `None` once another process owns the connection.
+    /// The write half of the socket; `None` once another process or the call threads own the
+    /// connection.
     stream: Option<OwnedWriteHalf>,
     wrapper: Option<Arc<dyn Wrapper>>,
 }
@@ -90,7 +91,8 @@ impl Writer {
         }
     }
 
-    /// Releases the stream without shutting it down, because another process continues to use it.
+    /// Releases the stream without shutting it down, because another process or the call threads
+    /// continue to use it.
     pub(super) async fn leave(&self) {
         if let Some(stream) = self.side.lock().await.stream.take() {
             leave(stream);

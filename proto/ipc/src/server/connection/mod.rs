@@ -163,7 +163,8 @@ impl Connection {
     }
 }
 
-/// A step that a [`Connection`](super::Connection) requests. Steps are run in this order.
+/// A step that a [`Connection`](super::Connection) requests. The steps must be performed in the
+/// order in which the connection returns them.
 pub enum Action {
     /// Write a connection-level reply.
     Reply(Response),
