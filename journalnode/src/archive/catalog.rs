@@ -144,7 +144,7 @@ impl Catalog {
             };
             next = best.last.next();
             found.push(best);
-            // Keep the candidates while one of them may still extend further than the later pieces.
+            // No candidate extends further than `best`, so the next search can skip them all.
             if candidates.iter().all(|piece| piece.last < next) {
                 rest = later;
             }

@@ -54,7 +54,7 @@ fn options_of(
     };
     // The library would also read TOKEN, REGION or TIMEOUT, which belong to other programs.
     variables.retain(|name, _| name.starts_with(prefix));
-    // Plain HTTP is allowed only if an endpoint explicitly starts with `http://`.
+    // The library refuses plain HTTP by default. Allow it if an endpoint starts with `http://`.
     let is_plain =
         variables.iter().any(|(name, url)| name.contains("ENDPOINT") && url.starts_with("http://"));
     // The library's default timeout of 30 s per request would abort every download of a large

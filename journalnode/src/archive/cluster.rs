@@ -155,7 +155,8 @@ impl ClusterNameNode {
         Ok(Namespace::of(info))
     }
 
-    /// Returns the transaction of the newest fsimage, which may be the rollback image of an upgrade.
+    /// Returns the last transaction in the newest fsimage, which may be the rollback image of an
+    /// upgrade.
     pub(super) async fn checkpoint_txid(&self) -> Result<TxId> {
         let response = self.client().call("getMostRecentCheckpointTxId", &EmptyProto {}).await;
         let TxIdResponse { txid } = response.map_err(|error| anyhow::anyhow!(reason(&error)))?;

@@ -15,8 +15,9 @@
 //!     open/00000000000000000201-00000000000000000213.zst      a part of the in-progress segment
 //! ```
 //!
-//! The name of an object is derived from its content. A second archiver therefore writes the same
-//! objects, and no object is ever overwritten with different content.
+//! The name of an object is derived from its transaction IDs and, for an fsimage, its MD5.
+//! Concurrent archivers therefore write the same content under the same name. Only a repair
+//! overwrites an object with different content, to replace a damaged segment.
 
 mod archiver;
 mod catalog;

@@ -23,7 +23,8 @@ pub(crate) enum Change {
 }
 
 impl Change {
-    /// Whether the change removed or replaced `path` or one of its ancestors.
+    /// Whether the change removed or replaced `path` or one of its ancestors, or created or
+    /// truncated the file at `path`.
     pub(crate) fn concerns(&self, path: &str) -> bool {
         match self {
             Self::Deleted(changed) | Self::SnapshotDeleted(changed) | Self::Renamed(changed, _) => {
@@ -89,7 +90,7 @@ pub(crate) struct Meaning {
 /// What an operation did besides changing paths, as far as a restore needs to know.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Bookkeeping {
-    /// A block, or with a negative ID a group of blocks, was allocated.
+    /// A block was allocated. A negative ID denotes an erasure-coded block group.
     BlockAllocated(i64),
     GenerationStampSet(i64),
     /// A file was closed with these blocks, each as its ID and its length.
@@ -214,7 +215,7 @@ fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
             let merged = (0..count).map(|_| fields.text()).collect::<Option<_>>()?;
             (fields.long()?, Some(Change::Merged(merged, target)))
         }
-        // OP_DELETE_SNAPSHOT. Only newer layouts include a timestamp.
+        // OP_DELETE_SNAPSHOT. The timestamp is not read, because only newer layouts include it.
         27 => (0, Some(Change::SnapshotDeleted(fields.snapshot_path()?))),
         // OP_TRUNCATE
         46 => {

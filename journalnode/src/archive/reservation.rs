@@ -1,7 +1,7 @@
-//! The reservation segment, with which a restored edit log ends. It makes new block IDs and
-//! generation stamps start well above all earlier values. A replica that was written after the
-//! restore point may still be on a DataNode, and would otherwise be mistaken for a replica of a new
-//! block with the same ID.
+//! The reservation segment, which every restore adds after the restored edits. It makes new block
+//! IDs and generation stamps start well above all earlier values. A replica that was written after
+//! the restore point may still be on a DataNode, and would otherwise be mistaken for a replica of a
+//! new block with the same ID.
 
 use std::ops::RangeInclusive;
 
@@ -24,8 +24,9 @@ const IDS_PER_SECOND: i64 = 1 << 20;
 /// The number of transactions in a reservation segment, which depends on the layout version.
 pub(super) const TXNS: RangeInclusive<i64> = 4..=5;
 
-/// Returns the ID to reserve. The clock is not enough: an earlier restore may have run on a host whose
-/// clock was ahead, and a NameNode refuses an ID that is lower than the highest one in its namespace.
+/// Returns the ID to reserve. The clock is not enough: an earlier restore may have run on a host
+/// whose clock was ahead, and a NameNode refuses an ID that is lower than the highest one in its
+/// namespace.
 pub(super) fn choose_id(now_ms: u64, highest_id: i64) -> i64 {
     let second = (now_ms / 1000).cast_signed().max(highest_id / IDS_PER_SECOND + 1);
     second.saturating_mul(IDS_PER_SECOND)
@@ -65,7 +66,8 @@ pub(super) fn is_reservation(op: &Op) -> bool {
     reserved_id(op).is_some()
 }
 
-/// Whether an operation creates a hold file, which an in-place restore may put before the reservation.
+/// Whether an operation creates a hold file, which an in-place restore may put before the
+/// reservation.
 pub(super) fn is_hold_file(op: &Op) -> bool {
     let Some(Change::Created(path)) = Meaning::of(op).change else { return false };
     path.strip_prefix('/').is_some_and(|name| name.starts_with(HOLD_FILE_PREFIX))

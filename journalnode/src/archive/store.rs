@@ -82,8 +82,8 @@ impl Store {
         Ok(Self { location: Arc::new(location), folder, shown })
     }
 
-    /// Replaces the client after a failure, so that rotated credentials are picked up. Returns whether
-    /// the cause of the failure is certainly gone.
+    /// Replaces the client after a failure, so that rotated credentials are picked up. Returns
+    /// whether the cause of the failure is certainly gone.
     pub(super) fn reconnect(&self, failure: &anyhow::Error) -> bool {
         let had_checksums = self.backend().sends_checksums;
         // A bucket with Object Lock names this header when it refuses an upload without a checksum.
@@ -102,7 +102,7 @@ impl Store {
         Self { location, folder, shown: format!("{}/{name}", self.shown) }
     }
 
-    /// Returns the compressed bytes that all downloads have received.
+    /// Returns the number of compressed bytes that all downloads have received.
     pub(crate) fn downloaded_bytes(&self) -> u64 {
         self.location.downloaded_bytes.load(Relaxed)
     }

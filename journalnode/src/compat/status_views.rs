@@ -16,8 +16,8 @@ use crate::types::{Epoch, TxId};
 pub struct QuorumView {
     /// The nodes that were queried.
     pub quorum: Quorum,
-    /// The highest transaction that is known to be committed. It is read before the nodes are
-    /// queried, so a node that is in sync never appears to lag.
+    /// The highest transaction that is known to be committed. It must be read before the nodes are
+    /// queried, so that a node that is in sync never appears to lag.
     pub committed: Option<TxId>,
     /// The nodes, in the order of the configuration.
     pub nodes: Vec<NodeView>,
@@ -105,7 +105,8 @@ pub struct JmxFigures {
     pub last_written: Option<TxId>,
     /// The node's lag at the last write, in transactions.
     pub lag_txns: Option<i64>,
-    /// Time to sync a batch, in microseconds; `None` if nothing was synced in the last minute.
+    /// The 99th percentile of the time to sync a batch, in microseconds; `None` if nothing was
+    /// synced in the last minute.
     pub sync_p99_micros: Option<u64>,
     /// The time of the last write, in milliseconds since the Unix epoch; `None` if there was none
     /// since the node started.

@@ -46,7 +46,7 @@ pub struct NamespaceInfo {
     /// Must match the journal's storage information. New segments are written with its layout
     /// version.
     pub storage: StorageInfo,
-    /// The block pool ID, such as `BP-1907-127.0.0.1-1763900000000`; empty for tools.
+    /// The block pool ID, such as `BP-1907-127.0.0.1-1763900000000`; empty if it is unknown.
     pub block_pool_id: String,
     /// The Hadoop version, such as `3.4.3`.
     pub software_version: String,

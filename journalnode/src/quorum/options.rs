@@ -50,8 +50,8 @@ pub struct QuorumOptions {
     pub queued_edits_limit_bytes: usize,
     /// The maximum number of transactions per read (`dfs.ha.tail-edits.qjm.rpc.max-txns`).
     pub max_txns_per_read: u32,
-    /// The size limit for a read from a file. The read stops after the operation that exceeds the
-    /// limit. Hadoop has no such setting.
+    /// The size limit for a read from a file. The read stops as soon as the total size of its
+    /// operations exceeds the limit. Hadoop has no such setting.
     pub max_bytes_per_read: usize,
     /// The maximum number of concurrent reads per node (`dfs.qjournal.parallel-read.num-threads`).
     pub parallel_reads: usize,
@@ -133,8 +133,8 @@ impl Timeouts {
 }
 
 impl QuorumOptions {
-    /// Reads the options from Hadoop's configuration keys. The caller sets the identity and the
-    /// nameservice.
+    /// Reads the options from Hadoop's configuration keys. The caller sets the identity, the
+    /// nameservice and the credentials.
     pub fn from_configuration(conf: &Configuration) -> Result<Self, ConfError> {
         let Self { client, .. } = Self::default();
         let millis = TimeUnit::Milliseconds;

@@ -22,7 +22,8 @@ use crate::types::{Epoch, JournalId, TxId};
 /// The writer of a journal (`QuorumJournalManager`). It fences all earlier writers, and is itself
 /// fenced by the next writer.
 ///
-/// Operations run one at a time. If an operation fails, the writer becomes unusable, and it is
+/// Operations run one at a time. An invalid operation is rejected before anything is sent, and the
+/// writer stays usable. If an operation fails on the nodes, the writer becomes unusable, and it is
 /// unknown whether its last write is in the log until the next writer has recovered the segment.
 /// Dropping the writer discards the calls that have not yet been sent to slow nodes.
 pub struct QuorumWriter {

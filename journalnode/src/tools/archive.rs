@@ -114,7 +114,8 @@ const MAX_SNAPSHOTS: u32 = 10_000;
 /// The delay before a failed snapshot is retried.
 const SNAPSHOT_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Runs the archiver until the process is interrupted.
+/// Runs the archiver until SIGINT or SIGTERM. With `--once`, `--repair` or `--verify`, returns when
+/// that work is done.
 pub fn run(options: &ArchiveArgs) -> ToolExit {
     let ended = block_on(async {
         let mut terminate = signal(SignalKind::terminate())?;

@@ -164,7 +164,7 @@ fn read_settings(conf: &Configuration) -> Checked {
         let is_missing = matches!(error, SettingsError::Missing { .. });
         let error = StartError::from(error);
         checked.findings.push(bad(AREA, &checked.conf, &error));
-        // Keystore contents are irrelevant if HTTPS is disabled.
+        // To get past an invalid `ssl.*` key, reset the HTTP policy, which disables HTTPS.
         let key = error.key(&checked.conf).map(|key| match key.starts_with("ssl.") {
             true => HTTP_POLICY.to_owned(),
             false => key,

@@ -76,8 +76,8 @@ impl NodeArguments {
     }
 }
 
-/// Moves Hadoop's generic options, which may appear anywhere after the program name, after the
-/// tool's own options.
+/// Reorders the arguments so that Hadoop's generic options follow the tool's own options. The user
+/// may give generic options anywhere after the program name.
 pub(super) fn sort_arguments(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let mut arguments = arguments.into_iter();
     let mut sorted: Vec<OsString> = arguments.by_ref().take(1).collect();

@@ -2,8 +2,8 @@
 //! damaged segments, `set-cluster-id` repairs a VERSION file, `archive --snapshot` manages HDFS
 //! snapshots, and `restore` can replace the namespace.
 //!
-//! Each tool consists of three parts: the result (plain values, without I/O), the queries and the
-//! output.
+//! Where possible, a tool keeps three parts separate: the result (plain values, without I/O), the
+//! queries that produce it, and the output.
 
 pub mod archive;
 pub mod check;
@@ -98,7 +98,7 @@ enum Tool {
     Documents(Documents),
 }
 
-/// The arguments that make the binary run a tool instead of the daemon.
+/// The names of the tools on the command line.
 const NAMES: [&str; 13] = [
     "verify",
     "check",

@@ -74,7 +74,8 @@ impl ScrubArgs {
                     self.report(&finding)?;
                 }
                 Some(Event::Summary(summary)) => return Ok(summary),
-                // The node runs a newer version and sent a verdict that this tool does not know.
+                // The node runs a newer version and sent a kind of event that this tool does not
+                // know.
                 None => {}
             }
         }

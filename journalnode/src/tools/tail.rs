@@ -177,8 +177,9 @@ async fn follow(
 
 /// The minimum interval between polls of the quorum.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The pause after a read, as a multiple of its duration. Each read starts at the beginning of the
-/// file, so reading is limited to a tenth of the time.
+/// The pause after a read that found nothing new, as a multiple of the read's duration. A read from
+/// a file starts at the beginning of that file, so the pause limits such reads to a tenth of the
+/// time.
 const PAUSE_FACTOR: u32 = 9;
 
 /// Follows the transactions that a majority of a journal's nodes have.
@@ -205,7 +206,7 @@ impl QuorumTail {
         let nodes = quorum.uri.journal_nodes.iter();
         let nodes: Vec<_> = nodes.map(|node| Target::new(&node.host, node.port)).collect();
         // Only JournalNodes may make the call that returns the namespace, and only NameNodes may
-        // make the call that returns edits.
+        // make the call that returns edits. The tool therefore reads without knowing the namespace.
         let reader = QuorumReader::of_any_namespace(&journal, &nodes, options);
         Ok(Self { reader, describer: TransactionDescriber::default(), notice: String::new() })
     }
@@ -248,7 +249,8 @@ impl QuorumTail {
 
     /// Returns the last transaction known to be committed.
     async fn end(&self) -> anyhow::Result<TxId> {
-        // Limits the list to recent segments, because there may be many old ones.
+        // Only the committed transaction ID is needed. The highest possible `since` leaves out the
+        // finalized segments, of which there may be many.
         let manifests = self.reader.manifest(TxId(i64::MAX), true).await?;
         let committed = manifests.iter().filter_map(|manifest| manifest.committed).max();
         Ok(committed.unwrap_or(TxId(0)).max(TxId(0)))

@@ -48,7 +48,8 @@ pub(crate) struct SegmentCopy {
     pub(crate) last: Option<TxId>,
 }
 
-/// The segments listed by at least a majority of the JournalNodes.
+/// The combined listings of at least a majority of the JournalNodes. A segment is included even if
+/// only one of these nodes has it.
 pub(crate) struct Listing {
     /// The web servers of these nodes.
     pub(crate) servers: Vec<String>,

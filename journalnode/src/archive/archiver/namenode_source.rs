@@ -40,7 +40,8 @@ impl NameNodeSource {
     ) -> Result<Option<(Image, Namespace)>> {
         let mut failures = Vec::new();
         let mut has_answered = false;
-        // Prefer a standby NameNode, which writes the checkpoints and has less load.
+        // Start with the last configured NameNode. The HA state is not checked, but that NameNode
+        // is likely to be a standby, which writes the checkpoints and has less load.
         for namenode in self.namenodes.iter().rev() {
             match self.copy_from(namenode, timeline, expected, known).await {
                 Ok(Some(image)) => return Ok(Some(image)),

@@ -17,7 +17,8 @@ use crate::editlog::{HEADER_BYTES, Header, encode_header, read_header};
 use crate::quorum::engine::{Op, OpDecoder};
 use crate::types::{LayoutVersion, TxId};
 
-/// The size threshold of a part. A part ends with the first operation that exceeds the threshold.
+/// The size threshold of a part. A part ends as soon as the total size of its operations reaches
+/// the threshold.
 const PART_BYTES: usize = 2 << 20;
 
 /// The position of an operation in its segment.
@@ -129,7 +130,8 @@ struct CopyReader {
     skipping: Duration,
     header: Vec<u8>,
     layout_version: Option<LayoutVersion>,
-    /// The decoder; `None` after an incomplete operation, which the node may still be writing.
+    /// The decoder; `None` after an invalid or out-of-order operation. The node may still be
+    /// writing that operation.
     decoder: Option<OpDecoder>,
     next: TxId,
     since: TxId,

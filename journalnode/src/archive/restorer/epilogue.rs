@@ -1,11 +1,14 @@
-//! The operations with which an in-place restore ends the log. They make Hadoop itself enforce three rules.
+//! The operations with which an in-place restore ends the log. They make Hadoop itself enforce
+//! three rules.
 //!
-//! 1. No block is deleted before the operator has checked the result. Hold files refer to blocks that do
-//!    not exist, so no NameNode reaches the threshold at which it would leave safe mode.
-//! 2. DataNodes obey the restored NameNode. They ignore an active NameNode whose transaction ID is lower
-//!    than one that they have seen, so padding continues the log above the abandoned timeline.
-//! 3. A NameNode with a checkpoint of the abandoned timeline cannot load. That NameNode skips the start of
-//!    the restored log, and the last operations need a file that the skipped part has created or kept.
+//! 1. No block is deleted before the operator has checked the result. Hold files refer to blocks
+//!    that do not exist, so no NameNode reaches the threshold at which it would leave safe mode.
+//! 2. DataNodes obey the restored NameNode. They ignore an active NameNode whose transaction ID is
+//!    lower than one that they have seen, so padding continues the log past the end of the
+//!    abandoned timeline.
+//! 3. A NameNode with a checkpoint of the abandoned timeline cannot load its namespace. That
+//!    NameNode skips the start of the restored log, and the last operations need a file that the
+//!    skipped part has created or kept.
 
 use std::iter::repeat_n;
 
@@ -76,8 +79,10 @@ impl Epilogue {
         let last_id = self.reserved_id + hold.missing_blocks(self.max_blocks)?;
         let marker = self.hold_file(0);
         let create_marker = [NewOp::create(&marker, layout_version)];
-        // An archiver of an earlier release needs the reservation right after the archived edits to notice
-        // that a deletion was undone. Otherwise the marker must be the first thing that a NameNode can skip.
+        // An archiver of an earlier release needs the reservation right after the archived edits to
+        // notice that a deletion was undone. If no deletion was undone, the marker (the first hold
+        // file) must come first, so that every NameNode with a checkpoint of the abandoned timeline
+        // skips its creation (rule 3).
         if self.recovered_path.is_some() {
             directory.add_reservation(self.reserved_id)?;
             directory.add_operations(create_marker)?;

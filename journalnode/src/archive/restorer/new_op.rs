@@ -84,7 +84,8 @@ impl NewOp {
         let op = block_ids
             .iter()
             .fold(op, |op, id| op.with(id.to_be_bytes()).with(bytes).with(generation_stamp));
-        // The owner and the group are Hadoop's `Text`, with a length of one byte.
+        // The owner and the group are encoded as Hadoop's `Text`, each with a one-byte length
+        // prefix.
         op.with(b"\x04hdfs\x0asupergroup").with(mode.to_be_bytes())
     }
 

@@ -153,8 +153,10 @@ impl<'a> RestorePlan<'a> {
         }
     }
 
-    /// A NameNode remembers a rolling upgrade only while it has the rollback image. VERSION keeps the layout
-    /// of the old release until the upgrade is finalized.
+    /// Adds the rollback image if the fsimage was saved during a rolling upgrade that is still in
+    /// progress. A NameNode remembers a rolling upgrade only while it has the rollback image. Also
+    /// sets `namespace` to the rollback image's description, because VERSION keeps the layout of
+    /// the old release until the upgrade is finalized.
     async fn add_rollback_image(
         &self,
         directory: &NameDirectory,

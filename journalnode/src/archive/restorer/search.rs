@@ -67,8 +67,9 @@ impl PathQuery {
         }
     }
 
-    /// Whether an operation has removed the path itself or, for `/data/*`, a whole entry. The creation of a
-    /// file is more likely to be the work of a job after the accident.
+    /// Whether a matching change counts as part of the accident. For `/data/*`, a deletion or
+    /// rename counts only if it removed a whole entry. The creation of a file never counts, because
+    /// it is more likely to be the work of a job that ran after the accident.
     fn is_removal(&self, change: &Change) -> bool {
         let (Change::Deleted(path) | Change::Renamed(path, _) | Change::Replaced(path, _)) = change
         else {

@@ -67,7 +67,7 @@ pub enum QuorumError {
         /// The operation.
         operation: Operation,
     },
-    /// The client is shutting down.
+    /// The writer's driver task has stopped.
     #[error("the writer has shut down")]
     Gone,
 }

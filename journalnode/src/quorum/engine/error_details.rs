@@ -19,7 +19,8 @@ pub enum Phase {
     Streaming,
     /// A newer writer has taken over. The writer never leaves this phase.
     Fenced,
-    /// A quorum was lost, so the content of the log is unknown until the next recovery.
+    /// A quorum was lost or the recovery failed, so the content of the log is unknown until the
+    /// next recovery.
     Failed,
 }
 
@@ -48,7 +49,7 @@ pub enum RecoveryContradiction {
     TwoEnds {
         /// The first transaction of the segment.
         first: TxId,
-        /// The lower of the conflicting end transactions.
+        /// The lowest of the conflicting end transactions.
         one: TxId,
         /// The highest of the conflicting end transactions.
         other: TxId,

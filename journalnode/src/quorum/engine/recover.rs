@@ -83,8 +83,9 @@ fn check_same_end(
     }
 }
 
-/// Returns an epoch higher than every epoch promised by a majority of the nodes, and therefore
-/// higher than the epoch of every earlier writer (`QuorumJournalManager.createNewUniqueEpoch`).
+/// Returns an epoch higher than all `promises`. If they come from a majority of the nodes, the
+/// result is also higher than the epoch of every earlier writer
+/// (`QuorumJournalManager.createNewUniqueEpoch`).
 pub fn next_epoch(promises: impl IntoIterator<Item = Epoch>) -> Result<Epoch, QuorumError> {
     let highest = promises.into_iter().max().unwrap_or_default().max(Epoch(0));
     let next = highest.0.checked_add(1).ok_or(QuorumError::EpochsExhausted(highest))?;

@@ -16,7 +16,8 @@ pub enum Verdict {
     Open,
     /// Enough nodes succeeded. Later answers change nothing.
     Won,
-    /// The request can no longer succeed on enough nodes, or it has timed out.
+    /// The request can no longer succeed on enough nodes, it has timed out, or a node has reported
+    /// a violated invariant.
     Lost,
 }
 
@@ -116,7 +117,8 @@ pub enum Vote {
 /// aborts on this exception, whatever the other nodes respond (`QuorumCall.checkAssertionErrors`).
 const ASSERTION: &str = "java.lang.AssertionError";
 
-/// The messages from `Journal.checkRequest` and `Journal.newEpoch` that indicate a newer writer.
+/// The messages from `Journal.checkRequest`, `Journal.checkWriteRequest` and `Journal.newEpoch`
+/// that indicate a newer writer.
 const FENCED: [&str; 3] =
     ["is less than the last promised epoch", "is not the current writer epoch", "<= last promise"];
 
@@ -134,7 +136,7 @@ pub enum NodeFailure {
     /// No valid response arrived. The node may still have executed the request.
     #[error("{reason}")]
     Unanswered {
-        /// The error reported by the connection.
+        /// The connection error, or the reason why the response is invalid.
         reason: String,
     },
     /// The request was not sent, because the node missed part of this segment

@@ -46,8 +46,8 @@ impl Node {
             Crash::Kill => self.directory.kill(),
             Crash::PowerCut => {
                 self.directory.crash();
-                // The file is never synced, so any older value may reappear. The oldest value is
-                // the worst case.
+                // `committed-txid` is never synced, so any older value may reappear. The oldest
+                // value is the worst case.
                 self.directory.committed = None;
             }
         }

@@ -13,13 +13,15 @@ use crate::types::{Epoch, TxId};
 pub(super) struct Bounds {
     pub(super) writers: u8,
     pub(super) workload: Workload,
-    /// A request or its answer is lost, or a fetch from a peer fails.
+    /// How often a request or its answer may be lost, or a fetch from a peer may fail.
     pub(super) losses: u8,
-    /// A request is delivered again, or after its writer abandoned it, at any later time.
+    /// How often a request may be delivered at any later time, either as a duplicate or after its
+    /// writer has abandoned it.
     pub(super) late: u8,
-    /// A node crashes, while idle or after any effect, and restarts.
+    /// How often a node may crash, while idle or after any durable effect, and restart.
     pub(super) crashes: u8,
-    /// A request is overtaken by requests to other nodes, for an arbitrarily long time.
+    /// How often a request may be overtaken by requests to other nodes, for an arbitrarily long
+    /// time.
     pub(super) holds: u8,
 }
 

@@ -96,8 +96,8 @@ impl QuorumReader {
         self.edits_of_files(since).await.map(|ops| CommittedEdits { ops })
     }
 
-    /// Reads from the nodes' caches. Returns `None` if the caches agree on no transaction, in which
-    /// case the files may have more.
+    /// Reads from the nodes' caches. Returns `None` if some cache has transactions but no majority
+    /// agrees on the first of them. The caller must then read the files.
     async fn cached_edits(&self, since: TxId) -> Result<Option<Vec<Op>>, QuorumError> {
         let mut calls: FuturesUnordered<_> = self
             .nodes

@@ -131,12 +131,12 @@ pub enum ReadError {
     /// No majority answered.
     #[error(transparent)]
     Quorum(#[from] QuorumError),
-    /// No node has the requested transaction any more.
+    /// None of the responding nodes has the requested transaction any more.
     #[error("txid {since} is no longer available: the log starts at txid {oldest}")]
     Gone {
         /// The requested transaction.
         since: TxId,
-        /// The oldest transaction of a majority of the nodes.
+        /// The start of the first finalized segment after `since` on any responding node.
         oldest: TxId,
     },
     /// No node that has the transaction could deliver it.

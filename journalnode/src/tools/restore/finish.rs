@@ -68,7 +68,8 @@ pub(super) async fn run(cluster: &Cluster, has_agreed: bool, is_forced: bool) ->
         let deleted = active.client.delete_file(&format!("/{}", file.name)).await;
         deleted.map_err(|error| active.failure(&error))?;
     }
-    // A standby that restarts reads only finalized segments, and would wait for the hold files' blocks.
+    // Roll the edit log, because a standby that restarts reads only finalized segments. It would
+    // otherwise miss the deletions, and wait for the hold files' blocks.
     let rolled = roll_edits(active.namenode.target(), cluster.to_namenodes.clone()).await;
     rolled.map_err(|error| active.failure(&error))?;
     say("The restore is finished.");
@@ -95,8 +96,8 @@ async fn poll(cluster: &Cluster) -> (Vec<RunningNameNode<'_>>, Vec<String>) {
     (running, problems)
 }
 
-/// The active NameNode writes nothing in safe mode, so a NameNode that is ahead of it must be on a
-/// different timeline.
+/// Fails if another NameNode is ahead of the active NameNode. The active NameNode writes nothing in
+/// safe mode, so a NameNode that is ahead of it must be on a different timeline.
 async fn ensure_one_timeline(
     running: &[RunningNameNode<'_>],
     active: &RunningNameNode<'_>,

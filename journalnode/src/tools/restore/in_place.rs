@@ -1,4 +1,4 @@
-//! `journalnode restore --in-place`: replaces the namespace of this host's NameNode, and the journal.
+//! `journalnode restore --in-place`: replaces the journal and this host's copy of the namespace.
 //!
 //! The restore has two stages. The first writes complete directories next to the old directories,
 //! which changes nothing. The second stores a [`PendingRestore`], and then replaces the journal and

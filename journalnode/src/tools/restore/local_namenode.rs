@@ -23,7 +23,7 @@ const THRESHOLD: &str = "dfs.namenode.safemode.threshold-pct";
 pub(super) struct LocalNameNode {
     pub(super) cluster: Cluster,
     pub(super) name: String,
-    /// The directories for fsimages come first.
+    /// The fsimage directories, followed by the directories that hold only edits.
     pub(super) directories: Vec<PathBuf>,
     pub(super) image_directories: usize,
     pub(super) safe_mode_threshold: f64,
@@ -56,7 +56,8 @@ impl LocalNameNode {
     }
 
     fn of(conf: &Configuration, cluster: &Cluster, namenode: &ClusterNameNode) -> Result<Self> {
-        // A NameNode copies the keys with its suffix to the plain keys, so that `${…}` finds them.
+        // As a NameNode does, copy the keys with its suffix to the plain keys, so that `${…}`
+        // references resolve to the same values.
         let mut conf = conf.clone();
         let nameservice = cluster.nameservice.as_deref().unwrap_or_default();
         for key in [NAME_DIR, EDITS_DIR] {
@@ -82,8 +83,8 @@ impl LocalNameNode {
         Ok(Self { cluster, name, directories, image_directories, safe_mode_threshold: threshold })
     }
 
-    /// Fails if a process has locked one of the directories. A NameNode locks them first when it
-    /// starts.
+    /// Fails if a process has locked one of the directories. A starting NameNode locks them before
+    /// it opens its RPC port.
     pub(super) fn ensure_stopped(&self) -> Result<()> {
         match self.directories.iter().find(|directory| holder(directory).is_some()) {
             Some(locked) => bail!(

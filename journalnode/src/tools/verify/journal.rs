@@ -6,11 +6,11 @@ use crate::types::{Epoch, LayoutVersion, PaxosRecord, TxId};
 pub struct JournalFacts {
     /// The version in VERSION; `None` if the file is missing or damaged.
     pub layout_version: Option<LayoutVersion>,
-    /// 0 if the file is missing.
+    /// The value in `last-promised-epoch`; 0 if the file is missing or damaged.
     pub promised_epoch: Epoch,
-    /// 0 if the file is missing.
+    /// The value in `last-writer-epoch`; 0 if the file is missing or damaged.
     pub writer_epoch: Epoch,
-    /// `None` if the file is missing or empty.
+    /// The value in `committed-txid`; `None` if the file is missing, empty or damaged.
     pub committed: Option<TxId>,
     /// The segments, not sorted.
     pub segments: Vec<SegmentFacts>,

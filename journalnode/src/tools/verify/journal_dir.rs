@@ -227,11 +227,11 @@ impl<'a> Reading<'a> {
 pub(super) enum FileName {
     /// `edits_…`
     Segment(SegmentFile),
-    /// A file that every journal has.
+    /// A metadata file or subdirectory that belongs in `current/`.
     Expected,
     /// A file left over from an unfinished write or download.
     Temporary,
-    /// `.empty`, `.stale`, `.corrupt`, `.trash`
+    /// A segment that was moved aside: `.empty`, `.stale`, `.corrupt` or `.trash`.
     PutAside,
     /// Anything else.
     Unknown,
@@ -284,8 +284,9 @@ pub(super) fn committed(content: &[u8]) -> Result<Option<TxId>, Problem> {
     }
 }
 
-/// Returns the process that holds the lock of a journal; 0 if it is unknown. Does not take the lock
-/// or create a file.
+/// Returns the PID of the process that holds the lock of a journal, or 0 if the PID is unknown.
+/// Returns `None` if the journal is not locked, or if the lock file cannot be opened. Does not take
+/// the lock or create a file.
 ///
 /// Must not be called by the process that holds the lock: closing the file may release it.
 pub(in crate::tools) fn holder(root: &Path) -> Option<i32> {

@@ -29,12 +29,12 @@ pub enum Problem {
         /// The version in VERSION.
         expected: LayoutVersion,
     },
-    /// Invalid data in place of an operation, followed by more operations.
+    /// Invalid data in place of an operation, other than at the end of an in-progress segment.
     #[error("invalid operation at byte {offset}: {reason}{}", next(*.resumes_at))]
     Operation {
         /// The offset of the invalid data.
         offset: u64,
-        /// The offset of the next operation.
+        /// The offset of the next operation; `None` if no valid operation follows.
         resumes_at: Option<u64>,
         /// The kind of damage.
         reason: Damage,
@@ -60,14 +60,14 @@ pub enum Problem {
         /// The unknown opcode.
         opcode: u8,
     },
-    /// A gap in the transaction ids.
+    /// A transaction ID that does not directly follow the previous ID.
     #[error("found transaction {found} at byte {offset}, expected {expected}")]
     OutOfOrder {
         /// The offset of the transaction.
         offset: u64,
-        /// The transaction id found.
+        /// The transaction ID found.
         found: i64,
-        /// The expected transaction id.
+        /// The expected transaction ID.
         expected: i64,
     },
     /// The first transaction differs from the one in the file name.
@@ -109,7 +109,7 @@ pub enum Problem {
         /// The last missing transaction.
         last: TxId,
     },
-    /// Two finalized segments overlap.
+    /// A segment overlaps a finalized segment.
     #[error("the segment overlaps {other}, which ends at transaction {last}")]
     Overlap {
         /// The other segment.
@@ -117,7 +117,8 @@ pub enum Problem {
         /// The last transaction of the other segment.
         last: TxId,
     },
-    /// An in-progress segment that is followed by later segments.
+    /// An in-progress segment that is followed by later segments, or that also has a finalized
+    /// copy.
     #[error("the segment was never finalized, although later segments exist")]
     LeftInProgress,
     /// An epoch file that does not consist of a number followed by a newline.
