@@ -11,15 +11,15 @@
 //!
 //! | | invariant | held by |
 //! |---|---|---|
-//! | 1 | the promised epoch never decreases, not even by an upgrade or a rollback | `State::commit`, `engine::requests::upgrade` |
-//! | 2 | the writer epoch is never above the promise, and durable before the segment exists | `State::commit`, `engine::requests::start_log_segment` |
+//! | 1 | the promised epoch never decreases, not even in an upgrade or a rollback | `State::commit`, `engine::requests::upgrade` |
+//! | 2 | the writer epoch is never higher than the promised epoch, and is durable before the segment exists | `State::commit`, `engine::requests::start_log_segment` |
 //! | 3 | the next transaction is the last one plus one | `engine::requests::journal`, `State::commit` |
-//! | 4 | nothing is acknowledged, cached or listed before it is durable | the order in `Journal::perform` |
+//! | 4 | nothing is acknowledged, cached or listed before it is durable on this node or, for a lagging node, on a quorum | the order in `Journal::perform` |
 //! | 5 | the content of a finalized segment ends where its name says, and is synced before the rename | `storage::journal_storage` |
 //! | 6 | the Paxos record is the commit point of a recovery: before it nothing has changed, after it a crash is rolled forward | `engine::requests::accept_recovery` and `prepare_recovery` |
-//! | 7 | after a failed sync a file is never trusted again: it is cut back to what was synced, or the journal goes out of service | `storage::segment_writer`, `State::segment_failed` |
-//! | 8 | every rename is followed by a sync of its directory | `storage` |
-//! | 9 | data that an earlier process may have left in the page cache alone is written again before it is reported | `storage::rewrite_unsynced` |
+//! | 7 | after a failed sync a file is never trusted again: it is truncated to what was synced, or the journal goes out of service | `storage::segment_writer`, `State::segment_failed` |
+//! | 8 | every rename, except within `edits.sync/`, is followed by a sync of its directory | `storage` |
+//! | 9 | data that an earlier process may have left only in the page cache is rewritten before it is reported | `storage::rewrite_unsynced` |
 //!
 //! The assertions in `State::commit` are also enabled in release builds. A panic takes the journal
 //! out of service, but does not terminate the process.
@@ -29,25 +29,25 @@
 //! A *refusal* is a rejection that the protocol defines, and maps to the exception class that
 //! Hadoop's JournalNode throws in the same case. A *fault* is a failure of a disk or a peer.
 //!
-//! | failed | what stops | what continues |
+//! | failure | what stops | what continues |
 //! |---|---|---|
-//! | writing a batch | that batch | the segment, cut back to the last synced batch |
+//! | writing a batch | that batch | the segment, which is truncated to the end of the previous batch |
 //! | syncing a batch | that segment, until the writer starts the next | the journal |
-//! | any other sync, or cutting back | that journal, until a restart | the other journals |
+//! | any other sync, or the truncation after a failure | that journal, until a restart | the other journals |
 //! | reading a journal's directory | the request; the next one tries again | everything else |
-//! | a finalized segment is damaged | serving that segment, until a peer's copy has replaced it | everything else |
+//! | a finalized segment cannot be read to its end | serving that segment, until a peer's copy has replaced it | everything else |
 //! | the index | nothing: it is rebuilt | everything |
-//! | too little free space | new segments | open segments; it resumes by itself |
+//! | too little free space | new segments | open segments; new segments can start again as soon as there is enough space |
 //!
 //! # Threads
 //!
 //! The daemon runs one tokio runtime with one worker per core. The number of queued calls and bytes
 //! is bounded (`hadoop_ipc::server::ServerOptions`). `dfs.journalnode.handler.count` sizes the call
-//! queue, as in Hadoop, but there are no handler threads that a slow recovery could exhaust. Eight
-//! additional threads serve up to 128 connections whose clients make back-to-back calls. Such a
-//! connection returns to the workers when the client pauses, when a call takes longer than 100 ms,
-//! and when the server stops or hands over. At most eight journals per edits directory write a
-//! batch concurrently.
+//! queue, as in Hadoop, but there are no handler threads that a slow recovery could exhaust. Up to
+//! four additional threads, or up to eight while calls are slow, serve at most 128 connections
+//! whose clients make back-to-back calls. Such a connection returns to the workers when the client
+//! pauses, when a call takes longer than 100 ms, and when the server stops or hands over. At most
+//! eight journals per edits directory write a batch concurrently.
 //!
 //! The index uses three RocksDB threads and one task, which polls the journals every half second
 //! (every five seconds while they are idle). The task holds no journal lock while it reads. Events

@@ -58,7 +58,8 @@ impl Default for Levels {
 }
 
 impl LogLevels {
-    /// Starts logging to stderr: `info`, or the levels of `RUST_LOG` (`info,journalnode::rpc=debug`).
+    /// Starts logging to stderr. The level is `info` unless `RUST_LOG` sets other levels, such as
+    /// `info,journalnode::rpc=debug`.
     pub fn install(format: LogFormat) -> Result<Arc<Self>, LoggingError> {
         let wanted = std::env::var("RUST_LOG").ok();
         let parsed = wanted.as_deref().map(str::parse::<Targets>);

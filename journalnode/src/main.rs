@@ -64,7 +64,8 @@ fn run(arguments: &[OsString], logging: Arc<LogLevels>) -> anyhow::Result<Exit> 
 fn parse(arguments: &[OsString]) -> Result<GenericOptions, ConfError> {
     let mut arguments =
         arguments.iter().map(|argument| argument.to_string_lossy().into_owned()).peekable();
-    // Unlike Hadoop's JournalNode, every release has accepted options after a leading `--`.
+    // Unlike Hadoop's JournalNode, every release of this program has accepted options after a
+    // leading `--`.
     arguments.next_if(|first| first == "--");
     let options = GenericOptions::parse(arguments)?;
     if let Some(first) = options.remaining.first() {

@@ -7,7 +7,8 @@ use thiserror::Error;
 
 /// The epoch of a writer. A higher epoch permanently fences all lower epochs.
 ///
-/// Signed as in Java; the first writer has epoch 1, a fresh journal has promised 0.
+/// The value is signed as in Hadoop. The first writer has epoch 1, and a new journal has promised
+/// epoch 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct Epoch(pub i64);
 
@@ -56,7 +57,7 @@ impl TxId {
     }
 }
 
-/// The name of a journal, which is also the name of its directory: `nsd1907`.
+/// The name of a journal, which is also the name of its directory, such as `mycluster`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct JournalId(String);
 
@@ -70,7 +71,7 @@ const MAX_BYTES: usize = 255;
 
 impl JournalId {
     /// Accepts a name that is safe to use as a directory name: not empty, no `/` and no leading `.`
-    /// (`JournalNode.checkJournalId`). It must also fit in a file name and contain no NUL.
+    /// (`QuorumJournalManager.checkJournalId`). It must also fit in a file name and contain no NUL.
     pub fn new(name: &str) -> Result<Self, BadJournalId> {
         let bad = name.is_empty()
             || name.contains(['/', '\0'])
@@ -185,9 +186,9 @@ pub struct PaxosRecord {
 pub struct StorageInfo {
     /// The layout version of the NameNode that formatted or upgraded the journal.
     pub layout_version: LayoutVersion,
-    /// Never 0 in a formatted journal.
+    /// The namespace ID, which is never 0 in a formatted journal.
     pub namespace_id: i32,
-    /// Such as `CID-b561e103-89fe-47ce-bd1c-9afd327b4bb5`.
+    /// The cluster ID, such as `CID-b561e103-89fe-47ce-bd1c-9afd327b4bb5`.
     pub cluster_id: String,
     /// The time at which the namespace was formatted or upgraded, in milliseconds since the Unix
     /// epoch.

@@ -30,7 +30,7 @@ pub enum Record {
         /// The kind of damage.
         reason: Damage,
     },
-    /// The bytes after the last operation. This is always the last record.
+    /// The bytes after the last operation. No record follows the padding.
     Padding {
         /// The offset of the padding.
         offset: u64,
@@ -77,7 +77,7 @@ pub enum HeaderFault {
         /// The length of the flags, as stored in the header.
         len_bytes: i32,
     },
-    /// The operations have no length prefix. No Hadoop release since 2.3 writes such a file.
+    /// The operations have no length prefix. No Hadoop release after 2.3 writes such a file.
     #[error("layout version {0} is not supported, because its operations have no length prefix")]
     NotFramed(LayoutVersion),
 }
@@ -138,7 +138,7 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
         (self.at, self.ended) = (offset, false);
     }
 
-    /// Returns the next record; `None` after the padding.
+    /// Returns the next record; `None` after the padding, or after damage at which reading stops.
     pub fn next_record(&mut self) -> Result<Option<Record>, S::Error> {
         if self.ended {
             return Ok(None);

@@ -32,7 +32,7 @@ pub enum ScanError<E> {
         /// The length of the flags, as stored in the header.
         len_bytes: i32,
     },
-    /// The operations have no length prefix. No Hadoop release since 2.3 writes such a file.
+    /// The operations have no length prefix. No Hadoop release after 2.3 writes such a file.
     #[error("cannot read edits with layout version {0}")]
     Unsupported(LayoutVersion),
 }
@@ -166,7 +166,8 @@ pub struct Checkpoint {
     pub header: LayoutVersion,
 }
 
-/// Returns what [`scan`](super::scan()) finds, without rereading the part before the checkpoint.
+/// Returns the `whole_tail` that [`scan`](super::scan()) would find, without rereading the part
+/// before the checkpoint.
 ///
 /// The header and the last operation of the checkpoint are read again. If either has changed,
 /// because the file was truncated, replaced or corrupted there, the whole file is scanned.

@@ -124,7 +124,8 @@ pub enum Effect {
     },
     /// Renames `current` to `previous.tmp`, and hard-links the edits files into a new `current`.
     PreUpgrade,
-    /// Writes the new VERSION, renames `previous.tmp` to `previous`, and copies the small files.
+    /// Copies the epochs and the committed transaction from `previous.tmp`, writes the new VERSION,
+    /// and then renames `previous.tmp` to `previous`.
     Upgrade(StorageInfo),
     /// Deletes `previous`, if it exists.
     FinalizeUpgrade,

@@ -137,7 +137,8 @@ pub enum Refusal {
         /// The first transaction of both the existing and the requested segment.
         first: TxId,
     },
-    /// `startLogSegment` over a segment that holds more than its first transaction.
+    /// `startLogSegment` over an in-progress segment that holds more than its first transaction. As
+    /// in Hadoop, a segment without any transaction is refused as well.
     #[error("The log file {0} seems to contain valid transactions")]
     HoldsTransactions(SegmentFile),
     /// Two files start with the same transaction.
@@ -331,10 +332,11 @@ pub enum Refusal {
     /// `getJournaledEdits` of edits that are not in the cache, with the distance of the miss.
     #[error("{text}")]
     CacheMiss {
-        /// One of Hadoop's three cache miss messages.
+        /// The message: one of Hadoop's three cache miss messages, or a message for a case that
+        /// only this implementation reports.
         text: String,
-        /// The number of transactions between the requested one and the start of the cache; 0 if
-        /// the cache is empty.
+        /// The number of transactions between the requested one and the oldest available
+        /// transaction; 0 if the cache is empty or the requested transaction is not older.
         missed_by_txns: u64,
     },
     /// `getJournaledEdits` for zero transactions, which crashes Hadoop's handler.
@@ -343,10 +345,11 @@ pub enum Refusal {
     /// `discardSegments` would cut a segment in two. Hadoop's exception has no message.
     #[error("java.lang.IllegalStateException")]
     DiscardInsideSegment,
-    /// `format` from a NameNode that is not itself formatted.
+    /// `format` from a NameNode that is not itself formatted, or a rejoin with namespace ID 0.
     #[error("can't format with uninitialized namespace info: namespaceID is 0")]
     UninitializedNamespace,
-    /// A rollback, or `canRollBack`, into a different namespace.
+    /// `canRollBack` for a different namespace or cluster, or `format` of a formatted journal
+    /// without `force`.
     #[error("Directory {directory} is in an inconsistent state: {reason}", directory = directory.display())]
     Inconsistent {
         /// The journal's directory.

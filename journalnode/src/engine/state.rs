@@ -5,8 +5,9 @@ use super::edits::cache::EditsCache;
 use super::{Contents, Effect, Outcome, SegmentDamage, SegmentFault, SegmentFiles, Tail};
 use crate::types::{Epoch, LayoutVersion, SegmentFile, StorageInfo, TxId};
 
-/// The durable state of a journal. It changes only through [`State::commit`], after the disk has
-/// changed, so readers never see anything that a crash could undo.
+/// The in-memory state of a journal. [`State::commit`] applies an effect only after the disk has
+/// changed, so readers never see an edit that a crash could lose: each edit is synced on this node,
+/// or a quorum already has it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// The journal's directory, for messages.
@@ -229,8 +230,9 @@ impl State {
         }
     }
 
-    /// Records that the open segment could not be written. Unsynced transactions are dropped from
-    /// the segment; a quorum has them, and recovery restores them.
+    /// Records that the open segment could not be written. Unsynced transactions no longer count as
+    /// part of the segment, even if the file still contains them. A quorum has those transactions,
+    /// so they are not lost.
     pub fn segment_failed(&mut self, reason: &str, fault: SegmentFault) {
         if let Some(open) = &mut self.open {
             open.last = open.last_synced;
@@ -339,7 +341,7 @@ impl State {
         self.cache = self.cache.as_ref().map(EditsCache::emptied);
     }
 
-    /// Replaces the whole state after `format`.
+    /// Replaces the whole state after a format or a rejoin.
     fn reset(&mut self, contents: Contents) {
         let cache = self.cache.as_ref().map(EditsCache::emptied);
         let directory = self.directory.clone();

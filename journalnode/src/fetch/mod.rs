@@ -1,5 +1,5 @@
-//! Downloads segments from the `/getJournal` endpoint of other JournalNodes, for `acceptRecovery`
-//! and for the syncer.
+//! Downloads segments from the `/getJournal` endpoint of other JournalNodes, for `acceptRecovery`,
+//! the syncer and the scrubber.
 
 mod segment_fetcher;
 pub(crate) mod segment_url;

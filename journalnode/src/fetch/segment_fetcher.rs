@@ -335,8 +335,8 @@ pub enum FetchError {
         /// MD5 announced by the peer, in hex.
         advertised: String,
     },
-    /// The segment is intact, but is not the segment that the recovery chose. Hadoop's JournalNode
-    /// would accept it.
+    /// The transfer was complete, but the undamaged part of the segment does not end at the
+    /// transaction that the recovery chose. Hadoop's JournalNode would accept the segment.
     #[error(
         "{url} served a segment whose last txid is {} instead of {expected}",
         found.map_or("none".to_owned(), |last| last.to_string())
@@ -344,7 +344,7 @@ pub enum FetchError {
     OtherSegment {
         /// The requested URL.
         url: String,
-        /// Last transaction received.
+        /// The last transaction received before any damage.
         found: Option<TxId>,
         /// Last transaction that was agreed on.
         expected: TxId,
@@ -352,7 +352,7 @@ pub enum FetchError {
     /// This node is shutting down.
     #[error("cannot fetch the segment because this JournalNode is shutting down")]
     Stopping,
-    /// The disk failed.
+    /// The disk failed, or the fetched file is corrupt.
     #[error(transparent)]
     Storage(#[from] StorageError),
 }

@@ -14,8 +14,8 @@ use crate::storage::StorageError;
 /// backup appears older than it is by at most this interval.
 const STORE_INTERVAL_MS: u64 = 60_000;
 
-/// The archiver's last report. It is stored, so that a backup that has stopped is still reported after a
-/// restart of the JournalNode.
+/// The archiver's last report. It is stored, so that a backup that has stopped is still reported
+/// after a restart of the JournalNode.
 #[derive(Debug, Default)]
 pub(super) struct BackupReports(Mutex<Reports>);
 

@@ -27,8 +27,9 @@ impl Journal {
         self.state().open.is_some() && !self.out_of_step.load(Relaxed)
     }
 
-    /// Whether a writer may be counting on this node. Unlike [`accepts_edits`](Self::accepts_edits),
-    /// this is also true in the middle of a roll or of a failover.
+    /// Whether a writer may be counting on this node. Unlike
+    /// [`accepts_edits`](Self::accepts_edits), this is also true in the middle of a roll or of a
+    /// failover.
     pub(crate) fn may_be_in_quorum(&self) -> bool {
         let (is_usable, is_open) = {
             let state = self.state();
@@ -65,8 +66,8 @@ impl Journal {
         }
     }
 
-    /// Waits until the peers have a segment that this node is known to lack. The future does not keep
-    /// the journal in memory.
+    /// Waits until the peers have a segment that this node is known to lack. The future does not
+    /// keep the journal in memory.
     pub(crate) fn sync_wanted(&self) -> impl Future<Output = ()> + use<> {
         Arc::clone(&self.catch_up.sync_wanted).notified_owned()
     }

@@ -17,23 +17,23 @@ use crate::types::{Epoch, SegmentFile};
 impl Journal {
     /// Whether `current/` or `paxos/` changed since this journal last read it.
     ///
-    /// While a segment is open, `paxos/` is not checked, which saves a system call per batch. A writer
-    /// starts a segment only after a majority has finalized the recovered one, so the records in
-    /// `paxos/` no longer matter then.
+    /// While a segment is open, `paxos/` is not checked, which saves a system call per batch. A
+    /// writer starts a segment only after a majority has finalized the recovered one, so the
+    /// records in `paxos/` no longer matter then.
     pub(super) fn was_changed(&self) -> bool {
         let known = *self.known_changes.lock().unwrap_or_else(PoisonError::into_inner);
         let is_writing = self.state().open.is_some();
         if is_writing { self.files.changed_at() != known[0] } else { self.files.changes() != known }
     }
 
-    /// Picks up external changes now, so that the status describes the current directory. A failure
-    /// is logged and appears in the status.
+    /// Picks up external changes now, so that the status describes the current directory. Errors
+    /// are ignored, so the status may remain outdated if the directory cannot be read.
     pub(crate) async fn detect_changes(&self) {
         let _ = self.read(|_, _| Decision::nothing()).await;
     }
 
-    /// Formats the journal. Without `force`, a directory that an operator has emptied counts as empty
-    /// even if this process has written its files again since.
+    /// Formats the journal. Without `force`, a directory that an operator has emptied counts as
+    /// empty even if this process has written its files again since.
     pub(crate) async fn format(&self, by: SocketAddr, request: Format) -> Result<(), Failure> {
         let asked = std::time::Instant::now();
         let mut owner = self.turn().await;
@@ -60,7 +60,7 @@ impl Journal {
     }
 
     /// Recreates files that another program deleted, provided that the directory was not changed in
-    /// any other way. A failure is logged, and the next request tries again.
+    /// any other way. A failure is logged and returned, and the next request tries again.
     pub(super) fn restore_deleted(&self, owner: &mut Owner) -> Result<(), Failure> {
         let Owner::Serving(storage) = owner else { return Ok(()) };
         if !self.was_changed() {

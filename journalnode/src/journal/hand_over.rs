@@ -49,8 +49,8 @@ impl Journal {
     }
 
     /// Resumes a journal that another process has frozen, provided that the directory matches the
-    /// state reported by that process. Changes nothing on disk. The journal is not served until
-    /// [`take_ownership`](Self::take_ownership) is called.
+    /// state reported by that process. Changes nothing on disk. The caller must not serve the
+    /// journal before it has called [`take_ownership`](Self::take_ownership).
     pub fn resume(
         passed: ExportedJournal,
         disk: Arc<dyn Disk>,
@@ -84,7 +84,7 @@ impl Journal {
         Ok(journal)
     }
 
-    /// Takes over the lock, which the previous process has released.
+    /// Makes this process the owner of the directory lock that the previous process has shared.
     pub async fn take_ownership(&self) {
         if let Owner::Serving(storage) = &mut *self.owner.lock().await
             && let Err(error) = storage.take_up_lock()
@@ -97,7 +97,8 @@ impl Journal {
 
 impl FrozenJournal<'_> {
     /// Syncs unsynced edits, and returns the state that another process needs to continue. `None`
-    /// if there is nothing to hand over: the directory was not read, or its disk failed.
+    /// if there is nothing to hand over: the directory was not read or does not exist, or the
+    /// journal is out of service.
     pub fn pass(&mut self) -> Result<Option<ExportedJournal>, ExportError> {
         // The successor compares the directory with the state, so recreate deleted files first. Any
         // failure has been logged.

@@ -54,7 +54,7 @@ pub use writer::{Writer, WriterRelation, WriterSigns};
 
 /// One journal: the log of one nameservice on this node.
 ///
-/// Readers access the state and the files without locking. A change needs the owner lock, so
+/// Readers access the state and the files without the owner lock. A change needs the owner lock, so
 /// changes run one at a time.
 #[derive(Debug)]
 pub struct Journal {

@@ -103,8 +103,8 @@ impl JournalStatus {
         node.full_disk()
     }
 
-    /// Returns how long this journal has made no progress: the age of the unfinished effect, or of
-    /// the request that has waited longest.
+    /// Returns how long this journal has made no progress: the age of the unfinished disk operation
+    /// or of the oldest queued request, whichever is greater.
     pub fn stalled_for(&self, now: Instant) -> Duration {
         let since = self.running.map(|running| running.since).into_iter().chain(self.queued_since);
         since.min().map_or(Duration::ZERO, |since| now.saturating_duration_since(since))

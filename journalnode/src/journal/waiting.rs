@@ -28,8 +28,8 @@ impl Waiting {
     }
 }
 
-/// The maximum number of journals that write a batch at the same time. More journals would compete
-/// for the CPU, and some would wait several times as long as others.
+/// The maximum number of journals in one edits directory that write a batch at the same time. More
+/// journals would compete for the CPU, and some would wait several times as long as others.
 const MAX_CONCURRENT_WRITES: usize = 8;
 
 /// The permits to write a batch, shared by the journals of one edits directory and granted in
@@ -43,21 +43,21 @@ impl Default for DiskTurns {
     }
 }
 
-/// The effect that is being written to disk, if any.
+/// The owner's current disk operation, if any.
 #[derive(Debug, Default)]
 pub(super) struct InFlight(Mutex<Option<Running>>);
 
-/// An effect that is being made durable.
+/// A disk operation that is in progress, such as an effect, a query, or a wait for a write permit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Running {
-    /// The time at which the effect started.
+    /// The time at which the operation started.
     pub since: Instant,
     /// A description for log lines.
     pub what: &'static str,
 }
 
 impl InFlight {
-    /// Records that an effect has started. The record is cleared when the returned guard is
+    /// Records that an operation has started. The record is cleared when the returned guard is
     /// dropped.
     pub(super) fn begin(&self, what: &'static str) -> InFlightGuard<'_> {
         self.set(Some(Running { since: Instant::now(), what }));

@@ -278,7 +278,8 @@ const OUT_OF_SYNC: &str = "org.apache.hadoop.hdfs.qjournal.protocol.JournalOutOf
 /// until it starts the next segment (HDFS-15060). Only the NameNode's requests reveal this: first a
 /// batch that does not continue this node's log, then heartbeats when the NameNode flushes.
 impl Journal {
-    /// Records that a request from a writer that is not fenced was refused.
+    /// Records that a request has failed. Only a `JournalOutOfSyncException` marks this node as
+    /// excluded, so the requests of a fenced writer have no effect.
     pub(crate) fn refused_writer(&self, failure: &Failure) {
         if failure.java_class() == OUT_OF_SYNC {
             self.note_out_of_step();

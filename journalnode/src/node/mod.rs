@@ -176,7 +176,7 @@ impl JournalNode {
         self.syncers.as_ref()?.peers(journal)
     }
 
-    /// Returns the journals loaded so far, by name.
+    /// Returns the journals loaded so far, sorted by name.
     pub fn loaded(&self) -> Vec<Arc<Journal>> {
         self.slots().values().filter_map(|slot| slot.journal.get().cloned()).collect()
     }
@@ -233,8 +233,8 @@ impl JournalNode {
         }
     }
 
-    /// Resumes a journal that another process has frozen. The journal is not served until
-    /// [`take_ownership`](Journal::take_ownership) is called.
+    /// Resumes a journal that another process has frozen. The caller must not serve the journal
+    /// before it has called [`take_ownership`](Journal::take_ownership).
     pub fn resume(&self, passed: ExportedJournal) -> Result<(), ExportError> {
         let id = passed.id.clone();
         if !self.directories.adopts(&passed.directory, &id) {

@@ -42,7 +42,7 @@ pub(crate) struct RestartCoordinator {
     node: Arc<JournalNode>,
     /// The address of this node's RPC server.
     own: SocketAddr,
-    /// The name under which the NameNodes know this process.
+    /// The user name under which the NameNodes know this process.
     user: String,
     options: RestartOptions,
     journals: Vec<CoordinatedJournal>,
@@ -57,8 +57,9 @@ struct CoordinatedJournal {
 }
 
 impl RestartCoordinator {
-    /// Creates the coordinator without calling any server. If the journals' addresses cannot be read,
-    /// the coordinator does nothing: `journalnode check` reports that.
+    /// Creates the coordinator without calling any server. If the journals' addresses cannot be
+    /// read, the coordinator has no journals and does nothing. `journalnode check` reports a
+    /// malformed address if syncing is enabled.
     pub(crate) fn new(
         conf: &Configuration,
         (node, own): (Arc<JournalNode>, SocketAddr),
@@ -106,8 +107,8 @@ impl RestartCoordinator {
         join_all(self.with_namenodes().map(|journal| journal.caught_up.cancelled())).await;
     }
 
-    /// Loads a journal that this node keeps. For any other journal, releases `caught_up` and waits until
-    /// a request has loaded the journal.
+    /// Loads a journal that this node keeps. For any other journal, releases `caught_up` and waits
+    /// until a request has loaded the journal.
     async fn load(&self, probe: &QuorumProbe, caught_up: &mut Option<DropGuard>) -> Arc<Journal> {
         let ConfiguredJournal { nameservice, .. } = &probe.journal;
         if (self.has_version_file(probe).await || self.is_listed(probe).await)

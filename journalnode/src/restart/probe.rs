@@ -244,8 +244,8 @@ fn member_of_beans(address: &HostPort, beans: &JournalBeans) -> Member {
     Member { position, ..member_in_state(address, state) }
 }
 
-/// Adds the segments that hold edits after the last one in the node's metrics. A node that has written
-/// such edits to an in-progress segment has that segment open, whatever its metrics say.
+/// Adds the segments that hold edits after the last one in the node's metrics. A node that has
+/// written such edits to an in-progress segment has that segment open, whatever its metrics say.
 fn with_newer_segments(mut member: Member, segments: &[RemoteEditLogProto]) -> Member {
     let known = member.position.last_txid;
     let is_newer = |log: &&RemoteEditLogProto| {

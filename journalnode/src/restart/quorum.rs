@@ -90,8 +90,8 @@ impl Member {
         self.shutdown.is_some_and(|phase| phase != ShutdownPhase::Serving)
     }
 
-    /// Whether an operator can count on the node. Without an active NameNode no node is in sync, and
-    /// the next writer only needs nodes that have the journal.
+    /// Whether an operator can count on the node. Without an active NameNode no node is in sync,
+    /// and the next writer only needs nodes that have the journal.
     pub(crate) fn is_dependable(&self, writer: &WriterState) -> bool {
         let is_usable = self.is_in_sync() || (*writer == WriterState::None && self.needs_roll());
         is_usable && !self.is_stopping()
@@ -144,13 +144,14 @@ impl QuorumState {
         self.size / 2 + 1
     }
 
-    /// Whether a majority is in sync and will remain in sync. A node that is leaving does not count
-    /// itself.
+    /// Whether a majority is in sync and will remain in sync. Nodes that are leaving do not count,
+    /// including this node.
     pub(super) fn has_lasting_majority(&self) -> bool {
         self.members.iter().filter(|member| member.is_staying()).count() >= self.majority()
     }
 
-    /// Whether the NameNode survives a roll, which writes an edit before it starts the next segment.
+    /// Whether the NameNode survives a roll, which writes an edit before it starts the next
+    /// segment.
     pub(super) fn allows_roll(&self) -> bool {
         self.has_lasting_majority() || mutant::is("roll-without-a-quorum")
     }

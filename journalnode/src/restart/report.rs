@@ -18,8 +18,8 @@ pub(crate) struct RestartReport {
 }
 
 impl RestartReport {
-    /// Reads the shutdown phase last. A node that has decided to exit while it was excluded must not
-    /// appear to be in sync and serving.
+    /// Creates this part of the report. The shutdown phase is read last, because a node that has
+    /// decided to exit while it was excluded must not appear to be in sync and serving.
     pub(crate) fn of(node: &JournalNode, journal: &Journal) -> Self {
         Self { accepts_edits: journal.accepts_edits(), shutdown: node.shutdown_phase() }
     }

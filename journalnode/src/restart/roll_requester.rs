@@ -22,7 +22,7 @@ const NEW_SEGMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub(super) struct RollRequester<'a> {
     probe: &'a QuorumProbe,
     namenodes: &'a NameNodes,
-    /// The name under which the NameNodes know this process.
+    /// The user name under which the NameNodes know this process.
     user: &'a str,
     schedule: RollSchedule,
     started: Instant,
@@ -70,8 +70,8 @@ impl<'a> RollRequester<'a> {
         }
     }
 
-    /// Requests a roll for a peer that cannot request one. One roll is enough, although Hadoop's metrics
-    /// may show the peer as excluded for another ten seconds.
+    /// Requests a roll for a peer that cannot request one. One roll is enough, although Hadoop's
+    /// metrics may show the peer as excluded for another ten seconds.
     pub(super) async fn help_peer(&mut self, writer: &WriterState, quorum: &QuorumState) {
         if !self.has_helped {
             self.has_helped = self.request(writer, quorum).await == RollCheck::Requested;

@@ -45,8 +45,8 @@ impl RollSchedule {
         self.check_at
     }
 
-    /// Records a sign that the node is excluded: the start of the process, a heartbeat, or a rejected
-    /// batch.
+    /// Records a sign that the node is excluded: a heartbeat, a request that was refused as out of
+    /// sync, or a rejoin that needs a new segment.
     pub(super) fn record_exclusion(&mut self, now: Duration) {
         let last_request = self.last_request.unwrap_or_default();
         if self.check_at.is_none() && now >= last_request + MAX_BACKOFF {
@@ -73,7 +73,8 @@ impl RollSchedule {
 mod tests {
     use super::*;
 
-    /// Returns the seconds at which a node requests a roll, if it gets a sign in each of these seconds.
+    /// Returns the seconds at which a node requests a roll, if it gets a sign of exclusion in each
+    /// second for which `is_excluded` is true.
     fn requests(seconds: u64, is_excluded: impl Fn(u64) -> bool) -> Vec<u64> {
         let mut schedule = RollSchedule::new();
         let request = |second: &u64| {

@@ -33,7 +33,8 @@ pub(super) struct GuardedJournal<'a> {
     obstacle: Option<String>,
 }
 
-/// Returns when the node may exit: as soon as that is safe, after `limit`, or when `interrupt` completes.
+/// Returns when the node may exit: as soon as that is safe, after `limit`, or when `interrupt`
+/// completes.
 pub(super) async fn await_safe_shutdown(
     node: &JournalNode,
     mut journals: Vec<GuardedJournal<'_>>,

@@ -37,10 +37,11 @@ enum PurgeAction {
     MarkStale,
 }
 
-/// Deletes the segments that end before `min_to_keep`, and the earlier leftovers of in-progress
-/// files. Marks later in-progress files as stale, except for the segment opened last. Failures are
-/// logged, and the next purge tries again. Returns the segments that remain and the segments that
-/// are still to be deleted.
+/// Deletes the finalized segments that end before `min_to_keep`, and the in-progress files and
+/// their leftovers (such as `.empty` files) that start before `min_to_keep`. Marks later
+/// in-progress files as stale, except for the segment opened last. A failure to delete or rename a
+/// file is logged, and the next purge tries again. Returns the segments that remain and the
+/// segments that are still to be deleted.
 pub(super) fn purge(
     disk: &dyn Disk,
     layout: &Layout,

@@ -15,8 +15,9 @@ use crate::engine::cache::CachedEdits;
 use crate::engine::{EditsQuery, ScanTarget, Tail};
 use crate::types::{Epoch, PaxosRecord, SegmentFile, StorageInfo, TxId};
 
-/// The read side of a journal's directory. It is cheap to clone, needs no lock, and can be used
-/// while [`JournalStorage`](super::JournalStorage) writes.
+/// The read side of a journal's directory. It also writes the files that are not part of the log,
+/// such as downloads and the archiver's report. It is cheap to clone, needs no lock, and can be
+/// used while [`JournalStorage`](super::JournalStorage) writes.
 #[derive(Clone, Debug)]
 pub struct JournalFiles {
     pub(super) disk: Arc<dyn Disk>,
@@ -333,8 +334,9 @@ impl JournalFiles {
     }
 }
 
-/// A segment that is being downloaded from a peer into `edits_inprogress_<first>.epoch=<epoch>`.
-/// The file is removed if this value is dropped before [`DownloadFile::finish`].
+/// A segment that is being downloaded from a peer into `edits_inprogress_<first>.epoch=<epoch>` or
+/// into `edits.sync/`. The file is removed if this value is dropped before
+/// [`DownloadFile::finish`].
 #[derive(Debug)]
 pub struct DownloadFile {
     disk: Arc<dyn Disk>,

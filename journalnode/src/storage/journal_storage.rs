@@ -52,7 +52,8 @@ pub struct JournalStorage {
     /// The most recently closed segment, if its padding was removed.
     trimmed: Option<PathBuf>,
     purged: Purged,
-    /// The deleted files that were recreated since any name in `current` last changed.
+    /// The deleted files that were recreated since the last effect that may have changed a file
+    /// name.
     restored: BTreeSet<String>,
 }
 
@@ -132,8 +133,9 @@ impl JournalStorage {
         Ok((self, contents))
     }
 
-    /// Takes over a directory that another process had locked and has released. Nothing on disk is
-    /// changed, whether or not the directory matches the state that the other process reported.
+    /// Takes over a directory whose lock another process holds and has shared with this process.
+    /// Nothing on disk is changed, whether or not the directory matches the state that the other
+    /// process reported.
     pub fn resume(
         disk: Arc<dyn Disk>,
         root: PathBuf,
@@ -157,7 +159,8 @@ impl JournalStorage {
         Self { lock: Some(lock), segment, ..unlocked }.with_contents(segments)
     }
 
-    /// Syncs unsynced edits, and returns the end of the open segment.
+    /// Syncs unsynced edits, and returns the offset of the next batch, the length of the file, and
+    /// the offset of the last batch. Returns `None` if no segment is open.
     pub fn settle(&mut self) -> Result<Option<(u64, u64, u64)>, StorageError> {
         let Some(segment) = self.segment.as_mut() else { return Ok(None) };
         match segment.sync() {

@@ -1,6 +1,6 @@
 //! The file names in `current/` (the patterns of `FileJournalManager`), and functions to list them.
-//! A number consists of ASCII digits and may have fewer than 19. A name whose number overflows
-//! `i64` is ignored.
+//! A number consists of ASCII digits, and need not be padded to 19 digits. A name whose number
+//! overflows `i64` is ignored.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -104,8 +104,8 @@ impl Layout {
     }
 }
 
-/// Returns the directory in which a restore keeps the `current` that it replaces, on JournalNodes and
-/// NameNodes alike.
+/// Returns the directory in which a restore keeps the `current` that it replaces, on JournalNodes
+/// and NameNodes alike.
 pub(crate) fn before_restore(root: &Path, restore_ms: u64) -> PathBuf {
     root.join(format!("before-restore-{}", compact_utc(restore_ms)))
 }

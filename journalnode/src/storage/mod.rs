@@ -1,9 +1,10 @@
 //! The files of a journal, byte for byte in the format of Hadoop's JournalNode. Each kind of file
 //! has its own module, and every change goes through [`disk::Disk`].
 //!
-//! [`JournalStorage`] is the only writer of a journal directory, and [`JournalFiles`] reads
-//! concurrently with it. Each rename is followed by a sync of the directory, which Hadoop's
-//! JournalNode omits.
+//! [`JournalStorage`] is the only writer of a journal's log and state. [`JournalFiles`] reads
+//! concurrently with it, and writes only auxiliary files such as downloads. Each rename, except
+//! within the staging directory `edits.sync/`, is followed by a sync of the directory, which
+//! Hadoop's JournalNode omits.
 
 pub mod content;
 pub mod disk;

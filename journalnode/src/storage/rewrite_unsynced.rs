@@ -4,10 +4,10 @@
 //! process has based its responses. All data that this node relies on is therefore rewritten before
 //! it is read.
 //!
-//! Finalized segments are skipped, since there may be 100,000 of them. If the rename of a finalized
-//! segment is lost, the segment is in progress again with the same content. That is harmless unless
-//! the record of an accepted recovery for the segment is also gone, and that record is deleted
-//! last.
+//! Finalized segments without a Paxos record are skipped, since there may be 100,000 of them. If
+//! the rename of a finalized segment is lost, the segment is in progress again with the same
+//! content. That is harmless unless the record of an accepted recovery for the segment is also
+//! gone, and that record is deleted last.
 
 use std::collections::BTreeSet;
 use std::path::Path;

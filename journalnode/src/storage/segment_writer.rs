@@ -31,7 +31,7 @@ static PADDING: [u8; 256 * 1024] = [OP_INVALID; 256 * 1024];
 pub(super) const LONGEST_PADDING_BYTES: u64 = MAX_GROWTH_BYTES + PREALLOCATION_BYTES as u64;
 
 /// The maximum number of bytes that are ever written but not synced. At startup, this bounds the
-/// region in which an earlier process may have lost data (see `settle`).
+/// region in which an earlier process may have lost data (see `rewrite_unsynced::settle`).
 pub(super) const UNSYNCED_LIMIT_BYTES: u64 = 8 * 1024 * 1024;
 
 /// The segment that is being written (`EditLogFileOutputStream`).

@@ -18,7 +18,7 @@ pub struct Agreement {
     /// The first transaction of the peers' newest segment, whether finalized or in progress. This
     /// node has not acknowledged any edit in a later segment.
     pub newest_start: Option<TxId>,
-    /// The union of the peers' finalized and committed segments, oldest first.
+    /// The finalized segments of all these peers, up to the committed transaction, oldest first.
     pub segments: Vec<SegmentFile>,
 }
 

@@ -16,7 +16,7 @@ use crate::fetch::segment_url::peer_segment_url;
 use crate::types::{Epoch, JournalId, StorageInfo, TxId};
 use crate::wire;
 
-/// The timeout for a peer's response. Only the syncer waits for it.
+/// The timeout for a peer's response. No request of a NameNode waits for such a response.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The client of another JournalNode, for one journal.
@@ -136,7 +136,7 @@ pub(crate) struct Peers {
     /// The total number of nodes, including this node.
     pub(crate) nodes: usize,
     pub(crate) fetcher: Arc<SegmentFetcher>,
-    /// The time between two queries of a peer.
+    /// The time between two rounds of the syncer.
     pub(crate) interval: Duration,
 }
 

@@ -153,7 +153,8 @@ async fn fetch_from_any(
     false
 }
 
-/// Requests a peer's report. Returns `None` if the peer is not formatted.
+/// Requests a peer's report. Returns `None` if the peer does not reveal its URL or its namespace.
+/// An unformatted peer refuses the request, which is an error.
 async fn request_report(
     index: usize,
     peer: &Peer,
@@ -207,7 +208,8 @@ async fn probe(
 const ERROR_PAGE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns the namespace of a journal as reported by one node, which may be `journalnode` or
-/// Hadoop's JournalNode. Returns `None` if the journal is not formatted there.
+/// Hadoop's JournalNode. Returns `None` if the node does not reveal its namespace, and an error if
+/// the journal is not formatted there.
 pub async fn namespace_of_node(
     node: Target,
     journal: &JournalId,

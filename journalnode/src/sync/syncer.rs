@@ -360,7 +360,8 @@ impl SyncTrigger {
 pub struct SyncOptions {
     /// `dfs.journalnode.enable.sync`.
     pub enabled: bool,
-    /// `dfs.journalnode.sync.interval`: the time between two queries of a peer.
+    /// `dfs.journalnode.sync.interval`: the time between two rounds. A regular round queries one
+    /// peer.
     pub interval: Duration,
     /// `dfs.edit.log.transfer.timeout`: how long to wait for a peer that sends a segment.
     pub transfer_timeout: Duration,

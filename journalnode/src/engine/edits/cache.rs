@@ -1,6 +1,6 @@
 //! An in-memory cache of the newest batches, for standby NameNodes that tail the open segment
 //! (`JournaledEditsCache`). Unlike Hadoop's cache, it is filled by `commit`, so it never holds an
-//! edit that is not durable (HDFS-17710).
+//! edit before that edit is durable on this node or on a quorum (HDFS-17710).
 
 use std::collections::VecDeque;
 

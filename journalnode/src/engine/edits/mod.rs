@@ -102,8 +102,8 @@ impl TailPeriod {
     /// response, catches up soon enough. If one response holds them all, the standby does not wait.
     ///
     /// A standby that lags further gets a cache miss and catches up by streaming. Responses from
-    /// disk therefore never delay the standby beyond that limit, no matter how much is written in
-    /// the meantime.
+    /// disk therefore never delay the standby by more than `MAX_CATCH_UP_DELAY`, no matter how much
+    /// is written in the meantime.
     fn keeps_up(self, rest: u64, per_answer: u64) -> bool {
         let answers = rest.div_ceil(per_answer.max(1));
         let periods = u32::try_from(answers.saturating_sub(1)).unwrap_or(u32::MAX);

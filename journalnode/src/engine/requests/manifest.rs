@@ -56,9 +56,9 @@ pub fn manifest(
 
 /// Returns the manifest entry of a segment, or `None` if readers must not use the segment:
 ///
-/// - A damaged segment is omitted, as if this node had been down when it was written, so readers
-///   use another node's copy. With Hadoop's JournalNode, readers hit the damage and fail over in
-///   the middle of the segment.
+/// - A segment that is withheld because of damage is omitted, as if this node had been down when
+///   it was written, so readers use another node's copy. With Hadoop's JournalNode, readers hit the
+///   damage and fail over in the middle of the segment.
 /// - A stale in-progress segment is omitted. Hadoop's JournalNode lists it as overlapping the later
 ///   segments, and then rejects its own manifest.
 /// - An in-progress segment with an unreadable header is omitted.

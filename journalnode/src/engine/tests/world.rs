@@ -328,7 +328,8 @@ impl Oracle {
         }
     }
 
-    /// Checks an effect that became durable: only these effects may take edits away.
+    /// Records an effect that became durable. Only the effects matched below may remove
+    /// acknowledged edits.
     pub(super) fn saw(&mut self, effect: &Effect, before: &Directory, after: &Directory) {
         match effect {
             Effect::WritePaxos(record) => {

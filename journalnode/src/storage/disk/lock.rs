@@ -27,7 +27,8 @@ use super::{DiskError, HeldLock, LockAttempt};
 /// The maximum number of bytes of the owner's name that are read from the lock file.
 const OWNER_LIMIT_BYTES: usize = 512;
 
-/// The number of retries if the lock file is removed between being opened and being locked.
+/// The maximum number of attempts if the lock file keeps being removed between being opened and
+/// being locked.
 const REMOVED_LOCK_RETRIES: usize = 16;
 
 /// Whether process-owned locks are in use, and if so, which files are locked.

@@ -25,7 +25,7 @@ pub use system::RealDisk;
 /// A change to a directory entry (create, rename, link, remove) is durable only after
 /// [`Disk::sync_dir`] of the directory that holds the entry.
 pub trait Disk: Debug + Send + Sync + 'static {
-    /// Opens a regular file.
+    /// Opens a regular file. On a real disk, `OpenMode::Read` also opens a directory.
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Box<dyn DiskFile>, DiskError>;
     /// Returns the kind of the object at a path, following symbolic links; `None` if nothing is
     /// there.
@@ -128,7 +128,7 @@ pub enum OpenMode {
     Update,
     /// Read and write. The file is created if it is missing.
     Create,
-    /// Write. The file is created or truncated.
+    /// Read and write. The file is created or truncated.
     Truncate {
         /// Whether every write is durable when it returns (`O_DSYNC`).
         sync_on_write: bool,
@@ -197,7 +197,8 @@ pub enum EntryKind {
     File,
     /// A directory.
     Directory,
-    /// Anything else, such as a device, a socket or a dangling link.
+    /// Anything else, such as a device or a socket. A directory listing also reports every symbolic
+    /// link as this kind.
     Other,
 }
 
