@@ -191,11 +191,17 @@ impl Controller {
         }
     }
 
-    /// Requests a thread dump of an unhealthy NameNode immediately, even if the event itself is
-    /// deferred, because the cause may have disappeared later.
+    /// Requests a thread dump when the NameNode becomes unhealthy. The dump is requested
+    /// immediately, even if the event itself is deferred, because the cause may have disappeared
+    /// later. A repeated report causes no dump, because a dump per check would fill the log disk.
     fn dump_threads_if_unhealthy(&mut self, event: &Event) {
-        let unhealthy = [Health::Unhealthy, Health::NotResponding];
-        if matches!(event, Event::Health(health) if unhealthy.contains(health)) {
+        let Event::Health(health) = *event else { return };
+        let deferred = self.work.deferred.iter().rev().find_map(|event| match event {
+            Event::Health(health) => Some(*health),
+            _ => None,
+        });
+        let has_changed = health != deferred.unwrap_or(self.namenode.health);
+        if has_changed && matches!(health, Health::Unhealthy | Health::NotResponding) {
             self.out.emit(Command::DumpStacks);
         }
     }

@@ -23,6 +23,21 @@ fn fc_057_bad_health_quits_with_fencing() {
 }
 
 #[test]
+fn threads_are_dumped_once_for_each_change_of_health() {
+    let mut sim = Sim::standby();
+    sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks", "close 0"]);
+    sim.on(Event::Health(Health::Unhealthy)).does([]);
+    sim.on(Event::Health(Health::NotResponding)).does(["dump stacks"]);
+
+    // During a promotion, health reports are deferred.
+    let mut sim = Sim::promoting();
+    sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks"]);
+    sim.on(Event::Health(Health::Unhealthy)).does([]);
+    sim.on(Event::Health(Health::Healthy)).does([]);
+    sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks"]);
+}
+
+#[test]
 fn fc_084_recovery_joins_again() {
     let mut sim = Sim::active();
     sim.on(Event::Health(Health::NotResponding));
