@@ -168,6 +168,7 @@ impl EventLoop {
             self.run_engine(EngineInput::Event(Event::Contact { session, at }));
         }
         self.run_engine(input);
+        self.report_active_lock_holder();
         self.publish();
         if self.engine.status().connected
             && let Some(session) = self.executor.sessions.current()
@@ -175,6 +176,19 @@ impl EventLoop {
             self.ledger.write(session.as_ref());
         }
         self.use_confirmation();
+    }
+
+    /// While fencing is stuck, tells the engine when the lock holder's NameNode was last active.
+    fn report_active_lock_holder(&mut self) {
+        if self.engine.status().stuck.is_none() {
+            return;
+        }
+        let Some(holder) = self.latest.read().lock_owner.clone() else { return };
+        let peers = self.executor.namenodes.activities();
+        let polled = peers.iter().find(|(id, _)| **id == holder.id);
+        if let Some(at) = polled.and_then(|(_, activity)| activity.last_active) {
+            self.run_engine(EngineInput::LockHolderActive { at: self.timers.at(at) });
+        }
     }
 
     fn note_contact(&mut self, at: Instant) {

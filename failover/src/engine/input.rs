@@ -22,6 +22,8 @@ pub(crate) enum EngineInput {
     PromotionTimedOut(CallId, String),
     /// The result of a survey.
     Surveyed(CallId, Survey),
+    /// The NameNode of the other node that holds the lock reported at this time that it is active.
+    LockHolderActive { at: Time },
 }
 
 /// The result of an input.

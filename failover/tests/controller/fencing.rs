@@ -103,6 +103,18 @@ async fn fc_042_breadcrumb_is_kept_if_fencing_fails() {
 }
 
 #[tokio::test]
+async fn fencing_is_no_longer_reported_as_stuck_when_the_old_controller_returns() {
+    let world = World::with_active_nn2().await;
+    world.leave_breadcrumb_of_nn2();
+    world.nn2.set_behaviour(Behaviour::FailsDemotion);
+    let node = world.run("nn1").await;
+    until("stuck", || node.status().stuck_fencing.is_some()).await;
+    let _returned = world.run_until("nn2", "ACTIVE").await;
+    until("not stuck", || node.status().stuck_fencing.is_none()).await;
+    assert_eq!(node.status().elector, "STANDBY");
+}
+
+#[tokio::test]
 async fn operator_can_confirm_fencing_that_fails() {
     let world = World::with_active_nn2().await;
     let nn2 = world.leave_breadcrumb_of_nn2();

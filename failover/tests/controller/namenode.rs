@@ -46,6 +46,8 @@ pub enum Behaviour {
     Starting,
     /// Transitions to active fail.
     FailsPromotion,
+    /// Transitions to standby fail.
+    FailsDemotion,
     /// Each response takes more than half of the graceful fencing timeout.
     Slow,
     /// The NameNode never responds.
@@ -142,6 +144,9 @@ impl Shared {
             }
             (Behaviour::FailsPromotion, "transitionToActive") => {
                 thrown(class_name::SERVICE_FAILED, "no quorum")
+            }
+            (Behaviour::FailsDemotion, "transitionToStandby") => {
+                thrown(class_name::SERVICE_FAILED, "busy")
             }
             (_, "transitionToActive") => {
                 inner.state = HaServiceStateProto::Active;

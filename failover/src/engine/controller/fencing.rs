@@ -1,7 +1,9 @@
 use std::time::Duration;
 
 use super::{Controller, Task};
-use crate::engine::{BackOff, Breadcrumb, Evidence, Reason, Refusal, RequestId, Stuck, Time};
+use crate::engine::{
+    BackOff, Breadcrumb, ElectorState, Evidence, Reason, Refusal, RequestId, Stuck, Time,
+};
 use crate::types::{ActiveNode, NameNodeId};
 
 /// A fencing failure is no longer reported after this long without another attempt. This node would
@@ -88,6 +90,15 @@ impl Controller {
             self.out.explain(Reason::Stuck { node, stuck_for: stuck.stuck_for, attempts });
         }
         self.give_up(why, BackOff::FIRST);
+    }
+
+    /// Forgets the failed attempts if the outage has ended without this node. Another lock holder
+    /// is not enough, because several standbys may take turns failing to fence the same NameNode.
+    pub(super) fn lock_holder_active(&mut self, at: Time) {
+        let is_newer = self.fencing.unfenced.as_ref().is_some_and(|unfenced| unfenced.last < at);
+        if is_newer && self.elector.state == ElectorState::Standby {
+            self.fencing = Fencing::default();
+        }
     }
 
     pub(super) fn confirm(&mut self, request: RequestId, node: NameNodeId, caller: String) {

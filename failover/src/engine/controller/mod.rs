@@ -130,6 +130,7 @@ impl Controller {
             EngineInput::HealthCheckTimedOut { since } => self.health_check_timed_out(since),
             EngineInput::PromotionTimedOut(call, why) => self.promotion_timed_out(call, why),
             EngineInput::Surveyed(call, survey) => self.surveyed(call, survey),
+            EngineInput::LockHolderActive { at } => self.lock_holder_active(at),
         }
         self.run_deferred();
         mem::take(&mut self.out.output)

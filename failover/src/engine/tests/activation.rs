@@ -2,9 +2,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Sim, US, crumb, node};
+use super::{OTHER, Sim, US, crumb, node};
 use crate::engine::{
-    Breadcrumb, ElectorState, Event, FenceOutcome, LockError, RequestId, SessionEvent, Timer,
+    Breadcrumb, ElectorState, EngineInput, Event, FenceOutcome, LockError, RequestId, SessionEvent,
+    Timer,
 };
 use crate::types::{ActiveNode, ServiceState};
 
@@ -84,6 +85,27 @@ fn fc_042_failed_fencing_frees_the_lock_and_is_tried_again() {
     sim.logs("could not fence ns1/nn2 at nn2.example.com:8020 (attempt 1): no route");
     fences_again(&mut sim, SECOND);
     sim.does(["fence ns1/nn2"]);
+}
+
+#[test]
+fn a_failover_is_no_longer_stuck_once_another_lock_holder_is_active() {
+    let is_stuck = |sim: &Sim| sim.controller.status().stuck.is_some();
+    let mut sim = Sim::fencing();
+    let before_failure = sim.now;
+    sim.fenced(fails("no route"));
+    sim.fires(Timer::Rejoin, SECOND);
+    sim.handle(EngineInput::LockHolderActive { at: sim.now });
+    assert!(is_stuck(&sim), "this node has not seen another lock holder");
+
+    sim.opened(false).does(["create"]);
+    sim.created(Err(LockError::NodeExists));
+    sim.transitioned(Ok(()));
+    sim.owner(Ok(Some(OTHER))).is(ElectorState::Standby);
+    assert!(is_stuck(&sim), "the other node may fail to fence too");
+    sim.handle(EngineInput::LockHolderActive { at: before_failure });
+    assert!(is_stuck(&sim), "the report is older than the failure");
+    sim.handle(EngineInput::LockHolderActive { at: sim.now }).does([]);
+    assert!(!is_stuck(&sim));
 }
 
 #[test]
