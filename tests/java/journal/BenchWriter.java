@@ -11,7 +11,10 @@ import org.apache.hadoop.hdfs.server.common.HdfsServerConstants;
 import org.apache.hadoop.hdfs.server.namenode.EditLogOutputStream;
 import org.apache.hadoop.hdfs.server.protocol.NamespaceInfo;
 
-/** Times batches that are written with Hadoop's own classes: one JournalNode, or a quorum of them. */
+/**
+ * Measures the latency of batches that Hadoop's own client classes write to one JournalNode or to a
+ * quorum.
+ */
 final class BenchWriter {
   private static final int LAYOUT_VERSION = HdfsServerConstants.NAMENODE_LAYOUT_VERSION;
   private static final long FIRST_TXID = 1;
@@ -20,7 +23,7 @@ final class BenchWriter {
   private final Target target;
   private long nextTxid = FIRST_TXID;
 
-  /** Takes a batch: nothing but write is timed. */
+  /** The destination of the batches. Only write() is timed. */
   private interface Target {
     int operationBytes();
 
@@ -33,7 +36,10 @@ final class BenchWriter {
     this.target = target;
   }
 
-  /** Arguments: name, host, port, namespace id, cluster id. */
+  /**
+   * Formats a journal on one JournalNode and starts a segment.
+   * Arguments: name, host, port, namespace ID, cluster ID.
+   */
   static BenchWriter channel(Configuration conf, String journal, String[] args) throws Exception {
     NamespaceInfo namespace = namespace(args[3], args[4]);
     InetSocketAddress address = new InetSocketAddress(args[1], Integer.parseInt(args[2]));
@@ -45,7 +51,10 @@ final class BenchWriter {
     return new BenchWriter(new ChannelTarget(channel));
   }
 
-  /** Arguments: name, qjournal address, namespace id, cluster id. */
+  /**
+   * Formats a journal on a quorum of JournalNodes and starts a segment.
+   * Arguments: name, qjournal URI, namespace ID, cluster ID.
+   */
   static BenchWriter quorum(Configuration conf, String[] args) throws Exception {
     NamespaceInfo namespace = namespace(args[2], args[3]);
     URI address = URI.create(args[1]);
@@ -55,7 +64,11 @@ final class BenchWriter {
     return new BenchWriter(new QuorumTarget(journal.startLogSegment(FIRST_TXID, LAYOUT_VERSION)));
   }
 
-  /** Arguments: name, batches, bytes of a batch. Answer: median and 99th percentile in µs, batches a second. */
+  /**
+   * Writes batches. Returns the median and 99th percentile latency in µs, and the batches per
+   * second.
+   * Arguments: name, number of batches, bytes per batch.
+   */
   String window(String[] args) throws Exception {
     long[] nanos = times(args);
     Arrays.sort(nanos);
@@ -64,7 +77,10 @@ final class BenchWriter {
         quantileMicros(nanos, 0.50), quantileMicros(nanos, 0.99), rate);
   }
 
-  /** Of each batch, in nanoseconds. Arguments: those of window. */
+  /**
+   * Writes batches, and returns the latency of each in nanoseconds. Takes the same arguments as
+   * window().
+   */
   long[] times(String[] args) throws Exception {
     long[] nanos = new long[Integer.parseInt(args[1])];
     int operations = Math.max(1, Integer.parseInt(args[2]) / target.operationBytes());
@@ -117,7 +133,10 @@ final class BenchWriter {
     }
   }
 
-  /** The stream takes objects, and those of operations with a body can only be made inside Hadoop's package. */
+  /**
+   * Writes operations without a body. The stream accepts only FSEditLogOp objects, and operations
+   * with a body can be constructed only inside Hadoop's package.
+   */
   private static final class QuorumTarget implements Target {
     private final EditLogOutputStream stream;
 

@@ -10,19 +10,23 @@ import java.util.concurrent.Future;
 import org.apache.hadoop.fs.CommonConfigurationKeysPublic;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
 
-/** Many writers to one JournalNode at once, each with a journal and a connection of its own, as NameNodes have. */
+/**
+ * Runs many writers against one JournalNode concurrently. Like a NameNode, each writer has its own
+ * journal and its own connection.
+ */
 final class BenchWriters {
   private static final String MAX_IDLE_TIME = CommonConfigurationKeysPublic.IPC_CLIENT_CONNECTION_MAXIDLETIME_KEY;
 
   private final List<BenchWriter> writers = new ArrayList<>();
   private final ExecutorService threads;
 
-  /** Arguments: name, host, port, namespace id, cluster id, number of writers. */
+  /** Arguments: name, host, port, namespace ID, cluster ID, number of writers. */
   BenchWriters(String[] args) throws Exception {
     int count = Integer.parseInt(args[5]);
     int idleMillis = new HdfsConfiguration().getInt(MAX_IDLE_TIME, 0);
     for (int index = 0; index < count; index++) {
-      // Hadoop shares a connection between all writers of the same settings.
+      // Hadoop shares one connection among all writers with the same settings, so each writer gets
+      // a different idle time.
       HdfsConfiguration own = new HdfsConfiguration();
       own.setInt(MAX_IDLE_TIME, idleMillis + index);
       writers.add(BenchWriter.channel(own, "journal-" + index, args));
@@ -31,8 +35,9 @@ final class BenchWriters {
   }
 
   /**
-   * Arguments: name, batches of each writer, bytes of a batch.
-   * Answer: median and 99th percentile in µs, batches a second of all writers together.
+   * Writes batches. Returns the median and 99th percentile latency in µs, and the total batches per
+   * second of all writers.
+   * Arguments: name, number of batches per writer, bytes per batch.
    */
   String window(String[] args) throws Exception {
     List<Future<long[]>> running = new ArrayList<>();

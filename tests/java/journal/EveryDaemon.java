@@ -13,8 +13,9 @@ import org.apache.zookeeper.server.ServerCnxnFactory;
 import org.apache.zookeeper.server.ZooKeeperServer;
 
 /**
- * Starts a daemon of each kind in this JVM, which then keeps their classes in an archive for those to come.
- * Its argument is a folder for their files.
+ * Starts a JournalNode, a NameNode and a ZooKeeper server in this JVM, so that their classes end up
+ * in the class data sharing archive that later JVMs load. The argument is a directory for the
+ * daemons' files.
  */
 public final class EveryDaemon {
   private static final String ANY_PORT = "127.0.0.1:0";

@@ -4,7 +4,10 @@ import java.util.Map;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
 
-/** What the driver does with the classes by which a NameNode writes its journal. Hadoop 2 has others. */
+/**
+ * The driver commands that use the classes with which a NameNode writes its journal. They are
+ * separate from Driver because these classes differ in Hadoop 2.
+ */
 final class JournalTools implements Driver.Tools {
   private final Map<String, BenchWriter> writers = new HashMap<>();
   private final Map<String, BenchWriters> groups = new HashMap<>();
@@ -14,7 +17,8 @@ final class JournalTools implements Driver.Tools {
     switch (command) {
       case "qjm-recover": return QuorumClient.recover(conf, args);
       case "qjm-write": return QuorumClient.write(conf, args);
-      // A NameNode keeps its connections.
+      // The benchmarks do not use `conf`, which closes idle connections immediately. A NameNode
+      // keeps its connections open.
       case "bench-channel":
         writers.put(args[0], BenchWriter.channel(new HdfsConfiguration(), "channel", args));
         return "";

@@ -19,12 +19,13 @@ import org.apache.hadoop.ipc.RPC;
 import org.apache.hadoop.net.NetUtils;
 
 /**
- * A writer of the epoch before the promised one, sending every write method of QJournalProtocol through
- * Hadoop's own client stub. Every one of them must come back as an IOException.
+ * A fenced writer, whose epoch is one lower than the promised epoch. It calls every epoch-checked
+ * write method of QJournalProtocol through Hadoop's own client stub. Each call must fail with an
+ * IOException.
  */
 final class OldWriter {
   private static final int LAYOUT_VERSION = -67;
-  /** A fenced writer's idea of what is committed must not be taken over either. */
+  /** The JournalNode must also ignore the committed transaction ID that a fenced writer sends. */
   private static final long WILD_COMMIT = Long.MAX_VALUE / 2;
 
   private interface Call {
@@ -43,7 +44,10 @@ final class OldWriter {
     this.oldEpoch = node.getJournalState(journal, journal).getLastPromisedEpoch() - 1;
   }
 
-  /** Arguments: host:port, journal id, VERSION file, first txid of the open segment, next txid. */
+  /**
+   * Arguments: host:port, journal ID, VERSION file, first txid of the in-progress segment, next
+   * txid.
+   */
   static String tryEverything(Configuration conf, String[] args) throws Exception {
     RPC.setProtocolEngine(conf, QJournalProtocolPB.class, ProtobufRpcEngine2.class);
     InetSocketAddress address = NetUtils.createSocketAddr(args[0]);
@@ -61,7 +65,8 @@ final class OldWriter {
   private void tryAll(NamespaceInfo namespace, long segment, long next) throws IOException {
     SegmentStateProto state = SegmentStateProto.newBuilder()
         .setStartTxId(segment).setEndTxId(next - 1).setIsInProgress(true).build();
-    // Nothing listens there: a node that asked would show it by another error.
+    // Nothing listens at this URL, so a JournalNode that tried to download from it would fail with
+    // a different error.
     URL nowhere = new URL("http://127.0.0.1:9/getJournal");
     expect("newEpoch", from -> node.newEpoch(journal, journal, namespace, oldEpoch));
     expect("newEpoch of the promise", from -> node.newEpoch(journal, journal, namespace, oldEpoch + 1));

@@ -7,19 +7,22 @@ import org.apache.hadoop.hdfs.server.namenode.EditLogFileInputStream;
 import org.apache.hadoop.hdfs.server.namenode.FSEditLogOp;
 import org.apache.hadoop.thirdparty.protobuf.ByteString;
 
-/** Operations of an edit log that mean nothing. */
+/** Creates dummy edit log operations. */
 final class Operations {
-  /** Of an operation without a body: opcode, length, transaction id, checksum. */
+  /** The size of an operation without a body: opcode, length, transaction ID and checksum. */
   static final int FRAME_BYTES = 17;
 
   private static final int HEADER_BYTES = 8;
   private static final int LENGTH_AND_TXID_BYTES = 12;
-  /** OP_START_LOG_SEGMENT: the operation without a body. Who only frames operations does not mind one. */
+  /**
+   * OP_START_LOG_SEGMENT, which has no body. A reader that checks only the framing also accepts it
+   * with a body.
+   */
   private static final byte OP_CODE = 24;
 
   private Operations() {}
 
-  /** Operations as a writer sends them. */
+  /** Returns serialized operations, as a writer sends them. */
   static byte[] frames(long firstTxid, int count, int bodyBytes) {
     ByteBuffer frames = ByteBuffer.allocate(count * (FRAME_BYTES + bodyBytes));
     for (long txid = firstTxid; txid < firstTxid + count; txid++) {
@@ -28,7 +31,10 @@ final class Operations {
     return frames.array();
   }
 
-  /** Objects can only be made inside Hadoop's package, but read by anyone. Hadoop reuses them. */
+  /**
+   * Returns an operation by parsing its serialized form, because only Hadoop's package can
+   * construct one. Hadoop reuses these objects.
+   */
   static FSEditLogOp object(long txid) throws IOException {
     ByteBuffer log = ByteBuffer.allocate(HEADER_BYTES + FRAME_BYTES);
     log.putInt(HdfsServerConstants.NAMENODE_LAYOUT_VERSION).putInt(0);

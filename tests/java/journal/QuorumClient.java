@@ -18,8 +18,9 @@ final class QuorumClient {
   private QuorumClient() {}
 
   /**
-   * Becomes the writer, recovers, and reads the whole log: "last count" of its transactions.
-   * Arguments: qjournal address, namespace id, cluster id.
+   * Becomes the writer, runs recovery, and reads the whole log. Returns the last transaction ID and
+   * the number of transactions, separated by a space.
+   * Arguments: qjournal URI, namespace ID, cluster ID.
    */
   static String recover(Configuration conf, String[] args) throws Exception {
     QuorumJournalManager journal = open(conf, args);
@@ -32,8 +33,8 @@ final class QuorumClient {
   }
 
   /**
-   * Becomes the writer, recovers, and writes a segment that it leaves open.
-   * Arguments: those of recover, first txid, number of transactions.
+   * Becomes the writer, runs recovery, and writes a segment without finalizing it.
+   * Arguments: the arguments of recover(), first txid, number of transactions.
    */
   static String write(Configuration conf, String[] args) throws Exception {
     long first = Long.parseLong(args[3]);

@@ -29,12 +29,14 @@ import org.apache.hadoop.util.Tool;
 import org.apache.hadoop.util.ToolRunner;
 
 /**
- * Hadoop's client and admin tools behind one long-lived JVM: a command per line, and one line of answer, "OK text"
- * or "ERR exception" with line feeds written as \n.
- * Starting a JVM for every dfsadmin call would cost more than the rest of the test.
+ * Runs Hadoop's client and admin tools in one long-lived JVM, because starting a JVM for every
+ * dfsadmin call would take longer than the rest of the test. Each command is one line. Each
+ * response is one line too, "OK text" or "ERR exception", with line feeds escaped as \n.
  *
- * Commands come on standard input, for the site files of the class path. With the argument "sessions" they come on
- * connections instead, each of which names a folder of site files first. The first answer names the port.
+ * By default, commands are read from standard input and use the site files on the class path. With
+ * the argument "sessions", the driver prints a port number as its first response, and reads
+ * commands from TCP connections instead. The first line of each connection names a directory of
+ * site files.
  */
 public final class Driver {
   private static final String[] SITE_FILES = {"core-site.xml", "hdfs-site.xml"};
@@ -46,7 +48,7 @@ public final class Driver {
   private final Map<String, RecordedLoad> histories = new HashMap<>();
   private Tools journalTools;
 
-  /** More commands. */
+  /** Additional commands that are implemented in another class. */
   interface Tools {
     String run(Configuration conf, String command, String[] args) throws Exception;
   }
@@ -54,7 +56,8 @@ public final class Driver {
   private Driver(String siteFolder) {
     this.siteFolder = siteFolder;
     conf = settings();
-    // The first call on a connection that a restart closed fails, and admin tools do not try twice.
+    // Do not keep idle connections. After a server restart, the first call on an old connection
+    // would fail, and the admin tools do not retry.
     conf.setInt(CommonConfigurationKeysPublic.IPC_CLIENT_CONNECTION_MAXIDLETIME_KEY, 0);
   }
 
@@ -71,7 +74,8 @@ public final class Driver {
   public static void main(String[] args) throws Exception {
     InputStream commands = System.in;
     PrintStream answers = System.out;
-    // Logging begins here, and keeps the stream that it finds.
+    // Initialize logging before the standard streams are replaced, so that it keeps the original
+    // stream.
     new HdfsConfiguration();
     ToolStreams.install();
     if (args.length > 0) {
@@ -91,7 +95,10 @@ public final class Driver {
     }
   }
 
-  /** Hadoop keeps file systems, connections and leases of different user objects apart, so a session has its own. */
+  /**
+   * Serves one session. Each session has its own UserGroupInformation, because Hadoop keeps
+   * separate file systems, connections and leases for each such object.
+   */
   private static void serve(Socket session) {
     try (Socket socket = session) {
       socket.setTcpNoDelay(true);
@@ -112,7 +119,7 @@ public final class Driver {
     return new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8));
   }
 
-  /** Until no more commands come. What still writes then is stopped. */
+  /** Executes commands until the input ends, then stops any load that is still running. */
   private void serve(BufferedReader commands, PrintStream answers) throws Exception {
     try {
       answers.println("OK ready");
@@ -162,7 +169,7 @@ public final class Driver {
     }
   }
 
-  /** By name, since they are compiled for Hadoop 3 only. */
+  /** Loads JournalTools by reflection, because it is compiled only for Hadoop 3.3 and later. */
   private Tools journalTools() throws Exception {
     if (journalTools == null) {
       journalTools = (Tools) Class.forName("JournalTools").getDeclaredConstructor().newInstance();
@@ -176,8 +183,12 @@ public final class Driver {
   }
 
   /**
-   * id uri dir historyFile clients. A NameNode tells who asks again that it is done, before any journal has
-   * it. So nobody asks again before a NameNode that cannot write must have ended itself.
+   * Starts a RecordedLoad.
+   * Arguments: ID, URI, directory, history file, number of clients.
+   *
+   * A NameNode reports success for a retried call before the edit has reached any journal. The RPC
+   * timeout is therefore so long that a NameNode that cannot write aborts before any client
+   * retries.
    */
   private String startHistory(String[] args) throws Exception {
     Configuration patient = settings();
@@ -189,8 +200,9 @@ public final class Driver {
   }
 
   /**
-   * uri dir file folder...: what those folders of the directory have, "folder/name" a line, into a file: there
-   * may be very much.
+   * Lists the entries of the given subdirectories, with one "subdirectory/name" per line. The list
+   * is written to a file because it may be very long.
+   * Arguments: URI, directory, output file, subdirectories.
    */
   private String list(String[] args) throws Exception {
     try (PrintStream names = new PrintStream(args[2], "UTF-8")) {
@@ -200,7 +212,8 @@ public final class Driver {
             names.println(folder + "/" + status.getPath().getName());
           }
         } catch (FileNotFoundException nothingWritten) {
-          // The first write makes the folder. What is missed in it is found by its name.
+          // The first write creates the subdirectory, so it may not exist. Any lost entry is still
+          // detected, because its name is missing from the list.
         }
       }
     }
@@ -216,7 +229,10 @@ public final class Driver {
     return known;
   }
 
-  /** Generic options such as -fs are written into the tool's configuration. */
+  /**
+   * Returns a copy of the configuration, because a tool writes generic options such as -fs into its
+   * configuration.
+   */
   private Configuration ownCopy() {
     return new HdfsConfiguration(conf);
   }

@@ -32,7 +32,10 @@ public final class LargeClusterPlugin extends AppenderSkeleton implements Servic
     writer.start();
   }
 
-  /** The NameNode logs this message in the middle of the transition, while it holds all its locks. */
+  /**
+   * Delays the transition to active. The NameNode logs "Initializing quota" in the middle of the
+   * transition, while it holds all its locks.
+   */
   @Override
   protected void append(LoggingEvent event) {
     if (!event.getRenderedMessage().startsWith("Initializing quota")) {

@@ -9,9 +9,12 @@ import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Path;
 
 /**
- * Clients that keep writing, each operation on a path of its own, and record what became of every one:
- * "kind shift/name from_ms to_ms answer [why]". Each shift has a folder of its own. The answer is "ok", "unknown", or "before": refused since the
- * effect was there already, which a client's second attempt after a failover must not see.
+ * Clients that write continuously and record the outcome of every operation as "kind shift/name
+ * from_ms to_ms answer [why]". Each operation uses its own path. A shift is a phase of the test,
+ * and has its own directory.
+ *
+ * The answer is "ok", "unknown" or "before". "before" means that the operation was rejected because
+ * it had already taken effect. A client that retries after a failover must never get this result.
  */
 final class RecordedLoad {
   private final FileSystem fs;
@@ -39,7 +42,7 @@ final class RecordedLoad {
     return acknowledged;
   }
 
-  /** What is on its way stays in the old folder. */
+  /** Starts the next shift. Operations that are in flight still use the old directory. */
   void nextShift() {
     shift++;
   }
@@ -51,7 +54,9 @@ final class RecordedLoad {
     }
   }
 
-  /** Nobody waits for what they write any longer. */
+  /**
+   * Interrupts the clients without waiting for them, because their results are no longer needed.
+   */
   void abandon() {
     stopping = true;
     threads.forEach(Thread::interrupt);

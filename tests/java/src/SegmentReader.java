@@ -3,14 +3,17 @@ import java.io.File;
 import org.apache.hadoop.hdfs.server.namenode.EditLogFileInputStream;
 import org.apache.hadoop.hdfs.server.namenode.FSEditLogOp;
 
-/** Reads an edit log file with the class a NameNode reads it with. */
+/** Reads an edit log file with the same class as a NameNode. */
 final class SegmentReader {
-  /** INVALID_TXID, whose class is not the same in all releases. */
+  /** The value of INVALID_TXID, which is declared in different classes in different releases. */
   static final long NONE = -12345;
 
   private SegmentReader() {}
 
-  /** "first last count" of the transactions in the file. */
+  /**
+   * Returns the first transaction ID, the last transaction ID and the number of transactions,
+   * separated by spaces.
+   */
   static String read(String file) throws Exception {
     long first = -1;
     long last = -1;

@@ -6,11 +6,14 @@ import java.util.Arrays;
 
 import org.apache.hadoop.hdfs.server.namenode.EditLogFileInputStream;
 
-/** Scans edit log files with the method a JournalNode scans them with. */
+/** Scans edit log files with the same method as Hadoop's JournalNode. */
 final class SegmentScan {
   private SegmentScan() {}
 
-  /** A line for each file of the folder, by name: "name corrupt", "name refused", "name empty" or "name last". */
+  /**
+   * Returns one line for each file in the directory, sorted by name. A line has the file name,
+   * followed by "corrupt", "refused", "empty" or the last transaction ID.
+   */
   static String folder(String folder) throws Exception {
     File[] files = new File(folder).listFiles();
     Arrays.sort(files);

@@ -5,7 +5,8 @@ import org.apache.hadoop.ha.NodeFencer;
 import org.apache.hadoop.ha.SshFenceByTcpPort;
 
 /**
- * Runs Hadoop's own sshfence: {@code SshFence USER_AND_PORT TARGET_PORT KEY...}, one line for each key.
+ * Runs Hadoop's own sshfence once for each private key file, and prints one line per attempt.
+ * Usage: {@code SshFence USER_AND_PORT TARGET_PORT KEY...}
  */
 public final class SshFence {
   private SshFence() {}

@@ -5,8 +5,9 @@ import java.io.PrintStream;
 import java.util.concurrent.Callable;
 
 /**
- * The standard streams of tools that run at the same time in one JVM: each thread's output goes to where it was
- * asked for, all else to the log, and every question is answered with yes.
+ * The standard streams for tools that run concurrently in one JVM. A thread's output goes to its
+ * capture buffer if it has one, and otherwise to the log. Every confirmation prompt is answered
+ * with yes.
  */
 final class ToolStreams {
   private static final ThreadLocal<ByteArrayOutputStream> CAPTURED = new ThreadLocal<>();
@@ -37,7 +38,7 @@ final class ToolStreams {
     System.setIn(new Consent());
   }
 
-  /** What this thread prints during a call, added to {@code said}. */
+  /** Runs a call, and appends everything that this thread prints meanwhile to {@code said}. */
   static <T> T capture(ByteArrayOutputStream said, Callable<T> call) throws Exception {
     CAPTURED.set(said);
     try {
@@ -47,7 +48,7 @@ final class ToolStreams {
     }
   }
 
-  /** "Y" and a line feed without end, for each thread. */
+  /** Gives each thread an endless sequence of "Y" lines. */
   private static final class Consent extends InputStream {
     private final ThreadLocal<Boolean> said = ThreadLocal.withInitial(() -> false);
 

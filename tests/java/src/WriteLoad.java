@@ -10,13 +10,21 @@ import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Path;
 
 /**
- * A client that keeps writing and remembers what was acknowledged, in a file with the time of each. An operation that failed is unknown:
- * it may or may not be in the log, so only acknowledged ones are looked for later.
+ * A client that writes continuously, and records each acknowledged operation with its time in a
+ * file. A failed operation may or may not be in the edit log, so only acknowledged operations are
+ * verified later.
  */
 final class WriteLoad {
-  /** Between two operations: as fast as it can, it would take the processor from what is tested. */
+  /**
+   * The pause between two operations. Without it, the load would take CPU time from the daemons
+   * under test.
+   */
   private static final int PAUSE_MS = 4;
-  /** The same while its test waits for a JVM to start, and not for operations. Faults follow a wait for operations. */
+  /**
+   * The pause while the test is not polling the number of operations, for example while it waits
+   * for a JVM to start. Tests wait for operations before they inject a fault, so faults occur at
+   * the full rate.
+   */
   private static final int UNWATCHED_PAUSE_MS = 50;
   private static final long WATCHED_FOR_NANOS = 1_000_000_000;
 
@@ -44,7 +52,7 @@ final class WriteLoad {
     return acked.size();
   }
 
-  /** For a measurement, which reads the file. */
+  /** Keeps the load at its full rate, for measurements that read the file instead of polling. */
   void keepPace() {
     isMeasured = true;
   }
@@ -56,10 +64,10 @@ final class WriteLoad {
     return "acked=" + acked() + " failed=" + failed + " " + lastFailure;
   }
 
-  /** Nobody waits for what it writes any longer. */
+  /** Interrupts the client until it stops, because its results are no longer needed. */
   void abandon() throws InterruptedException {
     stopping = true;
-    // Hadoop's client forgets some interrupts, and tries again for a minute.
+    // Hadoop's client swallows some interrupts, and then retries for a minute.
     while (thread.isAlive()) {
       thread.interrupt();
       thread.join(100);
@@ -91,7 +99,7 @@ final class WriteLoad {
     ackedFile.flush();
   }
 
-  /** Acknowledged names that fs does not hold, separated by spaces. */
+  /** Returns the acknowledged names that the given file system lacks, separated by spaces. */
   synchronized String missing(FileSystem at) throws IOException {
     Set<String> held = new HashSet<>();
     for (FileStatus status : at.listStatus(new Path(dir))) {

@@ -11,7 +11,7 @@ import org.junit.runner.manipulation.Filter;
 import org.junit.runner.notification.Failure;
 import org.junit.runner.notification.RunListener;
 
-/** Runs one JUnit class without the named methods: RunSuite class [method ...]. */
+/** Runs one JUnit class, skipping the named methods. Usage: RunSuite class [method ...] */
 public final class RunSuite {
   private RunSuite() {}
 
