@@ -22,7 +22,8 @@ pub mod common {
 pub mod hdfs {
     include!(concat!(env!("OUT_DIR"), "/hadoop.hdfs.rs"));
 
-    /// `hadoop.hdfs.qjournal` refers to its parent package as `super::`.
+    /// `hadoop.hdfs.qjournal`: the JournalNode protocols. The module is nested because the
+    /// generated code refers to its parent package as `super::`.
     pub mod qjournal {
         include!(concat!(env!("OUT_DIR"), "/hadoop.hdfs.qjournal.rs"));
     }
@@ -30,7 +31,7 @@ pub mod hdfs {
 
 pub use hdfs::qjournal;
 
-/// `journalnode.inspect`: the gRPC interface of our JournalNode for operators and tests.
+/// `journalnode.inspect`: the gRPC interface of `journalnode` for operators and tests.
 pub mod inspect {
     /// The first version.
     #[allow(missing_docs, unreachable_pub, clippy::all, clippy::too_many_lines)]
@@ -56,11 +57,11 @@ pub mod internal {
     }
 }
 
-/// The response of a method that only our daemons have: one JSON object. Readers ignore fields that
-/// they do not know.
+/// The request or response of a method that only this project's daemons have. It usually carries
+/// one JSON object. Readers ignore fields that they do not know.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct JsonProto {
-    /// The object.
+    /// The JSON text.
     #[prost(string, tag = "1")]
     pub json: String,
 }

@@ -1,4 +1,5 @@
-//! Released items that return the overview's types. The daemons use the poller and the cluster model.
+//! Released items that return the overview's types. The daemons use the poller and the cluster
+//! model.
 
 use std::time::Duration;
 
@@ -11,8 +12,8 @@ use crate::namenode::NameNodeFigures;
 use crate::poll::{ClusterAccess, JournalPoller, Reader};
 use crate::web::Credentials;
 
-/// The clients for the JournalNodes of a journal. They keep their connections, and the last reports of
-/// nodes that no longer respond.
+/// The clients for the JournalNodes of a journal. They keep their connections, and the last reports
+/// of nodes that no longer respond.
 pub struct JournalReader(JournalPoller);
 
 impl JournalReader {

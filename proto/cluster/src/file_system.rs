@@ -14,8 +14,9 @@ use hadoop_proto::internal::{
 /// The protocol of HDFS clients.
 pub const CLIENT_PROTOCOL: &str = "org.apache.hadoop.hdfs.protocol.ClientProtocol";
 
-/// The prefix of the hold files, which are in the root directory of a restored namespace. Their blocks do
-/// not exist, so every NameNode stays in safe mode until `journalnode restore --finish` has run.
+/// The prefix of the hold files, which are in the root directory of a restored namespace. Their
+/// blocks do not exist, so every NameNode stays in safe mode until `journalnode restore --finish`
+/// has run.
 pub const HOLD_FILE_PREFIX: &str = "restore-in-progress-";
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -139,7 +140,8 @@ impl FileSystemClient {
         }
     }
 
-    /// Returns the number of snapshots in the caller's directories, or in all directories for a superuser.
+    /// Returns the number of snapshots in the caller's directories, or in all directories for a
+    /// superuser.
     pub async fn count_snapshots(&self) -> Result<u64, ClientError> {
         let response: SnapshottableListingResponse =
             self.client.call("getSnapshottableDirListing", &EmptyProto {}).await?;

@@ -22,8 +22,9 @@ pub use crate::poll_error::is_access_denied;
 /// The timeout for a roll, which waits for the namespace lock and for the JournalNodes.
 const ROLL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Makes an active NameNode start a new segment, as `hdfs dfsadmin -rollEdits` does. The caller must be
-/// a superuser. A NameNode that cannot reach a majority of JournalNodes aborts during a roll.
+/// Makes an active NameNode start a new segment, as `hdfs dfsadmin -rollEdits` does. The caller
+/// must be a superuser. A NameNode that cannot reach a majority of JournalNodes aborts during a
+/// roll.
 pub async fn roll_edits(namenode: Target, identity: Identity) -> Result<(), ClientError> {
     let client = Client::new(namenode, ClientOptions::new(CLIENT_PROTOCOL, 1, identity));
     let EmptyProto {} = client.call_within(ROLL_TIMEOUT, "rollEdits", &EmptyProto {}).await?;
@@ -35,13 +36,14 @@ pub async fn journal_report_json(node: &JournalNodeClient) -> Result<Option<Stri
     node.report_json().await
 }
 
-/// Whether Hadoop's JournalNode has the segment of the latest writer open, as far as its metrics show.
+/// Whether Hadoop's JournalNode has the segment of the latest writer open, as far as its metrics
+/// show.
 pub fn has_open_segment(beans: &JournalBeans) -> bool {
     beans.has_open_segment()
 }
 
-/// Makes a JournalNode keep a copy of its journal, and returns the directory of the copy; `None` if the
-/// node is Hadoop's.
+/// Makes a JournalNode keep a copy of its journal, and returns the directory of the copy; `None` if
+/// the node is Hadoop's.
 pub async fn keep_journal(
     node: &JournalNodeClient,
     restore_ms: u64,

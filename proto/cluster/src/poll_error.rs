@@ -8,7 +8,8 @@ use hadoop_ipc::client::ClientError;
 
 use crate::reason;
 
-/// Whether a server has refused the caller, by a permission check or by service-level authorization.
+/// Whether a server has refused the caller, by a permission check or by service-level
+/// authorization.
 pub fn is_access_denied(error: &ClientError) -> bool {
     let ClientError::Remote(remote) = error else { return false };
     [ACCESS_CONTROL, AUTHORIZATION].contains(&&*remote.exception.class)

@@ -161,7 +161,8 @@ pub fn manual_pages(command: Command) -> io::Result<Vec<(String, Vec<u8>)>> {
 }
 
 fn manual_page(mut command: Command, source: &str) -> io::Result<(String, Vec<u8>)> {
-    // `clap_mangen` omits the values of options from its synopsis, so use the usage line of `--help`.
+    // `clap_mangen` omits the values of options from its synopsis, so use the usage line of
+    // `--help`.
     let usage = command.render_usage().to_string();
     let command = command.override_usage(usage.trim_start_matches("Usage:").trim().to_owned());
     let last = command.get_after_long_help().or_else(|| command.get_after_help());

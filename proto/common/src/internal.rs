@@ -19,8 +19,8 @@ pub mod cluster {
     pub use crate::cluster::*;
 }
 
-/// The method of `QJournalProtocol` that makes `journalnode` keep a copy of a journal before a restore
-/// replaces it. Hadoop's JournalNode does not have it.
+/// The method of `QJournalProtocol` that makes `journalnode` keep a copy of a journal before a
+/// restore replaces it. Hadoop's JournalNode does not have it.
 pub const KEEP_JOURNAL_METHOD: &str = "keepJournal";
 
 /// The request of [`KEEP_JOURNAL_METHOD`].
@@ -57,7 +57,8 @@ pub fn relayed_overview_data(json: String) -> Response {
     json_response(json)
 }
 
-/// Checks a server's chain and host name as an HTTPS client does. The fuzz target calls this function.
+/// Checks a server's chain and host name as an HTTPS client does. The fuzz target calls this
+/// function.
 #[cfg(feature = "tls")]
 pub fn check_server_chain(
     trust: &crate::tls::Trust,

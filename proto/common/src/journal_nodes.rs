@@ -44,7 +44,8 @@ impl From<NoAddress> for SharedEditsError {
 }
 
 impl SharedJournal {
-    /// Takes an address that [`shared_journal`](crate::conf::nameservices::shared_journal) returned.
+    /// Takes an address that [`shared_journal`](crate::conf::nameservices::shared_journal)
+    /// returned.
     pub fn new(conf: &Configuration, written: QuorumJournalUri) -> Self {
         Self { written, has_group_names: conf.boolean(GROUP_NAMES).unwrap_or_default() }
     }

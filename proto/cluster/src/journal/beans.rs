@@ -68,7 +68,7 @@ impl JournalBeans {
             && self.number("LastWriterEpoch") == self.number("LastPromisedEpoch")
     }
 
-    /// Returns the node as its beans describe it. Only `journalnode` has the bean `Standing`.
+    /// Returns the node as its beans describe it. Only `journalnode` has the attribute `Standing`.
     pub(crate) fn to_info(&self) -> JournalNodeInfo {
         let own_standing = self.text("Standing").and_then(Standing::from_name);
         let is_out_of_service = self.flag("OutOfService") == Some(true);

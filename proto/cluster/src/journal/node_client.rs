@@ -168,8 +168,8 @@ impl JournalNodeClient {
         self.call("getEditLogManifest", &request).await
     }
 
-    /// Returns the namespace; `None` for Hadoop 3.4 or older, which does not report it, and for a
-    /// caller that is not a JournalNode.
+    /// Returns the journal's storage information; `None` for Hadoop 3.4 or older, which does not
+    /// report it, and for a caller that is not a JournalNode.
     pub async fn storage_info(&self) -> Result<Option<StorageInfoProto>, ClientError> {
         let Some(PeerClients { inter, .. }) = &self.peers else { return Ok(None) };
         let request = GetStorageInfoRequestProto {

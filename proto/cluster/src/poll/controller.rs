@@ -60,7 +60,8 @@ impl ControllerPoller {
         }
     }
 
-    /// Returns the JSON of the controller's overview; `None` if it is Hadoop's ZKFC or does not respond.
+    /// Returns the JSON of the controller's overview; `None` if it is Hadoop's ZKFC or does not
+    /// respond.
     pub async fn overview(&self) -> Option<String> {
         let json = self
             .call(&self.client(self.address.port), Overview::METHOD, "", OVERVIEW_TIMEOUT)
@@ -95,7 +96,8 @@ impl ControllerPoller {
         } else if listens.is_ok() {
             *last_report = None;
         }
-        // A controller that no longer responds may be partitioned, and its self-fencing then applies.
+        // A controller that no longer responds may be partitioned, and its self-fencing then
+        // applies.
         let self_fencing = last_report.as_ref().and_then(|last| {
             SelfFencing::from_report(last.self_fencing, last.self_fencing_error.clone())
         });

@@ -23,7 +23,8 @@ impl DenialCache {
             return Err(denial.clone());
         }
         let result = call.await;
-        // A missing ticket is not cached: the server has not seen the call, and `kinit` may follow.
+        // A missing ticket is not cached, because the server has not seen the call and `kinit` may
+        // follow. A server's refusal of simple authentication is cached.
         let is_final = |error: &&PollError| match error.kind {
             PollErrorKind::NotLoggedIn => error.message.starts_with("AccessControlException"),
             kind => [PollErrorKind::Denied, PollErrorKind::UnknownProtocol].contains(&kind),

@@ -78,8 +78,8 @@ impl JournalPoller {
         }
     }
 
-    /// Polls all nodes. They respond at different times while a NameNode writes or rolls, so a node that
-    /// seems to lag or has no segment open is polled again.
+    /// Polls all nodes. They respond at different times while a NameNode writes or rolls, so a node
+    /// that seems to lag or has no segment open is polled again.
     pub async fn poll(&self, sources: &Sources) -> PolledJournal {
         self.poll_for(self.reader, sources).await
     }

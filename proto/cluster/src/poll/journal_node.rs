@@ -1,5 +1,5 @@
-//! Polls one JournalNode. `journalnode` sends a report. The state of Hadoop's JournalNode is put together
-//! from its RPC responses and its beans.
+//! Polls one JournalNode. `journalnode` sends a report. The state of Hadoop's JournalNode is put
+//! together from its RPC responses and its beans.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -211,8 +211,9 @@ fn add_manifest(node: &mut JournalNodeInfo, response: &GetEditLogManifestRespons
     // Hadoop sends a negative number for a transaction that it does not know.
     let known = |txid: u64| i64::try_from(txid).is_ok().then_some(txid);
     let (logs, cached_txid) = (&response.manifest.logs, node.last_txid);
-    // A node that has written to an in-progress segment since its metrics were cached has that segment
-    // open. For ten seconds after its start it has no metrics, and its old segment must not count.
+    // A node that has written to an in-progress segment since its metrics were cached has that
+    // segment open. For ten seconds after its start it has no metrics, and its old segment must not
+    // count.
     let has_written = logs.iter().any(|log| {
         let is_open = log.is_in_progress == Some(true) && log.end_tx_id >= log.start_tx_id;
         is_open && cached_txid.is_some() && known(log.end_tx_id) > cached_txid

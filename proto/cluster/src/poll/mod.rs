@@ -1,7 +1,7 @@
 //! The poller that fills the cluster model. It changes nothing in the cluster.
 //!
-//! A poller keeps its connections and what it has learned between polls. `zkfc-rs` adds the state of
-//! ZooKeeper to its results.
+//! A poller keeps its connections and what it has learned between polls. `zkfc-rs` adds the state
+//! of ZooKeeper to its results.
 
 mod controller;
 mod denial;
@@ -36,9 +36,11 @@ pub const HA_PROTOCOL: &str = "org.apache.hadoop.ha.HAServiceProtocol";
 /// The kind of program that reads a poller's results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reader {
-    /// Web pages and metrics. They poll continuously, and wait 5 s in total for all responses.
+    /// Web pages and metrics. They poll continuously, and need short timeouts because the overview
+    /// page waits only 5 s for its data.
     Page,
-    /// A command-line tool. It waits longer and reads every detail, and controllers test fencing for it.
+    /// A command-line tool. It waits longer and reads every detail, and controllers test fencing
+    /// for it.
     Tool,
 }
 

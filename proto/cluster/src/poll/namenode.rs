@@ -40,8 +40,8 @@ pub struct NameNodeAddresses {
 }
 
 impl NameNodeAddresses {
-    /// Reads the addresses; `None` if the NameNode has no valid RPC address. The daemons and `doctor`
-    /// report invalid values.
+    /// Reads the addresses; `None` if the NameNode has no valid RPC address. The daemons and
+    /// `doctor` report invalid values.
     pub fn from_conf(conf: &Configuration, nameservice: &str, id: Option<&str>) -> Option<Self> {
         let address = |key| {
             conf.optional_address(&suffixed_key(key, Some(nameservice), id), NAMENODE_RPC_PORT)
@@ -75,7 +75,8 @@ pub(super) struct NameNodePoller {
     pages: NameNodePages,
     pub(super) controller: ControllerPoller,
     pub(super) denials: NameNodeDenials,
-    /// The NameNode's identity, read once per NameNode process.
+    /// The NameNode's identity. It is read again after a poll in which the NameNode or its web
+    /// server did not respond, because the NameNode may have restarted.
     identity: Mutex<Option<NameNodeIdentity>>,
 }
 
@@ -212,8 +213,8 @@ impl NameNodePoller {
         self.denials.health.call(call).await
     }
 
-    /// Hadoop 2 reserves `getServiceStatus` for the superuser. The web server and a client call also show
-    /// the role, and show whether the NameNode still runs.
+    /// Hadoop 2 reserves `getServiceStatus` for the superuser. The web server and a client call
+    /// also show the role, and show whether the NameNode still runs.
     async fn role_for_any_user(&self, denial: &PollError) -> Polled<NameNodeState> {
         if let Ok(Some(role)) = self.denials.pages.call(self.pages.role()).await {
             return Ok(role);

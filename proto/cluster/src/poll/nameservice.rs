@@ -1,4 +1,5 @@
-//! Polls the NameNodes, controllers and JournalNodes of one nameservice, and combines their responses.
+//! Polls the NameNodes, controllers and JournalNodes of one nameservice, and combines their
+//! responses.
 
 use std::sync::Mutex;
 
@@ -47,7 +48,8 @@ struct EarlierPolls {
 }
 
 impl NameservicePoller {
-    /// Creates the clients without calling any server. A NameNode without a valid address is left out.
+    /// Creates the clients without calling any server. A NameNode without a valid address is left
+    /// out.
     pub fn new(conf: &Configuration, name: &str, access: &ClusterAccess, reader: Reader) -> Self {
         let ids = namenode_ids(conf, name).unwrap_or_default();
         let ids = if ids.is_empty() { vec![None] } else { ids.into_iter().map(Some).collect() };
@@ -83,8 +85,8 @@ impl NameservicePoller {
         self.namenodes.iter().map(|namenode| &namenode.controller)
     }
 
-    /// Polls all servers at the same time. `lock_holder` yields the ID of the NameNode that holds the lock,
-    /// with the port of its controller.
+    /// Polls all servers at the same time. `lock_holder` yields the ID of the NameNode that holds
+    /// the lock, with the port of its controller.
     pub async fn poll(
         &self,
         lock_holder: impl Future<Output = Option<(String, u16)>>,

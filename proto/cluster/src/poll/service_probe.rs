@@ -1,8 +1,8 @@
 //! Checks whether an active NameNode serves clients, with `getFileInfo("/")`.
 //!
-//! A call that waits for the namespace lock occupies one of the NameNode's handlers. Further calls would
-//! take the handlers that health checks need and so cause a failover. A probe therefore has at most one
-//! call in flight, and that call has practically no timeout.
+//! A call that waits for the namespace lock occupies one of the NameNode's handlers. Further calls
+//! would take the handlers that health checks need and so cause a failover. A probe therefore has
+//! at most one call in flight, and that call has practically no timeout.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};

@@ -1,4 +1,5 @@
-//! Detects an active NameNode whose edits do not reach the JournalNodes, as when its own disk hangs.
+//! Detects an active NameNode whose edits do not reach the JournalNodes, as when its own disk
+//! hangs.
 
 use std::time::Duration;
 
@@ -41,8 +42,8 @@ impl SyncPolicy {
         }
     }
 
-    /// The asynchronous edit log, the default since Hadoop 3, syncs every edit at once. The synchronous
-    /// one leaves an access time unsynced until the next write or roll.
+    /// The asynchronous edit log, the default since Hadoop 3, syncs every edit at once. The
+    /// synchronous one leaves an access time unsynced until the next write or roll.
     pub(super) fn threshold_ms(self, major_version: Option<u32>) -> u64 {
         let is_async = major_version >= Some(3) && self.is_async != Some(false);
         match is_async || !self.has_unsynced_operations {

@@ -36,7 +36,8 @@ pub struct HttpClient {
 const PAGE_LIMIT_BYTES: usize = 16 << 20;
 
 impl HttpClient {
-    /// Creates a client with this connect timeout.
+    /// Creates a client. `io_timeout` applies to connecting, to the TLS handshake, and to the whole
+    /// request in `page`.
     pub fn new(io_timeout: Duration, credentials: &Credentials) -> Self {
         let Credentials { tls, introduction } = credentials.clone();
         let client = Client::builder(TokioExecutor::new())

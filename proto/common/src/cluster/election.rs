@@ -123,9 +123,11 @@ pub enum Outcome {
 /// The duration of each phase of a failover, in chronological order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Phases {
-    /// The time until the controller of the old active NameNode detected the failure.
+    /// The time until the controller of the old active NameNode detected the failure. The
+    /// controllers of this release do not report it.
     pub noticed_ms: Option<u64>,
-    /// The time from that detection until the lock was acquired.
+    /// The time until the lock was acquired. It counts from the detection of the failure or, if
+    /// `noticed_ms` is `None`, from the start of the failover.
     pub lock_ms: Option<u64>,
     /// The time spent on fencing.
     pub fence_ms: Option<u64>,

@@ -7,8 +7,8 @@ use super::namenode::Implementation;
 use super::poll_error::{PollError, Polled};
 use super::text::Text;
 
-/// The time without writes after which a Hadoop JournalNode counts as having no writer. A standby makes
-/// the active NameNode roll its edit log every two minutes.
+/// The time without writes after which a Hadoop JournalNode counts as having no writer. A standby
+/// makes the active NameNode roll its edit log every two minutes.
 const WRITER_TIMEOUT_MS: u64 = 240_000;
 
 /// The JournalNodes of a nameservice.
@@ -111,7 +111,8 @@ pub enum Standing {
     /// The node has an in-progress segment, and has recently received a request from its writer.
     #[display("in-step")]
     InSync,
-    /// The node has not received a request from any writer for a long time.
+    /// The node has no writer: there has never been one, the last writer finalized its segment
+    /// without starting another, or no writer has sent a request for a long time.
     #[display("idle")]
     Idle,
     /// No segment has been started since the node started or since the epoch changed.

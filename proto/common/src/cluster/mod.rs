@@ -5,7 +5,8 @@
 //! read this model, so they cannot disagree. `hadoop-cluster` populates the model. This module does
 //! no I/O.
 //!
-//! Times named `at_ms` or `since_ms` are milliseconds since 1970; other `…_ms` values are durations.
+//! A `…_ms` value that is a point in time, such as `at_ms` or `began_ms`, is in milliseconds since
+//! 1970. The other `…_ms` values are durations.
 
 mod election;
 mod hours;

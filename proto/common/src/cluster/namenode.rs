@@ -20,7 +20,7 @@ pub struct NameNodeInfo {
     pub health: Polled<Health>,
     /// Whether a standby could become active.
     pub readiness: Polled<Readiness>,
-    /// The NameNode's safe mode; `None` if it has left safe mode.
+    /// The NameNode's safe mode; `None` if it is not in safe mode.
     pub safe_mode: Polled<Option<SafeMode>>,
     /// Whether an active NameNode responds to clients.
     pub service_check: Polled<ServiceCheck>,
@@ -70,7 +70,7 @@ impl NameNodeInfo {
         error_kind(&self.role) == Some(PollErrorKind::Refused)
     }
 
-    /// Whether the poll timed out without any response from the NameNode.
+    /// Whether the poll timed out without a response, or the NameNode's host is unreachable.
     pub fn is_silent(&self) -> bool {
         error_kind(&self.role) == Some(PollErrorKind::Silent)
     }
@@ -143,7 +143,7 @@ pub enum Health {
 /// Whether a standby could become active now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Readiness {
-    /// The standby could serve writes immediately.
+    /// The standby is ready to become active.
     Ready,
     /// The standby is not ready. Contains the reason that the standby gave.
     NotReady(Text),

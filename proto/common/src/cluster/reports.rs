@@ -17,7 +17,7 @@ pub struct ControllerReport {
     pub at_ms: u64,
     /// The ongoing failover to the controller's NameNode, if any.
     pub failover: Option<OngoingFailover>,
-    /// The controller's latest fencing test against each other NameNode, keyed by NameNode name.
+    /// The controller's latest fencing test against each other NameNode, keyed by NameNode ID.
     pub fencing: BTreeMap<Text, FencingTest>,
     /// Whether the controller suspends its active NameNode in a network partition.
     #[serde(default)]
@@ -53,7 +53,7 @@ pub struct FullControllerReport {
     /// Whether the NameNode serves clients, if it is active.
     #[serde(default)]
     pub service_check: Option<ServiceCheck>,
-    /// The start of the current period in which the controller has seen no active NameNode.
+    /// How long the controller has known that no NameNode is active.
     #[serde(default)]
     pub no_active_for_ms: Option<u64>,
 }

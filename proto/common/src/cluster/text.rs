@@ -44,7 +44,7 @@ impl From<String> for Text {
     }
 }
 
-/// Removes the error number from the text of a system error.
+/// Returns the text of a system error up to its ` (os error N)`.
 pub fn without_code(error: &str) -> &str {
     error.split(" (os error ").next().unwrap_or(error)
 }

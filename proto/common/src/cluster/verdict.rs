@@ -15,7 +15,8 @@ pub struct Verdict {
     pub headline: Text,
     /// How many failures the service can tolerate, or why it is unavailable.
     pub sentence: Text,
-    /// The time since which no NameNode has been active.
+    /// The time since which no NameNode has served writes, because none is active or because the
+    /// active NameNode has stalled or is in safe mode.
     pub since_ms: Option<u64>,
     /// The number of servers of each kind that may still fail.
     pub margins: Margins,

@@ -1,6 +1,7 @@
-//! Released API that the daemons no longer use: deprecated names, and the conversions between the
-//! released overview types and the cluster model. Programs written against an earlier release still
-//! compile, because each item remains reachable at its old path.
+//! Keeps the released API working: deprecated names, and the conversions between the released
+//! overview types and the cluster model. The daemons use the conversions for `/overview.json` and
+//! for the reports of JournalNodes. Programs written against an earlier release still compile,
+//! because each item remains reachable at its old path.
 
 mod from_overview;
 mod overview_methods;

@@ -24,7 +24,8 @@ impl Overview {
         (self, cluster)
     }
 
-    /// Returns the verdicts and their steps, for a terminal. A nameservice without a verdict is left out.
+    /// Returns the verdicts and their steps, for a terminal. A nameservice without a verdict is
+    /// left out.
     pub fn to_text(&self) -> String {
         let judged = self.nameservices.iter().filter_map(|nameservice| {
             Some(format!("{}: {}", nameservice.nameservice, nameservice.verdict.as_ref()?))
@@ -51,8 +52,8 @@ impl JournalReport {
 }
 
 impl Journal {
-    /// Compares the JournalNodes of a journal with each other, and with a transaction that was committed
-    /// before they responded.
+    /// Compares the JournalNodes of a journal with each other, and with a transaction that was
+    /// committed before they responded.
     pub fn of_reports(
         reports: Vec<JournalReport>,
         committed: Option<u64>,

@@ -1,4 +1,5 @@
-//! Converts the cluster model to the released overview types, which are the format of `/overview.json`.
+//! Converts the cluster model to the released overview types, which are the format of
+//! `/overview.json`.
 
 use serde_json::{Value, json};
 

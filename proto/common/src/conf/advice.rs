@@ -113,9 +113,9 @@ fn is_meant(found: &str, key: &str, ids: &BTreeSet<String>) -> bool {
         && osa_distance(&found.to_lowercase(), &base.to_lowercase()) <= 1
 }
 
-/// Valid Hadoop keys that differ by one letter from a key that our daemons read.
+/// Valid Hadoop keys that differ by one letter from a key that this project's daemons read.
 ///
-/// The list was made by comparing the keys that our daemons read with every `<name>` in
+/// The list was made by comparing the keys that the daemons read with every `<name>` in
 /// core-default.xml and hdfs-default.xml, and with every constant of the `*Keys` classes, in the
 /// jars of Hadoop 2.7.7, 2.10.2, 3.1.4, 3.3.6, 3.4.3 and 3.5.0. Repeat the comparison when a daemon
 /// starts to read a new key.

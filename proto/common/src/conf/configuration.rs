@@ -27,7 +27,7 @@ pub struct Configuration {
     /// The option or variable that names the directory.
     pub(super) conf_dir_origin: Option<&'static str>,
     warnings: Vec<Warning>,
-    /// Shared with all copies.
+    /// The keys that were read and the warnings that were logged. All copies share this record.
     pub(super) noted: Arc<Mutex<Noted>>,
     base: Option<Arc<Configuration>>,
 }
@@ -252,8 +252,8 @@ impl Configuration {
     }
 }
 
-/// The deprecated names of the keys that our daemons read, with their replacements. Java:
-/// `Configuration.defaultDeprecations`, `HdfsConfiguration.addDeprecatedKeys`.
+/// The deprecated names of the keys that this project's daemons read, with their replacements.
+/// Java: `Configuration.defaultDeprecations`, `HdfsConfiguration.addDeprecatedKeys`.
 const DEPRECATED: [(&str, &str); 15] = [
     ("dfs.backup.address", "dfs.namenode.backup.address"),
     ("dfs.backup.http.address", "dfs.namenode.backup.http-address"),
@@ -282,7 +282,8 @@ fn current_name(key: &str) -> &str {
     replacement(key).unwrap_or(key)
 }
 
-/// The keys that were read from a configuration and the warnings that were logged, shared by all its copies.
+/// The keys that were read from a configuration and the warnings that were logged, shared by all
+/// its copies.
 #[derive(Debug, Default)]
 pub(super) struct Noted {
     pub(super) read: BTreeSet<String>,

@@ -1,7 +1,7 @@
 /// The built-in defaults of one of Hadoop's files, core-default.xml or hdfs-default.xml.
 ///
-/// Only the keys that our daemons read are included. A key that has no value in Hadoop's file is
-/// omitted, so that it cannot hide a value from core-site.xml, which is loaded before
+/// Only the keys that this project's daemons read are included. A key that has no value in Hadoop's
+/// file is omitted, so that it cannot hide a value from core-site.xml, which is loaded before
 /// hdfs-default.xml.
 pub(super) struct Defaults {
     /// The name `/conf` shows.

@@ -198,7 +198,8 @@ pub fn shared_journal(
 ) -> Result<Option<QuorumJournalUri>, SharedEditsError> {
     let dir = shared_edits_dir(conf, nameservice)?;
     let Some(dir) = dir else { return Ok(None) };
-    // This key decides how the host names are resolved, so an invalid value makes the URI unusable.
+    // This key decides how the host names are resolved, so the URI is unusable if the variables in
+    // the key's value cannot be substituted.
     conf.boolean(GROUP_NAMES)?;
     Ok(Some(QuorumJournalUri::parse(&dir)?))
 }

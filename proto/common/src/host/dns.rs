@@ -1,8 +1,8 @@
 //! Confirms that a name does not exist.
 //!
 //! glibc reports the result of the last source in `/etc/nsswitch.conf`. With `hosts: files dns
-//! myhostname`, the default of RHEL, or with `hosts: dns files`, an outage of DNS is therefore reported
-//! as "no such name". Only the response code of a DNS server tells the two apart.
+//! myhostname`, the default of RHEL, or with `hosts: dns files`, an outage of DNS is therefore
+//! reported as "no such name". Only the response code of a DNS server tells the two apart.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
@@ -109,8 +109,8 @@ enum Reply {
     Absent,
 }
 
-/// Sends one query, and reads only the header of the reply. A response code such as `SERVFAIL` is an
-/// error.
+/// Sends one query, and reads only the header of the reply. A response code such as `SERVFAIL` is
+/// an error.
 fn query(server: SocketAddr, name: &str, record_type: u8) -> io::Result<Reply> {
     let id: [u8; 2] = rand::random();
     // The header requests recursion and announces one question.

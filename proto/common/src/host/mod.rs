@@ -14,8 +14,8 @@ pub fn user_name(uid: u32) -> String {
     account(uid).map_or_else(|| uid.to_string(), |(name, _)| name)
 }
 
-/// Returns the name and home directory of a user. A user from a directory service is not in
-/// `/etc/passwd`.
+/// Returns the name and home directory of a user. Falls back to `getent`, because a user from a
+/// directory service is not in `/etc/passwd`.
 pub(crate) fn account(uid: u32) -> Option<(String, String)> {
     let passwd = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     let ask = || run_with_timeout("getent", &["passwd", &uid.to_string()], LOOKUP_TIMEOUT);

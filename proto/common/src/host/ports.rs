@@ -11,7 +11,7 @@ use super::user_name;
 /// A daemon with two implementations that use the same ports: this project's and Hadoop's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Daemon {
-    /// Hadoop's name for the daemon.
+    /// The name of the daemon in messages.
     pub title: &'static str,
     /// The name of this project's binary.
     pub program: &'static str,

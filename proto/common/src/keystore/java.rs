@@ -1,6 +1,6 @@
-//! Java's own keystore formats: JKS, which `keytool` wrote until Java 9, and JCEKS, which adds
-//! secrets and protects keys with Triple DES. Source: `JavaKeyStore` and `KeyProtector` of
-//! `sun.security.provider`; `JceKeyStore`, `KeyProtector` and `PBES1Core` of
+//! Java's own keystore formats: JKS, which `keytool` wrote by default before Java 9, and JCEKS,
+//! which adds secrets and protects keys with Triple DES. Source: `JavaKeyStore` and `KeyProtector`
+//! of `sun.security.provider`; `JceKeyStore`, `KeyProtector` and `PBES1Core` of
 //! `com.sun.crypto.provider`.
 //!
 //! Java omits the public half of an elliptic curve key. `ring` requires it, so the public key is

@@ -34,7 +34,7 @@ const PEM: &[u8] = b"-----BEGIN ";
 /// The contents of a keystore.
 #[derive(Clone, Debug, Default)]
 pub struct KeyStore {
-    /// The keys, each with its certificates, in file order.
+    /// The keys, each with its certificates, in file order (for PKCS12, in alias order).
     pub identities: Vec<Identity>,
     /// Certificates imported as trusted.
     pub imported: Vec<CertificateDer<'static>>,

@@ -10,9 +10,9 @@ use crate::cluster::{
     Text, Verdict, full_disk,
 };
 
-/// The state of one or more nameservices at one point in time. Fields such as `at_ms` and
-/// `since_ms` are milliseconds since 1970, by the clock of the responding host. Other `…_ms` fields
-/// are durations. `None` means that a value is unknown.
+/// The state of one or more nameservices at one point in time. A `…_ms` field that is a point in
+/// time, such as `at_ms` or `since_ms`, is in milliseconds since 1970, by the clock of the
+/// responding host. The other `…_ms` fields are durations. `None` means that a value is unknown.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Overview {
     /// The time of the poll. The page marks the data as stale if this timestamp stops advancing.
@@ -158,7 +158,8 @@ pub struct JournalNode {
     /// The node's state compared with the other nodes; `None` if it was not polled.
     pub state: Option<JournalNodeState>,
     /// The node's own view of its writer: `in-step`, `idle`, `awaiting-writer` or `out-of-step`.
-    /// Hadoop's JournalNode does not report it.
+    /// Hadoop's JournalNode does not report it, but is shown as `awaiting-writer` if its metrics
+    /// show no open segment.
     pub standing: Option<Text>,
     /// Why the node's state is not `ok`.
     pub reason: Option<Text>,

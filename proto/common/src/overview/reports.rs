@@ -29,8 +29,8 @@ pub struct JournalReport {
 }
 
 impl JournalReport {
-    /// The method of `QJournalProtocol` and `InterQJournalProtocol` that returns the report. Hadoop's
-    /// JournalNode does not have it.
+    /// The method of `QJournalProtocol` and `InterQJournalProtocol` that returns the report.
+    /// Hadoop's JournalNode does not have it.
     pub const METHOD: &'static str = "getJournalReport";
 
     /// Whether the last transaction of the node is lower than `committed_txid`.

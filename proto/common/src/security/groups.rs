@@ -28,8 +28,9 @@ impl GroupMapping for NoGroups {
 }
 
 /// The groups according to the operating system. They come from `id -Gn`, which uses the name
-/// service switch (LDAP and so on), or from `/etc/passwd` and `/etc/group` if `id` is missing. A
-/// lookup may take seconds, so wrap this mapping in a [`super::CachedGroups`].
+/// service switch (LDAP and so on), or from `/etc/passwd` and `/etc/group` if `id` is missing,
+/// fails or times out. A lookup may take seconds, so wrap this mapping in a
+/// [`super::CachedGroups`].
 #[derive(Debug, Clone, Copy, Default)]
 pub struct SystemGroups;
 
@@ -38,7 +39,7 @@ impl GroupMapping for SystemGroups {
         if user.is_empty() || user.contains(|c: char| c.is_control() || c == ':') {
             return Vec::new();
         }
-        // Hadoop's native mapping has no timeout.
+        // Unlike Hadoop's native mapping, this lookup has a timeout.
         match run_with_timeout("id", &["-Gn", "--", user], LOOKUP_TIMEOUT) {
             Some(names) => names.split_whitespace().map(str::to_owned).collect(),
             None => {

@@ -82,8 +82,8 @@ impl HostNames for SystemHostNames {
     }
 }
 
-/// Returns the name that a reverse lookup finds. Returns `None` if the lookup reports that there is no
-/// name and `is_absent` confirms that. After any other failure, or after `timeout`, returns the
+/// Returns the name that a reverse lookup finds. Returns `None` if the lookup reports that there is
+/// no name and `is_absent` confirms that. After any other failure, or after `timeout`, returns the
 /// `earlier` name.
 fn reverse_lookup(
     look_up: impl FnOnce() -> Result<String, LookupError> + Send + 'static,

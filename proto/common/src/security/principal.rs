@@ -116,8 +116,8 @@ impl PrincipalPattern {
     }
 }
 
-/// Returns `default_realm` from the file in `KRB5_CONFIG`, or else from `/etc/krb5.conf`. Included
-/// files and DNS are not consulted.
+/// Returns `default_realm` from the files in `KRB5_CONFIG`, or from `/etc/krb5.conf` if that
+/// variable is not set. Included files and DNS are not consulted.
 pub fn default_realm(environment: &Environment) -> Option<String> {
     let paths = environment.variable("KRB5_CONFIG").unwrap_or("/etc/krb5.conf");
     let texts = paths.split(':').filter_map(|path| fs::read_to_string(path).ok());
@@ -206,8 +206,8 @@ impl ServerPrincipal {
         }
     }
 
-    /// The server does not send its realm, so the realm of the pattern is used if the pattern has
-    /// one.
+    /// The server does not send its realm, so the realm of the pattern is used. If the pattern has
+    /// no literal realm, the default realm is used.
     fn check_pattern(&self, pattern: &GlobMatcher, advertised: &str) -> Result<String, String> {
         let text = pattern.glob().glob();
         let named = text.rsplit_once('@').map(|(_, realm)| realm.to_owned());

@@ -12,8 +12,8 @@ use crate::conf::{ConfError, Configuration, java_trim, trimmed_strings};
 /// Service-level authorization: may this user call this protocol from this host?
 ///
 /// Disabled unless `hadoop.security.authorization` is true. If enabled, the policy is read once
-/// from the configuration and from hadoop-policy.xml, which takes precedence. Java:
-/// `ServiceAuthorizationManager`, `Server.authorize`.
+/// from the configuration and from hadoop-policy.xml, which overrides the site files but not `-D`.
+/// Java: `ServiceAuthorizationManager`, `Server.authorize`.
 #[derive(Debug)]
 pub struct ServiceAuthorization {
     /// `None` if every call is allowed.

@@ -137,7 +137,8 @@ fn covers(base: &GeneralName<'_>, name: &GeneralName<'_>) -> Option<bool> {
     }
 }
 
-/// A base that begins with a dot covers the hosts below that domain. Any other base covers one host.
+/// A base that begins with a dot covers the hosts below that domain. Any other base covers one
+/// host.
 fn covers_host(base: &str, host: &str) -> bool {
     let (base, host) = (base.to_ascii_lowercase(), host.to_ascii_lowercase());
     if base.starts_with('.') { host.ends_with(&base) } else { host == base }

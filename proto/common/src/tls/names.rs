@@ -20,7 +20,7 @@ const PUBLIC_SECOND_LEVELS: [&str; 14] =
 /// The rule for the host name in a certificate (`hadoop.ssl.hostname.verifier`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum HostCheck {
-    /// The certificate must name the host (`DEFAULT`).
+    /// The certificate must name the host (`DEFAULT`, `STRICT`, `STRICT_IE6`).
     #[default]
     Named,
     /// The certificate must name the host, unless the host is localhost (`DEFAULT_AND_LOCALHOST`).

@@ -17,7 +17,8 @@ use super::refusal::refused;
 
 const ANY_POLICY: Oid<'static> = oid!(2.5.29.32.0);
 
-/// Checks the policies of a path, which begins with the peer's certificate and omits the trust anchor.
+/// Checks the policies of a path, which begins with the peer's certificate and omits the trust
+/// anchor.
 pub(super) fn check(path: &[&X509Certificate<'_>]) -> Result<(), CertificateError> {
     let mut state = PolicyState {
         expected: HashSet::from([ANY_POLICY]),

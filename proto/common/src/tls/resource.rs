@@ -127,7 +127,7 @@ pub fn reload_interval(conf: &Configuration) -> Result<Option<Duration>, ConfErr
     Ok(u64::try_from(millis).ok().filter(|millis| *millis > 0).map(Duration::from_millis))
 }
 
-/// Whether a key configures TLS connections to other servers.
+/// Whether a key names one of the PEM files or sets the reload interval.
 pub fn is_own_key(key: &str) -> bool {
     [CERTIFICATE, KEY, AUTHORITIES, STORES_RELOAD].contains(&key)
 }

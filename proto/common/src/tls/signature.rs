@@ -1,6 +1,6 @@
-//! Verifies the signatures of certificates and handshakes with every algorithm that Java accepts by
-//! default: RSA from 1024 bits, ECDSA on the three NIST curves, and SHA-1 in certificates. MD5 is
-//! rejected, as in Java.
+//! Verifies the signatures of certificates and handshakes with these algorithms, all of which Java
+//! accepts by default: RSA from 1024 bits, ECDSA on the three NIST curves, Ed25519, and SHA-1 in
+//! certificates. MD5 is rejected, as in Java. DSA and Ed448 are not supported.
 
 use rsa::{
     Pkcs1v15Sign, Pss,
@@ -221,8 +221,8 @@ pub(super) fn offered() -> Vec<SignatureScheme> {
     schemes
 }
 
-/// Checks that the owner of a certificate has signed this handshake. TLS 1.3 does not allow PKCS #1
-/// signatures.
+/// Checks that the owner of a certificate has signed this handshake. `with_pkcs1` is false for TLS
+/// 1.3, which does not allow PKCS #1 signatures.
 pub(super) fn check_handshake(
     certificate: &CertificateDer<'_>,
     message: &[u8],

@@ -30,7 +30,8 @@ pub struct Weakness {
 enum Use {
     /// A daemon presents the certificate to its peers.
     Shown,
-    /// The certificate is a trust anchor, so its own signature is never checked.
+    /// The certificate is in a truststore, or is a CA certificate in a daemon's own chain. Its
+    /// signature algorithm and its host names are not examined.
     Trusted,
 }
 

@@ -26,8 +26,8 @@ pub fn utc_with_ms(at_ms: u64) -> String {
     format!("{} {}.{:03}Z", at.date(), clock(at), at_ms % 1000)
 }
 
-/// Reads `2026-12-24 09:11` or `2026-12-24T09:11:30Z`, in UTC or with an offset such as `+02:00`, as
-/// milliseconds since 1970.
+/// Reads `2026-12-24 09:11` or `2026-12-24T09:11:30Z`, in UTC or with an offset such as `+02:00`,
+/// as milliseconds since 1970.
 pub fn parse_utc(text: &str) -> Option<u64> {
     let text = text.trim();
     let (date, time) = text.split_once(['T', ' '])?;

@@ -27,7 +27,7 @@ use libgssapi_sys::{
     gss_release_buffer, gss_release_cred, gss_release_name, gss_unwrap, gss_wrap,
 };
 
-/// 1.2.840.113554.1.2.2 and 1.3.6.1.5.5.2.
+/// The mechanism OIDs of Kerberos (1.2.840.113554.1.2.2) and SPNEGO (1.3.6.1.5.5.2).
 const KRB5: &[u8] = b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x02";
 
 const SPNEGO: &[u8] = b"\x2b\x06\x01\x05\x05\x02";
@@ -150,7 +150,7 @@ impl Principal {
 
 impl Drop for Principal {
     fn drop(&mut self) {
-        // SAFETY: the name came from `gss_import_name`, and is released only here.
+        // SAFETY: the name is null or was allocated by the library, and is released only here.
         unsafe { gss_release_name(&mut 0, &mut self.0) };
     }
 }

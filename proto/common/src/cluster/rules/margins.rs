@@ -19,8 +19,8 @@ pub(super) fn working_state(ns: &NameserviceInfo) -> &'static str {
     if may_have_writer(ns) { "in sync" } else { "available" }
 }
 
-/// A writer needs nodes that are in sync. A NameNode that becomes active only needs available nodes,
-/// because it starts a new segment on all of them.
+/// A writer needs nodes that are in sync. A NameNode that becomes active only needs available
+/// nodes, because it starts a new segment on all of them.
 pub(super) fn of_journalnodes(ns: &NameserviceInfo) -> Margin {
     let nodes = &ns.journal.nodes;
     let works = |node: &&JournalNodeInfo| match may_have_writer(ns) {

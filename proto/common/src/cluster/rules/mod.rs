@@ -70,7 +70,8 @@ impl<'a> Situation<'a> {
         self.ns.election.as_ref().ok()
     }
 
-    /// The name of the NameNode that holds the lock.
+    /// The ID of the NameNode that holds the lock; `None` if the lock is free or its holder is
+    /// unknown.
     fn holder(&self) -> Option<&'a str> {
         let lock = self.election()?.lock.as_ref()?;
         lock.namenode.as_deref().map(namenode)

@@ -304,8 +304,8 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     }
 }
 
-/// Returns the step for leaving safe mode. A forced exit would lose blocks that have not been
-/// reported yet.
+/// Returns the step for leaving safe mode. The step never suggests a forced exit, which would lose
+/// blocks that have not been reported yet.
 pub(super) fn leave_safe_mode(
     situation: &Situation<'_>,
     node: &NameNodeInfo,
