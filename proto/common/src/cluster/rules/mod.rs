@@ -167,9 +167,14 @@ fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinio
             brief(holder)
         ),
         None => {
-            "None of the active NameNodes holds the election lock. Only one NameNode can write, \
-             and clients of the others may get stale reads."
-                .to_owned()
+            let is_free = situation.election().is_some_and(|election| election.lock.is_none());
+            let lock = match is_free || situation.holder().is_some() {
+                true => "None of the active NameNodes holds the election lock.",
+                false => "The holder of the election lock is unknown.",
+            };
+            format!(
+                "{lock} Only one NameNode can write, and clients of the others may get stale reads."
+            )
         }
     };
     let stop = |node: &&NameNodeInfo| {

@@ -37,9 +37,10 @@ fn in_safe_mode(
     usual: Opinion,
 ) -> Opinion {
     let mut steps = vec![leave_safe_mode(situation, active, safe_mode)];
-    // The command applies to all NameNodes, so list it only once.
-    let first_command = steps[0].command.clone();
-    steps.extend(usual.steps.into_iter().filter(|step| step.command != first_command));
+    // Omit only the steps that repeat this command on the same host.
+    let first = (steps[0].command.clone(), steps[0].host.clone());
+    let is_new = |step: &Step| (&step.command, &step.host) != (&first.0, &first.1);
+    steps.extend(usual.steps.into_iter().filter(is_new));
     Opinion {
         level: Some(Level::Trouble),
         headline: format!("{} is active, but in safe mode.", brief(&active.id)),

@@ -58,6 +58,17 @@ fn an_active_namenode_in_safe_mode_is_trouble_with_hadoops_reason() {
 }
 
 #[test]
+fn a_full_disk_on_the_active_namenode_does_not_hide_another_full_disk() {
+    let NameserviceInfo { verdict, .. } = judged(|ns| {
+        let explanation = "Safe mode is ON. Resources are low on NN.";
+        ns.namenodes[0].safe_mode = Ok(Some(SafeMode::from_explanation(explanation)));
+        ns.namenodes[1].health = Ok(Health::Unhealthy("no resources available".into()));
+    });
+    let hosts: Vec<_> = verdict.steps.iter().filter_map(|step| step.host.as_deref()).collect();
+    assert_eq!((commands(&verdict), hosts), (vec!["df -h"; 2], vec!["nn01", "nn02"]));
+}
+
+#[test]
 fn safe_mode_is_named_as_the_reason_why_no_namenode_becomes_active() {
     let NameserviceInfo { verdict, .. } = judged(|ns| {
         ns.election.as_mut().unwrap().lock = None;

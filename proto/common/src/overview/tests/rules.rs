@@ -313,6 +313,15 @@ fn of_two_actives_the_one_without_the_lock_is_stopped() {
         state.nameservices[0].election = None;
     });
     assert_eq!(outline(&neither).2, ["any: journalnode status"]);
+    assert!(
+        neither.sentence.starts_with("The holder of the election lock is unknown."),
+        "{neither}"
+    );
+    let free = changed(ALL_WELL, |state| {
+        namenode(state, 1).state = Some(NameNodeState::Active);
+        election(state).lock = None;
+    });
+    assert!(free.sentence.starts_with("None of the active NameNodes holds"), "{free}");
 }
 
 #[test]
