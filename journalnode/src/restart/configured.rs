@@ -17,21 +17,38 @@ pub(crate) struct ConfiguredJournal {
 }
 
 impl ConfiguredJournal {
-    /// Returns all journals, in the order of their nameservices.
+    /// Returns all journals, in the order of their nameservices. Fails if any of them cannot be read.
     pub(crate) fn all(conf: &Configuration) -> Result<Vec<Self>, SharedEditsError> {
-        let mut nameservices: Vec<_> = internal_nameservices(conf)?.into_iter().map(Some).collect();
+        let (journals, errors) = Self::readable(conf);
+        errors.into_iter().next().map_or(Ok(journals), Err)
+    }
+
+    /// Returns the journals whose settings are valid, and an error for each of the others.
+    pub(crate) fn readable(conf: &Configuration) -> (Vec<Self>, Vec<SharedEditsError>) {
+        let mut nameservices: Vec<_> = match internal_nameservices(conf) {
+            Ok(names) => names.into_iter().map(Some).collect(),
+            Err(error) => return (Vec::new(), vec![error.into()]),
+        };
         if nameservices.is_empty() {
             nameservices.push(None);
         }
         let mut journals: Vec<(QuorumJournalUri, Vec<Option<String>>)> = Vec::new();
+        let mut errors = Vec::new();
         for nameservice in nameservices {
-            let Some(uri) = shared_journal(conf, nameservice.as_deref())? else { continue };
+            let uri = match shared_journal(conf, nameservice.as_deref()) {
+                Ok(Some(uri)) => uri,
+                Ok(None) => continue,
+                Err(error) => {
+                    errors.push(error);
+                    continue;
+                }
+            };
             match journals.iter_mut().find(|(known, _)| *known == uri) {
                 Some((_, users)) => users.push(nameservice),
                 None => journals.push((uri, vec![nameservice])),
             }
         }
-        Ok(journals.into_iter().map(|(uri, users)| Self::new(conf, uri, &users)).collect())
+        (journals.into_iter().map(|(uri, users)| Self::new(conf, uri, &users)).collect(), errors)
     }
 
     /// A key without a suffix applies to every nameservice in `users`, but only one nameservice can
@@ -83,6 +100,19 @@ mod tests {
         assert_eq!(journals(&[plain("qjournal://n/x"), of_b]), ["x:nn-a", "y:nn-b"]);
         assert_eq!(journals(&[plain("qjournal://n/b")]), ["b:nn-b"]);
         assert_eq!(journals(&[plain("qjournal://n/x"), ("dfs.nameservice.id", "b")]), ["x:nn-b"]);
+    }
+
+    #[test]
+    fn an_invalid_nameservice_does_not_hide_the_other_journals() {
+        let conf = conf_of(&[
+            ("dfs.nameservices", "a,b"),
+            ("dfs.namenode.shared.edits.dir.a", "qjournal://n:port/x"),
+            ("dfs.namenode.shared.edits.dir.b", "qjournal://n/y"),
+        ]);
+        let (journals, errors) = ConfiguredJournal::readable(&conf);
+        assert_eq!(journals.iter().map(ConfiguredJournal::id).collect::<Vec<_>>(), ["y"]);
+        assert_eq!(errors.len(), 1);
+        assert!(ConfiguredJournal::all(&conf).is_err());
     }
 
     #[test]

@@ -10,6 +10,7 @@ use hadoop_common::conf::Configuration;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 use tokio_util::sync::{CancellationToken, DropGuard};
+use tracing::warn;
 
 use super::configured::ConfiguredJournal;
 use super::missing_journal::MissingJournal;
@@ -57,9 +58,8 @@ struct CoordinatedJournal {
 }
 
 impl RestartCoordinator {
-    /// Creates the coordinator without calling any server. If the journals' addresses cannot be
-    /// read, the coordinator has no journals and does nothing. `journalnode check` reports a
-    /// malformed address if syncing is enabled.
+    /// Creates the coordinator without calling any server. A journal whose settings are invalid is
+    /// left out with a warning.
     pub(crate) fn new(
         conf: &Configuration,
         (node, own): (Arc<JournalNode>, SocketAddr),
@@ -72,7 +72,10 @@ impl RestartCoordinator {
             missing: MissingJournal::default(),
             caught_up: CancellationToken::new(),
         };
-        let journals = ConfiguredJournal::all(conf).unwrap_or_default();
+        let (journals, errors) = ConfiguredJournal::readable(conf);
+        for error in errors {
+            warn!("cannot coordinate safe restarts for a journal: {error}");
+        }
         Self { node, own, user, options, journals: journals.into_iter().map(coordinated).collect() }
     }
 

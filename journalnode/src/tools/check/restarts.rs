@@ -15,12 +15,18 @@ pub(super) async fn check(
     settings: &Settings,
     login: Option<&Login>,
 ) -> Vec<Finding> {
-    let is_on = restart_options(conf).is_ok_and(|options| options.requests_rolls);
-    let journals = ConfiguredJournal::all(conf).ok().filter(|_| is_on).unwrap_or_default();
+    if !restart_options(conf).is_ok_and(|options| options.requests_rolls) {
+        return Vec::new();
+    }
+    let (journals, errors) = ConfiguredJournal::readable(conf);
     let Ok((access, user)) = node_access(conf, &settings.credentials, login) else {
         return Vec::new();
     };
-    let mut findings = Vec::new();
+    let unreadable = |error| {
+        let found = format!("cannot coordinate safe restarts for a journal: {error}");
+        Finding::doubtful(AREA, "shared edits", found, "correct that setting in the site files")
+    };
+    let mut findings: Vec<_> = errors.into_iter().map(unreadable).collect();
     for journal in journals {
         let subject = format!("journal {}", journal.id());
         findings.push(if journal.namenodes.is_empty() {
