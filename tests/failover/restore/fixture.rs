@@ -181,6 +181,11 @@ impl Accident {
         self.start_namenode(other, arguments, "standby")?;
         let refusal = self.await_output("client", "journalnode restore --finish", "add --yes")?;
         ensure!(refusal.contains("DataNodes have reported all"), "{refusal}");
+        // A standby whose web server cannot be read must not pass the checks.
+        let id = if other == NAMENODES[0] { "nn1" } else { "nn2" };
+        let closed = format!("-D dfs.namenode.http-address.nsd1907.{id}={other}:1");
+        let finish = format!("journalnode restore --finish --yes {closed}");
+        self.expect("client", &finish, 2, "Cannot check whether NameNode")?;
         for host in NAMENODES {
             // Neither NameNode is only waiting for the 30 s of `dfs.namenode.safemode.extension`.
             let page = "jmx?get=Hadoop:service=NameNode,name=NameNodeInfo::Safemode";

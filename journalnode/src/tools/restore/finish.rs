@@ -38,7 +38,7 @@ pub(super) async fn run(cluster: &Cluster, has_agreed: bool, is_forced: bool) ->
         return Ok(());
     }
     if active.client.is_in_safe_mode().await.map_err(|error| active.failure(&error))? {
-        ensure_one_timeline(&running, active).await?;
+        problems.extend(check_timelines(&running, active).await?);
         // Each block of a hold file is one byte long.
         let hold_blocks = hold_files.iter().map(|file| file.bytes).sum();
         problems.extend(check_blocks(&running, active, hold_blocks).await);
@@ -98,23 +98,30 @@ async fn poll(cluster: &Cluster) -> (Vec<RunningNameNode<'_>>, Vec<String>) {
 
 /// Fails if another NameNode is ahead of the active NameNode. The active NameNode writes nothing in
 /// safe mode, so a NameNode that is ahead of it must be on a different timeline.
-async fn ensure_one_timeline(
+/// Returns a problem for each NameNode that could not be checked.
+async fn check_timelines(
     running: &[RunningNameNode<'_>],
     active: &RunningNameNode<'_>,
-) -> Result<()> {
+) -> Result<Vec<String>> {
     let mut txids = Vec::new();
     for one in running.iter().filter(|one| !one.is_active) {
-        txids.push((one, one.last_txid().await));
+        txids.push((&one.namenode.name, one.last_txid().await));
     }
-    let Some(restored) = active.last_txid().await else { return Ok(()) };
-    if let Some((one, _)) = txids.iter().find(|(_, txid)| *txid > Some(restored)) {
-        bail!(
-            "NameNode {} is still on the abandoned timeline. Stop the NameNode, run `journalnode \
-             restore --join` on its host, and start it again",
-            one.namenode.name
-        );
+    let restored = active.last_txid().await;
+    let mut problems = Vec::new();
+    for (name, txid) in &txids {
+        match (txid, &restored) {
+            (Ok(txid), Ok(restored)) => ensure!(
+                txid <= restored,
+                "NameNode {name} is still on the abandoned timeline. Stop the NameNode, run \
+                 `journalnode restore --join` on its host, and start it again"
+            ),
+            (Err(why), _) | (_, Err(why)) => problems.push(format!(
+                "Cannot check whether NameNode {name} has joined the restore: {why}."
+            )),
+        }
     }
-    Ok(())
+    Ok(problems)
 }
 
 async fn check_blocks(
@@ -122,7 +129,7 @@ async fn check_blocks(
     active: &RunningNameNode<'_>,
     hold_blocks: u64,
 ) -> Option<String> {
-    let text = active.safe_mode_text().await;
+    let text = safe_mode_text(&active.pages).await.unwrap_or_else(|error| error);
     let Some((missing, total)) = block_counts(&text, hold_blocks) else {
         return Some(format!(
             "Cannot count the missing blocks ({text}). Check for missing blocks with `hdfs fsck /`."
@@ -140,8 +147,13 @@ async fn check_blocks(
     ));
     // A standby that left safe mode without knowing the block locations could not take over.
     for standby in running.iter().filter(|one| !one.is_active) {
-        if let Some((1.., _)) = block_counts(&standby.safe_mode_text().await, hold_blocks) {
-            return Some(format!("{} is still waiting for block reports.", standby.namenode.name));
+        let name = &standby.namenode.name;
+        match safe_mode_text(&standby.pages).await.map(|text| block_counts(&text, hold_blocks)) {
+            Ok(Some((1.., _))) => {
+                return Some(format!("{name} is still waiting for block reports."));
+            }
+            Ok(_) => {}
+            Err(why) => return Some(format!("Cannot check the block reports of {name}: {why}.")),
         }
     }
     None
@@ -155,13 +167,9 @@ fn block_counts(safe_mode_text: &str, hold_blocks: u64) -> Option<(u64, u64)> {
 }
 
 impl RunningNameNode<'_> {
-    async fn last_txid(&self) -> Option<u64> {
-        last_txid(&self.pages.figures().await.ok()?)
-    }
-
-    /// Returns the NameNode's safe mode message, or the error if the message cannot be read.
-    async fn safe_mode_text(&self) -> String {
-        safe_mode_text(&self.pages).await.unwrap_or_else(|error| error)
+    async fn last_txid(&self) -> Result<u64, String> {
+        let txid = last_txid(&self.pages.figures().await?);
+        txid.ok_or_else(|| format!("{} did not report a transaction ID", self.namenode.name))
     }
 
     fn failure(&self, error: &ClientError) -> anyhow::Error {
