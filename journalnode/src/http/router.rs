@@ -134,7 +134,10 @@ async fn is_forbidden(shared: &Arc<Shared>, uri: Uri, caller: Caller) -> bool {
     // Group lookups block. If one fails, access is denied.
     let reading = spawn_blocking(move || {
         let site = &shared.site;
-        is_refused(&site.conf, site.groups.as_ref(), uri.query(), caller.user())
+        // With Kerberos, a caller on a whitelisted path must not be able to claim a user name.
+        let trusts_names = site.access.filter.as_ref().is_none_or(|filter| !filter.is_kerberos());
+        let query = uri.query().filter(|_| trusts_names);
+        is_refused(&site.conf, site.groups.as_ref(), query, caller.user())
     });
     reading.await.unwrap_or(true)
 }

@@ -85,6 +85,18 @@ async fn jn_129_an_unauthenticated_caller_is_asked_to_negotiate_on_every_route()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn with_kerberos_a_claimed_name_does_not_make_an_administrator() {
+    let conf = [("hadoop.security.authorization", "true"), ("dfs.cluster.administrators", "root")];
+    let whitelist = ("kerberos.endpoint.whitelist", "/logLevel");
+    for (kind, status) in [("kerberos", 403), ("simple", 200)] {
+        let access =
+            Access { filter: Some(filter(&[("type", kind), whitelist])), requestors: None };
+        let daemon = Daemon::start_guarded_with(access, &conf).await;
+        assert_eq!(get(&daemon, "/logLevel?user.name=root", "").await.status, status, "{kind}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn jn_129_a_valid_token_yields_a_cookie_that_authenticates_later_requests() {
     let daemon = start(filter(&[("type", "kerberos")])).await;
     let answer = request_with(daemon.address, "OPTIONS", SEGMENT, NAMENODE).await;

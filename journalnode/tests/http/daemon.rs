@@ -61,7 +61,11 @@ impl Daemon {
 
     /// Starts a server with these access rules.
     pub(crate) async fn start_guarded(access: Access) -> Self {
-        Self::serve(HttpOptions::default(), |node| Site { access, ..site(node, &[]) }).await
+        Self::start_guarded_with(access, &[]).await
+    }
+
+    pub(crate) async fn start_guarded_with(access: Access, conf: &[(&str, &str)]) -> Self {
+        Self::serve(HttpOptions::default(), |node| Site { access, ..site(node, conf) }).await
     }
 
     async fn serve(options: HttpOptions, site: impl FnOnce(Arc<JournalNode>) -> Site) -> Self {

@@ -96,6 +96,11 @@ impl Filter {
         })
     }
 
+    /// Whether the configured authentication type is Kerberos.
+    pub(in crate::http) fn is_kerberos(&self) -> bool {
+        matches!(self.options.kind, Kind::Kerberos)
+    }
+
     fn kind(&self, path: &str) -> Kind {
         if self.guarded.contains(&path) { Kind::Kerberos } else { self.options.kind }
     }
