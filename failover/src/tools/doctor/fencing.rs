@@ -26,7 +26,10 @@ pub(super) fn check_fencing(check: &TargetCheck) -> Finding {
         Some(row) if row.state != CheckState::Good => {
             Finding::doubtful(AREA, &check.id, found(row), remedy(row))
         }
-        _ => Finding::good(AREA, &check.id, "the login, tool and permission checks passed"),
+        _ if rows.iter().any(|row| row.method.starts_with("sshfence")) => {
+            Finding::good(AREA, &check.id, "the login, tool and permission checks passed")
+        }
+        _ => Finding::good(AREA, &check.id, "the shell command is valid; it was not run"),
     }
 }
 

@@ -81,8 +81,8 @@ pub(super) fn check_data_dirs(dirs: &[DataDir]) -> Vec<Finding> {
             None => Finding::unknown(
                 ENSEMBLE,
                 subject,
-                "unknown, because the conf command is not in 4lw.commands.whitelist; check the \
-                 server's zoo.cfg",
+                "the server did not report its dataDir; this requires `conf` in \
+                 4lw.commands.whitelist in zoo.cfg",
             ),
             Some(dir) if Path::new(dir).starts_with("/tmp") => Finding::doubtful(
                 ENSEMBLE,

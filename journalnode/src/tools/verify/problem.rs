@@ -119,7 +119,9 @@ pub enum Problem {
     },
     /// An in-progress segment that is followed by later segments, or that also has a finalized
     /// copy.
-    #[error("the segment was never finalized, although later segments exist")]
+    #[error(
+        "the segment was left in progress, although a finalized copy or a later segment exists"
+    )]
     LeftInProgress,
     /// An epoch file that does not consist of a number followed by a newline.
     #[error("the file must contain a number followed by a newline, but contains {0:?}")]
