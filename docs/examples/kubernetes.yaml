@@ -55,7 +55,7 @@ spec:
             httpGet: {path: /live, port: http}
           readinessProbe:
             httpGet: {path: /ready, port: http}
-            # A node without the journal polls its peers before it responds.
+            # A JournalNode whose journal is not formatted polls its peers before it responds to the probe.
             timeoutSeconds: 5
           resources:
             requests: {cpu: 100m, memory: 128Mi}
@@ -120,7 +120,7 @@ spec:
               labelSelector:
                 matchLabels: {app: namenode}
       securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch}
-      # Self-fencing needs this to suspend a hung or partitioned NameNode.
+      # The controller needs a shared PID namespace to suspend a hung or partitioned NameNode (self-fencing).
       shareProcessNamespace: true
       initContainers:
         # Copies zkfc-rs to a shared volume, so that the NameNode container can run `zkfc-rs bootstrap`.
@@ -141,7 +141,8 @@ spec:
           ports:
             - {name: rpc, containerPort: 8020}
             - {name: http, containerPort: 9870}
-          # A liveness probe would kill the container while its first start waits for the other pods.
+          # There is no liveness probe, because it would kill the container while `zkfc-rs bootstrap` is waiting for
+          # the other pods during the first start.
           readinessProbe:
             tcpSocket: {port: rpc}
           resources:
