@@ -12,7 +12,7 @@ use crate::report::Trace;
 use crate::seed::Seed;
 use crate::{Violation, checks};
 
-/// The events of all hosts of a run, checked at once where possible.
+/// The events of all hosts in a run. Each event is checked immediately where possible.
 #[derive(Clone, Debug)]
 pub(crate) struct History(Rc<RefCell<Records>>);
 
@@ -45,10 +45,10 @@ impl History {
         inspect(&mut self.0.borrow_mut())
     }
 
-    /// A writer won its epoch, and continues with `next`.
+    /// Records that a writer has won its epoch and continues at transaction `next`.
     pub(crate) fn opened(&self, who: &str, epoch: Epoch, next: TxId) {
         let mut recorded = self.0.borrow_mut();
-        recorded.note(&format!("{who} opened epoch {epoch}, next {next}"));
+        recorded.note(&format!("{who} won epoch {epoch}, next txid {next}"));
         let once = checks::epoch_is_won_once(&recorded.ledger, epoch);
         let whole = checks::recovery_has_what_was_acknowledged(&recorded.ledger, epoch, next);
         recorded.report(once.into_iter().chain(whole));
@@ -124,14 +124,13 @@ pub struct Attempt {
 /// A writer that won an epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Opened {
-    /// When, in the order of events.
+    /// The number of the event in which the writer won.
     pub at: u64,
     /// The transaction to continue with.
     pub next: TxId,
 }
 
-/// The requests of all clients and the answers to them. A failed write may or may not be in the
-/// log.
+/// The requests of all clients, and the responses. A failed write may or may not be in the log.
 #[derive(Debug, Default)]
 pub struct Ledger {
     events: u64,
@@ -146,7 +145,7 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// The number of the event that happens now.
+    /// Returns the number of the current event.
     pub fn tick(&mut self) -> u64 {
         self.events += 1;
         self.events

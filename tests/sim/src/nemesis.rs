@@ -19,29 +19,29 @@ pub(crate) enum Loss {
 /// Something that happens to the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Event {
-    /// A node goes down now.
+    /// A node crashes immediately.
     Down(usize, Loss),
-    /// A node goes down in the middle of a disk operation, after this many others.
+    /// A node crashes during a disk operation, after this many other disk operations.
     DownAt(usize, Loss, u64),
     /// A host that is down is started.
     Up(Host),
-    /// A disk operation of a node fails, after this many others.
+    /// A node's disk operation fails, after this many other disk operations.
     FailOperation(usize, u64),
     /// A node's disk has this many bytes left.
     FillDisk(usize, u64),
-    /// A node's disk has room again.
+    /// A node's disk has free space again.
     EmptyDisk(usize),
     /// A node's disk is replaced with an empty one.
     Wipe(usize),
-    /// A writer goes down now.
+    /// A writer crashes immediately.
     WriterDown(usize),
-    /// Nothing gets from one host to the other, nor back.
+    /// Two hosts are partitioned in both directions.
     Partition(Host, Host),
-    /// Nothing gets from the first host to the second; the other way is open.
+    /// Messages from the first host to the second are dropped. The reverse direction still works.
     PartitionOneway(Host, Host),
-    /// Messages from the first host to the second wait.
+    /// Messages from the first host to the second are held back.
     Hold(Host, Host),
-    /// Two hosts reach each other again, and what waited arrives.
+    /// Two hosts can reach each other again, and the messages that were held back are delivered.
     Release(Host, Host),
     /// The monotonic clock of a host jumps, as after a suspension.
     JumpClock(Host, Duration),
@@ -54,9 +54,9 @@ pub(crate) enum Event {
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Down(node, loss) => write!(f, "{} loses its {loss}", Host::Node(*node)),
+            Self::Down(node, loss) => write!(f, "{} goes down ({loss})", Host::Node(*node)),
             Self::DownAt(node, loss, after) => {
-                write!(f, "{} will lose its {loss} after {after} operations", Host::Node(*node))
+                write!(f, "{} will go down ({loss}) after {after} operations", Host::Node(*node))
             }
             Self::Up(host) => write!(f, "{host} starts"),
             Self::FailOperation(node, after) => {
@@ -65,13 +65,15 @@ impl fmt::Display for Event {
             Self::FillDisk(node, left) => {
                 write!(f, "the disk of {} has {left} bytes left", Host::Node(*node))
             }
-            Self::EmptyDisk(node) => write!(f, "the disk of {} has room", Host::Node(*node)),
+            Self::EmptyDisk(node) => {
+                write!(f, "the disk of {} has free space again", Host::Node(*node))
+            }
             Self::Wipe(node) => write!(f, "the disk of {} is replaced", Host::Node(*node)),
             Self::WriterDown(writer) => write!(f, "{} goes down", Host::Writer(*writer)),
-            Self::Partition(a, b) => write!(f, "{a} and {b} are cut off"),
-            Self::PartitionOneway(from, to) => write!(f, "{from} does not reach {to}"),
-            Self::Hold(a, b) => write!(f, "{a} and {b} are held"),
-            Self::Release(a, b) => write!(f, "{a} and {b} reach each other"),
+            Self::Partition(a, b) => write!(f, "{a} and {b} are partitioned"),
+            Self::PartitionOneway(from, to) => write!(f, "{from} cannot reach {to}"),
+            Self::Hold(a, b) => write!(f, "messages between {a} and {b} are held back"),
+            Self::Release(a, b) => write!(f, "{a} and {b} can reach each other again"),
             Self::JumpClock(host, by) => write!(f, "the clock of {host} jumps by {by:?}"),
             Self::JumpWallClock(by) => write!(f, "the wall clocks are {by:?} ahead"),
             Self::Latency(most) => write!(f, "messages take up to {most:?}"),
@@ -81,14 +83,16 @@ impl fmt::Display for Event {
 
 impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if *self == Self::Power { "power" } else { "process" })
+        f.write_str(if *self == Self::Power { "power loss" } else { "process crash" })
     }
 }
 
-/// Bytes that a full disk has left at most: less than a new segment takes, or not even a batch.
+/// The maximum free space on a full disk, in bytes: too little for a new segment, or even for a
+/// batch.
 const ALMOST_FULL_BYTES: u64 = 5 * 1024 * 1024;
 
-/// The events of a run by time. It depends on the seed alone, not on the run.
+/// The events of a run, ordered by time. The schedule depends only on the seed, not on what happens
+/// during the run.
 #[derive(Debug)]
 pub(crate) struct Schedule {
     events: BTreeMap<(Duration, u64), Event>,

@@ -9,9 +9,9 @@ use std::{io, thread};
 
 use crate::Summary;
 
-/// Runs each of these seeds in its own process, `jobs` at a time. Numbers that a process assigns,
-/// such as tokio's task ids, then start from the beginning; the order in which a killed host's
-/// tasks end depends on them. `arguments` go to each process.
+/// Runs each seed in its own process, `jobs` at a time, and passes `arguments` to each process. A
+/// new process resets counters such as tokio's task IDs, which determine the order in which the
+/// tasks of a killed host are dropped.
 pub fn run_apart(
     program: &Path,
     seeds: std::ops::Range<u64>,

@@ -26,8 +26,8 @@ pub(crate) fn names(disk: &FaultyDisk) -> Vec<String> {
     names
 }
 
-/// The finalized segments on a disk, each split into its transactions. A damaged one is returned up
-/// to the damage; the comparison finds the difference.
+/// Returns the finalized segments on a disk, each split into its transactions. A corrupt segment is
+/// returned up to the corruption, so that the comparison detects the difference.
 pub(crate) fn finished(disk: &FaultyDisk) -> BTreeMap<TxId, Vec<(TxId, Bytes)>> {
     let segment = |name: String| {
         let (first, _) = range_of(&name)?;

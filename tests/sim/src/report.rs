@@ -18,7 +18,7 @@ pub fn keep_failure(target: &Path, outcome: &Outcome) -> io::Result<PathBuf> {
     fs::create_dir_all(&directory)?;
     let violations: Vec<String> = outcome.violations.iter().map(ToString::to_string).collect();
     let replay = format!("make sim SEED={}", outcome.seed);
-    let readme = format!("{}\n\nAgain: {replay}\n", violations.join("\n"));
+    let readme = format!("{}\n\nTo reproduce: {replay}\n", violations.join("\n"));
     fs::write(directory.join("violations.txt"), readme)?;
     fs::write(directory.join("trace.txt"), outcome.trace.join("\n"))?;
     for (index, disk) in outcome.disks.iter().enumerate() {
@@ -55,7 +55,7 @@ pub struct Summary {
 
 /// A line that is not a valid summary.
 #[derive(Debug, Error)]
-#[error("not the summary of a run: {0:?}")]
+#[error("invalid run summary: {0:?}")]
 pub struct NoSummary(String);
 
 impl Summary {
@@ -165,7 +165,8 @@ impl FormatTime for SimulatedTime {
     }
 }
 
-/// Has the daemons and clients log to the standard error, by `RUST_LOG`, with simulated times.
+/// Sends the logs of the daemons and clients to standard error, filtered by `RUST_LOG` and with
+/// simulated timestamps.
 pub fn log_to_stderr() {
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
     let log = tracing_subscriber::fmt().with_env_filter(filter).with_timer(SimulatedTime);

@@ -22,7 +22,7 @@ impl Seed {
         self.0.random_range(low..high)
     }
 
-    /// A time of `low..high` milliseconds.
+    /// Returns a random duration of `low..high` milliseconds.
     pub(crate) fn millis(&mut self, low: u64, high: u64) -> Duration {
         Duration::from_millis(self.within(low, high))
     }

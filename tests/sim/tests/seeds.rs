@@ -1,4 +1,4 @@
-//! Simulations of a fixed list of seeds, and of known bugs that they must find.
+//! Runs the simulation for a fixed list of seeds, and checks that it detects known bugs.
 
 use std::ops::Range;
 use std::path::Path;
@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use simulation::{Summary, run_apart};
 
-/// The number that CI runs; `make sim SEEDS=10000` runs more.
+/// The number of seeds that CI runs. `make sim SEEDS=10000` runs more.
 const SEEDS: u64 = 200;
 /// A known bug is found within this many seeds.
 const FLAW_SEEDS: u64 = 60;
@@ -34,7 +34,7 @@ fn invariants_hold_for_two_hundred_seeds() {
     println!("{:.1} seeds per second", SEEDS as f64 / started.elapsed().as_secs_f64());
     assert_eq!(summaries.len() as u64, SEEDS);
     let failed: Vec<_> = summaries.iter().filter(|summary| summary.violation.is_some()).collect();
-    assert!(failed.is_empty(), "kept in {KEPT}/failures: {failed:#?}");
+    assert!(failed.is_empty(), "saved in {KEPT}/failures: {failed:#?}");
 }
 
 #[test]
@@ -47,9 +47,9 @@ fn the_same_seed_is_the_same_run() {
     let mut before = String::new();
     for seed in 0..10 {
         let one = trace(seed);
-        assert!(one.contains("opened epoch"), "seed {seed} did nothing: {one}");
+        assert!(one.contains("won epoch"), "seed {seed} did nothing: {one}");
         assert_eq!(one, trace(seed), "seed {seed}");
-        assert_ne!(one, before, "all seeds are the same");
+        assert_ne!(one, before, "different seeds produced the same trace");
         before = one;
     }
 }

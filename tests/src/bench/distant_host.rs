@@ -28,7 +28,7 @@ impl DistantHost {
         let (server, delay) = (SocketAddr::from((Ipv4Addr::LOCALHOST, server_port)), self.delay);
         thread::spawn(move || {
             for near in self.listener.incoming().flatten() {
-                // A failure ends this connection; its client sees that.
+                // A failure closes this connection, which its client notices.
                 let _ = join(near, server, delay);
             }
         });
@@ -64,6 +64,6 @@ fn write(mut to: TcpStream, received: Receiver<(Instant, Vec<u8>)>, delay: Durat
             return;
         }
     }
-    // It may be closed already.
+    // The socket may already be closed.
     let _ = to.shutdown(Shutdown::Write);
 }

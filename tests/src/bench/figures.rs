@@ -12,11 +12,11 @@ pub struct Marks {
     pub lock: Duration,
     /// The new active's NameNode received the transition.
     pub transition: Duration,
-    /// A client's first operation was acknowledged after that.
+    /// The first client operation after the transition was acknowledged.
     pub acknowledged: Duration,
 }
 
-/// A controller's costs.
+/// A controller's startup time and resource usage.
 #[derive(Debug, Clone, Copy)]
 pub struct Cost {
     /// From exec until its port is open.
@@ -32,19 +32,32 @@ pub struct Cost {
 pub struct Figures {
     /// The rounds of each case, in the order in which they ran.
     pub cases: Vec<(Fault, Fencing, Vec<Marks>)>,
-    /// One for each restart of a controller.
+    /// One measurement for each restart of a controller.
     pub costs: Vec<Cost>,
 }
 
 /// A row of the table: its name, and the values for Hadoop's ZKFC and for `zkfc-rs`.
 struct Row {
+    /// The name in JSON, which must not change.
     name: String,
+    /// The name in the printed table.
+    label: String,
     java: Vec<f64>,
     rust: Vec<f64>,
 }
 
 /// Names of values, and how to read each from a `T`.
 type Columns<T> = [(&'static str, fn(&T) -> f64); 3];
+
+/// Returns the text that the table shows for a value with this JSON name.
+fn label_of(name: &str) -> &str {
+    match name {
+        "lock moved" => "lock taken over",
+        "first acknowledged" => "first write",
+        "exec to port, ms" => "time from start until the port is open, ms",
+        other => other,
+    }
+}
 
 fn rows(java: &Figures, rust: &Figures) -> Vec<Row> {
     let marks: Columns<Marks> = [
@@ -62,7 +75,8 @@ fn rows(java: &Figures, rust: &Figures) -> Vec<Row> {
         let theirs = java.cases.get(index).map_or(&[][..], |(_, _, marks)| marks);
         for (name, value) in marks {
             rows.push(Row {
-                name: format!("{}, {}: {name}, ms", ours.0, ours.1),
+                name: format!("{}, {}: {name}, ms", ours.0.json_name(), ours.1),
+                label: format!("{}, {}: {}, ms", ours.0, ours.1, label_of(name)),
                 java: theirs.iter().map(value).collect(),
                 rust: ours.2.iter().map(value).collect(),
             });
@@ -71,6 +85,7 @@ fn rows(java: &Figures, rust: &Figures) -> Vec<Row> {
     for (name, value) in costs {
         rows.push(Row {
             name: name.to_owned(),
+            label: label_of(name).to_owned(),
             java: java.costs.iter().map(value).collect(),
             rust: rust.costs.iter().map(value).collect(),
         });
@@ -78,17 +93,17 @@ fn rows(java: &Figures, rust: &Figures) -> Vec<Row> {
     rows
 }
 
-/// Medians, quartiles and extremes side by side.
+/// Returns a table with the medians, quartiles and extremes of both controllers.
 pub fn table(java: &Figures, rust: &Figures) -> String {
     let mut text = String::new();
-    let _ = writeln!(text, "{:66}{:>38}{:>38}{:>8}", "", "Java 3.4.3", "zkfc-rs", "ratio");
+    let _ = writeln!(text, "{:66}{:>38}{:>38}{:>8}", "", "Hadoop 3.4.3", "zkfc-rs", "ratio");
     let columns = "min / 25 % / median / 75 % / max";
     let _ = writeln!(text, "{:66}{columns:>38}{columns:>38}", "");
-    for Row { name, java, rust } in rows(java, rust) {
+    for Row { label, java, rust, .. } in rows(java, rust) {
         let (java, rust) = (spread(java), spread(rust));
         let ratio = rust[2] / java[2];
         let ratio = if ratio.is_nan() { String::new() } else { format!("{ratio:.3}") };
-        let _ = writeln!(text, "{name:66}{:>38}{:>38}{ratio:>8}", show(java), show(rust));
+        let _ = writeln!(text, "{label:66}{:>38}{:>38}{ratio:>8}", show(java), show(rust));
     }
     text
 }

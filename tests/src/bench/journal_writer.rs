@@ -50,7 +50,7 @@ impl JournalWriter {
         }
     }
 
-    /// Formats the journal, whatever it holds.
+    /// Formats the journal, even if it contains data.
     pub async fn format(&self) -> Result<(), ClientError> {
         let (jid, ns_info) = (self.jid(), namespace());
         let request = FormatRequestProto { jid, ns_info, name_service_id: None, force: Some(true) };
@@ -144,7 +144,7 @@ impl JournalWriter {
         self.call("getEditLogManifest", &request).await
     }
 
-    /// Returns the answer to a standby that asks for this many transactions.
+    /// Returns the response that a standby gets when it requests this many transactions.
     pub async fn edits(
         &self,
         since: u64,

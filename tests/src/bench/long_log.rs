@@ -7,12 +7,12 @@ use journalnode::types::{LayoutVersion, SegmentFile, TxId};
 
 use crate::hadoop::{JournalNode, http_body};
 
-/// The index state of one of our JournalNodes, from `/metrics`.
+/// The index state of a `journalnode` process, from `/metrics`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IndexStatus {
-    /// Whether it is complete.
+    /// Whether the index is complete.
     pub is_ready: bool,
-    /// Finalized segments that it knows.
+    /// The number of finalized segments in the index.
     pub segments: u64,
 }
 
@@ -51,7 +51,7 @@ impl LongLog {
         (first..first + count).flat_map(op).collect()
     }
 
-    /// Writes finalized segments as a JournalNode leaves them.
+    /// Writes finalized segments in the format that a JournalNode uses on disk.
     pub fn fill(self, current: &Path, segments: u64) -> Result<()> {
         for index in 0..segments {
             let first = index * self.txns_per_segment + 1;

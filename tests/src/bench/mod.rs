@@ -24,5 +24,5 @@ pub use long_log::{IndexStatus, LongLog};
 pub use rounds::{ClientSettings, Fault, Fencing, Selection, measure};
 pub use samples::{Samples, Verdict};
 
-/// Timeout for a JournalNode with many segments to answer.
+/// The timeout for a response from a JournalNode that has many segments.
 const START_TIMEOUT: Duration = Duration::from_secs(120);

@@ -47,7 +47,7 @@ pub struct Selection {
     pub fault: Option<Fault>,
     /// If set, only this fencing method is measured.
     pub fencing: Option<Fencing>,
-    /// The link to the host to fence delays everything by this, in each direction.
+    /// The delay that is added in each direction on the link to the fenced host.
     pub link_delay: Option<Duration>,
     /// Keys of the cluster and its clients that differ from Hadoop's defaults.
     pub settings: Vec<(String, String)>,
@@ -179,7 +179,7 @@ fn cost(cluster: &mut HaCluster, active: usize, standby: usize) -> Result<Cost> 
     controller.spawn()?;
     while TcpStream::connect(address).is_err() {
         if started.elapsed() > START_TIMEOUT {
-            bail!("no port {address} within {START_TIMEOUT:?}");
+            bail!("{address} did not accept connections within {START_TIMEOUT:?}");
         }
         sleep(Duration::from_millis(1));
     }
@@ -191,11 +191,14 @@ fn cost(cluster: &mut HaCluster, active: usize, standby: usize) -> Result<Cost> 
 }
 
 fn field(status: &str, name: &str) -> Result<u64> {
-    let line = status.lines().find_map(|line| line.strip_prefix(name)).context("in /proc")?;
-    Ok(line.split_whitespace().next().context("a number in /proc")?.parse()?)
+    let line = status
+        .lines()
+        .find_map(|line| line.strip_prefix(name))
+        .context("a field is missing in /proc")?;
+    Ok(line.split_whitespace().next().context("a field in /proc has no value")?.parse()?)
 }
 
-/// The fault that hits the active.
+/// The fault that is injected on the active NameNode's side.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     /// kill -9 of the NameNode.
@@ -212,12 +215,22 @@ pub enum Fault {
     LoseHost,
 }
 
+impl Fault {
+    /// Returns the name used in JSON, which must not change.
+    pub(super) fn json_name(self) -> String {
+        match self {
+            Self::Freeze => "frozen NameNode".to_owned(),
+            other => other.to_string(),
+        }
+    }
+}
+
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::KillNameNode => "kill -9 of the NameNode",
             Self::KillBoth => "kill -9 of NameNode and controller",
-            Self::Freeze => "frozen NameNode",
+            Self::Freeze => "SIGSTOP of the NameNode",
             Self::StopController => "planned stop of the controller",
             Self::Switch => "haadmin -failover",
             Self::LoseHost => "lost host",

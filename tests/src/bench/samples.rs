@@ -19,8 +19,8 @@ const FAILOVER_TIMEOUT: Duration = Duration::from_secs(180);
 /// The line that a NameNode logs when it becomes active.
 const TRANSITION_BEGINS: &[u8] = b"Starting services required for active state";
 
-/// Watches a failover from three sides: the lock in ZooKeeper, the log of the NameNode that takes
-/// over, and the list of what a client got acknowledged.
+/// Observes a failover in three places: the lock in ZooKeeper, the log of the NameNode that takes
+/// over, and a client's list of acknowledged operations.
 pub struct Stopwatch {
     lock: JoinHandle<Result<Instant>>,
     log: File,
@@ -42,7 +42,7 @@ impl Stopwatch {
         Ok(Self { lock, log, acked: acked.to_owned() })
     }
 
-    /// Waits for the end of the failover that `fault` brought about.
+    /// Waits for the end of the failover that `fault` caused.
     pub fn read(self, fault: Instant) -> Result<Marks> {
         self.read_within(fault, FAILOVER_TIMEOUT)
     }
@@ -61,7 +61,10 @@ impl Stopwatch {
         let acknowledged = until("an acknowledged operation", write_timeout, || {
             Ok((fs::metadata(&self.acked)?.len() > before).then_some(()))
         })?;
-        let lock = self.lock.join().map_err(|_| anyhow!("the lock's watcher died"))??;
+        let lock = self
+            .lock
+            .join()
+            .map_err(|_| anyhow!("the thread that watches the lock panicked"))??;
         let since = |mark: Instant| mark.duration_since(fault);
         Ok(Marks {
             lock: since(lock),
@@ -82,13 +85,13 @@ fn until<T>(
             return Ok(Instant::now());
         }
         if Instant::now() > deadline {
-            bail!("waited {limit:?} for {what}");
+            bail!("timed out after {limit:?} waiting for {what}");
         }
         thread::sleep(POLL_INTERVAL);
     }
 }
 
-/// Differences up to this factor always count as noise, however calm the machine.
+/// Differences up to this factor always count as noise, even on a quiet machine.
 const MIN_NOISE: f64 = 1.1;
 
 /// Timings of one operation, taken in two alternating series on the same server. The difference
@@ -99,7 +102,7 @@ pub struct Samples([Vec<f64>; 2]);
 /// The result of comparing two measurements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// The difference is not larger than that between two series of the same.
+    /// The difference is no larger than the difference between two series on the same server.
     WithinNoise,
     /// The second is slower.
     Slower,

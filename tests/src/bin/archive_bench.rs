@@ -1,7 +1,7 @@
-//! `scripts/bench archive`: the time of a restore, and what an archiver costs.
+//! `scripts/bench archive`: measures the duration of a restore and the overhead of the archiver.
 //!
-//! The edits are written straight to the JournalNodes: a NameNode on the same cores would take longer
-//! than all that is measured.
+//! The edits are written directly to the JournalNodes, because a NameNode on the same cores would
+//! take longer than everything that is measured.
 
 use std::fs;
 use std::io::Write;
@@ -54,7 +54,8 @@ fn measure_restores(root: &Path) -> Result<()> {
         ends.push(writer.roll()?);
         let finished = archive_once(&cluster, root)?;
         println!(
-            "a segment of {megabytes:.0} MB: the archiver takes {open} MiB while it is open, then {finished} MiB"
+            "segment of {megabytes:.0} MB: the archiver uses {open} MiB of memory while the \
+             segment is in progress, and {finished} MiB after it is finalized"
         );
     }
     drop(writer);
@@ -81,12 +82,13 @@ fn restore(cluster: &mut Cluster, files: u64, last: TxId) -> Result<()> {
     namenode.kill()?;
     let ratio = restored.div_duration_f64(copy_time(&directory)?);
     println!(
-        "{files} files: restored in {restored:.1?}, {ratio:.1} times a plain copy; a NameNode serves them after {serves:.0?}"
+        "{files} files: restored in {restored:.1?} ({ratio:.1} times as long as a plain copy); \
+         a NameNode serves them after {serves:.0?}"
     );
     Ok(())
 }
 
-/// Returns the time that the bare disk takes for the bytes of a NameNode's directory.
+/// Returns the time that the raw disk needs for as many bytes as a NameNode's directory contains.
 fn copy_time(directory: &Path) -> Result<Duration> {
     let (begun, mut copy) = (Instant::now(), fs::File::create(directory.join("copy"))?);
     for file in fs::read_dir(directory.join("current"))? {
@@ -116,12 +118,13 @@ fn measure_cost(root: &Path, kind: JournalNodeKind, rounds: usize) -> Result<()>
     }
     drop(archiver);
     passes.dedup();
-    passes.pop().context("the archiver has not ended a pass")?;
+    passes.pop().context("the archiver has not completed a pass")?;
     let cost = percent_lost(&acknowledged, passes.iter().cloned());
     let pauses = passes.iter().map(|pass| pass.start + 2 * AROUND..pass.end + 2 * AROUND);
     let noise = percent_lost(&acknowledged, pauses);
     println!(
-        "{kind}: {} passes of the archiver cost the writer {cost:.2} % of {} batches; as many pauses {noise:.2} %",
+        "{kind}: {} archiver passes cost the writer {cost:.2} % of {} batches; the same number \
+         of intervals without a pass cost {noise:.2} % (noise)",
         passes.len(),
         acknowledged.len()
     );
@@ -173,7 +176,7 @@ fn archive_once(cluster: &Cluster, root: &Path) -> Result<u64> {
     }
 }
 
-/// Returns JournalNodes whose first image is archived, and their writer.
+/// Returns JournalNodes whose first fsimage is archived, and their writer.
 fn start(root: &Path, kind: JournalNodeKind) -> Result<(Cluster, Writer)> {
     let mut cluster = Cluster::builder(root).journalnodes([kind; 3]).build()?;
     cluster.journalnodes.iter_mut().for_each(|node| node.run_on(Jvm::AsInstalled));
@@ -184,7 +187,7 @@ fn start(root: &Path, kind: JournalNodeKind) -> Result<(Cluster, Writer)> {
     Ok((cluster, writer))
 }
 
-/// Logs what a NameNode logs for new files of one block.
+/// Writes the edits that a NameNode logs for new files with one block each.
 struct Writer {
     quorum: QuorumWriter,
     runtime: Runtime,

@@ -55,18 +55,18 @@ fn options() -> Result<Options> {
     };
     let mut words = std::env::args().skip(1);
     while let Some(word) = words.next() {
-        let value = words.next().with_context(|| format!("{word} wants a value"))?;
+        let value = words.next().with_context(|| format!("{word} requires a value"))?;
         match word.as_str() {
-            "--rounds" => options.rounds = value.parse().context("--rounds wants a number")?,
-            "--seed" => options.seed = value.parse().context("--seed wants a number")?,
+            "--rounds" => options.rounds = value.parse().context("--rounds requires a number")?,
+            "--seed" => options.seed = value.parse().context("--seed requires a number")?,
             "--report" => options.report = Some(value.into()),
             "--judge" => options.judge = Some(value.into()),
             "--compare" => {
-                options.schedules = Some(value.parse().context("--compare wants a number")?)
+                options.schedules = Some(value.parse().context("--compare requires a number")?)
             }
             "--pairs" => {
                 let pairs: NonZeroUsize =
-                    value.parse().context("--pairs wants a positive number")?;
+                    value.parse().context("--pairs requires a positive number")?;
                 options.pairs = pairs.get();
             }
             "--faults" if value == "restarts" => options.schedule_of = Schedule::of_restarts,
@@ -111,12 +111,12 @@ fn run_comparison(options: &Options, schedules: u64) -> Result<bool> {
     let doubtful = seeds_with(|one| one.confirmed.is_empty() && !one.verdict.harms.is_empty());
     let accepted = seeds_with(|one| !one.verdict.accepted.is_empty()).len();
     println!("\nschedules: {}; with an accepted difference: {accepted}", results.len());
-    println!("harm in both runs: {harmful:?}; harm in one of two runs: {doubtful:?}");
+    println!("seeds with harm in both runs: {harmful:?}; in only one run: {doubtful:?}");
     if harmful.is_empty() && doubtful.is_empty() {
         fs::remove_dir_all(&folder)?;
     } else {
         println!("logs: {}", folder.display());
-        println!("one schedule again: the same command with --compare 1 --seed SEED");
+        println!("to repeat one schedule, run the same command with --compare 1 --seed SEED");
     }
     println!("{}", if harmful.is_empty() { "passed" } else { "FAILED" });
     Ok(harmful.is_empty())
@@ -135,7 +135,7 @@ fn new_run(options: &Options) -> Result<Report> {
         write(&report, &folder.join(Kept::REPORT))?;
         println!("\nreport, logs and journals: {}", folder.display());
         println!("to check them again: scripts/chaos --judge {}", folder.display());
-        println!("the same faults again: scripts/chaos --rounds {rounds} --seed {seed}");
+        println!("to repeat the same faults: scripts/chaos --rounds {rounds} --seed {seed}");
     }
     Ok(report)
 }
@@ -148,9 +148,9 @@ fn write(report: &Report, file: &Path) -> Result<()> {
 fn sum_up(report: &Report) {
     let totals = &report.totals;
     println!(
-        "\n{} of {} rounds in {} s: {} operations acknowledged, {} unknown; {} transactions in {} \
-         segments the same on all JournalNodes; {} writers, one after the other; longest pause {} ms; \
-         a NameNode was stopped by its controller {} times",
+        "\n{} of {} rounds in {} s: {} operations acknowledged, {} with an unknown outcome; {} \
+         transactions in {} segments identical on all JournalNodes; {} successive writers; longest \
+         pause {} ms; NameNode suspensions by self-fencing: {}",
         report.rounds_done,
         report.rounds,
         report.took_ms / 1000,

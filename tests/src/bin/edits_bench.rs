@@ -19,7 +19,7 @@ const DEFAULT_RUNS: usize = 10;
 const STEADY_WITHIN: f64 = 0.1;
 /// Long enough that a GC pause or a stall of the machine has little effect.
 const WARM_WINDOW: Duration = Duration::from_secs(3);
-/// A server that is not steady by then is measured all the same; the noise shows it.
+/// A server that is not steady after this time is measured anyway, and its noise is higher.
 const WARM_UP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Number of calls that are timed together.
 const CALLS: u64 = 50;
@@ -46,7 +46,7 @@ enum Place {
 
 const PLACES: [Place; 3] = [Place::Cache, Place::InOrder, Place::Anywhere];
 
-/// A server with the time of [`CALLS`] calls at each place, or the reason for a missing time.
+/// A server with the time of [`CALLS`] calls at each position, or the reason for a missing time.
 struct Subject {
     node: JournalNode,
     writer: JournalWriter,
@@ -77,12 +77,13 @@ fn main() -> Result<()> {
 }
 
 impl Subject {
-    /// Starts a server and writes to it, until the first edits have left its cache.
+    /// Starts a server and writes to it until the first edits have been evicted from its cache.
     fn prepare(runtime: &Runtime, kind: JournalNodeKind, root: &Path) -> Result<Self> {
         let mut node = JournalNode::new(&kind.to_string(), kind, root)?;
         let mut site = Site::new();
         site.set("dfs.ha.tail-edits.in-progress", true)
-            // The setting for observers, which get their edits however far they lag.
+            // This is the setting for observers, which receive edits regardless of how far they
+            // lag.
             .set("dfs.ha.tail-edits.period", "0ms")
             .set("dfs.journalnode.edit-cache-size.bytes", CACHE_BYTES);
         node.configure(&site)?;
@@ -92,7 +93,7 @@ impl Subject {
         Ok(Self { node, writer, times: PLACES.map(|_| Ok(Samples::default())) })
     }
 
-    /// Calls until the calls take no less time than before, at each place that has an answer.
+    /// Warms up the server at each position that it serves, until the calls stop getting faster.
     fn warm(&mut self, runtime: &Runtime) -> Result<()> {
         for (place, times) in PLACES.into_iter().zip(&mut self.times) {
             match runtime.block_on(warm(&self.writer, place)) {
@@ -117,7 +118,7 @@ impl Subject {
     }
 }
 
-/// The last segment stays open, as it is under a NameNode.
+/// The last segment stays in progress, as it does with a real NameNode.
 async fn write(writer: &mut JournalWriter) -> Result<(), ClientError> {
     writer.format().await?;
     writer.new_epoch(1).await?;
@@ -137,7 +138,7 @@ enum ReadError {
     Other(anyhow::Error),
 }
 
-/// Reads until two windows agree, and says how long that took.
+/// Reads until two windows agree, and returns a message with the elapsed time.
 async fn warm(writer: &JournalWriter, place: Place) -> Result<String, ReadError> {
     let begun = Instant::now();
     let mut before = window(writer, place).await?;
@@ -162,14 +163,14 @@ async fn window(writer: &JournalWriter, place: Place) -> Result<f64, ReadError> 
     Ok(begun.elapsed().as_secs_f64() / f64::from(rounds))
 }
 
-/// Returns the time of [`CALLS`] calls, each of which must give all that it asks for.
+/// Returns the time of [`CALLS`] calls. Each call must return all requested transactions.
 async fn read(writer: &JournalWriter, place: Place) -> Result<Duration, ReadError> {
     let begun = Instant::now();
     for call in 0..CALLS {
         match writer.edits(place.txid(call), MAX_TXNS).await {
             Ok(answer) if answer.txn_count == MAX_TXNS => {}
             Ok(answer) => {
-                let text = format!("{} transactions of {MAX_TXNS}", answer.txn_count);
+                let text = format!("received {} of {MAX_TXNS} transactions", answer.txn_count);
                 return Err(ReadError::Other(anyhow::anyhow!(text)));
             }
             Err(ClientError::Remote(remote)) => {
@@ -185,13 +186,23 @@ impl Place {
     fn txid(self, call: u64) -> u64 {
         let max = u64::from(MAX_TXNS);
         match self {
-            // The last batches, of which one call takes one.
+            // Each call reads one of the most recent batches.
             Self::Cache => TXNS + 1 - max * (1 + call % 4),
             Self::InOrder => 1 + call * max,
             Self::Anywhere => 1 + call * STRIDE % (TXNS / 2),
         }
     }
 
+    /// Returns the name for the printed table.
+    fn label(self) -> &'static str {
+        match self {
+            Self::Cache => "cached",
+            Self::InOrder => "evicted, sequential reads",
+            Self::Anywhere => "evicted, scattered reads",
+        }
+    }
+
+    /// Returns the name used in JSON, which must not change.
     fn name(self) -> &'static str {
         match self {
             Self::Cache => "in the cache",
@@ -202,20 +213,24 @@ impl Place {
 }
 
 fn report(java: &mut Subject, rust: &mut Subject, file: Option<&Path>) -> Result<()> {
-    ensure!(java.times[0].is_ok() && rust.times.iter().all(Result::is_ok), "no answers to time");
+    ensure!(
+        java.times[0].is_ok() && rust.times.iter().all(Result::is_ok),
+        "a server rejected calls that it should have served"
+    );
     let bytes = LOG.records(1, 1).len();
     println!(
-        "getJournaledEdits, {MAX_TXNS} transactions of {bytes} bytes a call, one call at a time.\n\
-         Calls per second, medians; \"noise\": factor between two alternating series."
+        "getJournaledEdits, {MAX_TXNS} transactions of {bytes} bytes per call, one call at a \
+         time.\n\
+         Median calls per second. \"noise\" is the ratio between two alternating series."
     );
-    println!("{:26}{:>12}{:>12}{:>8}{:>8}", "", "Java", "journalnode", "ratio", "noise");
+    println!("{:26}{:>12}{:>12}{:>8}{:>8}", "", "Hadoop", "journalnode", "ratio", "noise");
     let mut rows = Vec::new();
     for (place, (theirs, ours)) in PLACES.iter().zip(java.times.iter().zip(&rust.times)) {
         let (theirs_per_s, ours_per_s) = (per_second(theirs), per_second(ours));
         let noise = [theirs, ours].into_iter().flatten().map(Samples::noise).fold(1.0, f64::max);
         println!(
             "{:26}{:>12}{:>12}{:>8}{noise:>8.2}",
-            place.name(),
+            place.label(),
             shown(theirs_per_s),
             shown(ours_per_s),
             theirs_per_s
@@ -223,7 +238,7 @@ fn report(java: &mut Subject, rust: &mut Subject, file: Option<&Path>) -> Result
                 .map_or_else(|| "-".to_owned(), |(theirs, ours)| format!("{:.1}", ours / theirs)),
         );
         if let Err(class) = theirs {
-            println!("  Java: {class}");
+            println!("  Hadoop's JournalNode failed with {class}");
         }
         rows.push(row(*place, theirs, ours));
     }
@@ -258,7 +273,7 @@ fn arguments() -> Result<(usize, Option<PathBuf>)> {
     let mut words = std::env::args().skip(1);
     while let Some(word) = words.next() {
         match word.as_str() {
-            "--json" => file = Some(words.next().context("--json takes a file")?.into()),
+            "--json" => file = Some(words.next().context("--json requires a file name")?.into()),
             number => match number.parse() {
                 Ok(number) if number > 0 => runs = number,
                 _ => bail!("usage: scripts/bench edits [RUNS] [--json FILE]"),

@@ -88,18 +88,21 @@ async fn load(writer: &mut JournalWriter) -> Result<(), ClientError> {
 }
 
 fn field(status: &str, name: &str) -> Result<u64> {
-    let line = status.lines().find_map(|line| line.strip_prefix(name)).context("in /proc")?;
-    Ok(line.split_whitespace().next().context("a number in /proc")?.parse()?)
+    let line = status
+        .lines()
+        .find_map(|line| line.strip_prefix(name))
+        .context("a field is missing in /proc")?;
+    Ok(line.split_whitespace().next().context("a field in /proc has no value")?.parse()?)
 }
 
 fn print(java: &[Figures], rust: &[Figures]) {
-    println!("{:34}{:>26}{:>26}{:>9}", "", "Java 3.4.3", "journalnode", "ratio");
+    println!("{:34}{:>26}{:>26}{:>9}", "", "Hadoop 3.4.3", "journalnode", "ratio");
     println!("{:34}{:>26}{:>26}", "", "min / median / max", "min / median / max");
     let row = |name: &str, of: &dyn Fn(&Figures) -> f64| {
         let (java, rust) = (spread(java.iter().map(of)), spread(rust.iter().map(of)));
         println!("{name:34}{:>26}{:>26}{:>9.4}", show(java), show(rust), rust[1] / java[1]);
     };
-    row("exec to first answered RPC, ms", &|figures| figures.first_answer.as_secs_f64() * 1e3);
+    row("time to first RPC response, ms", &|figures| figures.first_answer.as_secs_f64() * 1e3);
     row("resident memory when idle, MiB", &|figures| mib(&figures.idle));
     row("resident memory after load, MiB", &|figures| mib(&figures.loaded));
     row("threads when idle", &|figures| figures.idle.threads as f64);

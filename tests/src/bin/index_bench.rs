@@ -18,7 +18,7 @@ const JOURNAL: &str = "long";
 const LOG: LongLog = LongLog { txns_per_segment: 2, body_bytes: 0 };
 const INDEX_TIMEOUT: Duration = Duration::from_secs(600);
 const POLL: Duration = Duration::from_millis(20);
-/// The unit of `st_blocks`, whatever the file system has.
+/// The unit of `st_blocks`, regardless of the file system's block size.
 const BLOCK_BYTES: u64 = 512;
 
 fn main() -> Result<()> {
@@ -30,9 +30,9 @@ fn main() -> Result<()> {
         let built = start(&runtime, &mut node)?;
         let opened = start(&runtime, &mut node)?;
         let bytes = size_bytes(&index)?;
-        println!("index of {SEGMENTS} finished segments; from exec, in ms");
-        println!("{:14}{:>14}{:>16}", "", "first answer", "index complete");
-        for (name, Start { answered, complete }) in [("built", built), ("opened again", opened)] {
+        println!("index of {SEGMENTS} finalized segments; times in ms since process start");
+        println!("{:14}{:>14}{:>16}", "", "first response", "index complete");
+        for (name, Start { answered, complete }) in [("first build", built), ("reopened", opened)] {
             println!("{name:14}{:>14.0}{:>16.0}", millis(answered), millis(complete));
         }
         println!("on disk: {:.1} MiB", bytes as f64 / f64::from(1 << 20));
@@ -48,14 +48,14 @@ fn main() -> Result<()> {
     Ok(())
 }
 
-/// Times from exec.
+/// Times since the process started.
 #[derive(Clone, Copy)]
 struct Start {
     answered: Duration,
     complete: Duration,
 }
 
-/// A node with finalized segments, and no index of them.
+/// A node with finalized segments that are not indexed yet.
 fn prepare(runtime: &Runtime, root: &Path, index: &Path) -> Result<JournalNode> {
     let mut node = JournalNode::new("rust", JournalNodeKind::Rust, root)?;
     let mut site = Site::new();
@@ -92,7 +92,10 @@ fn await_complete(node: &JournalNode) -> Result<()> {
         if status.is_ready && status.segments == SEGMENTS {
             return Ok(());
         }
-        ensure!(Instant::now() < deadline, "not complete within {INDEX_TIMEOUT:?}: {status:?}");
+        ensure!(
+            Instant::now() < deadline,
+            "the index is incomplete after {INDEX_TIMEOUT:?}: {status:?}"
+        );
         std::thread::sleep(POLL);
     }
 }

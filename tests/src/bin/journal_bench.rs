@@ -32,7 +32,7 @@ fn run(arguments: &Arguments, root: &std::path::Path) -> Result<()> {
     let mut failed = Vec::new();
     for section in &arguments.sections {
         eprintln!("measuring {}", section.name());
-        // A failure must not lose the figures of the other sections.
+        // A failure must not lose the results of the other sections.
         if let Err(error) = section.measure(&mut bench) {
             eprintln!("{}: {error:#}", section.name());
             failed.push(section.name());
@@ -48,7 +48,7 @@ fn run(arguments: &Arguments, root: &std::path::Path) -> Result<()> {
     if let Some(file) = &arguments.plot {
         plot(&bench.figures, file)?;
     }
-    ensure!(failed.is_empty(), "failed: {}", failed.join(" "));
+    ensure!(failed.is_empty(), "these sections failed: {}", failed.join(" "));
     Ok(())
 }
 
@@ -61,10 +61,14 @@ impl Arguments {
                 "--quick" => extent = Extent::quick(),
                 "--rounds" => {
                     let number = words.next().and_then(|number| number.parse().ok());
-                    extent.rounds = number.context("--rounds takes a number")?;
+                    extent.rounds = number.context("--rounds requires a number")?;
                 }
-                "--json" => json = Some(words.next().context("--json takes a file")?.into()),
-                "--plot" => plot = Some(words.next().context("--plot takes a file")?.into()),
+                "--json" => {
+                    json = Some(words.next().context("--json requires a file name")?.into())
+                }
+                "--plot" => {
+                    plot = Some(words.next().context("--plot requires a file name")?.into())
+                }
                 name => match Section::named(name) {
                     Some(section) => sections.push(section),
                     None => {

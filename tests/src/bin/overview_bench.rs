@@ -1,4 +1,4 @@
-//! `scripts/bench overview`: what the overview page costs the daemons.
+//! `scripts/bench overview`: measures the CPU time that the overview page costs the daemons.
 
 use std::net::SocketAddrV4;
 use std::path::Path;
@@ -36,10 +36,10 @@ fn measure(root: &Path, length: Duration) -> Result<()> {
     let controller = cluster.controllers[1].http_address()?;
     let journalnode = cluster.journalnodes[0].http_address();
 
-    println!("share of one core over {} s each, in percent", length.as_secs());
+    println!("CPU usage in percent of one core, measured for {} s per row", length.as_secs());
     println!("{:<30}{:>12}{:>12}", "", "journalnode", "zkfc-rs");
     for (title, viewed) in [
-        ("no viewer", None),
+        ("no viewers", None),
         ("10 viewers of the JournalNode", Some(journalnode)),
         ("10 viewers of the controller", Some(controller)),
     ] {
@@ -71,7 +71,7 @@ fn watch(address: Option<SocketAddrV4>, length: Duration) -> Result<()> {
         }
     });
     if has_failed.into_inner() {
-        bail!("{address} did not answer each time");
+        bail!("{address} did not respond to every request");
     }
     Ok(())
 }

@@ -1,5 +1,5 @@
-//! `scripts/quickstart`: a user's cluster with automatic failover, from formatting to the kill
-//! of the active NameNode.
+//! `scripts/quickstart`: formats and starts a cluster with automatic failover, and then kills the
+//! active NameNode.
 
 use std::process::ExitCode;
 
@@ -12,9 +12,9 @@ fn main() -> ExitCode {
     let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
     match run(&words) {
         Ok(()) => ExitCode::SUCCESS,
-        // The owner's output goes to the front, which prints it.
+        // The foreground process reads and prints the output of the process that owns the cluster.
         Err(error) if words.first() == Some(&Front::OWNER) => {
-            println!("\nIt failed: {error:#}");
+            println!("\nThe quickstart failed: {error:#}");
             ExitCode::FAILURE
         }
         Err(error) => {

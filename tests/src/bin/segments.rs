@@ -28,7 +28,7 @@ struct Figures {
     manifest: Samples,
 }
 
-/// A server on a directory of its own.
+/// A server with its own directory.
 struct Subject {
     node: JournalNode,
     next: u64,
@@ -124,14 +124,14 @@ async fn manifest(writer: &JournalWriter, since: u64) -> Result<Duration> {
 type Row = fn(&Figures) -> &Samples;
 
 fn print(subjects: &[Subject]) {
-    println!("Medians in ms. \"noise\": factor between two alternating series of the same server.");
-    let title = "with 100,000 it is";
+    println!("Medians in ms. \"noise\" is the ratio between two series on the same server.");
+    let title = "result with 100,000";
     println!(
         "{:26}{:8}{:>10}{:>10}{:>10}{:>8}  {title}",
         "", "", "empty", "100,000", "ratio", "noise"
     );
     let rows: [(&str, Row); 3] = [
-        ("exec to first answer", |figures| &figures.first_answer),
+        ("time to first response", |figures| &figures.first_answer),
         ("start + finalize segment", |figures| &figures.segment),
         ("manifest near the end", |figures| &figures.manifest),
     ];

@@ -34,12 +34,12 @@ fn options() -> Result<Options> {
     let mut words = std::env::args().skip(1);
     while let Some(word) = words.next() {
         if word == "--report" {
-            options.report = Some(words.next().context("--report wants a file")?.into());
+            options.report = Some(words.next().context("--report requires a file name")?.into());
         } else {
             options.minutes = word.parse().context("usage: soak [MINUTES] [--report FILE]")?;
         }
     }
-    ensure!(options.minutes > 0, "a soak takes a minute at least");
+    ensure!(options.minutes > 0, "MINUTES must be at least 1");
     Ok(options)
 }
 
@@ -64,8 +64,9 @@ fn run(options: &Options) -> Result<bool> {
 fn sum_up(report: &Report) {
     println!("\n{}\n", report.table());
     println!(
-        "{:.1} minutes, {} looks: {} operations acknowledged, {} unknown, longest pause {} ms; {} \
-         planned and {} other failovers; transactions up to {}, all before {} purged",
+        "{:.1} minutes, {} samples: {} operations acknowledged, {} with an unknown outcome, \
+         longest pause {} ms; {} planned and {} unplanned failovers; last txid {}, purged before \
+         txid {}",
         report.minutes,
         report.samples,
         report.acknowledged,

@@ -1,4 +1,5 @@
-//! `scripts/versions`: which releases of Hadoop and ZooKeeper our daemons serve.
+//! `scripts/versions`: tests `journalnode` and `zkfc-rs` with several releases of Hadoop and
+//! ZooKeeper.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -8,7 +9,7 @@ use system_tests::hadoop::{FailoverControllerKind, Release, Version};
 use system_tests::process::WorkDir;
 use system_tests::versions::{Row, table, try_release, try_upgrade};
 
-/// Each release of Hadoop with a ZooKeeper of its time.
+/// Each Hadoop release, paired with a ZooKeeper release from the same period.
 const RELEASES: [Release; 5] = [
     Release { hadoop: Version(2, 7, 7), zookeeper: Version(3, 4, 13) },
     OLD,
@@ -47,7 +48,9 @@ fn options() -> Result<Options> {
     let mut words = std::env::args().skip(1);
     while let Some(word) = words.next() {
         match word.as_str() {
-            "--json" => options.json = Some(words.next().context("--json takes a file")?.into()),
+            "--json" => {
+                options.json = Some(words.next().context("--json requires a file name")?.into())
+            }
             "--java" => options.kind = FailoverControllerKind::Java,
             number if options.hadoop.is_none() => options.hadoop = Some(number.parse()?),
             number if options.zookeeper.is_none() => options.zookeeper = Some(number.parse()?),
@@ -80,7 +83,7 @@ fn row(name: &str, take: impl FnOnce(&Path) -> Result<Row>) -> Result<Row> {
     let outcome = WorkDir::attempt(name, |root| made.insert(take(root)?).ensure_passed());
     match made {
         Some(row) => Ok(row),
-        None => Err(outcome.err().context("no row")?),
+        None => Err(outcome.err().context("the test produced no result")?),
     }
 }
 
@@ -90,6 +93,7 @@ fn releases(options: &Options) -> Result<Vec<Release>> {
     let Some(hadoop) = options.hadoop else { return Ok(RELEASES.to_vec()) };
     let known = RELEASES.into_iter().find(|release| release.hadoop == hadoop);
     let zookeeper = options.zookeeper.or(known.map(|release| release.zookeeper));
-    let zookeeper = zookeeper.with_context(|| format!("which ZooKeeper beside {hadoop}?"))?;
+    let zookeeper =
+        zookeeper.with_context(|| format!("specify a ZooKeeper version for Hadoop {hadoop}"))?;
     Ok(vec![Release { hadoop, zookeeper }])
 }

@@ -8,8 +8,8 @@ use thiserror::Error;
 use super::{Answer, Applied, Fault, Operation, Replica, Service};
 use crate::ha::QUORUM;
 
-/// Compares the answers to clients and the contents of the JournalNodes with the guarantees. It
-/// only uses its arguments: no process, no file.
+/// Checks the responses that clients received, and the contents of the JournalNodes, against the
+/// guarantees. The checker uses only its arguments and does no I/O.
 #[derive(Debug)]
 pub struct Checker;
 
@@ -29,8 +29,8 @@ impl Checker {
         Self::twice(history, applied).into_iter().chain(lost).collect()
     }
 
-    /// Checks that no operation is in the log twice, or was tried again though it had been done.
-    /// The log may have been partly purged.
+    /// Checks that no operation is in the log twice, and that none was retried after it had been
+    /// applied. The log may have been partly purged.
     pub fn twice(history: &[Operation], applied: &Applied) -> Vec<Violation> {
         let mut found = Vec::new();
         for operation in history {
@@ -44,8 +44,8 @@ impl Checker {
         found
     }
 
-    /// Checks that all replicas have the same segments, without a gap from the first to the last
-    /// transaction that any of them has, and every byte of them is the same.
+    /// Checks that all replicas have byte-identical segments, without a gap between the first and
+    /// the last transaction that any replica has.
     pub fn replicas(replicas: &[Replica]) -> Vec<Violation> {
         let Some((one, others)) = replicas.split_first() else { return Vec::new() };
         let ends = replicas.iter().flat_map(|replica| &replica.segments);
@@ -95,15 +95,15 @@ impl Checker {
         found
     }
 
-    /// Checks that controllers stopped their NameNode only in a round whose faults can hide both
-    /// ZooKeeper and a majority of JournalNodes from a host.
+    /// Checks that controllers suspended their NameNode only in a round whose faults can make both
+    /// ZooKeeper and a majority of JournalNodes unreachable from a host.
     pub fn stops(faults: &[Fault], stops: usize) -> Vec<Violation> {
         let is_due = Fault::can_hide(Service::ZooKeeper, faults)
             && Fault::can_hide(Service::Journals, faults);
         Vec::from_iter((stops > 0 && !is_due).then_some(Violation::StoppedUndue { stops }))
     }
 
-    /// Checks that the writer of every segment is known, unless nothing was logged of any.
+    /// Checks that the writer of every segment is known, unless the logs mention no writer at all.
     pub fn written(replicas: &[Replica], nodes: &[(String, Vec<Writing>)]) -> Vec<Violation> {
         let mut known = BTreeSet::new();
         for (_, writings) in nodes {
@@ -161,33 +161,33 @@ pub enum Violation {
     /// An operation was acknowledged, and the file system does not show it.
     #[error("lost: {name} was acknowledged, and the file system does not have it")]
     Vanished {
-        /// Its name.
+        /// The name of the operation.
         name: String,
     },
     /// An operation was acknowledged, and is not in the log.
     #[error("lost: {name} was acknowledged, and the log does not have it")]
     NotLogged {
-        /// Its name.
+        /// The name of the operation.
         name: String,
     },
     /// An operation is in the log more than once.
     #[error("applied twice: {name} is in the log as transactions {txids:?}")]
     LoggedTwice {
-        /// Its name.
+        /// The name of the operation.
         name: String,
         /// The transactions that contain the operation.
         txids: Vec<u64>,
     },
-    /// A client was refused since its own operation had been done already.
+    /// A client's request was rejected because an earlier attempt had already been applied.
     #[error("tried twice: {name} was refused since it had been done before")]
     RefusedAsDone {
-        /// Its name.
+        /// The name of the operation.
         name: String,
     },
-    /// A controller stopped its NameNode while ZooKeeper or the JournalNodes could be reached.
+    /// A controller suspended its NameNode although ZooKeeper or the JournalNodes were reachable.
     #[error("a healthy NameNode was stopped by its controller, {stops} times")]
     StoppedUndue {
-        /// How often.
+        /// The number of suspensions.
         stops: usize,
     },
     /// Two hosts wrote under the same epoch.
@@ -195,11 +195,11 @@ pub enum Violation {
     SharedEpoch {
         /// The epoch.
         epoch: u64,
-        /// A writer.
+        /// The first writer.
         one: String,
         /// The JournalNode to which the first writer wrote.
         one_node: String,
-        /// Another one.
+        /// The second writer.
         other: String,
         /// The JournalNode to which the second writer wrote.
         other_node: String,
@@ -211,7 +211,7 @@ pub enum Violation {
         node: String,
         /// The older epoch.
         epoch: u64,
-        /// The newer one.
+        /// The newer epoch.
         newer: u64,
     },
     /// An older writer began a segment after a segment of a newer writer.
@@ -219,7 +219,7 @@ pub enum Violation {
     OldWriterAhead {
         /// The older epoch.
         epoch: u64,
-        /// Its segment.
+        /// The first transaction of the older writer's segment.
         first: u64,
         /// The newer epoch.
         newer: u64,
@@ -238,12 +238,12 @@ pub enum Violation {
     Differs {
         /// The transaction.
         txid: u64,
-        /// A JournalNode.
+        /// The first JournalNode.
         one: String,
-        /// Another one.
+        /// The second JournalNode.
         other: String,
     },
-    /// A JournalNode lacks a transaction that others have finished.
+    /// A JournalNode lacks a transaction that other nodes have in a finalized segment.
     #[error("a gap: {node} lacks transaction {txid}")]
     Missing {
         /// The transaction.
@@ -254,9 +254,9 @@ pub enum Violation {
     /// Segments end at different transactions.
     #[error("replicas differ: {one} and {other} do not have the same segments")]
     Segments {
-        /// A JournalNode.
+        /// The first JournalNode.
         one: String,
-        /// Another one.
+        /// The second JournalNode.
         other: String,
     },
 }
@@ -271,9 +271,9 @@ pub enum Writing {
         /// The writer's host.
         host: String,
     },
-    /// A segment was begun, by the writer of the epoch before it.
+    /// A segment was started by the writer of the most recently logged epoch.
     Segment {
-        /// Its first transaction.
+        /// The segment's first transaction.
         first: u64,
     },
 }
@@ -436,7 +436,7 @@ mod tests {
             Writing::Segment { first: 9 },
         ];
         assert_eq!(writers([&turns, &turns[..2]]), []);
-        // The old one's attempt at the same segment reached one node only.
+        // The old writer's attempt to start the same segment reached only one node.
         let attempt =
             [epoch(1, "nn01"), Writing::Segment { first: 1 }, Writing::Segment { first: 9 }];
         assert_eq!(writers([&turns, &attempt]), []);

@@ -33,7 +33,7 @@ impl Clients {
     /// Their nameservice.
     pub const URI: &str = "hdfs://nsd1907";
 
-    /// Starts them; the history goes to `root/history`.
+    /// Starts the clients. Their history is written to `root/history`.
     pub fn start(client: Rc<HdfsClient>, root: &Path) -> Result<Self> {
         let clients = Self { client, root: root.to_owned(), shift: 1 };
         let history = clients.file("history");
@@ -94,7 +94,7 @@ impl Clients {
         Ok(Checker::listing(&history, &self.held(shifts)?))
     }
 
-    /// Returns the names that the file system has now of these shifts.
+    /// Returns the names from these shifts that currently exist in the file system.
     pub fn held(&self, shifts: RangeInclusive<usize>) -> Result<HashSet<String>> {
         let folders: Vec<String> = shifts.map(|shift| shift.to_string()).collect();
         let file = self.file("held");
@@ -110,7 +110,7 @@ impl Clients {
         self.client.dfs(&["-fs", Self::URI, "-rm", "-r", "-f", "-skipTrash", &folder]).map(drop)
     }
 
-    /// Returns the names that the file system of a run had when they were last asked for.
+    /// Returns the names from the most recent listing of a run's file system.
     pub fn listed(root: &Path) -> Result<HashSet<String>> {
         Ok(fs::read_to_string(root.join("held"))?.lines().map(str::to_owned).collect())
     }
@@ -134,7 +134,7 @@ pub enum OperationKind {
 /// The outcome as the client knows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Answer {
-    /// It was done.
+    /// The operation succeeded.
     Acknowledged,
     /// The operation failed or got no response, so it may or may not have been applied.
     Unknown,
@@ -149,11 +149,11 @@ pub struct Operation {
     pub kind: OperationKind,
     /// The last parts of its path: the shift's folder and its own name.
     pub name: String,
-    /// When it was asked for, in milliseconds since 1970.
+    /// The time of the request, in milliseconds since the Unix epoch.
     pub from_ms: u64,
     /// When the client learned the outcome.
     pub to_ms: u64,
-    /// The answer that the client got.
+    /// The response that the client received.
     pub answer: Answer,
 }
 
@@ -164,7 +164,7 @@ impl Operation {
         whole.lines().map(|line| Self::parse(line).with_context(|| line.to_owned())).collect()
     }
 
-    /// Returns the shift of the clients in which it was asked for; 0 if that is unknown.
+    /// Returns the shift in which the operation was requested, or 0 if the shift is unknown.
     pub fn shift(&self) -> usize {
         let folder = self.name.split_once('/').map(|(folder, _)| folder);
         folder.and_then(|folder| folder.parse().ok()).unwrap_or_default()
@@ -172,12 +172,12 @@ impl Operation {
 
     fn parse(line: &str) -> Result<Self> {
         let mut words = line.split(' ');
-        let mut word = || words.next().context("a word is missing");
+        let mut word = || words.next().context("a field is missing in the client history");
         let kind = match word()? {
             "mkdir" => OperationKind::Mkdir,
             "create" => OperationKind::Create,
             "rename" => OperationKind::Rename,
-            other => bail!("what is {other}?"),
+            other => bail!("unexpected value in the client history: {other}"),
         };
         let name = word()?.to_owned();
         let (from_ms, to_ms) = (word()?.parse()?, word()?.parse()?);
@@ -185,7 +185,7 @@ impl Operation {
             "ok" => Answer::Acknowledged,
             "unknown" => Answer::Unknown,
             "before" => Answer::DoneBefore,
-            other => bail!("what is {other}?"),
+            other => bail!("unexpected value in the client history: {other}"),
         };
         Ok(Self { kind, name, from_ms, to_ms, answer })
     }

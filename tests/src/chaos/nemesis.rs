@@ -100,7 +100,8 @@ impl Nemesis {
         })
     }
 
-    /// Undoes everything and starts all that is dead. Returns what was started.
+    /// Heals all faults and restarts every process that has exited. Returns the restarted
+    /// processes.
     pub fn heal(&mut self, hosts: &mut UserHosts) -> Result<Vec<String>> {
         self.network.heal(hosts)?;
         for host in std::mem::take(&mut self.wrong_clocks) {
@@ -170,8 +171,8 @@ fn restart_journalnodes(hosts: &mut UserHosts) -> Result<()> {
         hosts.await_listening(node)?;
         if how == Restart::Plain {
             let in_step = || Ok(hosts.is_ready(node)?.then_some(()));
-            if wait_until("to be in step", IN_SYNC_TIMEOUT, in_step).is_err() {
-                println!("{node} is not in step after {IN_SYNC_TIMEOUT:?}; the next one's turn");
+            if wait_until("the JournalNode to be in sync", IN_SYNC_TIMEOUT, in_step).is_err() {
+                println!("{node} is not in sync after {IN_SYNC_TIMEOUT:?}; continuing anyway");
             }
         }
     }
@@ -193,9 +194,9 @@ pub struct Node(pub u8);
 /// A NameNode, by its state at the time of the fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Role {
-    /// The one that is active.
+    /// The active NameNode.
     Active,
-    /// The other.
+    /// The standby NameNode.
     Standby,
 }
 
@@ -231,15 +232,15 @@ pub enum Fault {
     FreezeZooKeeper,
     /// SIGSTOP of all ZooKeeper servers and JournalNodes.
     FreezeZooKeeperAndJournals,
-    /// A NameNode's host reaches no other, and none reaches it.
+    /// A NameNode's host is partitioned from all other hosts.
     Isolate(Role),
-    /// A NameNode's host has lost the JournalNodes and ZooKeeper, but can be fenced.
+    /// A NameNode's host is partitioned from the JournalNodes and ZooKeeper, but can be fenced.
     CutFromNodes(Role),
     /// A NameNode's host reaches only the JournalNodes and ZooKeeper.
     CutFromPeers(Role),
-    /// A NameNode's host has lost the JournalNodes alone.
+    /// A NameNode's host is partitioned from the JournalNodes only.
     CutFromJournals(Role),
-    /// A NameNode's host has lost ZooKeeper alone.
+    /// A NameNode's host is partitioned from ZooKeeper only.
     CutFromZookeeper(Role),
     /// All packets from a NameNode's host to the JournalNodes and ZooKeeper are lost.
     LoseRequests(Role),
@@ -247,23 +248,23 @@ pub enum Fault {
     LoseAnswers(Role),
     /// A share of the packets to and from a NameNode's host is lost.
     LoseShare(Role),
-    /// Every packet from a NameNode's host is late, and some overtake others.
+    /// All packets from a NameNode's host are delayed, and some are reordered.
     Delay(Role),
     /// The wall clock of a NameNode's host jumps.
     JumpClock(Role, Jump),
     /// The host of a JournalNode and a ZooKeeper voter is partitioned.
     IsolateNode(Node),
-    /// Packets from that host are lost in bursts.
+    /// Packets from a JournalNode's host are lost in bursts.
     LoseBursts(Node),
-    /// A share of the packets to and from that host is lost.
+    /// A fraction of the packets to and from a JournalNode's host is lost.
     LoseNodeShare(Node),
-    /// Every packet from that host is late, and some overtake others.
+    /// All packets from a JournalNode's host are delayed, and some are reordered.
     DelayNode(Node),
     /// The wall clock of a JournalNode jumps.
     JumpNodeClock(Node, Jump),
     /// A JournalNode is repeatedly suspended and resumed, so all its responses are late.
     Stutter(Node),
-    /// No room is left on a journal's file system.
+    /// A journal's file system is full.
     FillDisk(Node),
     /// A journal's file system aborts and becomes read-only, with files open.
     DiskError(Node),
@@ -276,7 +277,7 @@ pub enum Fault {
 /// The servers from which a controller learns that its NameNode may serve.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Service {
-    /// The lock.
+    /// ZooKeeper, which holds the lock.
     ZooKeeper,
     /// A majority of JournalNodes.
     Journals,
@@ -299,7 +300,7 @@ impl Fault {
                 | Self::FreezeController(_),
                 _,
             )
-            // One server is enough here: it may have the session, or be the leader.
+            // One server is enough here, because it may hold the session or be the leader.
             | (
                 Self::FreezeZooKeeper
                 | Self::CutFromZookeeper(_)
@@ -307,7 +308,7 @@ impl Fault {
                 | Self::LoseBursts(_)
                 | Self::LoseNodeShare(_)
                 | Self::DelayNode(_)
-                // Its controller gives the lock up.
+                // The NameNode's controller releases the lock.
                 | Self::FreezeNameNode(_),
                 Service::ZooKeeper,
             )

@@ -22,9 +22,9 @@ pub struct Transaction {
 pub struct Replica {
     /// The name of the JournalNode.
     pub node: String,
-    /// First and last transaction of each.
+    /// The first and last transaction of each segment.
     pub segments: Vec<(u64, u64)>,
-    /// Every transaction in them.
+    /// All transactions in the segments.
     pub transactions: BTreeMap<u64, Transaction>,
 }
 
@@ -55,18 +55,18 @@ impl Replica {
         while let Some(record) = records.next_record()? {
             match record {
                 Record::Op { offset, len_bytes, opcode, txid } => {
-                    ensure!(u64::try_from(txid) == Ok(next), "{txid} where {next} should be");
+                    ensure!(u64::try_from(txid) == Ok(next), "expected txid {next}, found {txid}");
                     let end = offset + len_bytes;
                     let bytes = bytes[usize::try_from(offset)?..usize::try_from(end)?].to_vec();
                     let known = self.transactions.insert(next, Transaction { opcode, bytes });
-                    ensure!(known.is_none(), "{next} is in another segment too");
+                    ensure!(known.is_none(), "txid {next} is also in another segment");
                     next += 1;
                 }
                 Record::Padding { stray: None, .. } => {}
                 damage => return Err(anyhow!("{damage:?}")),
             }
         }
-        ensure!(next == segment.last + 1, "it ends before {next}");
+        ensure!(next == segment.last + 1, "the segment ends before txid {next}");
         self.segments.push((segment.first, segment.last));
         Ok(())
     }

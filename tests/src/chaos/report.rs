@@ -16,7 +16,7 @@ use crate::process::built_binary;
 pub struct Event {
     /// Milliseconds since the first round began.
     pub at_ms: u64,
-    /// Counted from 1; 0 is before the first and after the last.
+    /// The round, counted from 1. Events before the first round and after the last round have 0.
     pub round: usize,
     /// The description of the event.
     pub what: String,
@@ -33,18 +33,18 @@ pub struct Totals {
     pub longest_pause_ms: u64,
     /// Finalized segments on each JournalNode.
     pub segments: usize,
-    /// Transactions that were compared on all of them.
+    /// The number of transactions that were compared across all JournalNodes.
     pub transactions: usize,
     /// Epochs with at least one write.
     pub epochs: usize,
-    /// Times that a controller stopped its NameNode.
+    /// The number of times that a controller suspended its NameNode.
     pub stops: usize,
 }
 
 /// The result of a run.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Report {
-    /// Decides the faults.
+    /// The seed that determines the faults.
     pub seed: u64,
     /// Number of planned rounds.
     pub rounds: usize,
@@ -152,7 +152,7 @@ pub struct Kept {
     root: PathBuf,
 }
 
-/// A journal's file system, read-only, for as long as this lives.
+/// A journal's file system, mounted read-only until this value is dropped.
 struct Mounted(PathBuf);
 
 impl Kept {
@@ -168,7 +168,8 @@ impl Kept {
     /// that aborted the run stays in the report.
     pub fn judge(&self) -> Result<Report> {
         let file = self.root.join(Self::REPORT);
-        let text = fs::read(&file).with_context(|| format!("no report: {}", file.display()))?;
+        let text = fs::read(&file)
+            .with_context(|| format!("cannot read the report {}", file.display()))?;
         let mut report: Report = serde_json::from_slice(&text)?;
         let mounted = QUORUM.into_iter().map(|node| Mounted::of(&self.root.join(node)));
         let mounted = mounted.collect::<Result<Vec<_>>>()?;

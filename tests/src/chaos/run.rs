@@ -14,7 +14,7 @@ use crate::process::wait_until;
 /// Operations that must be acknowledged before a fault, and after a round was healed.
 const PROGRESS_OPERATIONS: u64 = 60;
 
-/// Within this, healed hosts must have one active and one standby NameNode again.
+/// The time within which a healed cluster must have one active and one standby NameNode again.
 const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The cluster, the clients and the nemesis of one run.
@@ -131,21 +131,21 @@ impl Run {
     }
 }
 
-/// Faults of one round, the second on top of the first.
+/// The number of faults in a round. The second is injected while the first is still in effect.
 const FAULTS_PER_ROUND: usize = 2;
 
 /// The longest hold exceeds the difference between the session timeout and the NameNode's edit log
 /// timeout.
 const HOLD_MS: std::ops::Range<u64> = 2_000..9_000;
 
-/// One fault, and how long it is left alone before what comes next.
+/// One fault, and the time to wait after injecting it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Step {
     /// The fault to inject.
     pub fault: Fault,
     /// The time to wait before the next action.
     pub hold_ms: u64,
-    /// Decides the details of faults that have some.
+    /// Determines the random parameters of the fault, if it has any.
     pub seed: u64,
 }
 

@@ -28,7 +28,7 @@ pub struct Outcome {
     pub stale_reads: usize,
     /// The time of the first read from the former standby.
     pub failover_at: Option<Duration>,
-    /// The number of times that another NameNode than before served.
+    /// The number of times that the serving NameNode changed.
     pub failovers: usize,
     /// The logs of both controllers during the schedule.
     pub controller_logs: String,

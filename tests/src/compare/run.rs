@@ -58,7 +58,8 @@ fn compare_one(
     let run = |attempt: &str| -> Result<Verdict> {
         clusters.iter().try_for_each(|cluster| cluster.schedules.send(schedule.clone()))?;
         let [hadoop, ours] = clusters.each_ref().map(|cluster| cluster.outcomes.recv());
-        let (hadoop, ours) = (hadoop?.context("Hadoop's daemons")?, ours?.context("our daemons")?);
+        let (hadoop, ours) =
+            (hadoop?.context("Hadoop's daemons")?, ours?.context("journalnode and zkfc-rs")?);
         let verdict = judge(schedule, &hadoop, &ours);
         let mut text =
             format!("{seed}{attempt}: {schedule}\n    Hadoop   {hadoop}\n    zkfc-rs  {ours}");
@@ -80,7 +81,8 @@ fn compare_one(
     Ok(Comparison { seed: *seed, verdict, confirmed })
 }
 
-/// A cluster in a thread of its own. The cluster's processes die with the thread that started them.
+/// A cluster that runs in its own thread. The cluster's processes are killed when the thread that
+/// started them exits.
 struct ClusterThread {
     schedules: Sender<Schedule>,
     outcomes: Receiver<Result<Outcome>>,

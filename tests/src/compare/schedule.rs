@@ -69,7 +69,7 @@ pub enum Fault {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TimedFault(pub Fault, pub Range<u64>);
 
-/// The faults of one run, and the conditions that they meet.
+/// The faults of one run, and the conditions under which they occur.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedule {
     /// Whether a client writes. A client always reads.
@@ -83,7 +83,7 @@ pub struct Schedule {
 const ROLES: [Role; 3] = [Role::Active, Role::Active, Role::Standby];
 
 impl Schedule {
-    /// Returns the schedule that follows from this seed. Consecutive seeds cycle through the themes.
+    /// Returns the schedule for this seed. Consecutive seeds cycle through the themes.
     pub fn of(seed: u64) -> Self {
         let mut dice = Dice(ChaCha8Rng::seed_from_u64(seed));
         let mut schedule = Self { is_busy: dice.0.random_bool(0.5), ..Self::default() };

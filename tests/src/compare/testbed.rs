@@ -177,8 +177,8 @@ impl Testbed {
         Ok(dead)
     }
 
-    /// Restarts what is dead, and waits for one active and one standby NameNode, with a new segment on
-    /// all JournalNodes.
+    /// Restarts the processes that have exited, and waits for one active and one standby NameNode,
+    /// with a new segment on all JournalNodes.
     pub fn recover(&mut self) -> Result<()> {
         let mut begun = Instant::now();
         let active = wait_until("a healthy cluster", RECOVERY_TIMEOUT, || {
@@ -324,7 +324,7 @@ impl Testbed {
         }
     }
 
-    /// Signals the processes that a fault freezes, if there are any.
+    /// Signals the processes that a fault suspends, if there are any.
     fn signal_frozen(&mut self, fault: Fault, signal: Signal) -> Result<()> {
         let (hosts, process) = match fault {
             Fault::ZooKeeperDown(Outage::Frozen) => return self.hosts.signal_zookeeper(signal),

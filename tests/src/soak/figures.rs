@@ -45,7 +45,7 @@ impl Figure {
         ]
     }
 
-    /// Returns the bound that it must not exceed.
+    /// Returns the bound that this metric must not exceed.
     pub fn bound(self) -> Bound {
         match self {
             Self::ResidentKib | Self::ProportionalKib => Bound::Growth(MEMORY_GROWTH_KIB),
@@ -85,7 +85,7 @@ struct Sample {
 const HOUR_S: f64 = 3600.0;
 
 impl Series {
-    /// Adds a value; times never go back.
+    /// Adds a value. Timestamps must not decrease.
     pub fn add(&mut self, at_s: f64, value: f64) {
         self.samples.push(Sample { at_s, value });
     }
@@ -209,7 +209,7 @@ fn number(text: &str, key: &str) -> Result<u64> {
 mod tests {
     use super::*;
 
-    /// Returns a value each minute.
+    /// Returns a series with one value per minute.
     fn series(values: impl IntoIterator<Item = f64>) -> Series {
         let mut series = Series::default();
         for (minute, value) in (0u32..).zip(values) {

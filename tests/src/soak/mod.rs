@@ -1,6 +1,6 @@
-//! `scripts/soak`: a user's cluster under load for any length of time, with log rolls, checkpoints,
-//! purges and failovers. The resource usage of our daemons is measured throughout, and must not
-//! grow.
+//! `scripts/soak`: runs a cluster under load for any length of time, with log rolls, checkpoints,
+//! purges and failovers. The resource usage of `journalnode` and `zkfc-rs` is measured throughout,
+//! and must not grow.
 
 mod figures;
 mod run;
@@ -31,14 +31,14 @@ pub struct Row {
     pub slope_per_hour: f64,
     /// The growth from the second quarter to the last.
     pub growth: f64,
-    /// The reason why it exceeds its bound, if it does.
+    /// A description of how the metric exceeds its bound, if it does.
     pub exceeds: Option<String>,
 }
 
 /// The result of a soak.
 #[derive(Debug, Default, Serialize)]
 pub struct Report {
-    /// For how long there was load.
+    /// The duration of the load.
     pub minutes: f64,
     /// Number of samples.
     pub samples: usize,
@@ -54,7 +54,7 @@ pub struct Report {
     pub failovers_unplanned: usize,
     /// The last transaction in the journals.
     pub last_txid: u64,
-    /// The first one that they still have: all before were purged.
+    /// The first transaction that the journals still have. All earlier transactions were purged.
     pub first_txid: u64,
     /// One row for each metric of each daemon.
     pub rows: Vec<Row>,
@@ -84,7 +84,7 @@ impl Report {
 
     /// Returns a table with a line for each metric.
     pub fn table(&self) -> String {
-        let head = ["daemon", "figure", "first", "median", "last", "max", "per hour", "growth"];
+        let head = ["daemon", "metric", "first", "median", "last", "max", "per hour", "growth"];
         let [daemon, figure, numbers @ ..] = head;
         let mut text = format!("{daemon:<18}{figure:<13}");
         numbers.iter().for_each(|name| text += &format!("{name:>10}"));
@@ -94,7 +94,7 @@ impl Report {
             {
                 text += &format!("{value:>10.0}");
             }
-            text += if row.exceeds.is_some() { "  TOO MUCH" } else { "" };
+            text += if row.exceeds.is_some() { "  OVER LIMIT" } else { "" };
         }
         text
     }
@@ -116,7 +116,7 @@ mod tests {
         report.add_figures(&figures);
         assert_eq!(report.faults.len(), 1, "{:?}", report.faults);
         assert!(report.faults[0].starts_with("leaky: descriptors grew by 40"));
-        assert!(report.table().lines().nth(1).unwrap().ends_with("TOO MUCH"));
+        assert!(report.table().lines().nth(1).unwrap().ends_with("OVER LIMIT"));
         assert!(report.table().lines().nth(2).unwrap().starts_with("sound"));
     }
 }

@@ -19,10 +19,10 @@ const PROGRESS_OPERATIONS: u64 = 60;
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
 /// The interval between failovers. Planned and unplanned failovers alternate.
 const FAILOVER_INTERVAL: Duration = Duration::from_secs(45);
-/// Within this there must be one active and one standby NameNode again.
+/// The time within which the cluster must have one active and one standby NameNode again.
 const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The cluster, its clients, and what was seen so far.
+/// The cluster, its clients, and the measurements so far.
 #[derive(Debug)]
 pub struct Run {
     hosts: UserHosts,
@@ -33,8 +33,9 @@ pub struct Run {
 }
 
 impl Run {
-    /// Keeps a cluster under `root` busy for that long, and returns the report. An error means that
-    /// the cluster could not be set up; one that stops making progress is a fault.
+    /// Runs a cluster under `root` under load for the given time, and returns the report. An error
+    /// means that the cluster could not be set up. If the cluster stops making progress, the report
+    /// records a fault.
     pub fn soak(root: &Path, length: Duration) -> Result<Report> {
         let hosts = UserHosts::bring_up(root, &purging())?;
         let clients = Clients::start(hosts.client(), root)?;
@@ -116,7 +117,8 @@ impl Run {
         let at_s = self.begun.elapsed().as_secs();
         let (planned, not) = (self.report.failovers_planned, self.report.failovers_unplanned);
         println!(
-            "{at_s:>6} s  {other} is active; {planned} planned, {not} other failovers; {acknowledged} acknowledged"
+            "{at_s:>6} s  {other} is active; {planned} planned and {not} unplanned failovers; \
+             {acknowledged} operations acknowledged"
         );
         Ok(())
     }

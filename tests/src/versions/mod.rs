@@ -1,5 +1,5 @@
-//! `scripts/versions`: one cluster of each release of Hadoop, taken from `-format` through
-//! everything that operators and faults do to it.
+//! `scripts/versions`: formats one cluster for each Hadoop release, and then runs administrative
+//! operations and faults against it.
 
 mod trial;
 
@@ -14,16 +14,16 @@ pub use trial::{Trial, try_release, try_upgrade};
 /// The result of one cluster.
 #[derive(Debug, Serialize)]
 pub struct Row {
-    /// The releases that it ran.
+    /// The releases that the cluster ran.
     pub name: String,
-    /// In the order in which they were taken.
+    /// The steps, in the order in which they ran.
     pub steps: Vec<Step>,
 }
 
 /// The result of one step.
 #[derive(Debug, Serialize)]
 pub struct Step {
-    /// The column.
+    /// The name of the step.
     pub name: &'static str,
     /// The duration; `None` if an earlier step failed.
     pub took_ms: Option<u128>,
@@ -35,7 +35,7 @@ pub struct Step {
 type Take<T> = fn(&mut T) -> Result<()>;
 
 impl Row {
-    /// Takes the steps one after the other until one fails.
+    /// Runs the steps in order until one fails.
     fn of<T>(name: String, on: &mut T, steps: &[(&'static str, Take<T>)]) -> Self {
         let mut row = Self { name, steps: Vec::new() };
         for (name, take) in steps {
@@ -68,7 +68,21 @@ impl Row {
 }
 
 impl Step {
-    /// Returns `ok`, `FAILED`, or `-` if it was never taken.
+    /// Returns the column heading for the table. JSON uses `name`, which must not change.
+    fn label(&self) -> &'static str {
+        match self.name {
+            "freeze NameNode" => "suspend NameNode",
+            "beside Java's" => "mixed with Hadoop",
+            "format again" => "reformat",
+            "bring up" => "start",
+            "down" => "downgrade",
+            "up" => "upgrade",
+            "up again" => "upgrade again",
+            other => other,
+        }
+    }
+
+    /// Returns `ok`, `FAILED`, or `-` if the step did not run.
     pub fn outcome(&self) -> &'static str {
         match (self.took_ms, &self.failure) {
             (None, _) => "-",
@@ -78,8 +92,8 @@ impl Step {
     }
 }
 
-/// Returns a row for each cluster and a column for each step; names of columns again where they
-/// change.
+/// Returns a table with a row for each cluster and a column for each step. The header is repeated
+/// whenever the columns change.
 pub fn table(rows: &[Row]) -> String {
     let width = rows.iter().map(|row| row.name.chars().count()).max().unwrap_or_default();
     let mut text = String::new();
@@ -87,7 +101,7 @@ pub fn table(rows: &[Row]) -> String {
     for row in rows {
         let names: Vec<_> = row.steps.iter().map(|step| step.name).collect();
         if names != columns {
-            line(&mut text, width, "", &row.steps, |step| step.name);
+            line(&mut text, width, "", &row.steps, Step::label);
             columns = names;
         }
         line(&mut text, width, &row.name, &row.steps, Step::outcome);
@@ -98,7 +112,7 @@ pub fn table(rows: &[Row]) -> String {
 fn line(text: &mut String, width: usize, name: &str, steps: &[Step], cell: fn(&Step) -> &str) {
     let _ = write!(text, "{name:width$}");
     for step in steps {
-        let width = step.name.chars().count().max("FAILED".len());
+        let width = step.label().chars().count().max("FAILED".len());
         let _ = write!(text, "  {:width$}", cell(step));
     }
     text.truncate(text.trim_end_matches(' ').len());
@@ -142,7 +156,7 @@ mod tests {
         };
         let rows =
             [row("3.4.3", "kill -9 NameNode"), row("3.5.0", "kill -9 NameNode"), row("up", "up")];
-        let expected = "       kill -9 NameNode\n3.4.3  ok\n3.5.0  ok\n       up\nup     ok\n";
+        let expected = "       kill -9 NameNode\n3.4.3  ok\n3.5.0  ok\n       upgrade\nup     ok\n";
         assert_eq!(table(&rows), expected);
     }
 }

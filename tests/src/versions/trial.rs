@@ -28,8 +28,8 @@ pub struct Trial {
 }
 
 impl Trial {
-    /// Creates a cluster of that release under `root`, of which nothing runs but ZooKeeper. Its
-    /// controllers and JournalNodes are ours, or all of that kind.
+    /// Creates a cluster of the given release under `root`, and starts only ZooKeeper. The
+    /// controllers and JournalNodes are all of the given kind.
     pub fn new(root: &Path, release: Release, kind: FailoverControllerKind) -> Result<Self> {
         let journalnode = match kind {
             FailoverControllerKind::Java => JournalNodeKind::Java,
@@ -54,7 +54,8 @@ impl Trial {
         self.cluster.format_zookeeper_with(0, &["-force", "-force"])
     }
 
-    /// Starts nn1 and its controller, then nn2 from a copy of its image, and a load.
+    /// Starts nn1 and its controller, then nn2 from a copy of nn1's fsimage, and then the client
+    /// load.
     fn bootstrap(&mut self, load: &str) -> Result<()> {
         let cluster = &mut self.cluster;
         cluster.namenodes[0].spawn(&[])?;
@@ -71,8 +72,8 @@ impl Trial {
         Ok(())
     }
 
-    /// Waits until the other NameNode is active, restarts ended processes, and waits until the
-    /// former active is standby and the clients continue.
+    /// Waits until the other NameNode is active, restarts the processes that have exited, and waits
+    /// until the former active NameNode is standby and the clients continue.
     fn await_taken_over(&mut self) -> Result<()> {
         let before = self.active;
         self.active = 1 - before;
@@ -90,13 +91,13 @@ impl Trial {
         self.await_taken_over()
     }
 
-    /// Waits until clients got more acknowledged.
+    /// Waits until more client operations have been acknowledged.
     fn await_writes(&self) -> Result<()> {
         self.load()?.await_more(50)
     }
 
-    /// Fails unless everything acknowledged is there, the journals are equal, and there were never
-    /// two active NameNodes.
+    /// Fails unless every acknowledged operation is present, the journals are identical, and there
+    /// were never two active NameNodes.
     fn conclude(&mut self) -> Result<()> {
         let load = self.load.take().context("there is no load")?;
         self.cluster.conclude(&load, self.active)
@@ -110,7 +111,7 @@ impl Trial {
 /// Timeout for a NameNode to exit after `sshfence` has killed it.
 const FENCED_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The steps for a cluster, by the names of the columns.
+/// The steps for a cluster, each with its name.
 const STEPS: [(&str, Take<Trial>); 15] = [
     ("format", format),
     ("formatZK", |trial| trial.format_zookeeper()),
@@ -129,7 +130,7 @@ const STEPS: [(&str, Take<Trial>); 15] = [
     ("hand over", hand_over),
 ];
 
-/// Takes all steps on a cluster of that release under `root`.
+/// Runs all steps on a cluster of the given release under `root`.
 pub fn try_release(root: &Path, release: Release, kind: FailoverControllerKind) -> Result<Row> {
     let name = format!("Hadoop {}, ZooKeeper {}", release.hadoop, release.zookeeper);
     Ok(Row::of(name, &mut Trial::new(root, release, kind)?, &STEPS))
@@ -151,7 +152,7 @@ fn kill_namenode(trial: &mut Trial) -> Result<()> {
     trial.await_taken_over()
 }
 
-/// Freezes the active NameNode. It cannot be asked to step down, so `sshfence` must kill it.
+/// Suspends the active NameNode. It cannot be asked to step down, so `sshfence` must kill it.
 fn freeze_namenode(trial: &mut Trial) -> Result<()> {
     let frozen = trial.active;
     trial.cluster.namenodes[frozen].signal(Signal::STOP)?;
@@ -171,7 +172,7 @@ fn kill_journalnode(trial: &mut Trial) -> Result<()> {
     rejoin(trial)
 }
 
-/// Starts the first JournalNode, and has it take part from the next segment on.
+/// Starts the first JournalNode, and makes it rejoin the quorum with the next segment.
 fn rejoin(trial: &mut Trial) -> Result<()> {
     trial.cluster.journalnodes[0].start()?;
     trial.await_writes()?;
@@ -197,7 +198,7 @@ fn mix(trial: &mut Trial) -> Result<()> {
     kill_namenode(trial)
 }
 
-/// Hands the directory of the first JournalNode to another kind.
+/// Hands the directory of the first JournalNode over to another implementation.
 fn become_kind(trial: &mut Trial, kind: JournalNodeKind) -> Result<()> {
     let journalnode = &mut trial.cluster.journalnodes[0];
     journalnode.terminate()?;
@@ -238,10 +239,10 @@ fn hand_over(trial: &mut Trial) -> Result<()> {
     trial.conclude()
 }
 
-/// Timeout for the image for a rollback.
+/// The timeout for creating the rollback fsimage.
 const PREPARED_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A rolling upgrade of the NameNodes, by the names of the columns.
+/// The steps of a rolling upgrade of the NameNodes, each with its name.
 const UPGRADE_STEPS: [(&str, Take<Upgrade>); 7] = [
     ("bring up", Upgrade::bring_up),
     ("prepare", Upgrade::prepare),
@@ -252,7 +253,7 @@ const UPGRADE_STEPS: [(&str, Take<Upgrade>); 7] = [
     ("nothing lost", |upgrade| upgrade.trial.conclude()),
 ];
 
-/// A cluster and the releases between which its NameNodes go.
+/// A cluster, and the two releases between which its NameNodes are upgraded and downgraded.
 struct Upgrade {
     trial: Trial,
     from: Release,
@@ -289,7 +290,7 @@ impl Upgrade {
         })
     }
 
-    /// Restarts the standby first, then the other one, which is standby by then.
+    /// Restarts the standby NameNode first, and then the other NameNode, which is standby by then.
     fn restart_on(&mut self, release: Release) -> Result<()> {
         let site = self.trial.cluster.site().clone().with_release(release).clone();
         for _ in [0, 1] {

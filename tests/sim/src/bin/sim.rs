@@ -1,4 +1,4 @@
-//! Runs simulations of many seeds, or one of them with its trace.
+//! Runs the simulation for many seeds, or for a single seed with its trace.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -11,34 +11,34 @@ use simulation::{Flaw, Options, Outcome, Summary, keep_failure, log_to_stderr, r
 /// Interval between progress lines.
 const REPORT_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Simulations of a quorum of JournalNodes with its writers, by seed.
+/// Simulates a quorum of JournalNodes and its writers. Each run is determined by a seed.
 #[derive(Debug, Parser)]
 struct Arguments {
     /// Number of seeds to run.
     #[arg(long, default_value_t = 200)]
     seeds: u64,
-    /// The first of them.
+    /// First seed to run.
     #[arg(long, default_value_t = 0)]
     first: u64,
-    /// Seeds at the same time; as many as there are cores if not given.
+    /// Number of seeds to run in parallel. The default is the number of CPU cores.
     #[arg(long)]
     jobs: Option<usize>,
-    /// Runs this seed alone, and prints what happened.
+    /// Runs only this seed, and prints its trace.
     #[arg(long)]
     seed: Option<u64>,
-    /// Prints one line of numbers instead; for one seed.
+    /// With --seed, prints a one-line summary instead of the trace.
     #[arg(long, requires = "seed")]
     brief: bool,
-    /// Prints what daemons and clients log as well, by RUST_LOG; for one seed.
+    /// With --seed, also prints the logs of the daemons and clients, filtered by RUST_LOG.
     #[arg(long, requires = "seed")]
     log: bool,
-    /// A known bug to run with.
+    /// Known bug to inject.
     #[arg(long)]
     flaw: Option<Flaw>,
-    /// Simulated seconds with faults.
+    /// Duration of the fault phase, in simulated seconds.
     #[arg(long, default_value_t = 20)]
     safety_secs: u64,
-    /// Folder for failed runs.
+    /// Directory in which failed runs are saved.
     #[arg(long, default_value = "target")]
     target: String,
 }
@@ -73,8 +73,8 @@ fn keep(outcome: &Outcome, target: &Path) {
         return;
     }
     match keep_failure(target, outcome) {
-        Ok(directory) => println!("seed {}: kept in {}", outcome.seed, directory.display()),
-        Err(error) => println!("seed {}: not kept: {error}", outcome.seed),
+        Ok(directory) => println!("seed {}: saved in {}", outcome.seed, directory.display()),
+        Err(error) => println!("seed {}: cannot save the failed run: {error}", outcome.seed),
     }
 }
 

@@ -6,9 +6,9 @@ use journalnode::types::TxId;
 use crate::Violation;
 use crate::history::Ledger;
 
-const KEPT: &str = "what was acknowledged is in the log";
+const KEPT: &str = "every acknowledged transaction is in the log";
 
-const WRITTEN: &str = "what is in the log was written by a writer";
+const WRITTEN: &str = "every transaction in the log was sent by a writer";
 
 /// Every acknowledged transaction is in the final log with the acknowledged bytes, and the log has
 /// only transactions that a writer tried to write.
@@ -17,11 +17,11 @@ pub fn acknowledged_is_kept(ledger: &Ledger, log: &BTreeMap<TxId, Bytes>) -> Opt
         match log.get(txid) {
             Some(bytes) if *bytes == attempt.bytes => {}
             Some(_) => {
-                let detail = format!("{txid} of epoch {} has other bytes", attempt.epoch);
+                let detail = format!("txid {txid} of epoch {} has different bytes", attempt.epoch);
                 return Some(Violation::new(KEPT, detail));
             }
             None => {
-                let detail = format!("{txid} of epoch {} is missing", attempt.epoch);
+                let detail = format!("txid {txid} of epoch {} is missing", attempt.epoch);
                 return Some(Violation::new(KEPT, detail));
             }
         }
@@ -31,19 +31,21 @@ pub fn acknowledged_is_kept(ledger: &Ledger, log: &BTreeMap<TxId, Bytes>) -> Opt
         attempts.is_some_and(|all| all.iter().any(|attempt| attempt.bytes == *bytes))
     };
     let foreign = log.iter().find(|(txid, bytes)| !attempted(txid, bytes));
-    foreign.map(|(txid, _)| Violation::new(WRITTEN, format!("{txid} was never written so")))
+    foreign.map(|(txid, _)| {
+        Violation::new(WRITTEN, format!("no writer sent txid {txid} with these bytes"))
+    })
 }
 
-const PROPERTY: &str = "a reader sees nothing that is not in the log in the end";
+const PROPERTY: &str = "every transaction that a reader sees is in the final log";
 
 /// Every transaction that a standby read as committed is in the final log with the same bytes: it
 /// was applied and cannot be undone (HDFS-17710).
 pub fn reader_saw_the_log(ledger: &Ledger, log: &BTreeMap<TxId, Bytes>) -> Option<Violation> {
     let (txid, _) = ledger.read.iter().find(|(txid, bytes)| log.get(txid) != Some(bytes))?;
-    Some(Violation::new(PROPERTY, format!("{txid} was read, and is not in the log so")))
+    Some(Violation::new(PROPERTY, format!("txid {txid} was read, but is missing or different")))
 }
 
-const SAME: &str = "all replicas are the same";
+const SAME: &str = "all replicas are identical";
 
 const WHOLE: &str = "the log has no gap";
 
@@ -57,14 +59,14 @@ pub fn replicas_agree(
     for (number, other) in others.iter().enumerate() {
         let segments = one.keys().chain(other.keys());
         if let Some(first) = segments.into_iter().find(|first| one.get(first) != other.get(first)) {
-            let detail = format!("node 1 and {} differ in segment {first}", number + 2);
+            let detail = format!("nodes 1 and {} differ in segment {first}", number + 2);
             return Err(Violation::new(SAME, detail));
         }
     }
     let mut expected = TxId(1);
     for (txid, _) in one.values().flatten() {
         if *txid != expected {
-            return Err(Violation::new(WHOLE, format!("{txid} follows where {expected} should")));
+            return Err(Violation::new(WHOLE, format!("expected txid {expected}, found {txid}")));
         }
         expected = expected.next();
     }

@@ -1,5 +1,5 @@
-//! The properties that must hold, one per file. They compare the answers to clients with the disks,
-//! and do not depend on the code under test.
+//! The properties that must hold. The checks compare the responses that clients received with the
+//! contents of the disks, and do not depend on the code under test.
 
 mod final_log;
 mod nodes;

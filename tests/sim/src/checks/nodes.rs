@@ -2,11 +2,11 @@ use journalnode::types::{Epoch, TxId};
 
 use crate::Violation;
 
-const PROMISED: &str = "a node's promise never goes down";
+const PROMISED: &str = "a node's promised epoch never decreases";
 
-const WRITER: &str = "a node's writer epoch never goes down";
+const WRITER: &str = "a node's writer epoch never decreases";
 
-const ORDER: &str = "a node's writer epoch is not above its promise";
+const ORDER: &str = "a node's writer epoch never exceeds its promised epoch";
 
 /// The epochs that one node reported, across all its restarts.
 #[derive(Clone, Copy, Debug, Default)]
@@ -25,7 +25,7 @@ impl NodeEpochs {
         if writer < before.writer {
             return Some(fell(WRITER, before.writer, writer));
         }
-        let detail = || format!("writer epoch {writer}, promise {promised}");
+        let detail = || format!("writer epoch {writer}, promised epoch {promised}");
         (writer > promised).then(|| Violation::new(ORDER, detail()))
     }
 }
@@ -34,25 +34,26 @@ fn fell(property: &'static str, from: Epoch, to: Epoch) -> Violation {
     Violation::new(property, format!("from {from} to {to}"))
 }
 
-const GROWS: &str = "what a node knows to be committed never shrinks";
+const GROWS: &str = "a node's committed txid never decreases";
 
-const KNOWN: &str = "what a node knows to be committed is committed";
+const KNOWN: &str = "a node reports only committed transactions as committed";
 
-/// The last transaction that one process reported as committed. As in Java, its file is not synced,
-/// so the next process may report less.
+/// The last transaction that one process reported as committed. As in Hadoop, the `committed-txid`
+/// file is not synced, so the next process may report a lower value.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CommittedTxIds {
     last: Option<TxId>,
 }
 
 impl CommittedTxIds {
-    /// Compares with the current value; `known` is the last one that any client knows.
+    /// Compares with the current value. `known` is the highest committed txid that any client
+    /// knows.
     pub fn observe(&mut self, reported: Option<TxId>, known: Option<TxId>) -> Option<Violation> {
         let before = std::mem::replace(&mut self.last, reported);
         if reported < before {
             return Some(Violation::new(GROWS, format!("from {before:?} to {reported:?}")));
         }
-        let detail = || format!("{reported:?} of a node, {known:?} of all clients");
+        let detail = || format!("the node reports {reported:?}, but the clients know {known:?}");
         (reported > known).then(|| Violation::new(KNOWN, detail()))
     }
 }

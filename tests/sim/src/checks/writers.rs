@@ -4,9 +4,9 @@ use journalnode::types::{Epoch, TxId};
 use crate::Violation;
 use crate::history::Ledger;
 
-const FENCING: &str = "a fenced writer gets no quorum";
+const FENCING: &str = "a fenced writer never reaches a quorum";
 
-const ONCE: &str = "an epoch has one writer";
+const ONCE: &str = "each epoch has only one writer";
 
 /// Checks that a request failed if it was sent after a newer writer had won its epoch: a majority
 /// had already promised the newer epoch (`Journal.checkRequest`).
@@ -18,13 +18,14 @@ pub fn no_success_after_fencing(ledger: &Ledger, epoch: Epoch, asked_at: u64) ->
 
 /// Two majorities cannot have promised the same epoch to two writers (`Journal.newEpoch`).
 pub fn epoch_is_won_once(ledger: &Ledger, epoch: Epoch) -> Option<Violation> {
-    ledger.opened.get(&epoch).map(|_| Violation::new(ONCE, format!("epoch {epoch} won twice")))
+    ledger.opened.get(&epoch).map(|_| Violation::new(ONCE, format!("epoch {epoch} was won twice")))
 }
 
-const RECOVERY: &str = "a new writer continues after everything acknowledged";
+const RECOVERY: &str = "a new writer continues after the last acknowledged transaction";
 
-/// A new writer must continue after everything that was acknowledged to older ones: a majority has
-/// it, and a majority was recovered (`QuorumJournalManager.recoverUnclosedSegment`).
+/// A new writer must continue after every transaction that was acknowledged to older writers. A
+/// majority of the nodes has each such transaction, and recovery also involves a majority
+/// (`QuorumJournalManager.recoverUnclosedSegment`).
 pub fn recovery_has_what_was_acknowledged(
     ledger: &Ledger,
     epoch: Epoch,
@@ -49,20 +50,22 @@ pub fn recovery_had_what_was_acknowledged(
 
 fn violation(epoch: Epoch, next: TxId, txid: TxId, acknowledged: Epoch) -> Violation {
     let detail = format!(
-        "epoch {epoch} continues with {next}, but {txid} was acknowledged to epoch {acknowledged}"
+        "epoch {epoch} continues at txid {next}, but txid {txid} was acknowledged in \
+         epoch {acknowledged}"
     );
     Violation::new(RECOVERY, detail)
 }
 
-const ONE_CONTENT: &str = "a committed transaction has one content";
+const ONE_CONTENT: &str = "a committed transaction never changes";
 
-/// Checks that a transaction known to be committed with these bytes was never known to be committed
-/// with others.
+/// Checks that a committed transaction was never seen as committed with different bytes.
 pub fn one_content(ledger: &Ledger, txid: TxId, bytes: &Bytes) -> Option<Violation> {
     let acknowledged = ledger.acknowledged.get(&txid).map(|attempt| &attempt.bytes);
     let known = acknowledged.into_iter().chain(ledger.read.get(&txid));
     let differs = known.into_iter().any(|before| before != bytes);
-    differs.then(|| Violation::new(ONE_CONTENT, format!("{txid} is committed with two contents")))
+    differs.then(|| {
+        Violation::new(ONE_CONTENT, format!("txid {txid} was committed with different bytes"))
+    })
 }
 
 #[cfg(test)]

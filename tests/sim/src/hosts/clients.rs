@@ -8,7 +8,7 @@ use tokio::time::sleep;
 use super::Host;
 use crate::history::History;
 
-/// The interval at which a standby asks for new edits.
+/// The interval at which a standby polls for new edits.
 const TAIL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// A standby: reads committed edits and records them.
@@ -36,7 +36,7 @@ pub(crate) async fn format() -> turmoil::Result {
 /// The number of JournalNodes.
 pub(crate) const NODES: usize = 3;
 
-/// The journal that they keep.
+/// The ID of the journal that the nodes store.
 pub(crate) const JOURNAL: &str = "j";
 
 /// The journal's directory on every simulated disk. The parent directory must also exist on the

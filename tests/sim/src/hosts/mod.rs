@@ -25,7 +25,7 @@ pub(crate) enum Host {
     Writer(usize),
     /// A standby that reads.
     Reader,
-    /// Formats the journal, then is gone.
+    /// A client that formats the journal and then exits.
     Operator,
     /// The writer that starts after all faults are healed.
     LastWriter,

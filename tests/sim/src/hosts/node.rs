@@ -30,7 +30,7 @@ const RESERVE_BYTES: u64 = 3 * 1024 * 1024;
 /// A transfer fails if the peer sends nothing for this long.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 const SYNC_INTERVAL: Duration = Duration::from_secs(2);
-/// Longer than any writer of a run waits for an answer.
+/// Longer than any writer's request timeout.
 const SETTLE: Duration = Duration::from_secs(10);
 
 /// A machine with a JournalNode on it: the disk and the settings outlive the process.
@@ -42,7 +42,7 @@ pub(crate) struct Node {
     sync_on_write: bool,
     cache_bytes: Option<usize>,
     running: RefCell<Weak<JournalNode>>,
-    /// The number of its starts.
+    /// The number of times that the process has started.
     pub(crate) starts: Cell<u64>,
 }
 
@@ -64,7 +64,7 @@ impl Node {
         Some(journal.status())
     }
 
-    /// The process: everything of a JournalNode that answers writers, readers and peers.
+    /// The simulated process: all parts of a JournalNode that serve writers, readers and peers.
     pub(crate) async fn serve(self: Rc<Self>) -> turmoil::Result {
         self.starts.set(self.starts.get() + 1);
         let syncers = Arc::new(Syncers::new(peers(), sync_options(), Identity::Claimed(None)));

@@ -89,7 +89,8 @@ impl WriterHost {
         Ok(true)
     }
 
-    /// The end of the log when there was nothing to recover: a NameNode has read it to its end.
+    /// Finds the end of the log if there was nothing to recover. A real NameNode knows the end
+    /// because it has read the whole log.
     async fn end_of_log(&self) -> Result<Option<TxId>, Box<dyn std::error::Error>> {
         let reader = QuorumReader::new(&journal()?, &targets(), &namespace(), options());
         match reader.manifest(TxId(1), false).await {

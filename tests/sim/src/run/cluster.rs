@@ -17,9 +17,9 @@ use crate::{Options, hosts, process, replica};
 const STEP: Duration = Duration::from_millis(5);
 /// The interval at which the nodes are checked, in steps.
 const CHECK_INTERVAL_STEPS: u64 = 10;
-/// Longest time the journal may take to be formatted.
+/// The timeout for formatting the journal.
 const FORMAT_TIMEOUT: Duration = Duration::from_secs(10);
-/// Segments that the last writer must finish.
+/// The number of segments that the last writer must finalize.
 const LAST_SEGMENTS: usize = 3;
 const ROOM_BYTES: u64 = 1 << 40;
 /// The wall-clock time at which all simulations begin: the start of 2025.
@@ -33,7 +33,7 @@ pub(super) struct Cluster<'a> {
     seed: Seed,
     number: u64,
     nodes: Vec<Rc<Node>>,
-    /// Losses that are to happen in the middle of a node's operation.
+    /// Crashes that are scheduled to happen during a node's disk operation.
     planned: Vec<Loss>,
     watches: Vec<Watch>,
     writers: Vec<Rc<WriterHost>>,
@@ -136,7 +136,7 @@ impl<'a> Cluster<'a> {
     /// Heals every fault, starts the hosts that are down, and restarts out-of-service nodes as an
     /// operator would.
     pub(super) fn heal(&mut self) {
-        self.history.note("all is healed");
+        self.history.note("all faults are healed");
         let hosts = self.hosts();
         for (index, one) in hosts.iter().enumerate() {
             for other in &hosts[index + 1..] {
@@ -170,13 +170,13 @@ impl<'a> Cluster<'a> {
         while self.sim.elapsed() < end {
             let done = self.step();
             if !self.holds() {
-                return Err("what must hold does not".to_owned());
+                return Err("an invariant was violated".to_owned());
             }
             if done {
                 return Ok(());
             }
         }
-        Err(format!("a new writer did not get on within {:?}", self.options.liveness_timeout))
+        Err(format!("a new writer made no progress within {:?}", self.options.liveness_timeout))
     }
 
     /// Waits for all replicas to converge.
@@ -206,7 +206,7 @@ impl<'a> Cluster<'a> {
         let done = match self.sim.step() {
             Ok(done) => done,
             Err(error) => {
-                self.history.note(&format!("a host ended: {error}"));
+                self.history.note(&format!("a host exited: {error}"));
                 false
             }
         };
@@ -302,14 +302,14 @@ impl<'a> Cluster<'a> {
     fn wipe(&mut self, node: usize) {
         let formatted = |other: usize| replica::is_formatted(&self.nodes[other].disk);
         if !(0..NODES).all(formatted) {
-            return self.history.note("another node is blank, nothing is replaced");
+            return self.history.note("another node is blank, so the disk is not replaced");
         }
         self.down(node, Loss::Process);
         let disk = &self.nodes[node].disk;
         let removed = disk.remove_dir_all(Path::new(ROOT));
         let synced = disk.sync_dir(Path::new(EDITS));
         if let Err(error) = removed.and(synced) {
-            self.history.note(&format!("not replaced: {error}"));
+            self.history.note(&format!("cannot replace the disk: {error}"));
         }
         self.watches[node] = Watch::default();
     }

@@ -1,4 +1,4 @@
-//! One run: set up, faults, healing, checks.
+//! One run: setup, fault injection, healing and checks.
 
 mod cluster;
 
@@ -17,9 +17,9 @@ use crate::{Flaw, Violation, checks, process, replica};
 
 const NO_PANIC: &str = "nothing panics";
 
-const GETS_ON: &str = "a healed cluster gets on";
+const GETS_ON: &str = "a healed cluster makes progress";
 
-/// Runs the simulation that follows from a seed.
+/// Runs the simulation for a seed.
 pub fn run(seed: u64, options: Options) -> Outcome {
     process::watch();
     let history = History::new();
@@ -86,13 +86,13 @@ fn check_the_log(history: &History, disks: &[FaultyDisk]) {
             let kept = checks::acknowledged_is_kept(&recorded.ledger, &log);
             let read = checks::reader_saw_the_log(&recorded.ledger, &log);
             recorded.report(kept.into_iter().chain(read));
-            recorded.note(&format!("all replicas have 1-{}", log.len()));
+            recorded.note(&format!("all replicas have transactions 1-{}", log.len()));
         }
         Err(violation) => recorded.report([violation]),
     });
 }
 
-/// The last observed state of one node, to compare the next one with.
+/// The last observed state of one node, for comparison with its next state.
 #[derive(Debug, Default)]
 struct Watch {
     epochs: NodeEpochs,
@@ -101,7 +101,7 @@ struct Watch {
 }
 
 impl Watch {
-    /// Looks at a node; `known` is the last transaction that clients know to be committed.
+    /// Checks a node. `known` is the last transaction that clients know to be committed.
     fn inspect(&mut self, node: &Node, known: Option<TxId>) -> Vec<Violation> {
         let Some(status) = node.status().filter(|status| status.is_formatted()) else {
             return Vec::new();
@@ -123,12 +123,12 @@ impl Watch {
 /// The parameters of a run that do not depend on its seed.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
-    /// The time during which faults happen, in simulated time.
+    /// The duration of the fault phase, in simulated time.
     pub safety: Duration,
     /// The time that the healed cluster may take to make progress and to converge, in simulated
     /// time.
     pub liveness_timeout: Duration,
-    /// A known bug to run with.
+    /// A known bug to inject.
     pub flaw: Option<Flaw>,
 }
 
@@ -145,7 +145,7 @@ impl Default for Options {
 /// The result of a run.
 #[derive(Debug)]
 pub struct Outcome {
-    /// The seed that it follows from.
+    /// The seed of the run.
     pub seed: u64,
     /// The events, line by line.
     pub trace: Vec<String>,
@@ -159,7 +159,7 @@ pub struct Outcome {
     pub epochs: usize,
     /// Number of injected faults.
     pub faults: usize,
-    /// The properties that do not hold; empty for a good run.
+    /// The violated properties. The list is empty if the run passed.
     pub violations: Vec<Violation>,
     pub(crate) disks: Vec<FaultyDisk>,
 }

@@ -16,7 +16,7 @@ const CONNECTION_IDLE_MS: u32 = 600_000;
 pub struct Bench {
     /// The extent of the measurements.
     pub extent: Extent,
-    /// The figures measured so far.
+    /// The measurements taken so far.
     pub figures: Figures,
     /// The single-threaded runtime of all Rust clients.
     pub runtime: Runtime,
@@ -24,7 +24,7 @@ pub struct Bench {
 }
 
 impl Bench {
-    /// Nothing measured yet; everything that is written goes under `root`.
+    /// Creates a benchmark without measurements. All its files are written under `root`.
     pub fn new(extent: Extent, root: &Path) -> Result<Self> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         Ok(Self { extent, figures: Figures::default(), runtime, root: root.to_owned() })
@@ -35,7 +35,7 @@ impl Bench {
         self.root.join(name)
     }
 
-    /// Returns settings of both servers, which are Hadoop's defaults otherwise.
+    /// Returns the settings that differ from Hadoop's defaults. Both servers use them.
     pub fn site(&self) -> Site {
         let mut site = Site::new();
         site.set("ipc.client.connection.maxidletime", CONNECTION_IDLE_MS)
@@ -59,7 +59,7 @@ pub enum Section {
     HadoopJournals,
     /// The server's CPU time per batch.
     Cpu,
-    /// From exec to the first answer.
+    /// The time from process start to the first response.
     Start,
     /// Resident memory and threads.
     Memory,
@@ -69,7 +69,7 @@ pub enum Section {
     Edits,
     /// `/getJournal`.
     Download,
-    /// A directory of very many segments.
+    /// A directory with a very large number of segments.
     Segments,
     /// The size of the binary.
     Size,
@@ -117,7 +117,7 @@ impl Section {
         Self::ALL.into_iter().find(|section| section.name() == name)
     }
 
-    /// Measures it.
+    /// Runs the measurements of this section.
     pub fn measure(self, bench: &mut Bench) -> Result<()> {
         match self {
             Self::Latency => latency::measure(bench),
@@ -137,12 +137,13 @@ impl Section {
     }
 }
 
-/// The number of measurements.
+/// The size and number of the measurements.
 #[derive(Debug, Clone, Copy)]
 pub struct Extent {
     /// Number of turns of each server.
     pub rounds: usize,
-    /// Number of 1 KB batches per round. Larger batches are fewer, in proportion to their duration.
+    /// Number of 1 KB batches per round. For larger batches, the number is reduced in proportion to
+    /// their duration.
     pub batches: usize,
     /// Maximum number of warm-up windows. After that, a server is measured even if it is not
     /// steady.
@@ -180,7 +181,7 @@ impl Extent {
         }
     }
 
-    /// Batches of this size in a round.
+    /// Returns the number of batches of this size in a round.
     pub fn batches_of(&self, batch_bytes: usize) -> usize {
         const KIB: usize = 1024;
         /// A batch's duration grows by one base round trip for each additional this many bytes.

@@ -15,7 +15,7 @@ pub struct Figures {
 pub struct Comparison {
     /// The value of `journalnode` divided by the baseline, or the value itself without a baseline.
     pub ratio: f64,
-    /// The factor by which it may be wrong.
+    /// The uncertainty of the measurement, as a factor.
     pub noise: f64,
     /// The conclusion from the values.
     pub verdict: Verdict,
@@ -56,8 +56,8 @@ impl Figures {
         Comparison { ratio, noise, verdict }
     }
 
-    /// Returns the largest difference between our two instances, or the largest possible error of
-    /// any median.
+    /// Returns the largest difference between the two `journalnode` instances, or the largest
+    /// possible error of any median.
     fn noise(&self, key: &'static str, theirs: Option<&Series>) -> f64 {
         let (ours, again) = (self.series(key, Who::Ours), self.series(key, Who::Again));
         let control = factor(ours.median(), again.median());
@@ -116,7 +116,7 @@ impl Series {
 /// Returns how many values at each end lie outside the confidence interval, by the normal
 /// approximation of the sign test. Returns 0 for small samples.
 fn ranks_outside(values: usize) -> usize {
-    /// Half of the 1.96 standard deviations that hold 95 %.
+    /// Half of the 1.96 standard deviations that define a 95 % interval.
     const REACH: f64 = 0.98;
     let values = values as f64;
     let first = (values + 1.0) / 2.0 - REACH * values.sqrt();
@@ -142,7 +142,7 @@ fn median(mut values: Vec<f64>) -> f64 {
     (at(values.len().saturating_sub(1) / 2) + at(values.len() / 2)) / 2.0
 }
 
-/// The server of a value.
+/// The server on which a value was measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Who {
     /// Hadoop's JournalNode.
@@ -176,12 +176,12 @@ impl Who {
 impl fmt::Display for Who {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Java => "Java 3.4.3",
+            Self::Java => "Hadoop 3.4.3",
             Self::Ours => "journalnode",
-            Self::Again => "once more",
-            Self::Floor => "the disk",
+            Self::Again => "control",
+            Self::Floor => "raw disk",
             Self::Bare => "bare server",
-            Self::Empty => "ours, empty",
+            Self::Empty => "empty journal",
         })
     }
 }

@@ -48,7 +48,7 @@ const fn line(
     Line { key, what, unit, section, goals }
 }
 
-/// Every goal there is, in the order of the table.
+/// All measurements and their goals, in the order of the table.
 pub const LINES: &[Line] = &[
     line(Latency, "journal-100B-p50", "journal() of 100 B, p50", US, ROUND_TRIP),
     line(Latency, "journal-1KB-p50", "journal() of 1 KB, p50", US, ROUND_TRIP),
@@ -185,7 +185,7 @@ pub const LINES: &[Line] = &[
     line(Size, "size", "stripped binary, beside Java's jars", MIB, SHOWN),
 ];
 
-/// Differences up to this factor always count as noise, however calm the machine.
+/// Differences up to this factor always count as noise, even on a quiet machine.
 const MIN_NOISE: f64 = 1.05;
 
 /// The goal of a line.
@@ -239,6 +239,17 @@ impl Goal {
     }
 }
 
+impl Goal {
+    /// Returns the text for the table. JSON uses the `Display` text, which must not change.
+    pub(super) fn label(self) -> String {
+        match self {
+            Self::Limit(bound) => format!("value ≤ {bound}"),
+            Self::Shown(_) => "none".to_owned(),
+            other => other.to_string(),
+        }
+    }
+}
+
 impl fmt::Display for Goal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -253,9 +264,9 @@ impl fmt::Display for Goal {
 /// The verdict on a goal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// Met, even if the noise was all in our favour.
+    /// The goal is met, even after allowing for the noise.
     Met,
-    /// Missed, even if the noise was all against us.
+    /// The goal is missed, even after allowing for the noise.
     Missed,
     /// Undecided: the noise is larger than the distance to the goal.
     InsideNoise,
@@ -263,8 +274,19 @@ pub enum Verdict {
     JavaFails,
     /// The value has no goal.
     Shown,
-    /// Something is not measured, or only once.
+    /// A value is missing, or was measured only once.
     Unknown,
+}
+
+impl Verdict {
+    /// Returns the text for the table. JSON uses the `Display` text, which must not change.
+    pub(super) fn label(self) -> String {
+        match self {
+            Self::InsideNoise => "within noise".to_owned(),
+            Self::JavaFails => "met (Hadoop fails)".to_owned(),
+            other => other.to_string(),
+        }
+    }
 }
 
 impl fmt::Display for Verdict {
@@ -280,19 +302,45 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// One line of the table: what is measured, and what it is to reach.
+/// One line of the table: a measurement and its goals.
 #[derive(Debug)]
 pub struct Line {
-    /// Its name in code and JSON.
+    /// The line's identifier in code and JSON.
     pub key: &'static str,
-    /// Its name in reports.
+    /// The line's description in JSON. The table shows the result of `label` instead.
     pub what: &'static str,
-    /// The unit of its values.
+    /// The unit of the line's values.
     pub unit: &'static str,
-    /// The part of the benchmark that measures it.
+    /// The part of the benchmark that measures the line.
     pub section: Section,
     /// The goals. Each goal gets a row in the table.
     pub goals: &'static [Goal],
+}
+
+impl Line {
+    /// Returns the description for the table. JSON uses `what`, which must not change.
+    pub(super) fn label(&self) -> String {
+        let label = match self.what {
+            "the same, p99" => "  round trip, p99",
+            "server CPU for a batch of it" => "  server CPU per batch",
+            "context switches per batch" => "  context switches per batch",
+            "round trip meanwhile, disk, p50" => "round trip of 1 KB, disk, p50",
+            "round trip meanwhile, tmpfs, p50" => "round trip of 1 KB, tmpfs, p50",
+            "exec to first answered RPC" => "time to first RPC response",
+            "CPU until then" => "CPU time until first RPC response",
+            "1 GB in progress, restarted, cold: state to prepared" => {
+                "prepare recovery of 1 GB, restarted, cold"
+            }
+            "the same from exec on" => "prepare recovery of 1 GB, including startup",
+            "the same, not restarted" => "prepare recovery of 1 GB, not restarted",
+            "1,000 edits a call, cached" => "1,000 edits per call, cached",
+            "1,000 edits a call, left the cache" => "1,000 edits per call, evicted from the cache",
+            "server CPU for that" => "server CPU for /getJournal",
+            "stripped binary, beside Java's jars" => "stripped binary (baseline: Hadoop's jars)",
+            other => other,
+        };
+        label.replace(" by ", " via ")
+    }
 }
 
 #[cfg(test)]

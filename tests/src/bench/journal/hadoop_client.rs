@@ -48,9 +48,9 @@ impl Timed {
     }
 }
 
-/// The round trips of [`latency`](super::measurements::latency) and
-/// [`quorum`](super::measurements::journals) by the classes that a NameNode writes with:
-/// `IPCLoggerChannel` and `QuorumJournalManager`, all in one JVM.
+/// Measures the round trips of [`latency`](super::measurements::latency) and
+/// [`quorum`](super::measurements::journals) with the classes that a NameNode uses for writing:
+/// `IPCLoggerChannel` and `QuorumJournalManager`. All writers run in one JVM.
 pub fn measure(bench: &mut Bench) -> Result<()> {
     let folder = bench.folder("hadoop-client");
     let client = start(bench, &folder)?;

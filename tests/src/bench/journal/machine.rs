@@ -24,9 +24,9 @@ const BATCHES: usize = 500;
 const MIN_SPEEDUP: f64 = 3.0;
 
 /// A guard that keeps every core awake, if the machine needs it. On some idle virtual machines, a
-/// completed disk request waits milliseconds for a sleeping core. On others the loops only take
-/// CPU time from the measured processes, for a clock tick now and then. Servers, clients and
-/// the floor find the machine in the same state.
+/// completed disk request waits milliseconds for a sleeping core. On other machines, the busy loops
+/// only take an occasional clock tick of CPU time from the measured processes. The servers, the
+/// clients and the raw disk are all measured under the same conditions.
 pub struct Awake {
     spinners: Vec<Daemon>,
     /// The sleep state request, which stays in effect while this file is open.
@@ -178,6 +178,9 @@ pub fn cpu_of_thread(thread: &Path) -> Duration {
 }
 
 fn field(status: &str, name: &str) -> Result<f64> {
-    let line = status.lines().find_map(|line| line.strip_prefix(name)).context("in /proc")?;
-    Ok(line.split_whitespace().next().context("a number in /proc")?.parse()?)
+    let line = status
+        .lines()
+        .find_map(|line| line.strip_prefix(name))
+        .context("a field is missing in /proc")?;
+    Ok(line.split_whitespace().next().context("a field in /proc has no value")?.parse()?)
 }

@@ -9,10 +9,10 @@ use super::{Figures, Who};
 
 const SIZE_PIXELS: (u32, u32) = (820, 480);
 const CURVES: [(Who, &str, RGBColor); 4] = [
-    (Who::Java, "Java 3.4.3", RGBColor(200, 80, 40)),
+    (Who::Java, "Hadoop 3.4.3", RGBColor(200, 80, 40)),
     (Who::Ours, "journalnode", RGBColor(30, 110, 180)),
-    (Who::Bare, "the barest server", RGBColor(90, 160, 90)),
-    (Who::Floor, "write + fdatasync alone", RGBColor(120, 120, 120)),
+    (Who::Bare, "bare server", RGBColor(90, 160, 90)),
+    (Who::Floor, "write + fdatasync only", RGBColor(120, 120, 120)),
 ];
 /// The factor by which the axes extend beyond the outermost values.
 const MARGIN: f64 = 1.3;
@@ -21,7 +21,7 @@ const MARGIN: f64 = 1.3;
 pub fn plot(figures: &Figures, file: &Path) -> Result<()> {
     let curves = CURVES.map(|(who, name, color)| (points(figures, who), name, color));
     let all: Vec<_> = curves.iter().flat_map(|(points, ..)| points.iter().copied()).collect();
-    ensure!(!all.is_empty(), "nothing to draw: the section latency was not measured");
+    ensure!(!all.is_empty(), "cannot draw the plot: the latency section was not measured");
     let (x, y) = (range(all.iter().map(|point| point.0)), range(all.iter().map(|point| point.1)));
     draw(&curves, x, y, file).map_err(|error| anyhow!("draw {}: {error}", file.display()))
 }
@@ -49,14 +49,14 @@ fn draw(
     let area = SVGBackend::new(file, SIZE_PIXELS).into_drawing_area();
     area.fill(&WHITE)?;
     let mut chart = ChartBuilder::on(&area)
-        .caption("journal(): median round trip by size of the batch", ("sans-serif", 18))
+        .caption("journal(): median round trip by batch size", ("sans-serif", 18))
         .margin(12)
         .x_label_area_size(40)
         .y_label_area_size(70)
         .build_cartesian_2d(x.log_scale(), y.log_scale())?;
     chart
         .configure_mesh()
-        .x_desc("bytes of a batch")
+        .x_desc("batch size")
         .y_desc("µs")
         .x_label_formatter(&|bytes| bytes_label(*bytes))
         .y_label_formatter(&|micros| micros_label(*micros))

@@ -15,7 +15,7 @@ pub fn table(figures: &Figures, sections: &[Section]) -> String {
     let _ = writeln!(
         text,
         "{:46}{:>10} {:>27} {:>13} {:>27} {:>9} {:>12} {:>7}  verdict",
-        "", "unit", "journalnode", "beside", "", "ratio", "goal", "noise"
+        "", "unit", "journalnode", "baseline", "", "ratio", "goal", "noise"
     );
     let spread = "min / median / max";
     let _ = writeln!(text, "{:46}{:>10} {spread:>27} {:>13} {spread:>27}", "", "", "");
@@ -34,13 +34,13 @@ fn row(text: &mut String, figures: &Figures, line: &Line, goal: Goal) {
     let _ = writeln!(
         text,
         "{:46}{:>10} {:>27} {beside:>13} {:>27} {ratio:>9} {:>12} {:>7}  {}",
-        line.what,
+        line.label(),
         line.unit,
         spread(&figures.series(line.key, Who::Ours)),
         theirs(figures, line, goal),
-        goal.to_string(),
+        goal.label(),
         number(compared.noise),
-        compared.verdict,
+        compared.verdict.label(),
     );
 }
 
@@ -180,7 +180,7 @@ mod tests {
         let text = table(&figures, &[Section::Latency]);
         let row = text.lines().find(|row| row.contains("of 1 KB, p50")).unwrap();
         let words: Vec<_> = row.split_whitespace().skip(4).collect();
-        let expected = "µs 20.0 / 20.0 / 20.0 Java 3.4.3 100 / 100 / 100 0.200 ≤ 0.5 1.00 met";
+        let expected = "µs 20.0 / 20.0 / 20.0 Hadoop 3.4.3 100 / 100 / 100 0.200 ≤ 0.5 1.00 met";
         assert_eq!(words.join(" "), format!("p50 {expected}"));
     }
 

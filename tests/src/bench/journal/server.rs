@@ -17,7 +17,7 @@ use super::machine::cpu_of_thread;
 use super::{Floor, Who};
 use crate::hadoop::{JournalNode, JournalNodeKind, Jvm, Site};
 
-/// A JournalNode that is measured, in a folder of its own.
+/// A JournalNode under test, with its own folder.
 pub struct Server {
     /// The server to which the measured values are attributed.
     pub who: Who,
@@ -98,7 +98,7 @@ pub struct BareServer {
 type Threads = Arc<Mutex<Vec<i32>>>;
 
 impl BareServer {
-    /// Listens, as long as this process lives. Its files are in the folder.
+    /// Listens until this process exits. The server's files are stored in the given folder.
     pub fn start(folder: &Path) -> Result<Self> {
         fs::create_dir_all(folder)?;
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
@@ -168,7 +168,7 @@ fn next_packet(input: &mut impl Read, packet: &mut Vec<u8>) -> Result<bool> {
         read => read?,
     }
     packet.resize(u32::from_be_bytes(length) as usize, 0);
-    input.read_exact(packet).context("a packet that is cut off")?;
+    input.read_exact(packet).context("truncated packet")?;
     Ok(true)
 }
 

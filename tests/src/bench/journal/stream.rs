@@ -28,8 +28,8 @@ pub struct Batch {
     records: Bytes,
 }
 
-/// A writer that continues its segment and times each batch: our quorum client, on one or more
-/// JournalNodes.
+/// A writer that appends to its segment and times each batch. It uses the Rust quorum client, with
+/// one or more JournalNodes.
 pub struct Stream {
     writer: QuorumWriter,
     first: u64,
@@ -37,7 +37,7 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// Formats the journal, becomes its writer, begins a segment.
+    /// Formats the journal, becomes its writer, and starts a segment.
     pub async fn begin(journal: &str, nodes: &[Target]) -> Result<Self> {
         let journal = JournalId::new(journal)?;
         let (namespace, options) = (namespace(), QuorumOptions::default());
@@ -65,7 +65,7 @@ impl Stream {
         (0..batches).map(one).collect()
     }
 
-    /// Writes what was prepared, one after the other.
+    /// Writes the prepared batches sequentially.
     pub async fn write_all(&mut self, batches: Vec<Batch>) -> Result<Window> {
         let mut times = Vec::with_capacity(batches.len());
         for Batch { first, count, records } in batches {
@@ -134,8 +134,8 @@ impl Window {
 /// Two windows agree if they differ by at most this factor.
 const AGREEMENT: f64 = 1.05;
 
-/// Gives each one a turn in every round. The order alternates, so that none always follows the same
-/// neighbour.
+/// Gives each subject a turn in every round. The order alternates, so that no subject always
+/// follows the same neighbour.
 pub fn turns<T>(
     rounds: usize,
     all: &mut [T],

@@ -63,7 +63,7 @@ fn download(server: &Server) -> Result<Download> {
     let mut buffer = vec![0; READ_BYTES];
     while bytes < length {
         let read = socket.read(&mut buffer)?;
-        ensure!(read > 0, "ended after {bytes} of {length} bytes");
+        ensure!(read > 0, "the download ended after {bytes} of {length} bytes");
         bytes += read as u64;
     }
     Ok(Download { bytes: bytes as f64, seconds: begun.elapsed().as_secs_f64() })
@@ -73,7 +73,7 @@ fn download(server: &Server) -> Result<Download> {
 fn content_length(answer: &mut impl BufRead) -> Result<u64> {
     let mut line = String::new();
     answer.read_line(&mut line)?;
-    ensure!(line.contains(" 200 "), "answered {line}");
+    ensure!(line.contains(" 200 "), "unexpected HTTP status: {line}");
     let mut length = None;
     while line != "\r\n" {
         line.clear();
@@ -83,5 +83,5 @@ fn content_length(answer: &mut impl BufRead) -> Result<u64> {
             length = Some(value.trim().parse()?);
         }
     }
-    length.context("an answer without Content-Length")
+    length.context("the response has no Content-Length header")
 }

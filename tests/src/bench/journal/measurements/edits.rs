@@ -39,7 +39,7 @@ enum Place {
 pub fn measure(bench: &mut Bench) -> Result<()> {
     let mut site = bench.site();
     site.set("dfs.ha.tail-edits.in-progress", true)
-        // The setting for observers, which get their edits however far they lag.
+        // This is the setting for observers, which receive edits regardless of how far they lag.
         .set("dfs.ha.tail-edits.period", "0ms")
         .set("dfs.journalnode.edit-cache-size.bytes", CACHE_BYTES);
     let mut readers = Vec::new();
@@ -92,7 +92,7 @@ async fn calls_per_second(reader: &JournalWriter, place: Place) -> Result<f64> {
     let begun = Instant::now();
     for call in 0..CALLS {
         let answer = reader.edits(place.txid(call), MAX_TXNS).await?;
-        ensure!(answer.txn_count == MAX_TXNS, "{} transactions", answer.txn_count);
+        ensure!(answer.txn_count == MAX_TXNS, "the response has {} transactions", answer.txn_count);
     }
     Ok(CALLS as f64 / begun.elapsed().as_secs_f64())
 }

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, anyhow};
 
 use crate::bench::journal::Window;
 
-/// The time of the disk alone: write and fdatasync into a prefilled file.
+/// Measures the raw disk: a write and an fdatasync on a prefilled file.
 pub struct Floor {
     file: File,
     length: u64,
@@ -17,7 +17,7 @@ pub struct Floor {
 }
 
 impl Floor {
-    /// As much as a round of any measurement writes.
+    /// The maximum amount of data that one round of any measurement writes.
     const LENGTH: u64 = 64 << 20;
 
     /// Fills a file in this folder.
@@ -31,7 +31,7 @@ impl Floor {
         let mut options = OpenOptions::new();
         let file = options.create(true).truncate(true).write(true).open(path);
         let file = file.with_context(|| format!("open {}", path.display()))?;
-        // A large write would make large folios, in which a small one takes longer.
+        // A large write would create large folios, which slow down later small writes.
         let piece = [0xff; 16 * 1024];
         for offset in (0..length).step_by(piece.len()) {
             file.write_all_at(&piece[..piece.len().min((length - offset) as usize)], offset)?;
@@ -47,7 +47,7 @@ impl Floor {
         Ok(Window::new(times?))
     }
 
-    /// Writes one batch and syncs, and says how long that took.
+    /// Writes and syncs one batch, and returns the elapsed time.
     pub fn write(&mut self, batch: &[u8]) -> Result<Duration> {
         if self.offset + batch.len() as u64 > self.length {
             self.offset = 0;
@@ -74,7 +74,7 @@ impl Floors {
         Ok(Self(files.collect::<Result<_>>()?))
     }
 
-    /// Batches per second when all threads write this many each at the same time.
+    /// Returns the batches per second when all threads concurrently write this many batches each.
     pub fn per_second(&mut self, batches: usize, batch_bytes: usize) -> Result<f64> {
         let threads = self.0.len();
         let barrier = Barrier::new(threads + 1);
@@ -89,7 +89,9 @@ impl Floors {
             barrier.wait();
             let begun = Instant::now();
             for thread in running {
-                thread.join().map_err(|_| anyhow!("a thread of the floor died"))??;
+                thread
+                    .join()
+                    .map_err(|_| anyhow!("a thread of the raw disk measurement panicked"))??;
             }
             anyhow::Ok(begun)
         })?;

@@ -26,8 +26,8 @@ const LARGE_BATCHES: usize = 5;
 
 const LARGE_BATCH_BYTES: usize = 1_000_000;
 
-/// Resident memory and threads of a server that has answered once, and of one that 16 writers
-/// have written to at the same time; then its CPU time, without writers.
+/// Measures a server's resident memory and threads after its first response, and again after 16
+/// writers have written to it concurrently. Then measures its CPU time while it is idle.
 pub fn measure_memory(bench: &mut Bench) -> Result<()> {
     // Most of a round is waiting.
     for round in 0..bench.extent.starts.div_ceil(2).max(2) {
@@ -104,7 +104,7 @@ pub fn measure_size(bench: &mut Bench) -> Result<()> {
     let jars = ClassPath::of_hadoop(Release::UNDER_TEST.hadoop)?
         .entries()
         .split(':')
-        // The first one is the harness's.
+        // The first entry belongs to the test harness.
         .skip(1);
     let sizes: Result<Vec<u64>, _> = jars.map(|jar| fs::metadata(jar).map(|of| of.len())).collect();
     bench.figures.add(KEY, Who::Java, sizes?.into_iter().sum::<u64>() as f64 / MIB);

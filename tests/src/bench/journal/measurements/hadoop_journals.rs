@@ -38,8 +38,8 @@ const ON_DISK: [Case; 3] = [
 
 const ON_TMPFS: [Case; 2] = [case!(4, "hadoop-tmpfs-4"), case!(64, "hadoop-tmpfs-64")];
 
-/// The writers of [`journals`](super::journals) with the class that a NameNode writes with, each
-/// on a connection of its own, all in one JVM.
+/// Repeats the measurement of [`journals`](super::journals) with the class that a NameNode uses for
+/// writing. Each writer has its own connection, and all writers run in one JVM.
 pub fn measure(bench: &mut Bench) -> Result<()> {
     for case in &ON_DISK {
         measure_case(bench, case, &bench.folder(case.rate))?;

@@ -16,8 +16,8 @@ enum Subject {
     Server(Who, Vec<Stream>),
 }
 
-/// Many writers to one JournalNode at once, each to a journal of its own, beside as many threads
-/// that write to files of their own.
+/// Measures many concurrent writers on one JournalNode, each with its own journal. The baseline is
+/// the same number of threads, each writing to its own file.
 pub fn measure(bench: &mut Bench) -> Result<()> {
     for (count, key) in COUNTS {
         let folder = bench.folder(key);
@@ -62,7 +62,7 @@ impl Subject {
         }
     }
 
-    /// Returns the total rate when each writes this many.
+    /// Returns the total rate when each writer writes this many batches.
     fn per_second(&mut self, bench: &Bench, batches: usize) -> Result<f64> {
         match self {
             Self::Floors(floors) => floors.per_second(batches, BATCH_BYTES),
@@ -127,7 +127,8 @@ impl Nodes {
     }
 }
 
-/// Round trips of one writer to three JournalNodes, of which two must have answered.
+/// Measures the round trips of one writer to three JournalNodes. A write completes when two nodes
+/// have responded.
 pub fn measure_quorum(bench: &mut Bench) -> Result<()> {
     let folder = bench.folder("quorum");
     let quorums = Nodes::start_all(&folder, &bench.site())?;

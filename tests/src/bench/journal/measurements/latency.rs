@@ -34,7 +34,8 @@ enum Subject {
     Server(Who, Box<Stream>),
 }
 
-/// Round trips of one writer to one JournalNode by the size of its batches, beside the disk's.
+/// Measures the round trips of one writer to one JournalNode for each batch size, and the latency
+/// of the raw disk for comparison.
 pub fn measure(bench: &mut Bench) -> Result<()> {
     let folder = bench.folder("latency");
     let servers = Server::start_all(&folder, &bench.site())?;

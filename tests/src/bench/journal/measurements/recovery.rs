@@ -60,7 +60,7 @@ async fn recover(server: &Server) -> Result<Duration> {
     writer.new_epoch(promised + 1).await?;
     let last = writer.prepare_recovery(1).await?;
     let taken = begun.elapsed();
-    anyhow::ensure!(last > 1, "prepared only up to {last}");
+    anyhow::ensure!(last > 1, "the prepared recovery ends too early, at txid {last}");
     Ok(taken)
 }
 

@@ -14,7 +14,7 @@ const TXNS: u64 = 2;
 
 const LOG: LongLog = LongLog { txns_per_segment: TXNS, body_bytes: 0 };
 
-/// Segments begun and ended in a round.
+/// The number of segments that are started and finalized in a round.
 const REPETITIONS: u64 = 20;
 
 /// A server on a directory with many finalized segments, or none.
@@ -24,7 +24,7 @@ struct Subject {
     next: u64,
 }
 
-/// Measures the start and the end of a segment in a directory that holds very many.
+/// Measures starting and finalizing a segment in a directory with a very large number of segments.
 pub fn measure(bench: &mut Bench) -> Result<()> {
     let (folder, site) = (bench.folder("segments"), bench.site());
     let mut servers = Server::all(&folder, &site)?;
@@ -57,7 +57,7 @@ impl Subject {
         Ok(Self { server, writer, next: segments * TXNS + 1 })
     }
 
-    /// Seconds of `startLogSegment` and `finalizeLogSegment` together, on average.
+    /// Returns the mean time of `startLogSegment` plus `finalizeLogSegment`, in seconds.
     fn round(&mut self, runtime: &Runtime) -> Result<f64> {
         let mut seconds = 0.0;
         for _ in 0..REPETITIONS {
