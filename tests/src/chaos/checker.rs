@@ -159,13 +159,13 @@ fn old_writers_ahead(begun: &BTreeSet<(u64, u64)>) -> Vec<Violation> {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum Violation {
     /// An operation was acknowledged, and the file system does not show it.
-    #[error("lost: {name} was acknowledged, and the file system does not have it")]
+    #[error("lost: {name} was acknowledged, but is missing from the file system")]
     Vanished {
         /// The name of the operation.
         name: String,
     },
     /// An operation was acknowledged, and is not in the log.
-    #[error("lost: {name} was acknowledged, and the log does not have it")]
+    #[error("lost: {name} was acknowledged, but is missing from the edit log")]
     NotLogged {
         /// The name of the operation.
         name: String,
@@ -179,19 +179,19 @@ pub enum Violation {
         txids: Vec<u64>,
     },
     /// A client's request was rejected because an earlier attempt had already been applied.
-    #[error("tried twice: {name} was refused since it had been done before")]
+    #[error("tried twice: {name} was refused because it had already been applied")]
     RefusedAsDone {
         /// The name of the operation.
         name: String,
     },
     /// A controller suspended its NameNode although ZooKeeper or the JournalNodes were reachable.
-    #[error("a healthy NameNode was stopped by its controller, {stops} times")]
+    #[error("a healthy NameNode was suspended by its controller (suspensions: {stops})")]
     StoppedUndue {
         /// The number of suspensions.
         stops: usize,
     },
     /// Two hosts wrote under the same epoch.
-    #[error("two writers: epoch {epoch} is {one}'s on {one_node} and {other}'s on {other_node}")]
+    #[error("two writers: epoch {epoch} used by {one} on {one_node} and {other} on {other_node}")]
     SharedEpoch {
         /// The epoch.
         epoch: u64,
@@ -205,7 +205,7 @@ pub enum Violation {
         other_node: String,
     },
     /// A JournalNode let an older writer write after a newer one.
-    #[error("an old writer: {node} let epoch {epoch} write after epoch {newer}")]
+    #[error("stale writer: {node} let epoch {epoch} write after epoch {newer}")]
     EpochWentBack {
         /// The JournalNode.
         node: String,
@@ -215,7 +215,7 @@ pub enum Violation {
         newer: u64,
     },
     /// An older writer began a segment after a segment of a newer writer.
-    #[error("an old writer: epoch {epoch} began segment {first}, behind {newer_first} of {newer}")]
+    #[error("stale writer: segment {first} (epoch {epoch}) follows {newer_first} (epoch {newer})")]
     OldWriterAhead {
         /// The older epoch.
         epoch: u64,
@@ -228,7 +228,7 @@ pub enum Violation {
     },
     /// No JournalNode logged the writer of a segment, so the checks of the writers did not cover
     /// it.
-    #[error("no writer: no JournalNode has logged under which epoch segment {first} was begun")]
+    #[error("no writer: no JournalNode logged the epoch in which segment {first} was started")]
     NoWriter {
         /// The segment.
         first: u64,
@@ -244,7 +244,7 @@ pub enum Violation {
         other: String,
     },
     /// A JournalNode lacks a transaction that other nodes have in a finalized segment.
-    #[error("a gap: {node} lacks transaction {txid}")]
+    #[error("gap: {node} lacks transaction {txid}")]
     Missing {
         /// The transaction.
         txid: u64,

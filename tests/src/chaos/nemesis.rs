@@ -415,36 +415,46 @@ impl fmt::Display for Fault {
             Self::FreezeZooKeeperAndJournals => {
                 f.write_str("SIGSTOP of ZooKeeper and all journalnodes")
             }
-            Self::Isolate(role) => write!(f, "the {role}'s host cut off from all others"),
+            Self::Isolate(role) => write!(f, "the {role}'s host partitioned from all hosts"),
             Self::CutFromNodes(role) => {
-                write!(f, "the {role}'s host cut off from JournalNodes and ZooKeeper")
+                write!(f, "the {role}'s host partitioned from JournalNodes and ZooKeeper")
             }
             Self::CutFromPeers(role) => {
-                write!(f, "the {role}'s host cut off from all but JournalNodes and ZooKeeper")
+                write!(f, "the {role}'s host can reach only the JournalNodes and ZooKeeper")
             }
             Self::CutFromJournals(role) => {
-                write!(f, "the {role}'s host cut off from the JournalNodes alone")
+                write!(f, "the {role}'s host partitioned from the JournalNodes only")
             }
             Self::CutFromZookeeper(role) => {
-                write!(f, "the {role}'s host cut off from ZooKeeper alone")
+                write!(f, "the {role}'s host partitioned from ZooKeeper only")
             }
-            Self::LoseRequests(role) => write!(f, "one way: from the {role}'s host to the nodes"),
-            Self::LoseAnswers(role) => write!(f, "one way: from the nodes to the {role}'s host"),
+            Self::LoseRequests(role) => {
+                write!(f, "all packets dropped from the {role}'s host to the nodes")
+            }
+            Self::LoseAnswers(role) => {
+                write!(f, "all packets dropped from the nodes to the {role}'s host")
+            }
             Self::LoseShare(role) => {
-                write!(f, "packets to and from the {role}'s host lost by chance")
+                write!(f, "packets to and from the {role}'s host dropped at random")
             }
-            Self::Delay(role) => write!(f, "packets from the {role}'s host late and out of order"),
-            Self::JumpClock(role, jump) => write!(f, "clock of the {role}'s host {jump}"),
-            Self::IsolateNode(node) => write!(f, "{node} cut off from all others"),
+            Self::Delay(role) => write!(f, "packets from the {role}'s host delayed and reordered"),
+            Self::JumpClock(role, jump) => write!(f, "clock of the {role}'s host jumps {jump}"),
+            Self::IsolateNode(node) => write!(f, "{node} partitioned from all hosts"),
             Self::LoseBursts(node) => write!(f, "bursts of packets from {node} lost"),
-            Self::LoseNodeShare(node) => write!(f, "packets to and from {node} lost by chance"),
-            Self::DelayNode(node) => write!(f, "packets from {node} late and out of order"),
-            Self::JumpNodeClock(node, jump) => write!(f, "clock of {node}'s journalnode {jump}"),
-            Self::Stutter(node) => write!(f, "{node}'s journalnode stopped every other moment"),
-            Self::FillDisk(node) => write!(f, "no room on {node}'s journal"),
-            Self::DiskError(node) => write!(f, "{node}'s journal aborts and is read-only"),
-            Self::RestartJournalNodes => f.write_str("journalnodes restarted one by one"),
-            Self::RestartControllers => f.write_str("zkfc-rs restarted one by one"),
+            Self::LoseNodeShare(node) => write!(f, "packets to and from {node} dropped at random"),
+            Self::DelayNode(node) => write!(f, "packets from {node} delayed and reordered"),
+            Self::JumpNodeClock(node, jump) => {
+                write!(f, "clock of {node}'s journalnode jumps {jump}")
+            }
+            Self::Stutter(node) => {
+                write!(f, "{node}'s journalnode repeatedly suspended and resumed")
+            }
+            Self::FillDisk(node) => write!(f, "{node}'s journal disk is full"),
+            Self::DiskError(node) => {
+                write!(f, "{node}'s journal file system aborts and becomes read-only")
+            }
+            Self::RestartJournalNodes => f.write_str("rolling restart of the JournalNodes"),
+            Self::RestartControllers => f.write_str("rolling restart of the controllers"),
         }
     }
 }

@@ -48,7 +48,7 @@ impl Run {
         clients.await_more(PROGRESS_OPERATIONS)?;
         let (nemesis, report) = (Nemesis::default(), Report::new(seed, rounds));
         let mut run = Self { hosts, clients, nemesis, begun: Instant::now(), report };
-        run.say(0, "nn1 is active, nn2 is standby, clients write");
+        run.say(0, "nn1 is active, nn2 is standby, clients are writing");
         Ok(run)
     }
 
@@ -58,7 +58,7 @@ impl Run {
             self.round(round, steps).with_context(|| format!("round {round}"))?;
             self.report.rounds_done = round;
             if !self.report.violations.is_empty() {
-                bail!("round {round} found what must never be seen");
+                bail!("round {round} violated a guarantee");
             }
         }
         Ok(())
@@ -69,15 +69,15 @@ impl Run {
         for step in steps {
             let active = self.hosts.active();
             let (fault, hold_ms) = (step.fault, step.hold_ms);
-            let known = active.unwrap_or("nobody known");
+            let known = active.unwrap_or("no known NameNode");
             self.say(round, &format!("{fault} ({known} is active), for {hold_ms} ms"));
             self.nemesis.inflict(&mut self.hosts, active.unwrap_or(NAMENODES[0]), *step)?;
         }
         let started = self.nemesis.heal(&mut self.hosts)?;
         let started = if started.is_empty() { "nothing".to_owned() } else { started.join(", ") };
-        self.say(round, &format!("healed; started again: {started}"));
+        self.say(round, &format!("healed; restarted: {started}"));
         let active = self.converge()?;
-        self.say(round, &format!("{active} is active, the other is standby, clients write"));
+        self.say(round, &format!("{active} is active, the other is standby, clients are writing"));
         let stops = self.hosts.count_stops()? - stops;
         let faults: Vec<_> = steps.iter().map(|step| step.fault).collect();
         self.report.add(&Checker::stops(&faults, stops));
@@ -114,7 +114,7 @@ impl Run {
         self.hosts.await_equal_segments()?;
         self.clients.held(1..=self.clients.shift())?;
         judge(self.clients.root(), &self.hosts.journal_dirs()?, &mut self.report)?;
-        self.say(0, "histories, logs, replicas and epochs are checked");
+        self.say(0, "checked the client histories, logs, replicas and epochs");
         Ok(())
     }
 

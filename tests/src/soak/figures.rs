@@ -161,10 +161,10 @@ impl Bound {
     pub fn exceeded_by(self, series: &Series) -> Option<String> {
         match self {
             Self::Growth(most) if series.growth() > most => {
-                Some(format!("grew by {:.0}, and {most:.0} is the most", series.growth()))
+                Some(format!("grew by {:.0}; the limit is {most:.0}", series.growth()))
             }
             Self::InTheEnd(most) if series.in_the_end() > most => {
-                Some(format!("is {:.0} in the end, and {most:.0} is the most", series.in_the_end()))
+                Some(format!("is {:.0} at the end; the limit is {most:.0}", series.in_the_end()))
             }
             _ => None,
         }

@@ -86,7 +86,7 @@ impl Run {
 
     fn sample_process(&mut self, host: &str, process: UserProcess) -> Result<()> {
         let pid = self.hosts.pid(host, process)?;
-        let pid = pid.with_context(|| format!("{process} of {host} has ended"))?;
+        let pid = pid.with_context(|| format!("{process} of {host} has exited"))?;
         for (figure, value) in Figure::of_process(Usage::of(pid)?) {
             self.note(&format!("{process} {host}"), figure, value);
         }

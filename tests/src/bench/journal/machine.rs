@@ -58,7 +58,7 @@ impl Awake {
     pub fn describe(&self) -> String {
         let done = match self.spinners.len() {
             0 => "cores may sleep".to_owned(),
-            cores => format!("{cores} cores kept awake by loops of SCHED_IDLE"),
+            cores => format!("{cores} cores kept awake by SCHED_IDLE busy loops"),
         };
         let request = match self.request {
             Some(_) => format!(", {LATENCY_REQUEST} held at 0"),
@@ -66,7 +66,7 @@ impl Awake {
         };
         let (without, with) = (self.disk_us, self.disk_us_with_loops);
         format!(
-            "{done}{request}: the disk takes {without:.0} µs without loops, {with:.0} µs beside them"
+            "{done}{request}: disk latency {without:.0} µs without busy loops, {with:.0} µs with them"
         )
     }
 }

@@ -125,20 +125,20 @@ pub fn circumstances(root: &Path, awake: &Awake, extent: &Extent) -> Result<Vec<
     Ok(vec![
         format!("Linux {}, {cores} cores, {}", kernel.trim(), file_system(root)?),
         awake.describe(),
-        format!("scheduled as {}, both servers alike", policy()?),
-        format!("{} rounds, {} of what is once for a process", extent.rounds, extent.starts),
+        format!("scheduling policy of both servers: {}", policy()?),
+        format!("{} rounds, {} process starts", extent.rounds, extent.starts),
         format!(
-            "the long segment has {} MiB, the full directory {} segments",
+            "long segment: {} MiB; full directory: {} segments",
             extent.long_segment_bytes >> 20,
             extent.segments
         ),
-        "servers are compared through the same client, the quorum client in Rust; lines \"by \
-         IPCLoggerChannel\" and \"by QuorumJournalManager\" through Hadoop's own, in one JVM"
+        "all servers are measured with the Rust quorum client, except that the rows for \
+         IPCLoggerChannel and QuorumJournalManager use Hadoop's client, in one JVM"
             .to_owned(),
-        "Java runs with its own choice of heap and collector, warmed up until two windows agree"
+        "the JVM uses its default heap size and GC, and is warmed up until its timings are steady"
             .to_owned(),
-        "noise: the most by which ours and ours once more differ, or by which anybody's median may \
-         be off (95 % by rank)"
+        "noise: the larger of the difference between two journalnode instances and the \
+         uncertainty of any median (rank-based 95 % confidence interval)"
             .to_owned(),
     ])
 }
