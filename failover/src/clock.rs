@@ -10,7 +10,8 @@ use rustix::time::{ClockId, clock_gettime};
 
 use crate::types::locked;
 
-/// Smaller changes in the offset between the two clocks are noise from reading them separately.
+/// The shortest system suspend that is detected. Smaller changes in the offset between the
+/// boot-time clock and the monotonic clock are noise from reading the clocks separately.
 const SHORTEST_SUSPEND: Duration = Duration::from_millis(100);
 
 /// Returns the time since boot, including time spent suspended. All processes on a host share this

@@ -203,7 +203,7 @@ impl Daemon {
         })
     }
 
-    /// Arranges for a second process of this binary to start as the lease watchdog when the first
+    /// Arranges for a second instance of this binary to start as the lease watchdog when the first
     /// lease begins. See [`watchdog`].
     pub(crate) fn attach_watchdog(&self, generic_options: &[String]) {
         watchdog::attach(&self.enforcer, generic_options);
@@ -329,7 +329,8 @@ async fn check_fencing(settings: &ControllerSettings) -> Result<(), StartFailure
         .map_err(|problem| StartFailure::NoFencer { namenode, reason: problem.to_string() })?;
     fencer.warnings().iter().for_each(|warning| warn!("{warning}"));
     fencer.delete_abandoned_files().await;
-    // Not fatal: the directory may be created later, and another method may work.
+    // These problems are not fatal: a missing directory may be created later, and another fencing
+    // method may work.
     fencer.obstacles().iter().for_each(|obstacle| warn!("{obstacle}"));
     Ok(())
 }

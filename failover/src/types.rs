@@ -7,8 +7,8 @@ use hadoop_proto::hdfs::ActiveNodeInfo;
 use hadoop_proto::{DecodeError, Message, decode};
 use thiserror::Error;
 
-/// The NameNode recorded in the lock and the breadcrumb (`ActiveNodeInfo`). The encoding is byte
-/// for byte the same as Hadoop's.
+/// The NameNode recorded in the lock and the breadcrumb (`ActiveNodeInfo`). The encoding is
+/// byte-for-byte identical to Hadoop's.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 #[display("{id} at {hostname}:{port}")]
 pub struct ActiveNode {
@@ -26,9 +26,9 @@ pub struct ActiveNode {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("cannot decode the znode data as a NameNode ({reason}): {}", hex::encode(.bytes))]
 pub struct BadActiveNode {
-    /// The problem.
+    /// The reason why decoding failed.
     pub reason: String,
-    /// The bytes found.
+    /// The bytes that could not be decoded.
     pub bytes: Vec<u8>,
 }
 
@@ -89,7 +89,7 @@ pub struct NameNodeId {
 }
 
 impl NameNodeId {
-    /// Returns the id of this NameNode in this nameservice.
+    /// Creates an ID from a nameservice and a NameNode name.
     pub fn new(nameservice: impl Into<String>, namenode: impl Into<String>) -> Self {
         Self { nameservice: nameservice.into(), namenode: namenode.into() }
     }
@@ -148,7 +148,7 @@ pub(crate) mod as_text {
         Ok(NameNodeId::new(nameservice, namenode))
     }
 
-    /// The same serialization for optional values.
+    /// Serializes an optional name or state as text.
     pub(crate) mod optional {
         use super::{Deserialize, Deserializer, Display, NameNodeId, Serializer, parse};
 

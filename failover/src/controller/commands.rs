@@ -22,7 +22,7 @@ use crate::namenode::ThreadDump;
 use crate::types::ServiceState;
 
 /// The timeout for the local NameNode to report its state. If the timeout expires, the failover
-/// continues without the state.
+/// continues with the state unknown.
 const OWN_STATE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Executes the engine's commands. Each call runs in its own task.
@@ -141,7 +141,8 @@ impl Executor {
         });
     }
 
-    /// Restores the lock only if the local NameNode reports that it is active and no other does.
+    /// Restores the lock, but only if the local NameNode is the only NameNode that reports being
+    /// active.
     fn restore_lock(&mut self, no: CallId, session: SessionSeq, data: Bytes) {
         let namenodes = Arc::clone(&self.namenodes);
         self.request(no, session, Answer::LockCreated, async move |session| {
@@ -227,8 +228,8 @@ impl Executor {
         self.dump = Some(AbortOnDropHandle::new(task));
     }
 
-    /// Sends the reply after the lock has been released, because callers of `cedeActive` rely on
-    /// that order.
+    /// Sends the reply only after the lock has been released, because callers of `cedeActive`
+    /// expect the lock to be free when the call returns.
     fn reply(&mut self, request: RequestId, result: Result<(), Refusal>) {
         let Some(reply) = self.requests.take(request) else { return };
         if !self.sessions.is_closing() {

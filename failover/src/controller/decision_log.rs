@@ -5,7 +5,7 @@ use tracing::{Level, debug, error, info, warn};
 use crate::engine::{CallId, Note, Reason};
 use crate::types::NameNodeId;
 
-/// Logs a decision as a single line. All such lines have the same fields.
+/// Logs a decision as a single line. Every decision is logged with an identical set of fields.
 pub(super) fn log_decision(
     own: &NameNodeId,
     session: &dyn Display,
@@ -15,7 +15,7 @@ pub(super) fn log_decision(
     log(level(reason), own, session, call, reason);
 }
 
-/// Logs a decision that is not a [`Reason`], with the same fields.
+/// Logs a decision that is not a [`Reason`], with the fields that `log_decision` uses.
 pub(super) fn log_note(own: &NameNodeId, session: &dyn Display, note: &Note) {
     let level = match note {
         Note::NoJournalQuorum(_) => Level::ERROR,

@@ -64,7 +64,8 @@ impl EventLoop {
         let engine = Controller::new(parts.settings);
         let engine = if parts.namenodes.has_surveys { engine.with_surveys() } else { engine };
         let start = parts.session.last_contact().min(Instant::now());
-        // The send cannot fail, because this function owns the receiver. The queue is still empty.
+        // The send cannot fail, because this function owns the receiver. The queue is still empty,
+        // so this input is handled first.
         let _ = inputs.send(Input::Opened(SessionSeq::FIRST, Ok(parts.session)));
         let suspensions = inputs.clone();
         parts.namenodes.enforcer.on_suspension(move |is_suspended| {
@@ -178,7 +179,8 @@ impl EventLoop {
         self.use_confirmation();
     }
 
-    /// While fencing is stuck, tells the engine when the lock holder's NameNode was last active.
+    /// While fencing is stuck, reports to the engine when the lock holder's NameNode was last
+    /// active.
     fn report_active_lock_holder(&mut self) {
         if self.engine.status().stuck.is_none() {
             return;
@@ -388,7 +390,7 @@ impl EventLoop {
             let why = "the health monitor has terminated".to_owned();
             return self.step(Event::HealthMonitorFailed(why));
         };
-        // The health monitor does not know which of its timeouts the engine has counted.
+        // The health monitor has no record of which timeouts the engine counted as failures.
         if report.changed || self.has_timed_out {
             let what = format!("{} failed: {}", self.own.id.namenode, report.why);
             let is_well = report.health == Health::Healthy;
@@ -532,7 +534,8 @@ pub struct EventLoopParts {
     pub session: Arc<dyn LockSession>,
     /// The requested session timeout. It determines the tick interval while there is no session.
     pub session_timeout: Duration,
-    /// The maximum interval between two iterations, if systemd's watchdog requires such a limit.
+    /// The maximum interval between two iterations of the event loop, if systemd's watchdog
+    /// requires one.
     pub longest_turn: Option<Duration>,
     /// The NameNodes and their controllers.
     pub namenodes: NameNodes,

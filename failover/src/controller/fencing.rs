@@ -24,7 +24,7 @@ use crate::namenode::{Fault, FaultKind};
 use crate::settings::NameNodeSettings;
 use crate::types::{ActiveNode, ServiceState};
 
-/// The name of the graceful step in the history.
+/// The name under which graceful fencing appears in the failover history.
 const GRACEFUL_STEP_NAME: &str = "transitionToStandby";
 
 /// The interval between two connection attempts to an old active NameNode whose host does not
@@ -112,7 +112,8 @@ impl Fencing {
         let namenode = peer.client_at(&old.namenode.service_address);
         let status = match old.difference {
             None => peer.state(&namenode, limit).await,
-            // The polls only cover the configured address, so their results do not apply here.
+            // Background polling covers only the configured address, so its results do not apply to
+            // the address in the breadcrumb.
             Some(_) => peer.request_state(&namenode, limit).await,
         };
         let status = match status {
@@ -173,9 +174,9 @@ fn describe(outcome: &FenceOutcome) -> String {
     }
 }
 
-/// The delay after which the fencing methods are prepared. A healthy old active NameNode has
-/// responded by then. If the NameNode hangs, the SSH login runs while the graceful step waits for
-/// its timeout, so the login does not delay the failover.
+/// The delay before the fencing methods are prepared. A healthy old active NameNode responds within
+/// this delay. If the NameNode hangs, the SSH login runs while graceful fencing waits for its
+/// timeout, so the login does not delay the failover.
 const PREPARATION_DELAY: Duration = Duration::from_millis(150);
 
 /// The fencing methods for one old active NameNode. They run only if the graceful step fails, but
@@ -186,7 +187,7 @@ struct ForcedFencing {
     needed: Arc<Notify>,
 }
 
-/// The fencer with its target and logins, ready for the first method.
+/// A fencer with its target and SSH logins, ready to run the first fencing method.
 struct Ready {
     fencer: Fencer,
     target: FenceTarget,

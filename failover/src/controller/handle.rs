@@ -46,9 +46,9 @@ impl ControllerHandle {
         self.latest.read().status.service_state
     }
 
-    /// Returns how long this controller has known that no NameNode is active, which is a lower
-    /// bound on the outage. Returns `None` if a NameNode is active, or if an unreachable NameNode
-    /// may be.
+    /// Returns the time since this controller established that no NameNode is active, which is a
+    /// lower bound on the length of the outage. Returns `None` if a NameNode is active, or if an
+    /// unreachable NameNode might be active.
     pub(crate) fn no_active_for(&self) -> Option<Duration> {
         self.latest.read().no_active_since.map(|since| since.elapsed())
     }
@@ -80,7 +80,7 @@ impl ControllerHandle {
         self.send(Event::Resume { caller });
     }
 
-    /// Records an operator's confirmation that the old active is gone.
+    /// Records an operator's confirmation that the old active NameNode is down.
     pub async fn confirm_fenced(&self, node: NameNodeId, caller: String) -> Result<(), Refusal> {
         self.send_request(|request| Event::ConfirmFenced { request, node, caller }).await
     }
@@ -146,14 +146,14 @@ pub(super) enum Input {
     CheckTimedOut(TimedOutCheck),
     /// An event whose caller waits for a reply. The event is built from the request ID.
     Request(Box<dyn FnOnce(RequestId) -> Event + Send>, Reply),
-    /// A call has returned. Fencing adds a description of its attempts.
+    /// A call has returned. For a fencing call, the string describes the attempts.
     Answered(CallId, Answer, Option<String>),
     /// The lock holder, as read from the lock's data.
     LockRead(Option<ActiveNode>),
     /// The operators' requests have changed.
     OperatorRequests(OperatorRequests),
-    /// An operator's confirmation that the old active NameNode is down. This node has taken it from
-    /// the ledger.
+    /// An operator's confirmation that the old active NameNode is down, which this node has claimed
+    /// from the ledger.
     Confirmed(Confirmation),
     /// A failover that could not be recorded because ZooKeeper was unreachable.
     Unwritten(FailoverRecord),
@@ -168,8 +168,9 @@ pub(super) enum Input {
 
 pub(super) type Reply = oneshot::Sender<Result<(), Refusal>>;
 
-/// The sender of inputs. The channel is unbounded, because each source is already limited: requests
-/// by the RPC server, events by their session, and responses by the number of the engine's calls.
+/// The sending side of the event loop's input channel. The channel is unbounded, because each
+/// source is already limited: requests by the RPC server, events by their session, and responses by
+/// the number of calls that the engine makes.
 pub(super) type Inputs = mpsc::UnboundedSender<Input>;
 
 /// Returns the exception for the caller of a refused request.

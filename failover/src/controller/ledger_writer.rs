@@ -14,7 +14,7 @@ use crate::coordination::ledger::{FailoverRecord, Ledger, OperatorRequests, Paus
 /// The delay before the ledger is read again after a failure.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The maximum number of failovers that wait to be recorded.
+/// The maximum number of failover records that are queued for writing.
 const MAX_UNWRITTEN: usize = 16;
 
 /// The background tasks that read and write the ledger. A failure is logged and may be retried, but
@@ -73,13 +73,13 @@ impl LedgerWriter {
         self.keep(timeline.record.clone());
     }
 
-    /// Forgets the previous record, so that the next failed attempt is recorded as part of a new
+    /// Clears the previous record, so that the next failed attempt is recorded as part of a new
     /// outage.
     pub(super) fn forget_last(&mut self) {
         self.last = None;
     }
 
-    /// Keeps a failover until ZooKeeper can be reached.
+    /// Queues a failover record until ZooKeeper is reachable.
     pub(super) fn keep(&mut self, record: FailoverRecord) {
         if self.unwritten.len() == MAX_UNWRITTEN {
             self.unwritten.pop_front();
@@ -109,12 +109,14 @@ impl LedgerWriter {
         });
     }
 
-    /// Takes the confirmation for the breadcrumb that blocks this node. Only one node can take it.
+    /// Claims the operator's confirmation for the breadcrumb that blocks this node's takeover. Only
+    /// one node can claim a confirmation.
     pub(super) fn take_confirmation(&mut self, ledger: Arc<dyn Ledger>) {
         let is_taking = self.taking.as_ref().is_some_and(|taking| !taking.is_finished());
         let Some(version) = self.breadcrumb.filter(|_| !is_taking) else { return };
         let inputs = self.inputs.clone();
-        // Do not take the same confirmation twice; a change is reported again.
+        // Clear the cached confirmation so that it is not claimed twice. The watch reports any
+        // later change.
         self.operator_requests.confirmation = None;
         let taking = async move { take_confirmation(ledger, version, &inputs).await };
         self.taking = Some(AbortOnDropHandle::new(tokio::spawn(taking)));
@@ -133,7 +135,7 @@ async fn report_amendment(ledger: &dyn Ledger, written: &FailoverRecord, inputs:
     }
 }
 
-/// Takes the confirmation for this version of the breadcrumb, if there is one.
+/// Claims the operator's confirmation for the given breadcrumb version, if there is one.
 pub(super) async fn take_confirmation(ledger: Arc<dyn Ledger>, version: i32, inputs: &Inputs) {
     match ledger.take_confirmation(version).await {
         Ok(Some(confirmation)) => {

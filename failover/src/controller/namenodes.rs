@@ -74,8 +74,8 @@ impl NameNodes {
     /// Creates the clients without calling any NameNode. `options` apply to every call.
     pub fn new(settings: Arc<ControllerSettings>, options: CallOptions) -> Self {
         let local = &settings.local;
-        // Refused connections are not retried: such a NameNode is not active, and the health
-        // monitor checks it again.
+        // Refused connections are not retried: a NameNode that refuses connections is not active,
+        // and the health monitor checks it again.
         let once = options.clone().without_retries();
         let own = NameNode::new(local.id.clone(), rpc_target(&local.service_address), &once);
         let peers = settings.peers.iter().map(|peer| Peer::new(&settings, peer.clone(), &options));
@@ -142,7 +142,7 @@ impl NameNodes {
         peer
     }
 
-    /// Promotes the local NameNode, and waits for as long as the NameNode is working on the
+    /// Promotes the local NameNode, and keeps waiting as long as the NameNode is busy with the
     /// transition.
     pub(super) async fn activate(
         &self,
@@ -257,7 +257,7 @@ impl NameNodes {
     }
 }
 
-/// Converts the failure of a call to another controller.
+/// Converts the error from a call to another controller into the engine's error type.
 fn not_ceded(fault: &namenode::Fault) -> Fault {
     let failure = CallFailure::of_peer(fault);
     Fault { java_class: failure.java_class().to_owned(), message: failure.to_string() }

@@ -20,7 +20,8 @@ pub(super) struct Recorder {
     pub(super) timelines: Vec<Timeline>,
     /// The first indication of a possible failover, with its time.
     sign: Option<(Time, String)>,
-    /// The NameNode that stepped down for a planned failover. It leaves no breadcrumb.
+    /// The NameNode that stepped down for a planned failover. It is stored because a step-down
+    /// leaves no breadcrumb.
     ceded: Option<NameNodeId>,
     running: Option<Running>,
     /// Whether this controller has left the election, or has seen another lock holder, since the
@@ -115,7 +116,8 @@ impl Recorder {
         match reason {
             Reason::LockFree | Reason::Joining | Reason::FailoverAsked { .. } => {
                 if self.running.is_none() {
-                    // A join follows when the lock becomes free. Keep the earliest indication.
+                    // The node joins the election after the lock becomes free, so keep the earliest
+                    // indication of the failover.
                     let text = reason.to_string();
                     self.sign.get_or_insert((now, text));
                 }
@@ -246,8 +248,8 @@ pub struct Timeline {
 }
 
 impl Timeline {
-    /// Whether this timeline only repeats `last`. Repeated failures to fence one NameNode must not
-    /// push all other failovers out of the history.
+    /// Whether this timeline is merely a repetition of `last`. Repeated failures to fence one
+    /// NameNode must not push all other failovers out of the history.
     pub(super) fn repeats(&self, last: &FailoverRecord) -> bool {
         !self.record.outcome.is_activated()
             && !last.outcome.is_activated()

@@ -12,7 +12,7 @@ use super::namenodes::NameNodes;
 use crate::coordination::{self, LockService, LockSession};
 use crate::engine::{Event, LockError, SessionEvent, SessionSeq};
 
-/// The sessions with the ensemble: the current session, a session that is being opened, and those
+/// The ZooKeeper sessions: the current session, any session that is being opened, and any sessions
 /// that are being closed.
 pub(super) struct Sessions {
     lock: Arc<dyn LockService>,
@@ -45,8 +45,8 @@ impl Sessions {
         self.opening.insert(no, AbortOnDropHandle::new(task));
     }
 
-    /// Adds an open session. If the engine has abandoned the session in the meantime, the engine
-    /// will ask to close it.
+    /// Adds an open session. If the engine has abandoned the session in the meantime, it will issue
+    /// a command to close the session.
     pub(super) fn opened(&mut self, no: SessionSeq, session: Arc<dyn LockSession>) {
         self.opening.remove(&no);
         let (mut events, inputs) = (session.events(), self.inputs.clone());

@@ -124,8 +124,8 @@ impl Snapshot {
         }
     }
 
-    /// Returns the age of the breadcrumb while this node is active. Only then is it certain that
-    /// this node wrote the breadcrumb.
+    /// Returns the age of the breadcrumb, but only while this node is active. Otherwise another
+    /// node may have overwritten the breadcrumb.
     fn breadcrumb_age(&self) -> Option<f64> {
         let is_ours = self.status.elector == ElectorState::Active;
         let written = self.breadcrumb_written.filter(|_| is_ours)?;
@@ -148,7 +148,7 @@ impl Snapshot {
     }
 }
 
-/// Returns the status before the first step.
+/// Returns the controller's status before the engine has handled its first event.
 fn initial() -> Status {
     Status {
         elector: ElectorState::Init,

@@ -1,4 +1,5 @@
-//! Checks other servers at the engine's request, before the engine starts a failover.
+//! Runs the surveys of the JournalNodes, ZooKeeper and the NameNodes that the engine requests
+//! before a failover.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -21,18 +22,18 @@ use crate::types::{ServiceState, locked};
 /// The timeout for connecting to a JournalNode.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The timeout for a JournalNode's response before a takeover. A NameNode gives up on slower nodes
-/// too (`dfs.qjournal.write-txns.timeout.ms`).
+/// The timeout for a JournalNode's response before a takeover. A NameNode also gives up on a
+/// JournalNode that is slower than this (`dfs.qjournal.write-txns.timeout.ms`).
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The timeout for each server's response before a step-down. A caller is waiting for the
-/// step-down.
+/// The timeout for each server's response before a step-down. It is short because a caller is
+/// waiting for the step-down.
 const STEP_DOWN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The timeout for querying a NameNode's state.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long a successful check stays valid, so that a fast failover checks only once.
+/// How long a successful quorum check stays valid, so that a fast failover needs only one check.
 const QUORUM_CHECK_TTL: Duration = Duration::from_secs(1);
 
 /// Checks whether a majority of the nameservice's JournalNodes is reachable.

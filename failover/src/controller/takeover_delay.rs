@@ -2,7 +2,8 @@ use std::time::{Duration, Instant};
 
 use crate::engine::Reason;
 
-/// The maximum delay that a ZooKeeper outage accounts for, however long the outage was.
+/// The maximum takeover delay that is attributed to a ZooKeeper outage, however long the outage
+/// was.
 const MAX_OUTAGE: Duration = Duration::from_secs(60);
 
 /// Tracks how long outages have delayed this controller's lock request.
@@ -13,8 +14,8 @@ const MAX_OUTAGE: Duration = Duration::from_secs(60);
 #[derive(Debug, Default)]
 pub(super) struct TakeoverDelay {
     last_contact: Option<Instant>,
-    /// The length of recent gaps in contact with ZooKeeper, and the time at which they stop
-    /// counting.
+    /// The total length of recent gaps in contact with ZooKeeper, and the time at which this total
+    /// expires.
     outage: Option<(Duration, Instant)>,
     /// The time at which the lock became free, and the length of the preceding outage.
     lock_free: Option<(Instant, Duration)>,
@@ -24,7 +25,7 @@ impl TakeoverDelay {
     pub(super) fn note_contact(&mut self, at: Instant, session_timeout: Duration) {
         let gap = self.last_contact.replace(at).map(|last| at.saturating_duration_since(last));
         if let Some(gap) = gap.filter(|gap| *gap > session_timeout / 3) {
-            // A new leader gives every session its full timeout again.
+            // A newly elected ZooKeeper leader restarts the timeout of every session.
             self.outage = Some((self.outage_at(at) + gap, at + session_timeout * 3));
         }
     }

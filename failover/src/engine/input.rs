@@ -15,32 +15,33 @@ pub(crate) enum EngineInput {
     Suspended,
     /// The local NameNode is no longer suspended: it was resumed, or it has exited.
     SuspensionEnded,
-    /// A health check that began at this time has timed out. Unlike [`Event::Health`], this is sent
-    /// for every timeout, because the engine may ignore some of them.
+    /// A health check that began at `since` has timed out. Unlike [`Event::Health`], this input is
+    /// sent for every timeout, because the engine may ignore some timeouts.
     HealthCheckTimedOut { since: Time },
     /// `transitionToActive` got no response in time, and may still be running.
     PromotionTimedOut(CallId, String),
     /// The result of a survey.
     Surveyed(CallId, Survey),
-    /// The NameNode of the other node that holds the lock reported at this time that it is active.
+    /// Another node holds the lock, and its NameNode reported being active at the time `at`.
     LockHolderActive { at: Time },
 }
 
-/// The result of an input.
+/// The engine's output for one input.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct EngineOutput {
     /// The commands and decisions that the public API can express.
     pub(crate) step: Step,
     /// The surveys to start. Each is answered by [`EngineInput::Surveyed`].
     pub(crate) surveys: Vec<(CallId, SurveyPurpose)>,
-    /// Further decisions, for the log.
+    /// Additional decisions to log.
     pub(crate) notes: Vec<Note>,
 }
 
 /// The decision for which the engine needs a [`Survey`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum SurveyPurpose {
-    /// Whether to request the lock. The other NameNodes matter only if the local one is not ready.
+    /// Whether to request the lock. The other NameNodes matter only if the local NameNode is not
+    /// ready.
     Takeover,
     /// Whether to transition the active local NameNode to standby.
     StepDown,
@@ -51,7 +52,8 @@ pub(crate) enum SurveyPurpose {
 pub(crate) struct Survey {
     /// An error if no majority of JournalNodes is reachable.
     pub(crate) journal_quorum: Result<(), String>,
-    /// False if ZooKeeper did not respond just now. It is only checked before a step-down.
+    /// False if ZooKeeper did not respond to the survey. ZooKeeper is checked only before a
+    /// step-down.
     pub(crate) has_zookeeper: bool,
     /// False if the local NameNode reports that it is not ready, for example in safe mode.
     pub(crate) is_ready: bool,
@@ -67,12 +69,12 @@ pub(crate) struct Standby {
     pub(crate) is_ready: bool,
 }
 
-/// The role of the local NameNode, as far as the engine knows. Self-fencing depends on this role.
+/// The engine's view of the local NameNode's role. Self-fencing depends on this role.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) enum LocalRole {
     /// The NameNode is active, this controller holds the lock, and the breadcrumb names it.
     Active,
-    /// This controller has the lock again, and no other NameNode was active in between.
+    /// This controller has reacquired the lock, and no other NameNode was active in the meantime.
     Reclaiming,
     /// The NameNode has confirmed that it is standby or observer.
     SteppedDown,

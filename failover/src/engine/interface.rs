@@ -17,16 +17,16 @@ pub enum Event {
     SessionOpened {
         /// The session.
         session: SessionSeq,
-        /// The session ID, which its ephemeral znodes show as their owner.
+        /// The ZooKeeper session ID, which appears as the owner of the session's ephemeral znodes.
         owner: SessionId,
         /// The negotiated session timeout.
         timeout: Duration,
         /// The last time at which the ensemble confirmed the session. This time is in the past if
         /// the process has stalled.
         contact: Time,
-        /// Whether the session was inherited from the previous process, and may hold the lock. This
-        /// is only for other users of the engine: `zkfc-rs` opens a new session and takes over the
-        /// lock.
+        /// Whether the session was inherited from the previous process, and may hold the lock. The
+        /// field exists for other users of the engine: `zkfc-rs` always opens a new session and
+        /// takes over the lock.
         resumed: bool,
     },
     /// A session could not be opened.
@@ -47,7 +47,7 @@ pub enum Event {
     Session(SessionSeq, SessionEvent),
     /// A call has returned.
     Answered(CallId, Answer),
-    /// The health of the local NameNode, which may be the same as in the previous event.
+    /// The health of the local NameNode, which may be unchanged since the last health event.
     Health(Health),
     /// An essential task has terminated: the health monitor, or a task that was executing a call.
     /// The text names the task. The controller exits, as Hadoop's ZKFC does.
@@ -130,7 +130,8 @@ pub enum SessionEvent {
     Connected,
     /// The connection is lost; the session may still be alive.
     Disconnected,
-    /// The ensemble ended the session. Only the ensemble reports this, never a local clock.
+    /// The ensemble expired the session. Expiry is always reported by the ensemble, never inferred
+    /// from a local clock.
     Expired,
     /// The ensemble refuses the credentials.
     AuthFailed,
@@ -143,10 +144,10 @@ pub enum SessionEvent {
 /// How the controller stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Stop {
-    /// Give the lock to another controller at once (SIGTERM).
+    /// Hand the lock over to another controller immediately (SIGTERM).
     HandOver,
-    /// Leave the session open, so that the next process can take over the lock. The NameNode keeps
-    /// its state.
+    /// Leave the session open, so that the next process can take over the lock. The NameNode's
+    /// state is not changed.
     Detach,
 }
 
@@ -154,7 +155,7 @@ pub enum Stop {
 /// replaces it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Timer {
-    /// Check again whether to be in the election.
+    /// Re-evaluate whether this node should be in the election.
     Recheck,
     /// Join again after a failed attempt.
     Rejoin,
@@ -167,11 +168,11 @@ pub enum Timer {
     /// Request the lock after the head start of the other nodes. They get a head start if this node
     /// is flapping, or if another NameNode is still active after a ZooKeeper outage.
     FlapGuard,
-    /// Stop waiting for controllers of NameNodes that are not active.
+    /// Stop waiting for the controllers of non-active NameNodes to cede.
     CedePeers,
     /// A graceful failover has timed out.
     Graceful,
-    /// A stop has timed out.
+    /// The shutdown has timed out.
     Stop,
 }
 
@@ -218,7 +219,7 @@ pub enum Call {
     WriteBreadcrumb {
         /// The session to use.
         session: SessionSeq,
-        /// The data, which names the next active.
+        /// The breadcrumb's data, which names the next active NameNode.
         data: Bytes,
         /// The version to replace, or `None` to create the breadcrumb.
         expected: Option<i32>,
@@ -236,7 +237,8 @@ pub enum Call {
     Fence {
         /// The old active, as named in the breadcrumb.
         node: ActiveNode,
-        /// Whether to run the methods even on a NameNode that reports that it is still starting.
+        /// Whether to run the fencing methods even if the NameNode reports that it is still
+        /// starting.
         force_starting: bool,
     },
     /// Query the other NameNodes to find out whether one of them is active. This does not change
@@ -254,7 +256,7 @@ pub enum Call {
     TransitionToStandby,
     /// Ask another controller to leave the election (`cedeActive`).
     CedeActive {
-        /// The NameNode of that controller.
+        /// The NameNode whose controller receives the request.
         peer: NameNodeId,
         /// The controller's port as recorded in the lock, or `None` for the configured port.
         zkfc_port: Option<i32>,
@@ -263,7 +265,7 @@ pub enum Call {
     },
 }
 
-/// The result of an event.
+/// The engine's output for one event.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Step {
     /// The commands, in order.
@@ -281,7 +283,7 @@ pub struct Status {
     pub in_election: bool,
     /// The session with ZooKeeper, if there is one.
     pub session: Option<SessionId>,
-    /// Whether that session is connected.
+    /// Whether the ZooKeeper session is connected.
     pub connected: bool,
     /// The health of this node's NameNode.
     pub health: Health,

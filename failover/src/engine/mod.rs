@@ -28,12 +28,12 @@
 //! # How healthy NameNodes are protected
 //!
 //! A NameNode does not respond while self-fencing has suspended it, and may not respond while it is
-//! becoming active. The engine has caused these states or knows of them, so it does not count the
-//! missing responses as a failure.
+//! becoming active. The engine tracks both conditions, so it does not count the missing responses
+//! as a failure.
 //!
-//! In both transitions, a NameNode aborts if it cannot reach a majority of JournalNodes. The daemon
-//! therefore checks the JournalNodes (a *survey*) before it requests the lock for a standby, and
-//! before an active NameNode steps down on request.
+//! A NameNode aborts if it cannot reach a majority of JournalNodes during a transition to active or
+//! to standby. The daemon therefore checks the JournalNodes (a *survey*) before it requests the
+//! lock for a standby, and before an active NameNode steps down on request.
 //!
 //! # Duties of the event loop
 //!

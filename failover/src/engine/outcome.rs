@@ -15,7 +15,7 @@ pub enum FenceOutcome {
         /// The successful step: `transitionToStandby`, `self-fencing`, or the method as configured.
         by: String,
     },
-    /// The breadcrumb names this node, under another name of its host.
+    /// The breadcrumb names this node, but under a different host name.
     Ourselves,
     /// The NameNode reports that it is standby or observer, so no fencing method is needed.
     Harmless(ServiceState),
@@ -31,14 +31,16 @@ pub enum FenceOutcome {
     Mismatched(String),
 }
 
-/// Evidence that an old active NameNode is down, collected when no method could fence it.
+/// Evidence that an old active NameNode is down, collected after all fencing methods have failed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Evidence {
     /// How long the host has been unresponsive on all ports.
     pub silent_for: Duration,
-    /// The highest epoch that was promised before. No writer can have a higher epoch.
+    /// The highest epoch that the JournalNodes had previously promised. No writer can have a higher
+    /// epoch.
     pub written_epoch: i64,
-    /// The epoch that a majority of JournalNodes has promised after the silence.
+    /// The new epoch that a majority of JournalNodes promised after the host had stopped
+    /// responding.
     pub promised_epoch: i64,
 }
 
@@ -93,7 +95,7 @@ pub enum Refusal {
     /// The active NameNode's controller did not leave the election.
     #[error("the controller of active NameNode {peer} did not leave the election: {fault}")]
     NotCeded {
-        /// The NameNode of that controller.
+        /// The active NameNode.
         peer: NameNodeId,
         /// The error that the controller returned.
         fault: Fault,
@@ -120,7 +122,7 @@ pub enum Refusal {
     /// The process is about to exit.
     #[error("the controller of {0} is stopping")]
     Stopping(NameNodeId),
-    /// No failed fencing attempt is waiting for a confirmation for this node.
+    /// No failover is waiting for an operator to confirm that the given node is down.
     #[error("no failover is waiting for {node} to be fenced{}", .waiting.as_ref().map(|w| format!("; the failover is waiting for {w}")).unwrap_or_default())]
     NothingToConfirm {
         /// The node that the operator named.
@@ -189,7 +191,7 @@ pub enum LockError {
 }
 
 impl LockError {
-    /// Whether the same request may succeed a moment later.
+    /// Whether the request may succeed if it is retried shortly.
     pub fn is_worth_a_retry(&self) -> bool {
         matches!(self, Self::ConnectionLoss)
     }

@@ -111,10 +111,10 @@ pub enum Reason {
     NoBreadcrumb,
     /// This node was active last.
     OwnBreadcrumb {
-        /// Whether the breadcrumb's data differs from what this node would write now.
+        /// Whether the breadcrumb's data differs from the data that this node would write now.
         differs: bool,
     },
-    /// A node with the same NameNode ID but another host name was active last.
+    /// The last active node has this node's NameNode ID but a different host name.
     Namesake(ActiveNode),
     /// Another node was active last.
     ForeignBreadcrumb(ActiveNode),
@@ -185,7 +185,7 @@ pub enum Reason {
         /// The old active.
         node: ActiveNode,
     },
-    /// The breadcrumb is about to name this node.
+    /// This node is about to write itself into the breadcrumb.
     WritingBreadcrumb,
     /// The breadcrumb could not be read or written.
     BreadcrumbFailed(LockError),
@@ -248,7 +248,7 @@ pub enum Reason {
         /// The number of other controllers.
         others: usize,
     },
-    /// One of the other controllers did not leave the election.
+    /// Another controller did not leave the election when asked to cede.
     PeerNotCeded {
         /// The NameNode.
         peer: NameNodeId,

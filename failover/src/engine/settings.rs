@@ -72,15 +72,15 @@ impl Settings {
         }
     }
 
-    /// Returns the period for which controllers are asked to cede. They rejoin after this period
-    /// even if this controller fails to call them back, so the period is capped even if the
-    /// graceful step has no timeout.
+    /// Returns the period for which other controllers are asked to cede. They rejoin after this
+    /// period even if the request to rejoin never reaches them, so the period is capped even if
+    /// graceful fencing has no timeout.
     pub fn cede_period(&self) -> Duration {
         self.graceful_fence_timeout.min(Duration::from_secs(60)) * 2
     }
 }
 
-/// A limit that keeps a node from winning the election again and again.
+/// A limit that prevents a node from winning the election repeatedly.
 ///
 /// A node is flapping if it has become active more than `activations` times within `window`, with
 /// no other node active in between. Such a node waits before it takes a free lock, which gives the
@@ -90,11 +90,12 @@ impl Settings {
 /// graceful failover is requested by an operator, so it does not wait and is not counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FlapGuard {
-    /// The highest number of recent activations with which a node still takes the lock at once.
+    /// The maximum number of recent activations that does not delay taking the lock.
     pub activations: usize,
-    /// The period in which activations count.
+    /// The sliding window in which activations are counted.
     pub window: Duration,
-    /// The wait of a node whose recent activations exceed `activations` by one.
+    /// The initial wait, which applies when the number of recent activations exceeds `activations`
+    /// by one.
     pub first_wait: Duration,
     /// The longest wait.
     pub longest_wait: Duration,
@@ -112,7 +113,7 @@ impl Default for FlapGuard {
 }
 
 impl FlapGuard {
-    /// Returns the head start of the other nodes after this many activations.
+    /// Returns the head start that the other nodes get after `recent` activations of this node.
     pub fn wait(&self, recent: usize) -> Duration {
         let Some(doublings) = recent.checked_sub(self.activations + 1) else {
             return Duration::ZERO;
@@ -122,13 +123,13 @@ impl FlapGuard {
     }
 }
 
-/// Known bugs that the model check must find.
+/// Deliberately injected bugs that the model check must find.
 #[cfg(test)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Mutant {
     /// The controller does not fence.
     PromoteBeforeFence,
-    /// The controller does not write the breadcrumb first.
+    /// The controller promotes its NameNode before it writes the breadcrumb.
     PromoteBeforeBreadcrumb,
     /// The controller continues without a lease, whatever the state of the session.
     KeepLockAfterExpiry,

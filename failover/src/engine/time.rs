@@ -38,7 +38,7 @@ impl BackOff {
         Self { failures: 0 }
     }
 
-    /// Counts a failure and returns the wait after it.
+    /// Records a failure and returns the delay before the next attempt.
     pub(super) fn next(&mut self) -> Duration {
         let wait = Self::FIRST.saturating_mul(1 << self.failures.min(16)).min(Self::LONGEST);
         self.failures = self.failures.saturating_add(1);
@@ -64,8 +64,8 @@ impl BackOff {
 /// The rest of the margin covers clock drift and the delivery of a call to the local NameNode.
 const MARGIN_DIVISOR: u32 = 3;
 
-/// Returns how much longer a session is guaranteed to stay valid after this long without contact.
-/// During that time, no other session can take its lock.
+/// Returns how much longer a session is guaranteed to stay valid after `silence` has passed without
+/// contact. Until then, no other session can take its lock.
 pub(crate) fn lease_left(timeout: Duration, silence: Duration) -> Duration {
     timeout.saturating_sub(timeout / MARGIN_DIVISOR).saturating_sub(silence)
 }
@@ -74,7 +74,7 @@ pub(crate) fn lease_left(timeout: Duration, silence: Duration) -> Duration {
 mod tests {
     use super::*;
 
-    /// As in Hadoop 2.7, with the default tick of 2 s.
+    /// Uses the session timeout of Hadoop 2.7 (5 s) and ZooKeeper's default tick of 2 s.
     #[test]
     fn a_lease_ends_before_a_session_whose_last_contact_the_leader_missed() {
         let (timeout, without_half_a_tick) = (Duration::from_secs(5), Duration::from_secs(4));

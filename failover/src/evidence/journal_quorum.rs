@@ -19,14 +19,14 @@ const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtoco
 /// The timeout of each call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The part of an error message that shows that the JournalNode has already promised the same or a
-/// higher epoch (`Journal.newEpoch`).
+/// The substring of an error message that indicates that the JournalNode has already promised the
+/// requested epoch or a higher one (`Journal.newEpoch`).
 const STALE_EPOCH_ERROR: &str = "<= last promise";
 
-/// The number of attempts to get a higher epoch when another writer was faster.
+/// The maximum number of attempts to obtain a higher epoch when racing with another writer.
 const MAX_EPOCH_ATTEMPTS: usize = 3;
 
-/// The JournalNodes of a shared journal. They are used to fence its writer.
+/// The JournalNodes of a shared journal, used to fence the journal's writer.
 pub(crate) struct JournalQuorum {
     uri: SharedJournal,
     options: CallOptions,
@@ -66,14 +66,14 @@ impl JournalQuorum {
         }))
     }
 
-    /// Returns the addresses of the JournalNodes, in the order of their epochs.
+    /// Returns the addresses of the JournalNodes, in the order in which their epochs are returned.
     pub(crate) fn nodes(&self) -> Vec<String> {
         self.clients.iter().map(|client| client.target().to_string()).collect()
     }
 
-    /// Fails if a majority of JournalNodes is certainly unreachable. A node that denies access to
-    /// this caller counts as reachable, and so does a node whose name does not resolve: the
-    /// NameNode may have other credentials, and may know the address.
+    /// Fails if a majority of JournalNodes is definitely unreachable. A JournalNode counts as
+    /// reachable if it denies access to this caller or its name does not resolve, because the
+    /// NameNode may have different credentials or may still have the address.
     pub(crate) async fn check_reachable(self, limit: Duration) -> Result<(), String> {
         let this = self.moved().await.ok().flatten().unwrap_or(self);
         let request = this.state_request();
@@ -208,7 +208,7 @@ fn is_unreachable(fault: &Fault) -> bool {
 /// An epoch that a majority of JournalNodes has promised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct EpochPromise {
-    /// The highest epoch that was promised before.
+    /// The highest epoch that the JournalNodes had previously promised.
     pub(crate) before: i64,
     /// The promised epoch.
     pub(crate) epoch: i64,

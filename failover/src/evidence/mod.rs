@@ -34,14 +34,15 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(3500);
 /// The interval between two probes.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A watch stops if it is not renewed for this long. By then, another node has taken over.
+/// A host watch stops if it is not renewed within this period, because another node will have taken
+/// over by then.
 const WATCH_TTL: Duration = Duration::from_secs(600);
 
-/// The maximum wait for the required silence. After it, the fencing methods are tried again.
+/// The maximum time to wait for the host to have been unresponsive long enough. After this time,
+/// the fencing methods are retried.
 const MAX_SILENCE_WAIT: Duration = Duration::from_secs(60);
 
-/// A periodic probe of one host. It runs until it is dropped, including between two fencing
-/// attempts.
+/// A periodic probe of one host. It keeps running between fencing attempts, until it is dropped.
 #[derive(Debug)]
 pub(crate) struct HostWatch {
     endpoints: Vec<HostPort>,
@@ -75,9 +76,9 @@ impl HostWatch {
         *locked(&self.renewed_at) = Instant::now();
     }
 
-    /// Waits for at most a minute, until the host has been unresponsive for `needed` or the probes
-    /// show that it is not silent. The result includes at least one probe that started after this
-    /// call.
+    /// Waits up to a minute until the host has been unresponsive for `needed`, or until the probes
+    /// fail to confirm that it is unresponsive. The result includes at least one probe that started
+    /// after this call.
     pub(crate) async fn await_silence(&self, needed: Duration) -> Silence {
         let now = Instant::now();
         let mut silence = self.silence.clone();
@@ -132,8 +133,8 @@ pub(crate) struct Silence {
 }
 
 impl Silence {
-    /// The maximum gap between two probes. A longer gap resets the silence, because this process
-    /// may have stalled.
+    /// The maximum gap between two probes. A longer gap restarts the measurement, because this
+    /// process may have stalled.
     const MAX_GAP: Duration = Duration::from_secs(10);
 
     /// Adds the result of a probe that started at `begun`.
@@ -155,7 +156,7 @@ impl Silence {
         }
     }
 
-    /// Returns the length of the silence, up to the latest probe.
+    /// Returns how long the host had been unresponsive as of the latest probe.
     pub(crate) fn lasted(&self) -> Duration {
         let lasted = self.since.zip(self.last_probe);
         lasted.map_or(Duration::ZERO, |(since, last_probe)| {
@@ -163,7 +164,7 @@ impl Silence {
         })
     }
 
-    /// Returns the reason why the previous silence ended.
+    /// Returns the reason why the previous period without responses ended.
     pub(crate) fn broken(&self) -> Option<&str> {
         self.broken.as_deref()
     }
@@ -190,8 +191,8 @@ pub(crate) async fn is_host_silent(endpoints: &[HostPort], limit: Duration) -> b
     probe_all(endpoints, limit).await == ProbeResult::Silent
 }
 
-/// Connects to all endpoints concurrently. A single response shows that the host is up. Otherwise,
-/// a single unclear result means that the probe proves nothing.
+/// Connects to all endpoints concurrently. A single response shows that the host is up. Without a
+/// response, a single inconclusive result makes the whole probe inconclusive.
 async fn probe_all(endpoints: &[HostPort], probe_timeout: Duration) -> ProbeResult {
     let probes = join_all(endpoints.iter().map(|endpoint| probe(endpoint, probe_timeout))).await;
     worst(probes)
@@ -209,7 +210,8 @@ fn worst(probes: impl IntoIterator<Item = ProbeResult>) -> ProbeResult {
     all.unwrap_or_else(|| ProbeResult::Unclear("there is no address to probe".to_owned()))
 }
 
-/// Resolves the name for each probe, because a host may have moved.
+/// Probes one endpoint. The host name is resolved every time, because the host's address may have
+/// changed.
 async fn probe(endpoint: &HostPort, probe_timeout: Duration) -> ProbeResult {
     match timeout(probe_timeout, resolve(&endpoint.host, endpoint.port)).await {
         Ok(Ok(addresses)) => {
@@ -324,7 +326,7 @@ mod tests {
         HostPort { host: host.to_owned(), port }
     }
 
-    /// Returns a port that neither accepts nor refuses connections: the queue of its listener is
+    /// Returns a port that neither accepts nor refuses connections, because its listen queue is
     /// full.
     async fn silent_port() -> (impl Sized, u16) {
         let listener = socket(AddressFamily::INET, SocketType::STREAM, None).unwrap();

@@ -122,13 +122,13 @@ impl CallOptions {
         })
     }
 
-    /// Returns the same options with connection retries disabled.
+    /// Returns these options with connection retries disabled.
     pub fn without_retries(self) -> Self {
         Self { connect_retries: 0, ..self }
     }
 
-    /// Returns the same options with authentication. Calls only go to the principals that the
-    /// configuration names.
+    /// Returns these options with authentication enabled. Servers are accepted only under the
+    /// principals that the configuration names.
     pub fn proved(self, conf: &Configuration, login: &Login) -> Result<Self, SecurityError> {
         let identity = |servers| Identity::of(conf, Some(login.clone()), servers);
         Ok(Self {
@@ -138,7 +138,7 @@ impl CallOptions {
         })
     }
 
-    /// Returns the same options for calls to JournalNodes.
+    /// Returns these options adapted for calls to JournalNodes.
     pub fn for_journalnodes(self) -> Self {
         Self { identity: self.to_journalnodes.clone(), ..self }
     }

@@ -130,9 +130,9 @@ fn of_connect(kind: ErrorKind) -> FaultKind {
     }
 }
 
-/// Returns the cause of a failed connect without the advice that follows the semicolon. Advice to
-/// start the server is misleading during a failover, where the old NameNode is expected to be down.
-/// The advice for a DNS failure is kept.
+/// Returns the cause of a connection failure, without the advice that follows the semicolon in the
+/// error message. Advice to start the server is misleading during a failover, where the old
+/// NameNode is expected to be down. The advice for a DNS failure is kept.
 fn connect_cause(kind: FaultKind, error: &str) -> String {
     match error.split_once("; ") {
         Some((cause, _)) if kind != FaultKind::Unresolved => without_error_codes(cause),

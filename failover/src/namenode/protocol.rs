@@ -34,7 +34,7 @@ impl NameNode {
         &self.id
     }
 
-    /// Returns the address that is called.
+    /// Returns the address that this client connects to.
     pub fn address(&self) -> &Target {
         self.client.target()
     }
@@ -90,7 +90,7 @@ impl NameNode {
         self.client.rpc.disconnected().await
     }
 
-    /// Closes the connection: the next call resolves the name again.
+    /// Closes the connection, so that the next call resolves the host name again.
     pub async fn disconnect(&self) {
         self.client.rpc.disconnect().await;
     }

@@ -19,10 +19,10 @@ const MAX_PAGE_BYTES: usize = 4 << 20;
 
 /// A thread dump of a NameNode, from its web server (`/stacks`).
 ///
-/// The dump is only logged, so fetch it in parallel with urgent work and never before that work.
+/// The dump is only logged, so fetching it must never delay urgent work. Run the two concurrently.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ThreadDump {
-    /// The web server: `http-address` of the NameNode.
+    /// The address of the NameNode's web server (`http-address`).
     pub address: Target,
     /// The timeout for connecting, and for each read of the response
     /// (`dfs.ha.zkfc.nn.http.timeout.ms`). The whole request may take twice as long.

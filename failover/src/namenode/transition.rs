@@ -15,7 +15,7 @@ use super::NameNodeProcess;
 /// A transition may take up to this many times its configured timeout.
 const MAX_TIMEOUTS: u32 = 10;
 
-/// The NameNode counts as working if it has used a tenth of a core during this window.
+/// The NameNode counts as busy if it has used at least 10% of one CPU core during this window.
 const CPU_WINDOW: Duration = Duration::from_secs(15);
 const MIN_CORE_FRACTION: u32 = 10;
 
@@ -26,8 +26,8 @@ pub(crate) fn longest_transition(timeout: Duration) -> Duration {
     timeout.saturating_mul(MAX_TIMEOUTS)
 }
 
-/// Completes, with the reason, when the controller should stop waiting for a transition that begins
-/// now. If the NameNode's process is not visible, the future completes after `timeout`.
+/// Completes when the controller should stop waiting for a transition that begins now, and returns
+/// the reason. If the NameNode's process is not visible, the future completes after `timeout`.
 pub(crate) async fn transition_deadline(address: &HostPort, timeout: Duration) -> String {
     let begun = Instant::now();
     sleep(timeout.saturating_sub(CPU_WINDOW)).await;
@@ -57,8 +57,7 @@ pub(crate) async fn transition_deadline(address: &HostPort, timeout: Duration) -
 /// Decides from samples of CPU time whether a transition is worth waiting for. It does no I/O.
 struct TransitionProgress {
     timeout: Duration,
-    /// Pairs of the time since the start of the transition and the NameNode's CPU time at that
-    /// point.
+    /// The samples, each a pair of the time since the transition began and the NameNode's CPU time.
     samples: VecDeque<(Duration, Duration)>,
 }
 

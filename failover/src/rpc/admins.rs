@@ -9,7 +9,8 @@ use tracing::{info, warn};
 
 use super::{CallFailure, Requester};
 
-/// The users that may call a controller: `dfs.cluster.administrators`, and the user it runs as.
+/// The users that may call a controller: `dfs.cluster.administrators` and the controller's own
+/// user.
 #[derive(Debug)]
 pub struct Admins {
     listed: AccessControlList,
@@ -21,7 +22,8 @@ pub struct Admins {
 }
 
 impl Admins {
-    /// Reads the list. `own` is the principal or user of this controller.
+    /// Reads the administrator list from the configuration. `own` is the principal or user of this
+    /// controller.
     pub fn from_conf(
         conf: &Configuration,
         own: &str,

@@ -18,8 +18,8 @@ use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind};
 
 pub(super) const PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
 
-/// The calls that a controller serves. Both return only when the operation is complete. A caller
-/// that disconnects does not cancel the operation.
+/// The RPC methods that a controller serves. Each method returns only when its operation is
+/// complete. A caller that disconnects does not cancel the operation.
 pub trait ControllerCalls: Send + Sync + 'static {
     /// Gives up the active role and stays out of the election for `millis` milliseconds. A value of
     /// 0 or less lets the controller rejoin at once.
@@ -33,7 +33,7 @@ pub trait ControllerCalls: Send + Sync + 'static {
     fn graceful_failover(&self, requester: Requester) -> BoxFuture<'_, Result<(), CallFailure>>;
 }
 
-/// The caller and its address, displayed in the same format as in Hadoop's logs.
+/// The caller and its address, displayed in the format of Hadoop's logs.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 #[display("{} (auth:{authentication}) at {address}", user.as_deref().unwrap_or("null"))]
 pub struct Requester {
@@ -45,8 +45,8 @@ pub struct Requester {
     pub address: IpAddr,
 }
 
-/// A call that failed or was refused. Each variant is a Java exception; the first line of its text
-/// is what users of `hdfs haadmin` read.
+/// A call that failed or was refused. Each variant maps to a Java exception, and `hdfs haadmin`
+/// shows the first line of its message to the user.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum CallFailure {
     /// The call cannot be carried out now, or failed.
@@ -70,7 +70,8 @@ pub enum CallFailure {
 }
 
 impl CallFailure {
-    /// Converts the failure of a call to another controller.
+    /// Converts the error from a call to another controller into an error for this controller's
+    /// caller.
     pub fn of_peer(fault: &Fault) -> Self {
         let text = fault.to_string();
         match fault.kind {
@@ -113,7 +114,7 @@ impl PeerController {
         Self { client: BoundedClient::new(PROTOCOL, address, options) }
     }
 
-    /// Returns the address that is called.
+    /// Returns the address that this client connects to.
     pub fn address(&self) -> &Target {
         self.client.target()
     }
@@ -144,10 +145,10 @@ impl PeerController {
     }
 }
 
-/// A controller's read-only reports: its own part of the overview for other daemons, and the
-/// complete overview for operators.
+/// A controller's read-only reports: its own status, which other daemons fetch for their overview
+/// pages, and the complete overview for operators.
 pub trait Reports: Send + Sync + 'static {
-    /// Returns the data that only this controller has. Must not block.
+    /// Returns this controller's local status. Must not block.
     fn report(&self) -> ControllerReport;
 
     /// Like `report`, but first repeats the fencing test and waits briefly for the result.

@@ -67,7 +67,7 @@ impl Protocol for ZkfcProtocol {
 }
 
 impl ZkfcProtocol {
-    /// Serves a controller.
+    /// Creates the RPC service for a controller.
     pub fn new(controller: Arc<dyn ControllerCalls>, admins: Arc<Admins>) -> Self {
         let graceful_failovers = Semaphore::new(MAX_GRACEFUL_FAILOVERS);
         Self {
@@ -79,8 +79,8 @@ impl ZkfcProtocol {
         }
     }
 
-    /// Adds the methods with which other daemons read the overview. Hadoop's ZKFC does not have
-    /// them. They are open to every caller of this protocol.
+    /// Adds the RPC methods that other daemons call to read the overview. Hadoop's ZKFC does not
+    /// have these methods. They are open to every caller of this protocol.
     #[must_use]
     pub fn reporting(self, reports: Arc<dyn Reports>) -> Self {
         Self { reports: Some(reports), ..self }
@@ -154,8 +154,8 @@ fn thrown(failure: CallFailure) -> CallError {
     RpcException::from(failure).into()
 }
 
-/// The maximum number of queued or running calls. Hadoop's ZKFC queues 100 calls for each of its 3
-/// handlers, and each handler runs one more.
+/// The maximum number of queued or running calls. Hadoop's ZKFC has 3 handlers, each with 100
+/// queued calls and one running call.
 const MAX_CALLS: usize = 3 + 300;
 
 /// Hadoop's default listen backlog, which is more than a controller ever needs.

@@ -48,17 +48,16 @@ impl ElectionState {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct LeasedNameNode {
     pub(super) process: NameNodeProcess,
-    /// The JournalNodes, in the order of the lease's epochs.
+    /// The JournalNodes, in the order in which the lease lists their epochs.
     pub(super) journal_nodes: Vec<String>,
     pub(super) lease: Lease,
 }
 
-/// Applies the lease of the local NameNode. Clones share one state.
+/// Enforces the lease of the local NameNode. Clones share their state.
 #[derive(Clone, Default)]
 pub(crate) struct LeaseEnforcer {
     state: Arc<Mutex<EnforcerState>>,
-    /// Signals every change of the role, the pause, the participation in the election or the
-    /// session.
+    /// Signals every change to the role, the pause state, the election membership or the session.
     election_changes: watch::Sender<()>,
 }
 
@@ -129,9 +128,9 @@ impl LeaseEnforcer {
         state.send_heartbeat();
     }
 
-    /// Starts or updates the lease with epochs that were read after the state `election` was
-    /// captured. Returns false, and does nothing, if this controller has not held the lock all that
-    /// time.
+    /// Starts or updates the lease. The epochs must have been read after the snapshot `election`
+    /// was taken. Returns false, and does nothing, unless this controller has held the lock
+    /// continuously since that snapshot.
     pub(super) fn grant(
         &self,
         election: &ElectionState,
@@ -182,7 +181,7 @@ impl LeaseEnforcer {
         locked(&self.state).end(why);
     }
 
-    /// Whether there is a lease that the lock is not currently renewing.
+    /// Whether a lease exists but is not currently being renewed by holding the lock.
     pub(super) fn needs_epochs(&self) -> bool {
         let state = locked(&self.state);
         state.leased.is_some() && !state.election.holds_lock()
@@ -223,7 +222,8 @@ impl LeaseEnforcer {
         locked(&self.state).obstacle.replace(why.to_owned()).is_none_or(|before| before != why)
     }
 
-    /// Whether the NameNode has a lease, or the reason why not; `None` if it needs no lease.
+    /// Returns `Ok` if the NameNode has a lease, an error that explains why it has none, or `None`
+    /// if it needs no lease.
     pub(crate) fn status(&self) -> Option<Result<(), String>> {
         let state = locked(&self.state);
         match state.leased {
@@ -269,8 +269,8 @@ impl EnforcerState {
 
     fn suspend(&mut self, process: NameNodeProcess, now: Duration) {
         self.suspension = Some(SentSuspension { at: now, is_verified: false });
-        // The watchdog and the engine must know of the suspension before they can notice its
-        // effect.
+        // Notify the watchdog and the engine first, before they can observe the effects of the
+        // suspension.
         self.send_heartbeat();
         self.notify(true);
         send(process, Signal::STOP);

@@ -31,7 +31,8 @@ use crate::types::{ActiveNode, ServiceState, locked};
 /// The maximum delay in detecting an expired lease.
 const TICK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The interval between two polls of the JournalNodes while the lock does not renew the lease.
+/// The interval between two polls of the JournalNodes while the lease cannot be renewed by holding
+/// the lock.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 const CALL_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -39,9 +40,9 @@ const CALL_TIMEOUT: Duration = Duration::from_millis(1500);
 /// The interval between two writes of the lease record.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The number of consecutive renewals without a majority of JournalNodes after which the lease is
-/// withdrawn. If the JournalNodes reject this controller, an outage of ZooKeeper alone would
-/// otherwise suspend the NameNode.
+/// The lease is withdrawn after this many consecutive renewals fail to reach a majority of
+/// JournalNodes. Otherwise, if the JournalNodes rejected this controller, a ZooKeeper outage alone
+/// would suspend the NameNode.
 const MAX_FAILED_RENEWALS: u32 = 3;
 
 /// The timeout for withdrawing the lease at shutdown.
@@ -58,7 +59,7 @@ pub(crate) struct LeaseKeeper {
 
 /// The reason why no lease is offered.
 enum Obstacle {
-    /// A lease is not wanted at the moment.
+    /// No lease is currently needed.
     Unneeded(&'static str),
     /// The lease could not be enforced.
     Unenforceable(String),
@@ -89,9 +90,9 @@ impl LeaseKeeper {
         }
     }
 
-    /// Continues the lease of a previous process from its record in ZooKeeper. A NameNode in the
-    /// stopped state counts as suspended by that process. If the NameNode is running, its lease
-    /// continues only if the record cannot be withdrawn.
+    /// Continues the lease of a previous controller process from its record in ZooKeeper. A
+    /// NameNode in the stopped state is assumed to have been suspended by the previous process. If
+    /// the NameNode is running, its lease continues only if the record cannot be withdrawn.
     pub(crate) async fn recover(&self, session: &dyn LockSession) {
         let Some(store) = session.lease_store() else { return };
         let Ok(Some(record)) = store.record_of(&self.own).await else { return };
@@ -201,7 +202,7 @@ impl LeaseKeeper {
         if !is_majority(&epochs) {
             return Err(Obstacle::NoJournalQuorum);
         }
-        // The lease is enforced before it is offered.
+        // Start enforcing the lease before publishing its record in ZooKeeper.
         if !self.enforcer.grant(election, process, (journal.nodes(), epochs.clone())) {
             return Ok(());
         }
@@ -241,11 +242,13 @@ impl LeaseKeeper {
         }
     }
 
-    /// Polls the JournalNodes and the NameNode whenever the lock does not renew the lease.
+    /// Polls the JournalNodes and the NameNode whenever the lease cannot be renewed by holding the
+    /// lock.
     pub(super) async fn poll_forever(&self) {
         let epochs = self.whenever_needed(async || {
             let mut journal = Arc::clone(&locked(&self.journal));
-            // An adopted lease has not been renewed yet, so the clients do not exist.
+            // An adopted lease has not been renewed yet, so the JournalNode clients have not been
+            // created.
             if journal.nodes().is_empty() {
                 journal = self.current_journal().await;
                 *locked(&self.journal) = Arc::clone(&journal);
@@ -285,7 +288,7 @@ impl LeaseKeeper {
     }
 
     /// Returns clients for the JournalNodes to which the journal's address currently resolves. If
-    /// DNS is slow, the known nodes are used.
+    /// DNS is slow, the previously resolved addresses are used.
     async fn current_journal(&self) -> Arc<JournalQuorum> {
         let known = Arc::clone(&locked(&self.journal));
         match timeout(CALL_TIMEOUT, known.moved()).await {

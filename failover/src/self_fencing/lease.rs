@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The time for which a NameNode may serve after the last renewal.
 pub(super) const LEASE_TTL: Duration = Duration::from_secs(3);
 
-/// The TTL, plus a tenth for clock drift, plus a second in case the enforcer runs late.
+/// The lease TTL, plus 10% for clock drift, plus one second in case the enforcer runs late.
 const EXPIRY_WAIT: Duration = Duration::from_millis(4300);
 
 /// Returns the time that another controller waits after it has raised the epoch.
@@ -24,11 +24,12 @@ pub(super) type Epochs = Vec<Option<u64>>;
 /// The right of an active NameNode to serve.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Lease {
-    /// The last time at which it was certain that no other controller had raised the epoch.
+    /// The latest time at which this controller could rule out that another controller had raised
+    /// the epoch.
     renewed_at: Duration,
-    /// The promised epochs at a time when this controller held the lock.
+    /// The JournalNodes' promised epochs, as read while this controller held the lock.
     own_epochs: Epochs,
-    /// Whether a majority of JournalNodes has since promised a higher epoch.
+    /// Whether a majority of JournalNodes has promised an epoch higher than `own_epochs`.
     is_superseded: bool,
     phase: Phase,
 }
@@ -37,8 +38,9 @@ pub(super) struct Lease {
 enum Phase {
     Serving,
     Suspended,
-    /// The NameNode runs although the lease has expired: an operator has resumed it, or it seems to
-    /// be standby. It is killed if it is superseded and reports that it is active.
+    /// The NameNode is running although the lease has expired, because an operator has resumed it
+    /// or it appears to be standby. It is killed if it reports being active after its epoch has
+    /// been superseded.
     OnProbation {
         has_reported_active: bool,
     },
@@ -52,10 +54,11 @@ pub(super) enum LeaseAction {
     Kill,
 }
 
-/// The conclusion from the epochs that the JournalNodes report.
+/// The result of comparing the epochs that the JournalNodes report with the lease's own epochs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum EpochVerdict {
-    /// A majority still reports the same epochs, so no majority can have promised a higher epoch.
+    /// A majority of JournalNodes still reports the lease's own epochs, so no majority can have
+    /// promised a higher epoch.
     Unchanged,
     /// A majority has promised a higher epoch, so this NameNode can no longer write.
     Superseded,
@@ -102,7 +105,7 @@ impl Lease {
         }
     }
 
-    /// Returns the verdict for these epochs. Some responses may still be outstanding.
+    /// Compares `epochs` with the lease's own epochs. Some JournalNodes may not have responded yet.
     pub(super) fn judge(&self, epochs: &Epochs) -> EpochVerdict {
         let majority = self.own_epochs.len() / 2 + 1;
         let pairs = || self.own_epochs.iter().zip(epochs).filter_map(|(own, new)| own.zip(*new));
@@ -128,7 +131,7 @@ impl Lease {
         self.phase = Phase::OnProbation { has_reported_active: false };
     }
 
-    /// Advances to the phase that is due, and returns the signal to send.
+    /// Advances the lease to its current phase, and returns the signal to send to the NameNode.
     ///
     /// `has_open_segment` is only called for a superseded NameNode. Another controller may have
     /// made the NameNode standby just before the suspension, and a suspended process cannot report
@@ -171,9 +174,10 @@ pub(super) fn is_majority(epochs: &Epochs) -> bool {
     epochs.iter().flatten().count() > epochs.len() / 2
 }
 
-/// Assigns to each JournalNode that did not respond the highest epoch that a majority has reached,
-/// so that the node can renew the lease when it is back. Another controller reads the epochs of a
-/// majority first, so its new epoch is higher.
+/// Fills in the epoch of each JournalNode that did not respond, using the highest epoch that a
+/// majority has reached. The JournalNode can then help renew the lease once it responds again. This
+/// is safe because another controller reads the epochs of a majority first, and so chooses a higher
+/// epoch.
 fn fill_in_missing(epochs: Epochs) -> Epochs {
     let mut descending: Vec<u64> = epochs.iter().flatten().copied().collect();
     descending.sort_unstable_by(|one, other| other.cmp(one));

@@ -1,5 +1,5 @@
-//! A model check of one keeper, three JournalNodes and the controller that relies on the keeper. It
-//! covers every order of their messages and every delay, in steps of one second.
+//! A model check of one lease keeper, three JournalNodes and another controller that relies on the
+//! lease. It covers every message order and every delay, in steps of one second.
 
 use std::time::Duration;
 
@@ -9,7 +9,8 @@ use super::expiry_wait;
 use super::lease::{Lease, LeaseAction};
 
 const STEP_MS: u64 = 1000;
-/// The lease may be enforced this many steps late. This includes a clock that runs 10% slow.
+/// The maximum number of steps by which enforcement of the lease may be late. The limit allows for
+/// a clock that runs 10% slow.
 const LATEST: u64 = 1;
 /// The length of a run in steps.
 const END: u64 = 7;
@@ -30,8 +31,8 @@ struct World {
     /// The time of the pending request, and its responses once they have been sent.
     pending_poll: Option<(u64, Option<Answers>)>,
     other: Other,
-    /// Whether the keeper has read the epochs again, and whether a controller has given up. Each
-    /// happens at most once.
+    /// Whether the keeper has reread the epochs, and whether the other controller has abandoned a
+    /// takeover. Each happens at most once.
     has_read: bool,
     has_given_up: bool,
 }
@@ -53,11 +54,11 @@ enum Action {
     Restart,
     LoseLock,
     TakeLockBack,
-    /// All but one JournalNode are read.
+    /// The keeper reads the epochs of all but one JournalNode.
     Read(usize),
     Learn,
     Ask,
-    /// All but one JournalNode respond.
+    /// All but one JournalNode respond to the pending poll.
     Answer(usize),
     Hear,
     OtherTakesLock,
@@ -66,7 +67,7 @@ enum Action {
     OtherEnds,
 }
 
-/// The host booted long before the run.
+/// Converts a step count to a time since boot. The simulated host booted long before the run.
 fn at(steps: u64) -> Duration {
     Duration::from_secs(1000) + Duration::from_millis(steps * STEP_MS)
 }
@@ -76,7 +77,8 @@ fn steps(time: Duration) -> u64 {
 }
 
 struct PowerCut {
-    /// Whether the other controller may give up once, and this one may take the lock again.
+    /// Whether the other controller may abandon its takeover once, so that the local controller can
+    /// reacquire the lock.
     may_give_up: bool,
 }
 

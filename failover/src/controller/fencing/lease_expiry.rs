@@ -15,8 +15,8 @@ use crate::settings::self_fencing;
 use crate::types::ActiveNode;
 
 /// How long the fencing methods may run before the epoch is raised. If the host is up, the methods
-/// usually succeed sooner, and the epoch stays as it is. If the host does not respond, the methods
-/// get no head start.
+/// usually succeed within this time, and the epoch is left unchanged. If the host does not respond,
+/// the epoch is raised without this delay.
 const HEAD_START: Duration = Duration::from_millis(400);
 
 /// Waits for the old active NameNode's lease to expire. See [`crate::self_fencing`].

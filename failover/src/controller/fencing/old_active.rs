@@ -19,9 +19,9 @@ pub(super) struct OldActive {
 }
 
 impl OldActive {
-    /// Finds the NameNode that a breadcrumb names. Returns `None` if that is the local NameNode
-    /// under another name of this host. The error is the reason why no fencing method may run. This
-    /// function blocks on DNS lookups.
+    /// Finds the NameNode that a breadcrumb names. Returns `None` if it is the local NameNode under
+    /// a different host name. An error explains why no fencing method may run. This function blocks
+    /// on DNS lookups.
     pub(super) fn find(
         settings: &ControllerSettings,
         node: &ActiveNode,

@@ -1,4 +1,4 @@
-//! Tracks, from the polls of one NameNode, how long ago the NameNode was last active.
+//! Uses the polls of one NameNode to track when it was last active.
 
 use std::time::Instant;
 
@@ -19,7 +19,7 @@ pub(in crate::controller) enum Observation {
     Refused,
     /// The poll got no response. The NameNode may be active behind a network partition.
     Silent,
-    /// The poll failed in a way that shows nothing about the NameNode's state.
+    /// The poll failed in a way that reveals nothing about the NameNode's state.
     Inconclusive,
 }
 
@@ -44,12 +44,12 @@ impl Observation {
 pub(in crate::controller) struct Activity {
     /// The last time at which the NameNode reported that it is active.
     pub(in crate::controller) last_active: Option<Instant>,
-    /// Since this time, no poll has found the NameNode active.
+    /// The time since which no poll has found the NameNode active.
     pub(super) unseen_since: Option<Instant>,
-    /// Since this time, every poll has either been refused or proved that the NameNode is not
+    /// The time since which every poll has either been refused or proved that the NameNode is not
     /// active.
     pub(super) refused_or_inactive_since: Option<Instant>,
-    /// Since this time, every poll has proved that the NameNode is not active.
+    /// The time since which every poll has proved that the NameNode is not active.
     pub(super) inactive_since: Option<Instant>,
     /// The first conclusive observation after the NameNode was last active.
     pub(super) symptom: Option<Observation>,

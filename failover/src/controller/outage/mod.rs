@@ -1,10 +1,10 @@
 //! Determines the duration and the cause of an outage: a period in which no NameNode is active.
 //!
-//! The recorder times a single takeover attempt. An outage begins before the lock is free, and it
-//! can span many attempts. It is dated from the time since which every NameNode is known to have
-//! been inactive. A NameNode that responds reports its own state. For an unreachable NameNode, the
-//! evidence from ZooKeeper must rule out that it was active. If evidence is missing, the duration
-//! is a lower bound.
+//! The recorder times a single takeover attempt, but an outage begins before the lock is free and
+//! can span many attempts. An outage is measured from the time since which every NameNode has
+//! provably been inactive. A NameNode that responds reports its own state. For an unreachable
+//! NameNode, the evidence from ZooKeeper must rule out that it was active. If evidence is missing,
+//! the duration is a lower bound.
 
 mod activity;
 #[cfg(test)]
@@ -21,8 +21,8 @@ use crate::coordination::ledger::FailoverRecord;
 use crate::engine::{Breadcrumb, Reason};
 use crate::types::{ActiveNode, Health, NameNodeId};
 
-/// If two polls are further apart than this, the time of a change between them is treated as
-/// unknown.
+/// The maximum gap between two polls. If a state change falls into a longer gap, its time is
+/// treated as unknown.
 pub(super) const MAX_POLL_GAP: Duration = Duration::from_secs(3);
 
 /// The activity of each of the other NameNodes.
@@ -41,21 +41,23 @@ enum Delay {
     JournalQuorum,
 }
 
-/// Collects what this controller learns about an outage.
+/// Collects this controller's observations of an outage.
 pub(super) struct OutageTracker {
     own: ActiveNode,
     own_activity: Activity,
     /// The longest time from the failure of an active NameNode until its lock is free.
     detection_timeout: Duration,
     vacancy: Vacancy,
-    /// The other NameNode that the breadcrumb named last, and the time of that read.
+    /// The peer NameNode most recently named in the breadcrumb, and the time at which the
+    /// breadcrumb was read.
     last_promoted: Option<(NameNodeId, Instant)>,
-    /// The time at which each delay last ended.
+    /// For each kind of delay, the time at which it last ended.
     delays: BTreeMap<Delay, Instant>,
     awaits_quorum: bool,
-    /// The time of the first failed attempt of an outage, and the number of failed attempts.
+    /// The time of the first failed takeover attempt in an outage, and the number of failed
+    /// attempts.
     failed_attempts: Option<(Instant, u32)>,
-    /// The time of the request for the planned failover that is under way.
+    /// The time at which the current planned failover was requested.
     requested_at: Option<Instant>,
     is_promoting: bool,
 }
@@ -172,8 +174,8 @@ impl OutageTracker {
         (start < now).then_some(start)
     }
 
-    /// Returns `None` if no NameNode was seen active, or if another NameNode has since been
-    /// promoted without being observed.
+    /// Returns the NameNode that was most recently observed to be active. Returns `None` if there
+    /// is none, or if another NameNode has since been promoted without being observed.
     fn last_active<'a>(&'a self, peers: &PeerActivities<'a>) -> Option<LastActive<'a>> {
         let all = peers.iter().copied().chain([(&self.own.id, self.own_activity)]);
         let seen = all.filter_map(|(id, activity)| {
@@ -185,7 +187,8 @@ impl OutageTracker {
         (!is_superseded).then_some(last)
     }
 
-    /// Extends the record of an attempt that has just ended to the whole outage.
+    /// Extends the record of the takeover attempt that has just ended so that it covers the whole
+    /// outage.
     pub(super) fn complete(
         &mut self,
         now: Instant,
@@ -254,7 +257,7 @@ impl OutageTracker {
     }
 }
 
-/// Returns the delay that this decision ends.
+/// Returns the kind of takeover delay that ends with `reason`, if any.
 fn ended_delay(reason: &Reason) -> Option<Delay> {
     match reason {
         Reason::Resumed { .. } => Some(Delay::Pause),

@@ -14,7 +14,7 @@ fn breadcrumb(namenode: &str, version: i32) -> Option<Breadcrumb> {
     Some(Breadcrumb { data: node(namenode).encode().into(), version })
 }
 
-/// The controller of nn1, with a clock in seconds.
+/// A simulated controller for nn1, with a clock that counts seconds.
 struct Harness {
     base: Instant,
     seconds: u64,
@@ -136,7 +136,7 @@ fn the_time_before_the_lock_is_free_counts() {
 fn failed_attempts_count_while_the_breadcrumb_is_unchanged() {
     let mut nn1 = Harness::after_failure_of_nn2(Silent);
     nn1.at(110).take_lock(breadcrumb("nn2", 4)).at(120).fail_fencing();
-    // The controller of a third NameNode fails to fence too.
+    // The controller of a third NameNode also fails to fence the old active NameNode.
     nn1.at(130).decide(Reason::LockElsewhere);
     nn1.at(400).take_lock(breadcrumb("nn2", 4)).at(410).fail_fencing();
     let timeline = nn1.at(433).take_lock(breadcrumb("nn2", 4)).promote();

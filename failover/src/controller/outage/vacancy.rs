@@ -1,4 +1,4 @@
-//! What the lock and the breadcrumb show about promotions by other controllers.
+//! Uses the lock and the breadcrumb to rule out promotions by other controllers.
 //!
 //! Every controller, including Hadoop's ZKFC, takes the lock and writes the breadcrumb before it
 //! promotes its NameNode. So no other NameNode was promoted while this controller saw the lock
@@ -13,7 +13,7 @@ use crate::engine::Breadcrumb;
 /// The evidence from ZooKeeper that no other controller has promoted a NameNode.
 #[derive(Debug, Default)]
 pub(super) struct Vacancy {
-    /// The time since which this controller has continuously seen no other lock holder.
+    /// The start of the current period in which this controller has observed no other lock holder.
     free_since: Option<Instant>,
     /// Whether another controller holds the lock, according to this controller's watch.
     is_held_elsewhere: bool,
@@ -21,9 +21,9 @@ pub(super) struct Vacancy {
     held_elsewhere_until: Option<Instant>,
     /// The breadcrumb as this controller last read or wrote it.
     breadcrumb: Option<Breadcrumb>,
-    /// The time since which no other controller has written that breadcrumb.
+    /// The time since which no other controller has written the breadcrumb.
     unchanged_since: Option<Instant>,
-    /// True if there has been no sign of a change to the breadcrumb since the last read.
+    /// Whether the breadcrumb appears to be unchanged since the last read.
     is_breadcrumb_current: bool,
 }
 
@@ -67,7 +67,7 @@ impl Vacancy {
         has_changed
     }
 
-    /// Records that this controller has replaced the breadcrumb that it read last.
+    /// Records that this controller has overwritten the breadcrumb that it last read.
     pub(super) fn note_written(&mut self, data: Bytes) {
         let version = self.breadcrumb.as_ref().map_or(0, |read| read.version.wrapping_add(1));
         self.breadcrumb = Some(Breadcrumb { data, version });

@@ -19,33 +19,33 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 const MIN_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(300);
 
-/// The age at which a login counts as stable. A server that closes idle connections would have
-/// closed the login by this age.
+/// The age at which a login counts as stable. A server that closes idle connections would have done
+/// so earlier.
 const STABLE_LOGIN_AGE: Duration = Duration::from_secs(600);
 
-/// The age at which an open login is replaced. A login compares the clocks of the two hosts to
-/// prevent a delayed kill command from running. In this time, the clocks drift apart by up to a
-/// third of a second.
+/// The age at which an open SSH login is replaced. Each login compares the local and remote clocks
+/// to prevent a delayed kill command from running. Over this period, the clocks drift apart by up
+/// to a third of a second.
 const MAX_LOGIN_AGE: Duration = Duration::from_secs(3600);
 
 /// How long the result of a failed login is reused. After that, the host may be reachable again.
 const FAILED_LOGIN_TTL: Duration = Duration::from_secs(10);
 
-/// The delay before a second login starts, if a login is already open. The open login has usually
-/// fenced the NameNode by then, and on a busy host a second login would slow it down.
+/// The delay before a second SSH login starts, if one is already open. Fencing through the open
+/// login usually finishes within this delay, and on a busy host a second login would slow it down.
 const SECOND_LOGIN_DELAY: Duration = Duration::from_millis(250);
 
-/// The SSH logins on the host of another NameNode, prepared for use by a failover. No other code
-/// logs in before a fencing method runs.
+/// The SSH logins to the host of another NameNode, prepared in advance for a failover. This is the
+/// only code that logs in before a fencing method runs.
 #[derive(Debug, Default)]
 pub(super) struct PeerLogin {
     /// A login that is opened ahead of a failover, because logging in takes most of the time of
     /// `sshfence`. The cost is one idle ssh process.
     open: Mutex<Option<PreparedLogin>>,
-    /// A login that was started when the NameNode stopped responding, with the time at which the
-    /// attempt finished. If the host is down, the login must wait for its timeout. That wait
-    /// overlaps with the wait for the lock, which is free only when the session of the other
-    /// controller expires.
+    /// An SSH login that was started when the NameNode stopped responding, and the time at which
+    /// the attempt finished. If the host is down, the attempt runs until it times out. Starting
+    /// early overlaps this timeout with the wait for the lock, which becomes free only when the
+    /// other controller's session expires.
     begun: Mutex<Option<AbortOnDropHandle<(PreparedLogin, Instant)>>>,
 }
 
@@ -83,8 +83,8 @@ impl PeerLogin {
         }
     }
 
-    /// Starts a login because the NameNode has stopped responding, if fencing would begin with a
-    /// login.
+    /// Starts an SSH login after the NameNode has stopped responding, provided that fencing would
+    /// begin with a login.
     pub(super) fn begin(&self, conf: &Configuration, peer: &NameNodeSettings, fencer: &Fencer) {
         if !keeps_logins(conf) || !fencer.begins_with_login() {
             return;
@@ -163,8 +163,9 @@ impl Peer {
     }
 }
 
-/// Logs in while another attempt is running. Returns `None` if the login fails for any reason other
-/// than an unreachable host, because some hosts allow only one login at a time.
+/// Starts a second SSH login while the first attempt is still running. Returns `None` if the second
+/// login fails for any reason other than an unreachable host, because some hosts allow only one
+/// login at a time.
 async fn begin_again(fencer: &Fencer, target: &FenceTarget) -> Option<PreparedLogin> {
     let mut login = fencer.begin(target).await;
     (login.is_open() || login.is_unreachable()).then_some(login)

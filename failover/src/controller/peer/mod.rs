@@ -47,9 +47,9 @@ pub(crate) struct Peer {
     silent_since: Mutex<Option<Instant>>,
     activity: Mutex<Activity>,
     login: PeerLogin,
-    /// The probe of the NameNode's host. If evidence is enabled, the probe starts when the NameNode
-    /// stops responding or is slow to step down. It runs until the NameNode is fenced or the watch
-    /// expires.
+    /// The watch that probes the NameNode's host. If evidence is enabled, the watch starts when the
+    /// NameNode stops responding or is slow to step down. It runs until it expires or the NameNode
+    /// is fenced.
     host: Mutex<Option<Arc<HostWatch>>>,
 }
 
@@ -59,7 +59,7 @@ impl Peer {
         namenode: NameNodeSettings,
         options: &CallOptions,
     ) -> Arc<Self> {
-        // Hadoop's ZKFC uses these connection settings for the old active NameNode.
+        // Use the connection settings that Hadoop's ZKFC uses for the old active NameNode.
         let mut options = options.clone().without_retries();
         options.connect_timeout = settings.transitions.graceful_connect_timeout;
         Arc::new(Self {
@@ -137,8 +137,8 @@ impl Peer {
             .await
     }
 
-    /// Whether the host refuses connections to the controller, but not to the NameNode. If both are
-    /// refused, either nothing runs there, or a firewall rejects all connections.
+    /// Whether the host refuses connections to the controller, but not to the NameNode. If the host
+    /// refuses both, then either neither process is running or a firewall rejects all connections.
     pub(super) async fn has_dead_controller(&self, port: Option<u16>) -> bool {
         let (controller, namenode) = tokio::join!(
             self.controller_state(port, HOST_PROBE_TIMEOUT),
@@ -241,7 +241,8 @@ impl Peer {
         if now.duration_since(std::mem::replace(last_poll, now)) > period + MAX_POLL_GAP {
             activity.note_gap();
         }
-        // A timeout dates from the start of its call, unless this process was stalled meanwhile.
+        // A timeout is backdated to the start of the call, unless this process stalled during the
+        // call.
         let is_timeout = observation == Observation::Silent && poll_start.elapsed() < period * 2;
         let at = if is_timeout || observation == Observation::Active { poll_start } else { now };
         activity.observe(at, observation);
@@ -273,8 +274,8 @@ impl Peer {
         }
     }
 
-    /// Probes the NameNode's host at these addresses. A running watch is reused if it has the same
-    /// addresses.
+    /// Probes the NameNode's host at the addresses in `at`. A running watch is reused if it already
+    /// probes those addresses.
     pub(super) fn watch_host(&self, at: &NameNodeSettings, fencer: &Fencer) -> Arc<HostWatch> {
         let endpoints = endpoints(at, fencer);
         let mut host = locked(&self.host);

@@ -22,15 +22,15 @@ pub(super) struct Activation {
     cleared: bool,
     /// Whether the breadcrumb names this node.
     written: bool,
-    /// Whether the breadcrumb already named this node, which means that no other node was active in
-    /// between.
+    /// Whether the breadcrumb already named this node, which means that no other node has been
+    /// active since this node last was.
     was_last_active: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Stage {
     Reading(CallId),
-    /// There is no breadcrumb: the other NameNodes are queried.
+    /// There is no breadcrumb, so the other NameNodes are being queried for their state.
     Searching(CallId),
     Fencing(CallId, ActiveNode, Breadcrumb),
     Writing(CallId, Option<i32>),
@@ -307,8 +307,8 @@ impl Controller {
         self.out.explain(Reason::BreadcrumbFailed(fault.clone()));
         let why = format!("cannot read or write the breadcrumb: {fault}");
         let cut_off = self.elector.open().is_some_and(|open| !open.connected);
-        // Closing a disconnected session would not free the lock. The session may survive the
-        // outage, and then the lock's owner is checked.
+        // Closing a disconnected session would not free the lock. If the session survives the
+        // outage, the lock's owner is checked after the reconnection.
         match fault {
             LockError::ConnectionLoss if cut_off => self.attempt_ended(Err(why)),
             _ => self.give_up(why, BackOff::FIRST),
@@ -432,7 +432,7 @@ impl Controller {
         }
     }
 
-    /// Continues the activation without fencing, whatever the result of a running attempt would be.
+    /// Aborts the running fencing attempt and continues the activation without its result.
     pub(super) fn activate_without_fencing(&mut self) {
         match self.work.task.take() {
             Some(Task::Activate(activation)) if activation.fencing().is_some() => {

@@ -4,7 +4,7 @@ use crate::engine::{Call, Reason, Timer};
 use crate::types::{Health, NameNodeId, ServiceState};
 
 /// Recovery after ZooKeeper has lost its data, or an operator has cleared it. The breadcrumb is
-/// lost too, so only the NameNodes know which of them is active.
+/// lost too, so the active NameNode can only be found by querying the NameNodes.
 impl Controller {
     /// Handles the loss of the nameservice's znode. Hadoop's ZKFC exits in this case.
     ///

@@ -10,7 +10,7 @@ use crate::engine::{
 };
 use crate::types::ServiceState;
 
-/// The state that corresponds to the fields of `ActiveStandbyElector`.
+/// This node's election state. It corresponds to the fields of Hadoop's `ActiveStandbyElector`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Elector {
     pub(super) state: ElectorState,
@@ -24,7 +24,7 @@ pub(super) struct Elector {
     pub(super) create_retries: u32,
     /// Whether `create` also restores the znodes that ZooKeeper has lost.
     pub(super) restoring: bool,
-    /// The backoff while the znode of the nameservice is missing.
+    /// The backoff between retries while the nameservice's znode is missing.
     pub(super) parent_retry: BackOff,
     pub(super) stat: Option<CallId>,
     pub(super) stat_retries: u32,
@@ -109,8 +109,8 @@ impl Elector {
 }
 
 impl OpenSession {
-    /// A gap between events of more than the session timeout divided by this number counts as a
-    /// stall of the process.
+    /// The process counts as stalled if the gap between two events exceeds the session timeout
+    /// divided by this number.
     const STALL_DIVISOR: u32 = 3;
 
     /// Whether the lease is still valid, which means that the ensemble cannot have given the lock
@@ -292,7 +292,7 @@ impl Controller {
         self.elector.checks = TakeoverChecks::default();
         if self.lifecycle.paused && self.namenode.service_state == ServiceState::Active {
             // The NameNode was promoted earlier. If an operator has changed its state since then,
-            // that change must be kept.
+            // the controller must not undo the change.
             self.elector.state = ElectorState::Active;
             return self.out.explain(Reason::IdleWhilePaused);
         }
@@ -377,8 +377,8 @@ impl Controller {
         self.failover_cannot_read(&fault);
         self.elector.session = None;
         self.elector.outage.has_lost_session = true;
-        // The controller of an active NameNode retries quickly, because the other controllers leave
-        // the lock to it for only one session timeout.
+        // The controller of an active NameNode retries quickly, because the other controllers wait
+        // only one session timeout for it to reacquire the lock.
         let again_in = match self.namenode.service_state {
             ServiceState::Active => BackOff::FIRST,
             _ => self.elector.reopen.next(),
@@ -417,9 +417,9 @@ impl Controller {
         }
     }
 
-    /// Checks the lock whenever a connection is reported. Hadoop's ZKFC does so only if it has seen
-    /// the loss of the connection, but a client that keeps only the latest state can miss that
-    /// loss.
+    /// Checks the lock whenever the client reports a connection. Hadoop's ZKFC checks only after it
+    /// has observed a disconnect, but a client that stores only the latest connection state can
+    /// miss the disconnect.
     fn connected(&mut self) {
         let was_connected = self.elector.set_connected(true);
         if !was_connected {

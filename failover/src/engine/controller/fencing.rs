@@ -6,8 +6,8 @@ use crate::engine::{
 };
 use crate::types::{ActiveNode, NameNodeId};
 
-/// A fencing failure is no longer reported after this long without another attempt. This node would
-/// have tried again if no other node had taken over.
+/// How long a fencing failure is reported after the last attempt. If this node has not retried
+/// within this period, another node must have taken over.
 const FAILURE_TTL: Duration = Duration::from_secs(600);
 
 /// The record of failed fencing attempts.
@@ -42,8 +42,8 @@ impl Fencing {
         self.mismatches.next()
     }
 
-    /// Counts a failure to fence the node in this breadcrumb, and returns the number of failures so
-    /// far.
+    /// Records a failure to fence the node named in the breadcrumb, and returns the number of
+    /// failures so far.
     pub(super) fn note_unfenced(
         &mut self,
         now: Time,
@@ -92,8 +92,9 @@ impl Controller {
         self.give_up(why, BackOff::FIRST);
     }
 
-    /// Forgets the failed attempts if the outage has ended without this node. Another lock holder
-    /// is not enough, because several standbys may take turns failing to fence the same NameNode.
+    /// Clears the failed fencing attempts if another node has ended the outage. A change of lock
+    /// holder does not prove that, because several standbys may fail in turn to fence the old
+    /// active NameNode.
     pub(super) fn lock_holder_active(&mut self, at: Time) {
         let is_newer = self.fencing.unfenced.as_ref().is_some_and(|unfenced| unfenced.last < at);
         if is_newer && self.elector.state == ElectorState::Standby {
@@ -140,7 +141,7 @@ impl Controller {
         })
     }
 
-    /// Returns the breadcrumb that blocks this node, from a failed or a running fencing attempt.
+    /// Returns the breadcrumb of the node that this node is fencing or has failed to fence.
     fn unfenced_breadcrumb(&self) -> Option<(NameNodeId, Breadcrumb)> {
         if let Some(Task::Activate(activation)) = &self.work.task
             && let Some((_, node, breadcrumb)) = activation.fencing()

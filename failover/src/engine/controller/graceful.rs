@@ -8,7 +8,7 @@ use crate::engine::{Answer, Call, CallId, Fault, LockError, Reason, Refusal, Req
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 /// A graceful failover to this node. Callers that request another failover while it is running
-/// receive the same result.
+/// share its result.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Graceful {
     requests: Vec<RequestId>,
@@ -16,7 +16,7 @@ pub(super) struct Graceful {
     /// The controllers that were asked to cede, in order. All of them are asked to rejoin
     /// afterwards.
     asked: Vec<CedeRequest>,
-    /// The result of the latest attempt since the first controller was asked.
+    /// The result of the latest activation attempt since the first cede request was sent.
     attempt: Option<Result<(), String>>,
 }
 
@@ -82,7 +82,7 @@ impl Controller {
         self.lifecycle.paused && !matches!(phase, Some(Phase::CedingActive { .. } | Phase::Waiting))
     }
 
-    /// Reads the lock as soon as there is a session.
+    /// Reads the lock for a pending graceful failover as soon as a session is open.
     pub(super) fn failover_may_read(&mut self) {
         let Some(session) = self.elector.open_no() else { return };
         if !matches!(&self.graceful, Some(Graceful { phase: Phase::OpeningSession, .. })) {
@@ -232,7 +232,7 @@ impl Controller {
         }
     }
 
-    /// Clears all delays: an operator wants this node to become active.
+    /// Clears all election delays, because an operator wants this node to become active.
     fn clear_delays(&mut self) {
         if self.elector.delay_until.take().is_some() && self.work.task.is_none() {
             self.recheck();

@@ -146,8 +146,8 @@ impl Controller {
         self.work.task = Some(Task::Demote(call));
     }
 
-    /// Handles the response to a demotion. A failure is only logged, because the next state that
-    /// the NameNode reports decides what happens.
+    /// Handles the response to a demotion. A failure is only logged, because the NameNode's next
+    /// state report determines how to proceed.
     pub(super) fn demoted(&mut self, answer: &Answer) {
         let result = transition_result(answer);
         self.namenode.service_state = ServiceState::Standby;

@@ -97,7 +97,8 @@ impl Controller {
         self.lock_released(after);
     }
 
-    /// Stops releasing the lock after the session has ended. A breadcrumb that still exists stays.
+    /// Aborts the release of the lock because the session has ended. If the breadcrumb still
+    /// exists, it is left in place.
     pub(super) fn abort_release(&mut self) {
         match self.work.task.take() {
             Some(Task::ReadOwnBreadcrumb(_, after) | Task::DeleteBreadcrumb(_, after)) => {
@@ -161,7 +162,7 @@ impl Controller {
     /// the breadcrumb stays, and the next winner fences this node.
     pub(super) fn stop_timed_out(&mut self) {
         self.out.explain(Reason::StopTimedOut);
-        // If the lock were released, the NameNode would be fenced in the middle of its work.
+        // Releasing the lock would cause the NameNode to be fenced while it is still busy.
         let is_busy = matches!(self.work.task, Some(Task::CheckStepDown(..)))
             || self.has_surveys && self.is_promoting();
         if self.lifecycle.stopping == Some(Stop::Detach) || is_busy {
@@ -183,8 +184,8 @@ impl Controller {
         self.end(0, "stopped".to_owned());
     }
 
-    /// Exits after a fatal error (FATAL in Hadoop's ZKFC). The lock is released, the breadcrumb
-    /// stays, and the NameNode keeps its state.
+    /// Exits after a fatal error (FATAL in Hadoop's ZKFC). The lock is released, but the breadcrumb
+    /// and the NameNode's state are left unchanged.
     pub(super) fn fail(&mut self, why: String) {
         self.out.explain(Reason::Fatal(why.clone()));
         self.stop_activation();
@@ -240,7 +241,7 @@ impl Controller {
         }
         self.recheck();
         if self.elector.want {
-            // Changes of the lock during the pause were ignored.
+            // Lock events were ignored during the pause.
             self.monitor();
         }
     }

@@ -53,21 +53,21 @@ pub struct Controller {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct NameNodeState {
     health: Health,
-    /// The state that was last requested.
+    /// The HA state that the controller last requested.
     service_state: ServiceState,
     /// The state that the NameNode reports.
     reported: Option<ServiceState>,
     /// Whether the requested and the reported state differed at the last check.
     mismatched: bool,
-    /// Whether this node has left the election because the two states differed.
+    /// Whether this node has left the election because the requested and reported states differed.
     quit_on_bad_state: bool,
     /// Whether the NameNode has confirmed that it is standby or observer, and has not been promoted
     /// since.
     has_stepped_down: bool,
     /// Whether self-fencing has suspended the NameNode.
     is_suspended: bool,
-    /// The time at which the NameNode's last suspension or promotion ended. If a health check began
-    /// earlier, its timeout proves nothing.
+    /// The time at which the NameNode's last suspension or promotion ended. The timeout of a health
+    /// check that began before this time does not indicate a failure.
     responsive_from: Time,
 }
 
@@ -232,7 +232,7 @@ impl Controller {
             Answer::OtherActive(found) if self.elector.outage.active_query == Some(call) => {
                 self.take_other_active(found);
             }
-            // No caller waits for the controllers that are asked to rejoin.
+            // Nothing waits for the response to a rejoin request.
             Answer::Ceded(_) => {}
             _ => self.out.explain(Reason::StaleAnswer(call)),
         }
@@ -342,7 +342,7 @@ impl Outbox {
         self.timers.remove(&timer).is_some()
     }
 
-    /// Returns whether this timer is set and due, and removes it in that case.
+    /// Removes the timer if it is set and due, and returns whether it was removed.
     fn take_due_timer(&mut self, timer: Timer) -> bool {
         let due = self.timers.get(&timer).is_some_and(|due| *due <= self.now);
         due && self.cancel_timer(timer)
@@ -383,7 +383,7 @@ impl Work {
 enum Task {
     /// Run the steps from taking the lock to promoting the NameNode.
     Activate(Activation),
-    /// Transition the local NameNode to standby, and nothing else.
+    /// Transition the local NameNode to standby, with no follow-up step.
     Demote(CallId),
     /// Check that the active local NameNode can step down without harm.
     CheckStepDown(CallId, AfterRelease),
@@ -395,7 +395,7 @@ enum Task {
     DeleteBreadcrumb(CallId, AfterRelease),
 }
 
-/// The next step after the lock was released.
+/// The action to take once the lock has been released.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum AfterRelease {
     /// Reply to the caller of `cedeActive`, and stay out of the election for this long.

@@ -4,22 +4,22 @@ use super::Controller;
 use crate::engine::{Call, CallId, Reason, Time, Timer};
 use crate::types::{NameNodeId, ServiceState};
 
-/// The interval between two checks of whether the other NameNode is still active.
+/// The interval between checks of whether another NameNode is still active after a ZooKeeper
+/// outage.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state of the recovery from a ZooKeeper outage. After an outage, the lock may be free
-/// although a NameNode is active and healthy, because that NameNode's controller has not
-/// reconnected yet. This controller therefore leaves the lock to that controller for one session
-/// timeout.
+/// although a NameNode is active and healthy, because its controller has not reconnected yet. The
+/// other controllers therefore wait one session timeout for it to reacquire the lock.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Outage {
     /// Whether this node has lost its session.
     pub(super) has_lost_session: bool,
-    /// The time at which ZooKeeper responded again.
+    /// The time at which ZooKeeper became reachable again.
     pub(super) ended: Option<Time>,
-    /// The pending query of the other NameNodes.
+    /// The pending query for an active NameNode among the peers.
     pub(super) active_query: Option<CallId>,
-    /// The end of the wait for the controller of an active NameNode.
+    /// The deadline for the active NameNode's controller to reacquire the lock.
     pub(super) waits_until: Option<Time>,
 }
 
@@ -32,14 +32,14 @@ impl Controller {
     /// Whether ZooKeeper has just recovered from an outage.
     fn is_after_outage(&self) -> bool {
         let Some(timeout) = self.elector.open().map(|open| open.timeout) else { return false };
-        // The lock may remain for one session timeout after the outage, and is released with some
-        // delay.
+        // A stale lock can outlive the outage by one session timeout, and its deletion takes some
+        // additional time.
         let ended = self.elector.outage.ended;
         ended.is_some_and(|ended| self.out.now.since(ended) < timeout * 2)
     }
 
-    /// Whether the NameNode has been active throughout, and only needs its lock back. That does not
-    /// count as flapping, however often ZooKeeper fails.
+    /// Whether the NameNode has been active throughout, and this node only needs to reacquire the
+    /// lock. Reacquiring it does not count as flapping, however often ZooKeeper fails.
     pub(super) fn takes_lock_back(&self) -> bool {
         self.is_still_active() && self.is_after_outage()
     }
@@ -48,8 +48,8 @@ impl Controller {
         self.namenode.service_state == ServiceState::Active || self.namenode.is_suspended
     }
 
-    /// Whether a free lock is left to another controller. If so, this also starts a query for an
-    /// active NameNode.
+    /// Whether this node leaves a free lock for another controller to take. If so, the method also
+    /// starts a query for an active NameNode.
     pub(super) fn leaves_lock_to_active(&mut self) -> bool {
         let Some(timeout) = self.elector.open().map(|open| open.timeout) else { return false };
         if !self.is_after_outage() || self.is_still_active() || self.graceful.is_some() {

@@ -1,4 +1,5 @@
-//! Checks other servers before this controller starts a failover.
+//! Surveys the JournalNodes, ZooKeeper and the other NameNodes before this controller starts a
+//! failover.
 
 use std::time::Duration;
 
@@ -13,14 +14,14 @@ use crate::types::ServiceState;
 /// The interval between two surveys while no majority of JournalNodes is reachable.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long the controller of a NameNode that is not ready leaves a free lock to a ready standby.
+/// How long a controller whose NameNode is not ready waits for a ready standby to take a free lock.
 const READY_STANDBY_HEAD_START: Duration = Duration::from_secs(3);
 
 /// The state of the checks that precede a request for the lock.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct TakeoverChecks {
     survey: Option<CallId>,
-    /// Whether the missing quorum was logged.
+    /// Whether the lack of a JournalNode quorum has been logged.
     awaits_quorum: bool,
     /// The time at which the ready standby's head start ends.
     yields_until: Option<Time>,
@@ -101,7 +102,8 @@ impl Controller {
             _ if !survey.has_zookeeper && !mutant::is("step-down-without-zookeeper") => {
                 "ZooKeeper is not responding, so no other NameNode could take over".to_owned()
             }
-            // The caller of `cedeActive` is the successor.
+            // Only a shutdown needs to find a standby. For `cedeActive`, the caller is the
+            // successor.
             (Ok(()), AfterRelease::Stop) if survey.standbys.is_empty() => {
                 "there is no standby NameNode with a running controller".to_owned()
             }

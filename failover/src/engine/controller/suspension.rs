@@ -35,7 +35,7 @@ impl Controller {
         }
     }
 
-    /// Whether the timeout of a health check that began at this time would count as a failure.
+    /// Whether the timeout of a health check that began at `since` would count as a failure.
     pub(crate) fn counts_timeout(&self, since: Time) -> bool {
         self.excuse_for_timeout(since).is_none()
     }

@@ -143,7 +143,7 @@ fn nobody_is_fenced_or_promoted_without_a_journal_quorum() {
     check("suspension without JournalNodes", Faults { suspensions: 1, journal_outages: 1, ..NONE });
 }
 
-/// Two faults in a run, and up to hundreds of thousands of states.
+/// Checks with two faults per run and up to hundreds of thousands of states.
 mod larger {
     use super::*;
 
@@ -174,7 +174,7 @@ mod larger {
     }
 }
 
-/// Over a million states.
+/// Checks with over a million states.
 mod largest {
     use super::*;
 
@@ -220,9 +220,9 @@ fn the_model_finds_a_lease_that_outlives_a_session_whose_last_contact_was_not_re
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The shortest time from a contact to the expiry of its session. The leader learns of contacts
-/// every half tick, which is a quarter of the shortest timeout. If the client's server crashes, the
-/// leader misses the contacts since the last report.
+/// The shortest time from a client's last contact to the expiry of its session. The ZooKeeper
+/// leader learns of contacts every half tick, which is a quarter of the shortest timeout. If the
+/// client's server crashes, the leader misses the contacts since that server's last report.
 const EARLIEST_END: Duration = Duration::from_millis(7500);
 
 /// A controller, its NameNode, and the messages in transit to them.

@@ -12,7 +12,7 @@ use crate::types::Health;
 pub(super) enum Unresponsive {
     /// Health checks time out before and after the response to `transitionToActive`.
     OutlastHealthCheck(usize),
-    /// `transitionToActive` times out too, and the NameNode becomes active anyway.
+    /// The `transitionToActive` call times out, but the NameNode still becomes active.
     OutlastPromotion(usize),
     Suspend(usize),
     /// The JournalNodes renew the lease.
@@ -55,7 +55,8 @@ impl World {
         actions
     }
 
-    /// Returns the `transitionToActive` whose response is the next message from the NameNode.
+    /// Returns the ID of the pending `transitionToActive` call, if its response is the next message
+    /// from the NameNode.
     fn pending_promotion(&self, n: usize) -> Option<CallId> {
         let node = &self.nodes[n];
         match node.from_namenode.front()? {
@@ -104,7 +105,7 @@ impl World {
         let node = &mut self.nodes[n];
         node.is_suspended = false;
         node.from_namenode.push_back(EngineInput::SuspensionEnded);
-        // The first health check of a restarted controller can succeed only now.
+        // A restarted controller's first health check cannot succeed until the NameNode is resumed.
         node.from_namenode.push_back(EngineInput::Event(Event::Health(Health::Healthy)));
     }
 
@@ -115,7 +116,8 @@ impl World {
         self.nodes[n].from_namenode.push_back(EngineInput::Surveyed(call, survey));
     }
 
-    /// Records a call that would abort or kill a NameNode, or make a stale NameNode serve.
+    /// Records a violation if the call would abort or kill a NameNode, or let a stale NameNode
+    /// serve clients.
     pub(super) fn check_harm(&mut self, n: usize, call: &Call) {
         let node = &self.nodes[n];
         let is_active = node.namenode == NameNode::Active;

@@ -13,9 +13,9 @@ use crate::types::Health;
 /// The limits for each kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Faults {
-    /// A node loses its connection for as long as its session may live.
+    /// A node is disconnected for long enough that its session may expire.
     pub(super) late: u8,
-    /// A whole process stalls for as long as its session may live.
+    /// A controller process stalls for long enough that its session may expire.
     pub(super) stalls: u8,
     /// A response of the lock service is lost.
     pub(super) losses: u8,
@@ -29,9 +29,10 @@ pub(super) struct Faults {
     pub(super) cedes: u8,
     /// ZooKeeper restarts without its data.
     pub(super) wipes: u8,
-    /// An operator clears ZooKeeper while nothing else happens.
+    /// An operator clears ZooKeeper while the cluster is idle.
     pub(super) formats: u8,
-    /// A transition to active outlasts the health check's timeout, and perhaps its own.
+    /// A transition to active exceeds the health check timeout, and possibly the transition
+    /// timeout.
     pub(super) slow_transitions: u8,
     /// Self-fencing suspends the active NameNode, whose controller has lost its connection.
     pub(super) suspensions: u8,
@@ -139,7 +140,8 @@ impl World {
         idle && (0..2).all(|n| self.nodes[n].report().is_none() || self.ignores_report(n))
     }
 
-    /// Whether a health check changes nothing. Such checks repeat indefinitely.
+    /// Whether a health check would leave the state unchanged. Checks without effect could repeat
+    /// indefinitely.
     fn ignores_report(&self, n: usize) -> bool {
         let mut after = self.clone();
         after.act(Action::Report(n));
@@ -198,9 +200,9 @@ impl World {
         }
     }
 
-    /// Whether a timer may fire. Some timers would fire indefinitely: those of a node that waits
-    /// for the parent znode, and those of a node that leaves the lock to an active node that never
-    /// learns that the lock is free.
+    /// Whether a timer may fire. Timers would fire indefinitely in two cases: a node is waiting for
+    /// the parent znode, or a node is waiting for an active peer that never learns that the lock is
+    /// free.
     fn may_fire(&self, timer: Timer) -> bool {
         let has_heard = |node: &Node| node.from_lock.is_empty() && node.from_namenode.is_empty();
         if !self.has_journal_quorum && timer == Timer::RetryLock {
@@ -425,7 +427,8 @@ impl World {
         };
         if to == NameNode::Active && result.is_ok() {
             let names_it = |(data, _): &(Bytes, i32)| own(n).encode() == *data;
-            // The data may have been lost after it was written, before any node could know.
+            // ZooKeeper may have lost the breadcrumb after it was written, without any node having
+            // noticed yet.
             let is_named = self.parent_missing || self.breadcrumb.as_ref().is_some_and(names_it);
             self.promoted_unnamed |= !is_named;
             if self.last_active.replace(n) == Some(1 - n) {
@@ -442,7 +445,7 @@ impl World {
         }
     }
 
-    /// Notifies the watchers that the lock is gone, except in the session that `ended` with it.
+    /// Notifies the watchers that the lock was deleted, except the watcher in the session `ended`.
     fn notify_watchers(&mut self, ended: Option<i64>) {
         for node in &mut self.nodes {
             if let Some((no, _)) = node.session.filter(|(_, own)| Some(*own) != ended)

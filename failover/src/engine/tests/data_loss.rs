@@ -48,7 +48,7 @@ fn a_standby_waits_for_a_holder_or_an_operator() {
     sim.owner(Ok(Some(OTHER))).does(["to standby"]).is(ElectorState::Standby);
 }
 
-/// This is the situation after `-formatZK` has been run on a live cluster.
+/// Simulates running `-formatZK` on a live cluster.
 #[test]
 fn without_a_breadcrumb_the_lock_is_left_to_an_active_namenode() {
     let mut sim = Sim::joining();

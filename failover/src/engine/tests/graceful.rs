@@ -26,7 +26,7 @@ fn refused(sim: &Sim, text: &str) {
     assert!(result.as_ref().unwrap_err().starts_with(text), "{result:?}");
 }
 
-/// Returns nn1 after it has asked all others to cede, with nn2 active.
+/// Returns the controller of nn1 after it has asked its peers to cede, with nn2 active.
 fn waiting() -> Sim {
     let mut sim = Sim::standby();
     sim.on(failover_request(1)).does(["Graceful in 70000 ms", "read lock"]);
@@ -219,7 +219,8 @@ fn graceful_failover_fails_if_no_session_can_read_the_lock() {
     refused(&sim, "IOException: cannot read the lock in ZooKeeper");
 }
 
-/// Without the limit, a peer that is not called back would stay out of the election for weeks.
+/// Without a cap on the cede period, a peer that never receives the request to rejoin would stay
+/// out of the election for weeks.
 #[test]
 fn peers_rejoin_even_if_the_graceful_step_has_no_timeout() {
     let mut settings = Settings::new(node("nn1"), Vec::new());

@@ -1,4 +1,5 @@
-//! Tests of the controller: each state with each event of the election, health and requests.
+//! Tests of the controller that combine each state with each election event, health event and
+//! request.
 
 mod activation;
 mod data_loss;
@@ -38,7 +39,7 @@ fn crumb(node: &ActiveNode, version: i32) -> Breadcrumb {
     Breadcrumb { data: Bytes::from(node.encode()), version }
 }
 
-/// The controller of nn1, with the peers nn2 and nn3 and its last decisions.
+/// A simulated controller for nn1, with the peers nn2 and nn3. It records its latest decisions.
 struct Sim {
     controller: Controller,
     now: Time,
@@ -49,8 +50,8 @@ struct Sim {
     calls: Vec<(CallId, Call)>,
     survey: Option<CallId>,
     session: SessionSeq,
-    /// Whether the test itself reports which NameNode is active after an outage. Otherwise no
-    /// NameNode is active.
+    /// Whether the test answers the query for an active NameNode after an outage. If false, the
+    /// simulation answers that no NameNode is active.
     knows_active: bool,
 }
 
@@ -258,7 +259,7 @@ impl Sim {
         }
     }
 
-    /// Sends the response of the other NameNodes when there is no breadcrumb.
+    /// Answers the query for an active NameNode that follows a missing breadcrumb.
     fn found(&mut self, active: Option<&str>) -> &mut Self {
         let active = active.map(|name| node(name).id);
         self.answer("find active", Answer::OtherActive(active))
@@ -284,7 +285,7 @@ impl Sim {
         self.answer("to ", Answer::Transition(result.map_err(str::to_owned)))
     }
 
-    /// Answers the older of the two pending calls to the NameNode.
+    /// Answers the older of two pending calls to the NameNode.
     fn answer_active(&mut self, result: Result<(), &str>) -> &mut Self {
         self.answer("to active", Answer::Transition(result.map_err(str::to_owned)))
     }

@@ -1,4 +1,4 @@
-//! The checks before a takeover and before a step-down.
+//! Tests of the surveys that precede a takeover or a step-down.
 
 use super::*;
 use crate::engine::{Standby, Stop, Survey};

@@ -1,4 +1,4 @@
-//! A local NameNode that is suspended or becoming active, and therefore does not respond.
+//! Tests with a local NameNode that does not respond because it is suspended or becoming active.
 
 use super::*;
 use crate::engine::{LocalRole, Stop};
@@ -10,8 +10,8 @@ impl Sim {
         self.handle(EngineInput::HealthCheckTimedOut { since })
     }
 
-    /// Returns a controller whose session expired while its NameNode was suspended, and that has
-    /// the lock again.
+    /// Returns a controller that has reacquired the lock after its session expired while its
+    /// NameNode was suspended.
     fn suspended_with_new_lock() -> Self {
         let mut sim = Self::active();
         sim.handle(EngineInput::Suspended).session(SessionEvent::Expired);

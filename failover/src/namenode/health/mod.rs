@@ -46,9 +46,9 @@ pub struct HealthMonitor {
     reports: mpsc::Sender<HealthReport>,
     /// The status from the current check.
     status: Option<ServiceStatus>,
-    /// The address of the broken connection.
+    /// The remote address of the connection that broke.
     broken_peer: Option<SocketAddr>,
-    /// The time of the first sign of the problem that is being checked.
+    /// The time at which the current problem was first observed.
     first_sign: Option<Instant>,
     /// The callback for timeouts. It is set if the engine decides how to interpret them.
     on_timeout: Option<Box<dyn Fn(TimedOutCheck) + Send + Sync>>,
@@ -99,7 +99,7 @@ impl HealthMonitor {
     }
 
     /// Passes every timeout to `listener` instead of reporting the NameNode as not responding. Only
-    /// the engine knows whether the controller itself keeps the NameNode from responding.
+    /// the engine can determine whether the controller itself caused the timeout.
     pub(crate) fn on_timeout(
         self,
         listener: impl Fn(TimedOutCheck) + Send + Sync + 'static,
@@ -151,7 +151,8 @@ impl HealthMonitor {
             if Instant::now() >= until || self.reports.is_closed() {
                 return None;
             }
-            // Without a connection the last check has failed, so do not poll before the next check.
+            // If there is no connection, the last check failed, so skip polling until the next
+            // check.
             if self.namenode.peer().await.is_some()
                 && let Err(fault) = self.check_liveness().await
             {
@@ -266,7 +267,7 @@ impl HealthMonitor {
         self.first_sign.get_or_insert_with(Instant::now);
     }
 
-    /// Reports a conclusion. Returns whether the reports still have a receiver.
+    /// Sends a health report. Returns false if the receiver has been dropped.
     async fn settle(&mut self, settled: HealthConclusion) -> bool {
         let HealthConclusion { health, changed, why } = settled;
         let detected_after = self.first_sign.take().map_or(Duration::ZERO, |sign| sign.elapsed());
@@ -307,8 +308,8 @@ pub struct HealthReport {
     pub not_ready_reason: Option<String>,
     /// Why the NameNode is not healthy, in one line; empty if it is healthy.
     pub why: String,
-    /// The time from the first sign of the problem (the connection broke, or the failing call
-    /// began) to this report.
+    /// The time from the first symptom (the connection broke, or the failing call began) to this
+    /// report.
     pub detected_after: Duration,
 }
 

@@ -24,7 +24,7 @@ pub(super) async fn await_stopped_process(address: Option<&HostPort>) -> NameNod
     };
     let mut last_sample = Instant::now();
     loop {
-        // After a gap, this process may have been frozen together with the NameNode.
+        // A gap between samples may mean that this process was frozen together with the NameNode.
         if !process.is_stopped() || last_sample.elapsed() > SAMPLE_INTERVAL * 2 {
             since = Instant::now();
         } else if since.elapsed() >= STOPPED_TIMEOUT {

@@ -5,8 +5,8 @@ use hadoop_ipc::client::HowClosed;
 use super::HealthSettings;
 use crate::types::Health;
 
-/// The delay between the two refused connections that are required after a reset. A firewall can
-/// produce both a reset and a refusal, and does so for a few milliseconds while it reloads.
+/// After a connection reset, two connection attempts must be refused, this far apart. A firewall
+/// can produce both a reset and a refusal, and does so for a few milliseconds while it reloads.
 const PAUSE_AFTER_RESET: Duration = Duration::from_millis(200);
 
 /// The maximum number of consecutive broken connections without a complete check in between. A
@@ -165,7 +165,7 @@ pub(super) enum Observation {
     Unhealthy(String),
     /// The check failed.
     Failed(Failure, String),
-    /// The check timed out, and the engine decides what that means.
+    /// The check timed out, and the timeout was passed to the engine to interpret.
     TimeoutPassedOn,
     /// The connection ended between two checks.
     Disconnected(HowClosed, String),
@@ -173,7 +173,7 @@ pub(super) enum Observation {
     Probed(Probe),
 }
 
-/// The relevant kinds of failed checks.
+/// The kinds of check failure that the state machine distinguishes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Failure {
     /// The connection was refused.
@@ -202,7 +202,7 @@ mod tests {
         HealthWatch::new(HealthSettings::default())
     }
 
-    /// Returns a watch of a NameNode that was healthy a moment ago.
+    /// Returns a `HealthWatch` whose NameNode has just passed a check.
     fn healthy() -> HealthWatch {
         let mut watch = watch();
         watch.step(Observation::Passed);
