@@ -145,7 +145,8 @@ async fn format_now(
     Ok(outcome.exit_code())
 }
 
-/// Prompts on the terminal. Nothing else runs meanwhile, and the ZooKeeper session stays alive.
+/// Prompts on the terminal. Blocking is safe, because no other work is pending and the ZooKeeper
+/// session stays alive.
 fn confirm_format(parent: &str) -> bool {
     eprintln!(
         "{parent} already exists in ZooKeeper. Formatting deletes the record of which NameNode \

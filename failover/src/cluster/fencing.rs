@@ -10,7 +10,7 @@ use crate::types::NameNodeId;
 pub struct TargetCheck {
     /// The NameNode that would be fenced.
     pub id: NameNodeId,
-    /// The checks in order, or the reason why there is no method at all.
+    /// The check results in order, or the reason why no fencing method is available.
     pub rows: Result<Vec<CheckResult>, String>,
 }
 
@@ -31,7 +31,7 @@ impl TargetCheck {
     }
 }
 
-/// Checks the methods for every NameNode of a nameservice except the one on this host.
+/// Checks the fencing methods for every NameNode of a nameservice except the local NameNode.
 pub async fn check_fencing(
     conf: &Configuration,
     settings: &NameserviceSettings,

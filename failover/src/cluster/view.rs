@@ -68,7 +68,7 @@ pub struct NodeRecord {
     pub version: i32,
     /// The transaction that last wrote the znode.
     pub mzxid: i64,
-    /// The time of that write, in milliseconds since 1970.
+    /// The time of the last write to the znode, in milliseconds since 1970.
     pub written_ms: u64,
     /// The session that owns the znode, if it is ephemeral like the lock.
     pub session: Option<SessionId>,
@@ -85,7 +85,7 @@ impl NodeRecord {
         }
     }
 
-    /// Returns the NameNode that the znode names, or the reason why the data is invalid, as text.
+    /// Returns the znode's NameNode as text, or an explanation if the znode's data is invalid.
     pub fn text(&self) -> String {
         self.node.as_ref().map_or_else(Clone::clone, ToString::to_string)
     }
@@ -96,8 +96,7 @@ impl NodeRecord {
 pub struct Members {
     /// The servers, in the order of `ha.zookeeper.quorum`.
     pub seen: Vec<Member>,
-    /// The numbers of servers with and without a vote, as reported by the ensemble; `None` if it
-    /// does not report them.
+    /// The numbers of voters and observers, if the ensemble reports them.
     pub voters_and_observers: Option<(usize, usize)>,
 }
 
@@ -178,7 +177,7 @@ pub enum Role {
     Observer,
     /// The only server of its ensemble.
     Standalone,
-    /// A role that this program does not know.
+    /// An unrecognized role.
     Other(String),
 }
 

@@ -72,8 +72,9 @@ pub(crate) mod tools_status {
     pub use crate::tools::status::StatusArgs as Options;
 }
 
-// In the first release, the compiler implemented both traits automatically. They are still valid,
-// because the server never changes the state that it shares through its trait objects.
+// In the first release, `StatusServer` was automatically `UnwindSafe` and `RefUnwindSafe`. The
+// explicit implementations are correct, because the server never changes the state that it shares
+// through its trait objects.
 impl UnwindSafe for StatusServer {}
 impl RefUnwindSafe for StatusServer {}
 

@@ -82,7 +82,7 @@ impl NameserviceView {
     }
 
     /// Returns all problems of the nameservice, for programs written against the first release. The
-    /// tools in this crate use the overview's verdict instead.
+    /// tools in this crate use the overview's health summary instead.
     pub fn problems(&self) -> Vec<String> {
         let mut problems = Vec::new();
         match &self.election {

@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{NameNodeId, as_text};
 
-/// The start of the list of delays in the reason of a record. This text and [`LOWER_BOUND_SUFFIX`]
-/// are part of the stored format. They are stored as remarks in the reason, so that earlier
-/// releases show them too.
+/// The prefix of the list of delays in a failover record's reason. This text and
+/// [`LOWER_BOUND_SUFFIX`] are part of the stored format. They are embedded in the reason so that
+/// earlier releases display them too.
 const DELAYS_PREFIX: &str = " (delayed by ";
 
-/// The end of the reason of a record whose total time is a lower bound.
+/// The suffix that is appended to a failover's reason if its total time is only a lower bound.
 const LOWER_BOUND_SUFFIX: &str = "; the outage may have begun earlier";
 
 /// The longest time for which a failed NameNode is assumed to keep reporting that it is active.
@@ -46,8 +46,8 @@ impl History {
         self.lines.iter().flat_map(|line| [line.as_str(), "\n"]).collect()
     }
 
-    /// Adds a failover and removes the oldest ones beyond the limits. Returns whether that changed
-    /// anything.
+    /// Adds a failover, and removes the oldest records if the history exceeds its limits. Returns
+    /// whether the history changed.
     pub fn add(&mut self, record: FailoverRecord) -> bool {
         // Serialization cannot fail, because a record contains only strings and numbers.
         let line = serde_json::to_string(&record.shortened(Self::MAX_TEXT_BYTES));
@@ -75,8 +75,8 @@ impl History {
 /// One failover, as recorded by the controller that won the election.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailoverRecord {
-    /// The time at which the failover ended, in milliseconds since 1970, by the clock of the
-    /// winner's host.
+    /// The time at which the failover ended, in milliseconds since 1970, as measured on the host
+    /// that won the election.
     pub at_ms: u64,
     /// The previous active NameNode; `None` if there was none or it is unknown.
     #[serde(with = "as_text::optional", default)]
@@ -106,8 +106,8 @@ impl FailoverRecord {
     }
 
     /// Adds the cause and the duration of the outage, as reported by the old active NameNode's
-    /// controller. If the start of the outage was observed, a report that begins long before that
-    /// start belongs to an earlier outage, and is ignored.
+    /// controller. A reported outage that began long before the observed start is ignored, because
+    /// it is an earlier outage.
     pub(crate) fn explain(&mut self, outage_ms: u64, mut cause: String) {
         let total_ms = self.phases.total_ms;
         if !self.is_lower_bound() && outage_ms > total_ms.saturating_add(MAX_REPORT_LEAD_MS) {
@@ -116,7 +116,7 @@ impl FailoverRecord {
         let is_lower_bound = self.is_lower_bound() && outage_ms < total_ms;
         let why = self.why.strip_suffix(LOWER_BOUND_SUFFIX).unwrap_or(&self.why);
         let delays = why.rfind(DELAYS_PREFIX).and_then(|at| why.get(at..)).unwrap_or_default();
-        // The remarks after the cause must fit into the history.
+        // Truncate the cause, to leave room for the list of delays and the suffix that follow it.
         shorten(&mut cause, History::MAX_TEXT_BYTES / 2);
         self.why = cause + delays;
         if is_lower_bound {
@@ -125,7 +125,8 @@ impl FailoverRecord {
         self.extend_to(outage_ms);
     }
 
-    /// Adds the part of the outage before this attempt to the wait for the lock.
+    /// Extends the record to an outage of `outage_ms`. The extra time counts as waiting for the
+    /// lock.
     pub(crate) fn extend_to(&mut self, outage_ms: u64) {
         let phases = &mut self.phases;
         let unseen_ms = outage_ms.saturating_sub(phases.total_ms);
@@ -133,7 +134,7 @@ impl FailoverRecord {
         phases.total_ms += unseen_ms;
     }
 
-    /// Names the conditions that prolonged the outage.
+    /// Appends the conditions that prolonged the outage to the failover's reason.
     pub(crate) fn add_delays(&mut self, delays: &[String]) {
         if !delays.is_empty() {
             self.why += &format!("{DELAYS_PREFIX}{})", delays.join(", "));
@@ -183,17 +184,18 @@ fn shorten(text: &mut String, limit_bytes: usize) {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Phases {
-    /// The time until the lock was acquired. It starts when the old active NameNode last served, if
-    /// that is known. Otherwise it starts when the controller learned that the lock is free, or was
-    /// asked to take over. It includes earlier attempts that failed during the same outage.
+    /// The time until the lock was acquired, measured from when the old active NameNode last served
+    /// clients. If that time is unknown, it is measured from when the controller found the lock
+    /// free or received a takeover request. It includes earlier attempts that failed during the
+    /// same outage.
     pub lock_ms: Option<u64>,
-    /// The time for fencing.
+    /// The time spent on fencing.
     pub fence_ms: Option<u64>,
-    /// The time for writing the breadcrumb.
+    /// The time spent writing the breadcrumb.
     pub breadcrumb_ms: Option<u64>,
-    /// The time for the NameNode's transition.
+    /// The duration of the NameNode's transition to active.
     pub transition_ms: Option<u64>,
-    /// The total time during which no NameNode served.
+    /// The total time during which no NameNode served clients.
     pub total_ms: u64,
 }
 

@@ -13,7 +13,7 @@ use crate::types::{ActiveNode, NameNodeId, as_text};
 
 pub use super::history::{FailoverRecord, History, Outcome, Phases};
 
-/// The data that is kept beside the lock of a nameservice.
+/// The failover history and operator requests that are stored next to the lock of a nameservice.
 ///
 /// A failover continues even if it cannot be recorded in the ledger.
 pub trait Ledger: Send + Sync + 'static {
@@ -39,11 +39,11 @@ pub trait Ledger: Send + Sync + 'static {
     /// current breadcrumb.
     fn confirm_fenced(&self, confirmation: Confirmation) -> BoxFuture<'_, Result<(), LedgerError>>;
 
-    /// Returns the unused confirmation, if there is one; it may be for an old breadcrumb.
+    /// Returns the unused fencing confirmation, if there is one. It may refer to an old breadcrumb.
     fn confirmation(&self) -> BoxFuture<'_, Result<Option<Confirmation>, LedgerError>>;
 
-    /// Takes the confirmation for this version of the breadcrumb, so that no other node can use it.
-    /// A confirmation for another breadcrumb is never taken.
+    /// Consumes the fencing confirmation for this version of the breadcrumb, so that no other node
+    /// can use it. A confirmation for another breadcrumb is never consumed.
     fn take_confirmation(
         &self,
         breadcrumb_version: i32,
@@ -72,7 +72,7 @@ pub trait Ledger: Send + Sync + 'static {
         Box::pin(async { Ok(()) })
     }
 
-    /// Whether a self-fencing lease was offered for this NameNode, however long ago.
+    /// Whether a self-fencing lease was offered for this NameNode, regardless of the lease's age.
     fn is_self_fencing(&self, _node: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
         Box::pin(async { Ok(false) })
     }
@@ -151,13 +151,13 @@ pub struct OperatorRequests {
 /// breadcrumb, so it expires when the next node becomes active.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Confirmation {
-    /// The user and host.
+    /// The operator who gave the confirmation, as user and host.
     pub by: String,
-    /// The time, in milliseconds since 1970.
+    /// The time of the confirmation, in milliseconds since 1970.
     pub at_ms: u64,
     /// The evidence that the operator gave; may be empty.
     pub why: String,
-    /// The NameNode.
+    /// The NameNode that is confirmed to be down.
     #[serde(with = "as_text")]
     pub namenode: NameNodeId,
     /// The version of the breadcrumb.
@@ -171,12 +171,12 @@ pub struct Confirmation {
 /// over has no other source for these details.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NameNodeFailure {
-    /// The NameNode.
+    /// The NameNode that failed.
     #[serde(with = "as_text")]
     pub namenode: NameNodeId,
     /// The description of the failure.
     pub why: String,
-    /// The time from the NameNode's last sign of life until this record was written, in
+    /// The time from when the NameNode was last known to be alive until this record was written, in
     /// milliseconds.
     pub noticed_ms: u64,
 }
@@ -184,7 +184,7 @@ pub struct NameNodeFailure {
 /// Records who paused automatic failover, when and why.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pause {
-    /// The user and host.
+    /// The operator who requested the pause, as user and host.
     pub by: String,
     /// The start of the pause, in milliseconds since 1970.
     pub at_ms: u64,
@@ -193,8 +193,8 @@ pub struct Pause {
 }
 
 impl Pause {
-    /// Parses the data of the znode. The pause is in effect whenever the znode exists. Data that
-    /// cannot be parsed was written by hand, and is used as the reason.
+    /// Parses the data of the pause znode. The pause is in effect whenever the znode exists. Data
+    /// that cannot be parsed is assumed to have been written manually, and is used as the reason.
     pub(crate) fn read(data: &[u8], written_ms: u64) -> Self {
         serde_json::from_slice(data).unwrap_or_else(|_| Self {
             by: "somebody".to_owned(),

@@ -45,11 +45,11 @@ pub trait LockSession: Send + Sync + 'static {
     /// without contact.
     fn timeout(&self) -> Duration;
 
-    /// Returns the send time of the last request to which the leader of the ensemble has responded.
+    /// Returns the send time of the last request that the ZooKeeper leader acknowledged.
     ///
-    /// The session is valid for [`LockSession::timeout`] from that time, minus a margin. The margin
-    /// is needed because a server reports its live sessions to the leader only every half tick (1 s
-    /// by default), and may crash before it does.
+    /// The session is valid for [`LockSession::timeout`] after the returned time, minus a margin.
+    /// The margin is needed because a server reports its live sessions to the leader only every
+    /// half tick (1 s by default), and may crash before the next report.
     fn last_contact(&self) -> Instant;
 
     /// Returns how long the session is guaranteed to stay valid. During that time, no other session
@@ -104,7 +104,8 @@ pub trait LockSession: Send + Sync + 'static {
         breadcrumb_version: i32,
     ) -> BoxFuture<'_, Result<(), LockError>>;
 
-    /// Returns the session's events. Only the receiver from the first call gets any events.
+    /// Returns a receiver for the session's events. Receivers returned by later calls get no
+    /// events.
     fn events(&self) -> mpsc::UnboundedReceiver<SessionEvent>;
 
     /// Returns the ledger of the nameservice. The ledger uses this session, and is unusable after
@@ -129,7 +130,7 @@ pub struct LockOwner {
     pub session: SessionId,
     /// The version of the lock: the number of writes since its creation.
     pub version: i32,
-    /// The transaction that created the lock. It differs between two locks of the same session.
+    /// The transaction that created the lock. It distinguishes successive locks of one session.
     pub czxid: i64,
 }
 
@@ -141,7 +142,8 @@ impl LockOwner {
 /// An event of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum SessionEvent {
-    /// The ensemble is unreachable. The session may still be alive: only the ensemble knows.
+    /// The ensemble is unreachable. The session may still be alive, but the client cannot verify
+    /// that.
     #[display("disconnected")]
     Disconnected,
     /// The ensemble is reachable again and the session is alive. The caller must query any changes
@@ -167,7 +169,7 @@ pub enum SessionEvent {
 }
 
 impl SessionEvent {
-    /// Whether no other event will follow.
+    /// Whether this is the last event of the session.
     pub fn is_final(self) -> bool {
         matches!(self, Self::Expired | Self::AuthFailed)
     }

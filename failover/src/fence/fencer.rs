@@ -57,7 +57,8 @@ impl Fencer {
         }
     }
 
-    /// Returns the reasons why methods cannot work on this machine at present, whatever the target.
+    /// Returns the local problems that currently prevent fencing methods from working against any
+    /// target.
     pub fn obstacles(&self) -> Vec<String> {
         if self.ssh_ports().is_empty() {
             return Vec::new();
@@ -75,8 +76,8 @@ impl Fencer {
         self.methods.iter().filter_map(port).collect()
     }
 
-    /// Prepares the first method: if it is `sshfence`, logs in. This does not affect the target, so
-    /// it can be called before it is known whether fencing is needed.
+    /// Prepares the first method by logging in, if that method is `sshfence`. This does not affect
+    /// the target, so it is safe to call even if fencing turns out to be unnecessary.
     pub async fn begin(&self, target: &FenceTarget) -> PreparedLogin {
         match self.first_ssh() {
             Some(ssh) => PreparedLogin::new(ssh.log_in(target).await, target),
@@ -103,9 +104,9 @@ impl Fencer {
         Some(self.ssh(login))
     }
 
-    /// Runs the methods in order until one of them proves that the NameNode is gone. If a method
-    /// fails for any reason, the next method runs. Dropping the future kills every process that it
-    /// started.
+    /// Runs the fencing methods in order until one of them proves that the NameNode is down. If a
+    /// method fails for any reason, the next method runs. Dropping the future kills every process
+    /// that it started.
     pub async fn fence(&self, target: &FenceTarget) -> FenceReport {
         self.fence_from(PreparedLogin::default(), target).await
     }
@@ -145,7 +146,7 @@ impl Fencer {
         FenceReport { fenced_by: None, attempts }
     }
 
-    /// Checks whether the methods would work, as far as this is possible without killing anything.
+    /// Performs a dry run of the fencing methods, which kills no process.
     pub async fn check(&self, target: &FenceTarget) -> Vec<CheckResult> {
         let mut rows = Vec::new();
         for method in &self.methods {
@@ -224,7 +225,7 @@ impl PreparedLogin {
         Self { login: Some(login), host: target.address.map(|address| address.ip()) }
     }
 
-    /// Whether a login is open, as far as this machine can tell.
+    /// Whether an SSH connection appears to be open. The target is not contacted.
     pub fn is_open(&mut self) -> bool {
         self.login.as_mut().is_some_and(Login::is_open)
     }
@@ -252,7 +253,7 @@ mod tests {
         FenceTarget { node, address: None, properties: Vec::new() }
     }
 
-    /// Hadoop 2.7 passed such a command to bash unchanged.
+    /// Hadoop 2.7 passed a command with a comma to bash unchanged.
     #[tokio::test]
     async fn fc_098_a_command_with_a_comma_fences_and_is_shown_whole() {
         let command = r#"test "$target_host" = nn01 -a a,b = a,b"#;

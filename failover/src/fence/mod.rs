@@ -1,7 +1,7 @@
 //! Fencing of an old active NameNode.
 //!
 //! [`Fencer`] runs the methods of `dfs.ha.fencing.methods` in order, until one of them proves that
-//! the NameNode is gone. Without that proof, the NameNode does not count as fenced.
+//! the NameNode is down. Without that proof, the NameNode does not count as fenced.
 //!
 //! # How `sshfence` verifies its result
 //!
@@ -11,12 +11,12 @@
 //!
 //! | order | probe | reports "in use" | reports "free" |
 //! |---|---|---|---|
-//! | 1 | `ss -ltn` | the port is listed | it is not, and sshd's is |
+//! | 1 | `ss -ltn` | the port is listed | the port is not listed, but sshd's port is |
 //! | 2 | `/proc/net/tcp`, `tcp6` | as above | as above |
-//! | 3 | bash's `/dev/tcp` | one address of the host accepts | all of them refuse, and sshd's accepts |
+//! | 3 | bash's `/dev/tcp` | any address accepts | all addresses refuse, but sshd's port accepts |
 //! | 4 | `nc -vz` | as above | as above |
 //!
-//! | `fuser` | the port after it | outcome |
+//! | `fuser` status | state of the port afterwards | outcome |
 //! |---|---|---|
 //! | 0: processes killed | free within ten seconds | fenced |
 //! | 0 | in use, or no probe works | not fenced (Hadoop: fenced) |

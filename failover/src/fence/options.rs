@@ -17,10 +17,10 @@ pub struct FenceOptions {
     pub shell: ShellOptions,
 }
 
-/// Hadoop's key for the private keys, separated by commas.
+/// Hadoop's configuration key for the comma-separated list of private key files.
 const KEY_FILES: &str = "dfs.ha.fencing.ssh.private-key-files";
 
-/// Hadoop's key for the timeout for connecting and logging in, in milliseconds.
+/// Hadoop's configuration key for the SSH connection and login timeout, in milliseconds.
 const CONNECT_TIMEOUT: &str = "dfs.ha.fencing.ssh.connect-timeout";
 
 /// The key for the total timeout of the commands that run on the target after the login.
@@ -40,8 +40,8 @@ const CLIENT_CONFIG: &str = "dfs.ha.zkfc.rs.fencing.ssh.config-file";
 /// The key for the directory of ssh's control sockets. Each open login has one socket.
 pub(super) const RUN_DIR: &str = "dfs.ha.zkfc.rs.run-dir";
 
-/// The key that decides whether the controller of a standby keeps a login open on the hosts of the
-/// other NameNodes.
+/// The key that controls whether a standby's controller keeps SSH connections open to the other
+/// NameNode hosts.
 const KEEP_LOGIN: &str = "dfs.ha.zkfc.rs.fencing.ssh.keep-login";
 
 /// The key for the timeout of a `shell` method; 0 disables the timeout.
@@ -55,7 +55,8 @@ const SHELL_COMMA: &str = "dfs.ha.zkfc.rs.fencing.shell.comma";
 const SHELL_SECRETS: &str = "dfs.ha.zkfc.rs.fencing.shell.export-secrets";
 
 impl FenceOptions {
-    /// Reads Hadoop's keys and this program's own; keys that are not set have their default.
+    /// Reads the fencing options from Hadoop's keys and the `zkfc-rs` keys. Unset keys use their
+    /// defaults.
     pub fn from_conf(conf: &Configuration) -> Result<Self, FenceConfigError> {
         Ok(Self { ssh: ssh_options(conf)?, shell: shell_options(conf)? })
     }
@@ -200,7 +201,8 @@ pub struct SshOptions {
     pub key_files: Vec<PathBuf>,
     /// The timeout for connecting and logging in. It starts after the DNS lookup.
     pub connect_timeout: Duration,
-    /// The total timeout of the commands that run on the target after the login. Hadoop has none.
+    /// The total timeout of the commands that run on the target after the login. Hadoop has no such
+    /// timeout.
     pub command_deadline: Duration,
     /// How host keys are verified.
     pub known_hosts: KnownHosts,
@@ -211,7 +213,7 @@ pub struct SshOptions {
 }
 
 impl SshOptions {
-    /// Hadoop's default.
+    /// Hadoop's default timeout for connecting and logging in.
     pub const DEFAULT_CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
     /// The default timeout: long enough for a large process to exit, and for a slow host to verify
     /// the exit.
@@ -270,8 +272,7 @@ impl KnownHosts {
         settings
     }
 
-    /// Whether the login may be retried with an unknown host key accepted, after this error from
-    /// ssh.
+    /// Whether this ssh error allows a second login attempt that accepts the unknown host key.
     pub(crate) fn accepts_after(&self, message: &str) -> bool {
         matches!(self, Self::AcceptNew(_)) && is_unknown_host(message)
     }

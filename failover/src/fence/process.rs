@@ -67,7 +67,7 @@ impl Drop for ProcessGroup {
     }
 }
 
-/// The maximum length of a logged line, in bytes. Longer ones are split.
+/// The maximum length of a logged line, in bytes. Longer lines are split.
 const MAX_LINE_BYTES: u64 = 8 << 10;
 
 /// The maximum length of the command prefix of each log line, in characters.
@@ -157,7 +157,7 @@ mod tests {
     async fn a_group_dies_when_the_pipe_to_its_parent_closes() {
         let mut group = ProcessGroup::spawn(Command::new("sleep").arg("30")).unwrap();
         group.die_with_parent().unwrap();
-        // The kernel closes the pipe in the same way when this process is killed.
+        // Close the pipe, as the kernel would if this process were killed.
         drop(group.reaper.as_mut().unwrap().stdin.take());
         assert_eq!(group.wait().await.unwrap().signal(), Some(Signal::KILL.as_raw()));
     }

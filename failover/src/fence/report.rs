@@ -33,7 +33,7 @@ pub struct MethodAttempt {
 }
 
 impl FenceReport {
-    /// Whether the NameNode is gone.
+    /// Whether the NameNode was fenced.
     pub fn is_fenced(&self) -> bool {
         self.fenced_by.is_some()
     }
@@ -42,16 +42,16 @@ impl FenceReport {
 /// The outcome of a fencing attempt.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum Outcome {
-    /// The old NameNode is gone; the text is the proof.
+    /// The old NameNode is down; the text describes how this was verified.
     #[display("fenced: {_0}")]
     Fenced(String),
-    /// The old NameNode may still be alive; the text has the reason and the remedy.
+    /// The old NameNode may still be running; the text gives the reason and a suggested fix.
     #[display("not fenced: {_0}")]
     NotFenced(String),
 }
 
 impl Outcome {
-    /// Whether the old NameNode is gone.
+    /// Whether the old NameNode was fenced.
     pub fn is_fenced(&self) -> bool {
         matches!(self, Self::Fenced(_))
     }
@@ -64,7 +64,7 @@ pub struct FenceTarget {
     pub node: ActiveNode,
     /// The NameNode's service address, if its host name could be resolved.
     pub address: Option<SocketAddr>,
-    /// All configuration properties as the target sees them, without variable substitution.
+    /// All configuration properties that apply to the target, without variable substitution.
     pub properties: Vec<(String, String)>,
 }
 
@@ -119,7 +119,7 @@ pub struct CheckResult {
     pub state: CheckState,
     /// The result of the check.
     pub found: String,
-    /// The remedy.
+    /// The suggested fix, if any.
     pub remedy: Option<String>,
 }
 

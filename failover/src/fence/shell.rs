@@ -17,7 +17,7 @@ use super::process::{LogLevel, OutputLog, ProcessGroup};
 use super::{CheckResult, FenceTarget, Outcome};
 
 /// How long output is still read after the command has exited. A background child may hold the
-/// pipes open indefinitely; Hadoop waits for such a child.
+/// pipes open indefinitely, and Hadoop would wait for that child to close them.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The method `shell(COMMAND)`.
@@ -94,7 +94,7 @@ impl ShellMethod<'_> {
             return ended;
         }
         group.signal(Signal::KILL);
-        // This reaps the killed process.
+        // Reap the killed process.
         let _ = group.wait().await;
         Err(format!(
             "the command and its child processes were killed after the timeout of {} s{}",
@@ -154,7 +154,7 @@ async fn syntax(method: &str, command: &str) -> CheckResult {
     }
 }
 
-/// Checks the program if the command starts with its path.
+/// Checks the program that the command runs, if the command starts with a path.
 fn program(method: &str, command: &str) -> Option<CheckResult> {
     let path = command.split_whitespace().next().filter(|word| word.starts_with('/'))?;
     if path.contains(['$', '"', '\'', '*', '{', ';', '&', '|']) {
@@ -176,7 +176,7 @@ fn program(method: &str, command: &str) -> Option<CheckResult> {
 /// never sets that target state, so in those releases every method with a comma fails.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum CommaRule {
-    /// The comma is part of the command, but the method fails if the argument could be two
+    /// A comma is part of the command, but the method fails if the argument could be read as two
     /// commands.
     #[default]
     Unambiguous,
@@ -220,14 +220,14 @@ fn is_word(part: &str) -> bool {
     !part.is_empty() && !part.contains(char::is_whitespace)
 }
 
-/// Whether both parts could be separate commands: bash can parse both, and finds the program of the
-/// second part. Returns true if in doubt.
+/// Whether `first` and `second` could be separate commands: both have valid bash syntax, and the
+/// program in `second` exists. Returns true if in doubt.
 fn may_be_commands(first: &str, second: &str) -> bool {
     let mut words = second.split([' ', '\t', ';', '&', '|', '<', '>']);
     // Variable assignments may precede a command.
     let begin = words.find(|word| !word.is_empty() && !word.contains('='));
     let Some(begin) = begin else { return false };
-    // A word that only a running shell can evaluate counts as a command.
+    // A word that needs shell expansion is assumed to be a command.
     let is_path = begin.starts_with(['/', '~', '$', '"', '\'', '`', '\\', '(', '{']);
     let find = if is_path { "true" } else { r#"type -- "$3""# };
     let script = format!(r#"bash -n -c "$1" && bash -n -c "$2" && {find}"#);
@@ -268,7 +268,7 @@ impl Environment {
         };
         let properties = || target.properties.iter().filter(exported);
         let mut variables = BTreeMap::new();
-        // The older spelling comes last, so that it wins if two keys map to the same name.
+        // The Hadoop 3.4 names come last, so that they win if two keys map to the same name.
         for (key, value) in properties() {
             variables.insert(key.replace(['.', '-'], "_"), value.clone());
         }
@@ -391,7 +391,7 @@ mod tests {
         }
     }
 
-    /// Hadoop's ZKFC up to 2.9 ran these commands in the same way.
+    /// Hadoop's ZKFC up to 2.9 also ran an argument with a comma as a single command.
     #[test]
     fn fc_098_one_command_with_a_comma_is_run_whole() {
         for argument in [
@@ -407,7 +407,8 @@ mod tests {
         }
     }
 
-    /// Neither half is run alone, and the second half is not passed to the first as arguments.
+    /// Neither side of the comma is run alone, and the text after the comma is not passed to the
+    /// first command as arguments.
     #[test]
     fn fc_098_argument_that_may_be_two_commands_is_not_run() {
         for argument in [

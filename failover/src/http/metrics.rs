@@ -201,7 +201,7 @@ impl Page {
         let (labels, nodes) = ([("nameservice", &*nameservice.name)], &nameservice.namenodes);
         let is_polled =
             |node: &NameNodeInfo| node.role.as_ref().err().is_none_or(PollError::is_fault);
-        // A role that this user may not read must not count as "not active".
+        // A role that this user has no permission to read must not count as "not active".
         if nameservice.active().is_some() || !nodes.is_empty() && nodes.iter().all(is_polled) {
             let actives = nodes.iter().filter(|node| node.is_active()).count() as f64;
             let help = "Number of NameNodes that report being active; 0 if no NameNode responds.";
@@ -329,7 +329,7 @@ mod tests {
         assert_eq!(starts("# TYPE "), 21);
     }
 
-    /// The reports of a controller that has already collected an overview.
+    /// A stub report source for a controller that has already collected an overview.
     struct Shown;
 
     impl Reports for Shown {
@@ -392,7 +392,7 @@ mod tests {
         }
     }
 
-    /// The reports of a controller that has this overview.
+    /// A stub report source that returns the given overview.
     struct Judged(Arc<Overview>);
 
     impl Reports for Judged {

@@ -52,8 +52,8 @@ const MAX_CONNECTIONS: usize = 64;
 /// The timeout for reading request headers, which is also the idle timeout between requests.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long a connection may keep its slot while all slots are taken. This is short because a load
-/// balancer treats a late response as a dead NameNode.
+/// How long a connection may stay open while the server is at its connection limit. This is short
+/// because a load balancer treats a late response as a dead NameNode.
 const CONTENDED_SLOT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How long a probe or a scrape waits for a cluster poll. Kubernetes allows a probe one second.
@@ -62,14 +62,15 @@ const OVERVIEW_TIMEOUT: Duration = Duration::from_millis(500);
 /// The maximum lifetime of a connection, so that a client that never reads cannot hold it forever.
 const CONNECTION_TTL: Duration = Duration::from_secs(600);
 
-/// The maximum length of a request's head, in bytes. hyper requires at least this much.
+/// The maximum size of the request line and headers, in bytes. This is the minimum that hyper
+/// allows.
 const MAX_HEADER_BYTES: usize = 8 << 10;
 
 /// The HTTP server of a controller, bound and not yet serving.
 pub struct StatusServer {
     listener: TcpListener,
     address: SocketAddr,
-    /// The pages that other hosts may read; `None` for all.
+    /// The pages that other hosts may read; `None` allows all pages.
     for_others: Option<Vec<String>>,
     reports: Option<Arc<dyn Reports>>,
     login: Option<Login>,
@@ -89,7 +90,7 @@ impl StatusServer {
         Ok(Self { listener, address, for_others: None, reports: None, login: None })
     }
 
-    /// Allows other hosts to read only these pages.
+    /// Restricts other hosts to the given pages.
     #[must_use]
     pub fn open_to_others(self, pages: Vec<String>) -> Self {
         Self { for_others: Some(pages), ..self }
@@ -223,7 +224,7 @@ fn router(source: Source) -> Router {
     pages.with_state(source)
 }
 
-/// Refuses callers on other hosts, except for these pages.
+/// Rejects requests from other hosts, unless the requested page is on the allow list.
 async fn refuse_others(
     State(pages): State<Arc<Vec<String>>>,
     request: Request,

@@ -45,7 +45,7 @@ impl Readiness {
     }
 }
 
-/// Returns the verdict of the overview if it is certain that no NameNode is active.
+/// Returns the overview's health summary if it is certain that no NameNode is active.
 fn outage(overview: &ClusterInfo, status: &ControllerStatus) -> Option<String> {
     let mut nameservices = overview.nameservices.iter();
     let own = nameservices.find(|one| *one.name == *status.namenode.nameservice)?;
@@ -54,8 +54,8 @@ fn outage(overview: &ClusterInfo, status: &ControllerStatus) -> Option<String> {
     is_down.then(|| format!("{} {}", verdict.headline, verdict.sentence))
 }
 
-/// Whether the controller is paused or its NameNode is an observer. Such a controller may have
-/// closed its session, which is not a fault.
+/// Whether the controller is paused or its NameNode is an observer. In either case, a closed
+/// ZooKeeper session is not a fault.
 fn is_out_on_purpose(status: &ControllerStatus) -> bool {
     status.paused
         || status.service_state == ServiceState::Observer

@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::ControllerStatus;
 use crate::types::{Health, ServiceState};
 
-/// Each path, with the roles for which it returns 200.
+/// The health check paths, each with the NameNode roles for which it returns 200.
 pub(super) const ROLE_PATHS: [(&str, &[Role]); 3] = [
     ("/primary", &[Role::Primary]),
     ("/replica", &[Role::Replica]),

@@ -24,7 +24,7 @@ pub struct ControllerStatus {
     pub health: Health,
     /// Why the NameNode is not healthy; empty if it is healthy.
     pub health_reason: String,
-    /// The HA state that the NameNode was last told to enter, or last reported.
+    /// The HA state that was last requested for the NameNode, or that the NameNode last reported.
     #[serde(with = "as_text")]
     pub service_state: ServiceState,
     /// The HA state that the NameNode last reported.
@@ -68,7 +68,7 @@ pub struct StuckFencing {
     pub attempts: u32,
     /// The reason for the last failure.
     pub reason: String,
-    /// The remedy, for an operator.
+    /// The action that an operator should take.
     pub what_to_do: String,
 }
 
@@ -79,7 +79,7 @@ pub struct FailoverSummary {
     pub at_ms: u64,
     /// The previous active NameNode, if any.
     pub from: Option<String>,
-    /// The NameNode that was to become active.
+    /// The target NameNode of the failover.
     pub to: String,
     /// The reason for the failover.
     pub reason: String,

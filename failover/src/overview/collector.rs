@@ -32,7 +32,7 @@ const MAX_HEALTH_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 /// lock.
 const TAKEOVER_TIMEOUT_MS: u64 = 60_000;
 
-/// The time for which a tool keeps polling while a NameNode may have stalled.
+/// How long a tool keeps polling to confirm a suspected NameNode stall.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(20);
 
 const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(300);
@@ -43,7 +43,7 @@ pub(crate) struct Collector {
     nameservices: Vec<NameserviceClient>,
 }
 
-/// The result of one poll, including the verdicts.
+/// The result of one poll, including the health summaries.
 pub(crate) struct ClusterSnapshot {
     pub(crate) cluster: ClusterInfo,
     /// The nameservices of `cluster`, each with its ZooKeeper details.
@@ -180,7 +180,8 @@ async fn local_process(address: &str) -> Option<NameNodeProcess> {
     NameNodeProcess::find(&address).await.ok()
 }
 
-/// Returns a failover by Hadoop's ZKFC, as far as it is visible from outside.
+/// Returns the failover that Hadoop's ZKFC appears to be performing, inferred from the election and
+/// the NameNode states.
 fn taking_over(election: &ElectionView, info: &NameserviceInfo) -> Option<OngoingFailover> {
     let lock = election.lock.as_ref()?;
     let next = lock.node.as_ref().ok()?;

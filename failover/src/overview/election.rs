@@ -24,8 +24,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The number of failovers shown on the page. ZooKeeper stores up to 100.
 const SHOWN_FAILOVERS: usize = 10;
 
-/// If the same NameNode becomes active again, the event is shown as a failover only if the outage
-/// lasted this long.
+/// The minimum outage for which the reactivation of the same NameNode is shown as a failover.
 const MIN_OUTAGE_MS: u64 = 5000;
 
 /// The state of the election in ZooKeeper.
@@ -53,7 +52,7 @@ struct OpenSession {
 }
 
 impl KeptSession {
-    /// Reads the election.
+    /// Reads the state of the election from ZooKeeper.
     pub(super) async fn read(
         &self,
         settings: &NameserviceSettings,
@@ -152,7 +151,7 @@ fn server(member: &Member, answer: &str) -> ZooKeeperServerInfo {
     }
 }
 
-/// Returns the average and the maximum of `Latency min/avg/max: 0/0.3/14`.
+/// Parses the average and maximum latency from a line such as `Latency min/avg/max: 0/0.3/14`.
 fn latency(answer: &str) -> Option<(f64, u64)> {
     let line = answer.lines().find_map(|line| line.strip_prefix("Latency min/avg/max:"))?;
     let mut values = line.trim().split('/').skip(1);

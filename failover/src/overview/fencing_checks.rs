@@ -16,7 +16,7 @@ use crate::fence::CheckState;
 use crate::settings::{ControllerSettings, NameserviceSettings, fencing_test_interval};
 use crate::types::locked;
 
-/// The delay before the first test. By then the controller has joined the election.
+/// The delay before the first fencing test, which gives the controller time to join the election.
 const FIRST_TEST_DELAY: Duration = Duration::from_secs(10);
 
 /// The timeout for testing all NameNodes.
@@ -32,8 +32,8 @@ const REQUESTED_TEST_TIMEOUT: Duration = Duration::from_secs(4);
 /// often.
 const MIN_TEST_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The last fencing test of each other NameNode. A test does the same as `zkfc-rs check-fence`: it
-/// checks keys, login, tools and permission, kills nothing, and runs no script.
+/// The latest fencing test result for each peer NameNode. Like `zkfc-rs check-fence`, a test checks
+/// the keys, the login, the tools and the permissions. It kills no process and runs no script.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FencingTests(Arc<Shared>);
 
@@ -66,7 +66,7 @@ impl FencingTests {
         let _ = timeout(REQUESTED_TEST_TIMEOUT, renewed).await;
     }
 
-    /// Tests at the configured interval, and never during a failover.
+    /// Runs fencing tests at the configured interval, but never during a failover.
     pub(crate) async fn run(self, settings: Arc<ControllerSettings>, controller: ControllerHandle) {
         let interval = fencing_test_interval(&settings.conf).unwrap_or_else(|error| {
             warn!("periodic fencing tests are disabled: {error}");
@@ -182,7 +182,8 @@ mod tests {
             tests.0.ended.send_replace(Some(Instant::now()));
         };
         let begun = Instant::now();
-        // The test listens first, as the loop does.
+        // Poll `tested` first, so that it is waiting when the request arrives, as the real loop
+        // would be.
         tokio::join!(biased; tested, tests.renew());
         assert!(begun.elapsed() < REQUESTED_TEST_TIMEOUT);
     }

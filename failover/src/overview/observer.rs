@@ -16,18 +16,19 @@ use super::collector::Collector;
 use crate::rpc::Reports;
 use crate::types::locked;
 
-/// The interval between polls of the cluster. A failover may be detected this much later, plus the
+/// The interval between polls of the cluster. Detecting a failover can take one interval plus the
 /// duration of a poll.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// The number of failovers that are remembered.
+/// The maximum number of observed failovers that are retained.
 const MAX_FAILOVERS: usize = 10;
 
-/// A recorded and an observed failover count as the same if their end times differ by at most this.
+/// The maximum difference between the end times of a recorded and an observed failover for them to
+/// count as one event.
 const SAME_FAILOVER_MS: u64 = 15_000;
 
-/// Watches a cluster from outside, whichever daemons it runs, and changes nothing. It remembers the
-/// failovers that it has seen, because Hadoop's ZKFC records none.
+/// A read-only monitor for a cluster, which also works with Hadoop's daemons. It records the
+/// failovers that it observes, because Hadoop's ZKFC keeps no history.
 pub(crate) struct Observer {
     collector: Collector,
     latest: PollCache<ClusterInfo>,
@@ -37,7 +38,8 @@ pub(crate) struct Observer {
 /// The observations of one nameservice.
 #[derive(Debug, Default)]
 struct Observations {
-    /// The last NameNode that was the only active one, and when it was last seen active.
+    /// The most recent sole active NameNode, and the time at which it was last observed to be
+    /// active.
     active: Option<(Text, u64)>,
     /// The observed failovers, newest first.
     failovers: Vec<Failover>,

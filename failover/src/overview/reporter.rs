@@ -88,7 +88,7 @@ impl Reports for Reporter {
     fn report(&self) -> ControllerReport {
         let (at_ms, failover) = (now_ms(), self.controller.ongoing_failover());
         let mut fencing = self.fencing.latest();
-        // A real attempt is more reliable than any test.
+        // The result of a real fencing attempt is more reliable than a fencing test.
         if let Some(OngoingFailover { from: Some(from), reason: Some(reason), .. }) = &failover {
             let name = from.split('/').next_back().unwrap_or(from);
             let test = fencing.entry(name.into()).or_default();
@@ -107,7 +107,8 @@ impl Reports for Reporter {
 
     fn tested_report(&self) -> BoxFuture<'_, ControllerReport> {
         async move {
-            // Tests do not run during a failover, so a caller must not wait for one then.
+            // Do not wait for a fencing test during a failover, because tests do not run during
+            // failovers.
             if self.controller.ongoing_failover().is_none() {
                 self.fencing.renew().await;
             }

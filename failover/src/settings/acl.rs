@@ -56,7 +56,7 @@ pub enum BadAcl {
 }
 
 impl AclEntry {
-    /// Returns the entry with all permissions for the creator of the znode.
+    /// Returns an entry that grants all permissions to the creator of the znode.
     pub fn creator_all() -> Self {
         Self { scheme: "auth".to_owned(), id: String::new(), permissions: ALL }
     }
@@ -80,9 +80,9 @@ impl AclEntry {
         Ok(Self { scheme: scheme.to_owned(), id: id.to_owned(), permissions })
     }
 
-    /// Explains why no client can ever match this entry, if that is so. ZooKeeper accepts most such
-    /// entries, and then denies every client access to the znode. The text never contains a
-    /// password.
+    /// Returns an explanation if no client can ever match this entry. ZooKeeper accepts most
+    /// unmatchable entries, and then denies every client access to the znode. The explanation never
+    /// contains a password.
     pub(super) fn objection(&self) -> Option<String> {
         let id = self.id.as_str();
         match self.scheme.as_str() {

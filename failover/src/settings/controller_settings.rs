@@ -14,7 +14,7 @@ use super::{
 };
 use crate::types::{ActiveNode, NameNodeId};
 
-/// Everything the controller takes from its configuration.
+/// All settings that the controller reads from its configuration.
 #[derive(Clone, Debug)]
 pub struct ControllerSettings {
     /// The NameNode of this controller.
@@ -44,7 +44,7 @@ pub struct ControllerSettings {
     pub exit_without_zookeeper: bool,
     /// Whether `-formatZK` sets the ACL of ancestors that it did not create.
     pub format_ancestor_acls: bool,
-    /// The configuration as the local NameNode sees it.
+    /// The effective configuration of the local NameNode.
     pub conf: Configuration,
 }
 
@@ -55,7 +55,7 @@ impl ControllerSettings {
         Self::from_conf_on(conf, &SystemHost::default())
     }
 
-    /// As [`ControllerSettings::from_conf`], on the given host.
+    /// Like [`ControllerSettings::from_conf`], but for the given host.
     pub fn from_conf_on(conf: &Configuration, host: &dyn Host) -> Result<Self, StartFailure> {
         let id = host::detect(conf, host)?;
         let local = namenodes::settings_of(conf, &id)?;
@@ -124,9 +124,9 @@ impl ControllerSettings {
     /// recorded there (`DFSZKFailoverController.dataToTarget`). Hosts are compared by IP address,
     /// because their names may be written differently. This blocks on DNS lookups.
     ///
-    /// Hadoop rejects a port that differs from the configured one. But a NameNode that became
-    /// active before its configuration was changed still listens on its old port, and must be
-    /// fenced there, unless that port now belongs to another NameNode.
+    /// Unlike Hadoop, this accepts a port that differs from the configured port, unless it now
+    /// belongs to another NameNode. A NameNode that became active before its configuration was
+    /// changed still listens on its old port, and must be fenced on that port.
     pub fn target(
         &self,
         node: &ActiveNode,
@@ -231,8 +231,8 @@ impl ControllerSettings {
     }
 }
 
-/// Returns the name of a host. A name stays as it is written; an address is replaced by its name,
-/// if it has one (`InetSocketAddress.getHostName`).
+/// Returns the name of a host. A name is returned unchanged; an IP address is replaced by its
+/// reverse DNS name, if it has one (`InetSocketAddress.getHostName`).
 fn host_name(host: &str, names: &dyn Host) -> String {
     host.parse::<IpAddr>().map_or_else(|_| host.to_owned(), |address| names.name_of(address))
 }
@@ -264,13 +264,13 @@ fn status_address(conf: &Configuration) -> Result<Option<HostPort>, StartFailure
 /// A NameNode in ZooKeeper that does not match the configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum UnknownNode {
-    /// The name is not configured.
+    /// The NameNode is not in the configuration.
     #[error("ZooKeeper refers to {node}, which is not a configured NameNode")]
     Unknown {
         /// The NameNode in ZooKeeper.
         node: ActiveNode,
     },
-    /// The name is configured with a different address.
+    /// The NameNode is configured with a different address.
     #[error("ZooKeeper refers to {node}, but {} is configured at {configured}", node.id)]
     Elsewhere {
         /// The NameNode in ZooKeeper.

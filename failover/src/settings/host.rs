@@ -49,8 +49,8 @@ pub fn local_namenode(conf: &Configuration) -> Option<NameNodeId> {
     detect(conf, &SystemHost::default()).ok()
 }
 
-/// Returns the NameNode of this host: the configured one, else the one whose RPC address is local
-/// (`DFSUtil.getNamenodeNameServiceId`, `HAUtil.getNameNodeId`).
+/// Returns the local NameNode. Unless the configuration names it, it is the NameNode whose RPC
+/// address is local (`DFSUtil.getNamenodeNameServiceId`, `HAUtil.getNameNodeId`).
 pub(super) fn detect(conf: &Configuration, host: &dyn Host) -> Result<NameNodeId, StartFailure> {
     let addresses = namenode_rpc_addresses(conf)?;
     let pinned = non_empty(conf, keys::NAMENODE_ID)?;
@@ -95,7 +95,8 @@ fn nameservice(
     Ok(found.nameservice.clone().unwrap_or_default())
 }
 
-/// Returns the only NameNode of `candidates` on this host. The error names those that were found.
+/// Returns the only NameNode of `candidates` on this host. The error lists the local NameNodes that
+/// were found.
 fn only_local<'a>(
     candidates: &[&'a NameNodeAddress],
     host: &dyn Host,
@@ -128,7 +129,7 @@ fn list(addresses: &[&NameNodeAddress]) -> String {
 
 /// These methods are in this module because the key to correct depends on which NameNode is local.
 impl StartFailure {
-    /// Returns the message with the key and the file to correct.
+    /// Returns the error message, including the configuration key and the file that need fixing.
     pub fn explain(&self, conf: &Configuration) -> String {
         let Some(key) = self.missing_address(conf).or_else(|| self.key()) else {
             return self.to_string();
@@ -164,7 +165,7 @@ pub(crate) mod tests {
 
     use super::*;
 
-    /// A host with a table of names and its own addresses.
+    /// A mock host with a fixed DNS table and a list of local addresses.
     #[derive(Debug, Default)]
     pub(in crate::settings) struct Table {
         pub(in crate::settings) names: BTreeMap<String, IpAddr>,

@@ -1,8 +1,8 @@
 //! Parses the part of a Java login configuration (JAAS) that concerns the login to ZooKeeper.
 //!
 //! Hadoop's ZKFC gets this file through `-Djava.security.auth.login.config`. Entries that need a
-//! JVM cause an error that names them, rather than being ignored. Errors never show option values,
-//! because a value may be a password.
+//! JVM are reported as errors rather than ignored. Errors never show option values, because a value
+//! may be a password.
 
 use std::iter::Peekable;
 use std::path::PathBuf;
@@ -13,7 +13,7 @@ use std::str::Chars;
 enum Token {
     /// One of `{`, `}`, `;` and `=`.
     Mark(char),
-    /// A word or a quoted text.
+    /// A word or a quoted string.
     Text(String),
 }
 

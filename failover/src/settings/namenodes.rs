@@ -15,7 +15,8 @@ const HADOOP_2_HTTPS_PORT: u16 = 50470;
 const ZKFC_PORT: i32 = 8019;
 
 /// Returns the settings of one NameNode. `conf` must be the configuration as written in the site
-/// files, so that values for the local NameNode do not apply to the others (in Hadoop they do).
+/// files, so that the local NameNode's values do not apply to other NameNodes, as they would in
+/// Hadoop.
 pub(super) fn settings_of(
     conf: &Configuration,
     id: &NameNodeId,
@@ -152,7 +153,8 @@ pub struct NameNodeSettings {
     pub addresses: Vec<HostPort>,
     /// Whether the web server uses only HTTPS.
     pub https: bool,
-    /// The controller's port. If it is 0, any port is used, and only ZooKeeper records which.
+    /// The controller's port. If it is 0, the operating system picks a port, which is recorded only
+    /// in ZooKeeper.
     pub zkfc_port: u16,
     /// The NameNode's `dfs.ha.fencing.methods`; `None` if it is not configured.
     pub fencing_methods: Option<String>,
@@ -228,8 +230,8 @@ const OF_NAMENODES: [&str; 26] = [
 const OF_CONTROLLERS: [&str; 5] =
     [keys::QUORUM, keys::SESSION_TIMEOUT, keys::PARENT_ZNODE, keys::ACL, keys::AUTH];
 
-/// Returns the configuration as one NameNode sees it, with its suffixed keys copied to the plain
-/// keys (`NameNode.initializeGenericKeys`).
+/// Returns the effective configuration of one NameNode, in which its suffixed keys are copied to
+/// the plain keys (`NameNode.initializeGenericKeys`).
 pub(super) fn promoted(conf: &Configuration, id: &NameNodeId) -> Result<Configuration, ConfError> {
     let mut own = conf.derive();
     own.set(keys::NAMESERVICE_ID, &id.nameservice, SOURCE);

@@ -7,7 +7,8 @@ use hadoop_common::journal_nodes::SharedJournal;
 use super::{NameNodeSettings, StartFailure, ZooKeeperSettings, keys, namenodes, zookeeper};
 use crate::types::NameNodeId;
 
-/// The configuration of a nameservice, independent of the host: for tools, which may run anywhere.
+/// The host-independent configuration of a nameservice. It is used by the tools, which may run on
+/// any host.
 #[derive(Debug)]
 pub struct NameserviceSettings {
     /// One of `dfs.nameservices`.
@@ -125,8 +126,8 @@ pub(super) fn settings(
     }
     match shared_journal(conf, Some(nameservice)) {
         Ok(Some(journal)) => {
-            // If one DNS name stands for all JournalNodes, resolve it now to count them while they
-            // are all present.
+            // If one DNS name resolves to all JournalNodes, resolve it at startup, so that they are
+            // counted before any of them drops out of DNS.
             let _ = SharedJournal::new(conf, journal.clone()).resolve();
             Ok(Some(EvidenceSettings { silent_for, journal }))
         }

@@ -18,9 +18,9 @@ pub enum StartFailure {
     Value {
         /// The key.
         key: &'static str,
-        /// Its value; never a secret.
+        /// The invalid value; never a secret.
         value: String,
-        /// The problem and its remedy.
+        /// The problem and a suggested fix.
         reason: String,
     },
     /// A configured file cannot be used.
@@ -30,7 +30,7 @@ pub enum StartFailure {
         key: &'static str,
         /// The file.
         path: PathBuf,
-        /// The problem and its remedy.
+        /// The problem and a suggested fix.
         reason: String,
     },
     /// No nameservice, or more than one, has a NameNode on this host.
@@ -163,7 +163,7 @@ impl StartFailure {
         }
     }
 
-    /// Returns the key to correct, if there is one.
+    /// Returns the configuration key that needs fixing, if there is one.
     pub fn key(&self) -> Option<String> {
         let key = match self {
             Self::Conf(error) => error.key()?,

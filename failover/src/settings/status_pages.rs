@@ -5,7 +5,7 @@ use hadoop_common::conf::{ConfError, Configuration, TimeUnit, trimmed_strings};
 
 use super::{keys, non_empty};
 
-/// Hadoop's key for the pages that probes and scrapers can read without a ticket.
+/// Hadoop's key for the pages that probes and scrapers can read without a Kerberos ticket.
 pub const OPEN_PAGES: &str = "hadoop.http.authentication.kerberos.endpoint.whitelist";
 
 /// Returns the pages that other hosts may read, or `None` if they may read all pages. The

@@ -52,7 +52,7 @@ pub(crate) fn millis(
     u64::try_from(millis).map(Duration::from_millis).map_err(negative)
 }
 
-/// As [`millis`], but 0 means no limit.
+/// Like [`millis`], but 0 means no timeout.
 fn limit(conf: &Configuration, key: &'static str, default: i32) -> Result<Duration, ConfError> {
     let limit = millis(conf, key, default)?;
     Ok(if limit.is_zero() { NO_TIMEOUT } else { limit })
@@ -72,7 +72,7 @@ pub(super) fn count(
 pub struct HealthSettings {
     /// The interval between health checks.
     pub check_interval: Duration,
-    /// The pause before the next check after the NameNode has been found to be not responding.
+    /// The delay before the next health check after the NameNode has failed to respond.
     pub sleep_after_disconnect: Duration,
     /// The pause between two attempts of Hadoop's ZKFC to create an RPC proxy. The value is
     /// validated, but has no effect in `zkfc-rs`.

@@ -14,7 +14,7 @@ const PARENT: &str = "/hadoop-ha";
 
 const ACL: &str = "world:anyone:rwcda";
 
-/// The port of a server that is listed without one.
+/// The default port, for servers that are listed without a port.
 pub(crate) const ZOOKEEPER_PORT: u16 = 2181;
 
 const SESSION_TIMEOUT_MS: i32 = 10_000;
@@ -55,8 +55,8 @@ fn acl(conf: &Configuration) -> Result<Vec<AclEntry>, StartFailure> {
 
 fn auth(conf: &Configuration) -> Result<Vec<AuthEntry>, StartFailure> {
     let text = match conf.password(keys::AUTH) {
-        // The provider may be meant for other credentials. `ControllerSettings::warning` reports
-        // it.
+        // An unreadable credential provider is not fatal, because it may hold only unrelated
+        // credentials. `ControllerSettings::warning` reports it.
         Err(ConfError::Provider { .. }) => None,
         text => text?,
     };
@@ -191,7 +191,7 @@ fn pem(key: &'static str, location: String) -> Result<PathBuf, StartFailure> {
 pub struct ZooKeeperSettings {
     /// The value of `ha.zookeeper.quorum`: `host:port,…`, optionally followed by a chroot path.
     pub quorum: String,
-    /// The requested session timeout. The ensemble may grant another one.
+    /// The requested session timeout. The ensemble may grant a different value.
     pub session_timeout: Duration,
     /// The path of the nameservice's znode.
     pub parent: String,
@@ -266,14 +266,14 @@ pub enum SaslLogin {
     Password {
         /// The user.
         user: String,
-        /// The secret.
+        /// The password.
         password: String,
     },
     /// Kerberos (GSSAPI).
     Kerberos {
         /// The controller's principal: `service/host@REALM`.
         principal: String,
-        /// The keytab of that principal.
+        /// The keytab of the controller's principal.
         keytab: PathBuf,
         /// The servers' principal, such as `zookeeper/_HOST`. `_HOST` stands for each server's host
         /// name.

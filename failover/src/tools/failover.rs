@@ -20,7 +20,8 @@ use crate::rpc::PeerController;
 use crate::settings::{NameNodeSettings, timing};
 use crate::types::NameNodeId;
 
-/// A standby replays this many transactions in well under a second.
+/// The lag at which a standby counts as caught up, in transactions. Replaying this many takes well
+/// under a second.
 const MAX_LAG_TXNS: u64 = 5000;
 
 /// The interval between edit log rolls. By default, a standby reads only finalized segments.
@@ -84,7 +85,8 @@ pub(super) async fn run(context: &Context, options: &FailoverArgs) -> anyhow::Re
     Ok(if is_active { ToolExit::Clean } else { ToolExit::Found })
 }
 
-/// Returns the NameNode to fail over from, `None` if the target is active, or the reason to refuse.
+/// Returns the NameNode to fail over from, or `None` if the target is already active. An error
+/// gives the reason for refusing the failover.
 fn check_target(
     nameservice: &NameserviceInfo,
     target: &NameNodeId,
@@ -190,7 +192,7 @@ async fn lag_of([active, target]: &[NameNodePages; 2]) -> Result<u64, String> {
     lag.ok_or_else(|| "one of the NameNodes did not report its last transaction ID".to_owned())
 }
 
-/// Progress goes to standard error, so that standard output holds only the result.
+/// Prints progress to standard error, so that standard output contains only the result.
 fn progress(text: impl std::fmt::Display) {
     eprint!("{}", line(text));
 }

@@ -157,7 +157,7 @@ impl Tools {
         }
     }
 
-    /// Returns the known argument that `unknown` is probably a misspelling of.
+    /// Returns the valid argument that `unknown` most resembles, if it looks like a misspelling.
     pub fn suggestion(unknown: &str) -> Option<&'static str> {
         similar_name(unknown, NAMES.into_iter().chain(JAVA_ARGUMENTS))
     }

@@ -1,4 +1,5 @@
-//! `zkfc-rs observe`: serves the overview page and its metrics, whichever daemons the cluster runs.
+//! `zkfc-rs observe`: serves the overview page and its metrics. It also works with Hadoop's
+//! daemons.
 
 use std::io;
 

@@ -92,7 +92,7 @@ impl StatusArgs {
     }
 }
 
-/// Formats the state of a nameservice as text, without the verdict that is printed after it.
+/// Formats the state of a nameservice as text. The overall health summary is printed separately.
 fn render(snapshot: &NameserviceSnapshot, now_ms: u64, style: OutputStyle) -> String {
     let NameserviceSnapshot { info, election, members: ensemble } = snapshot;
     let mut text = headline(info, style);
@@ -128,7 +128,8 @@ fn headline(info: &NameserviceInfo, style: OutputStyle) -> String {
     format!("{}: {headline}; {}\n", info.name, style.paint(Some(tone), word))
 }
 
-/// Returns the error if the server is at fault. Denied calls are listed in the verdict instead.
+/// Returns the error if the server is at fault. Denied calls are listed in the health summary
+/// instead.
 fn fault<T>(fact: &Polled<T>) -> Option<&PollError> {
     fact.as_ref().err().filter(|error| error.is_fault())
 }
@@ -264,7 +265,7 @@ fn to_json(ClusterSnapshot { cluster, nameservices }: &ClusterSnapshot) -> Value
     })
 }
 
-/// Returns the problems in a verdict as a list of strings.
+/// Returns the problems of a nameservice as a list of strings.
 fn problems(NameserviceInfo { verdict, .. }: &NameserviceInfo) -> Vec<String> {
     let first = format!("{} {}", verdict.headline, verdict.sentence);
     let all = std::iter::once(first).chain(verdict.steps.iter().map(|step| step.text.to_string()));
@@ -358,7 +359,7 @@ mod tests {
 
     const NOW_MS: u64 = 1_764_044_400_000 + 125_000;
 
-    /// Returns the view as text, with a verdict of this level.
+    /// Renders the snapshot as text, with an overall health summary of the given level.
     fn rendered(snapshot: &NameserviceSnapshot, level: Option<Level>, headline: &str) -> String {
         let mut snapshot = snapshot.clone();
         snapshot.info.verdict = Verdict { level, headline: headline.into(), ..Verdict::default() };

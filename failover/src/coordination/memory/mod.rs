@@ -38,8 +38,9 @@ impl MemoryEnsemble {
         state.sessions.remove(&session);
     }
 
-    /// Tells the client that its session has expired, but keeps its lock. A leader that loses its
-    /// quorum does that, and the next leader expires the session one timeout later.
+    /// Notifies the client that its session has expired, but does not delete its lock. This
+    /// simulates a leader that loses its quorum, after which the next leader expires the session
+    /// one timeout later.
     pub fn report_expiry(&self, session: SessionId) {
         let mut state = self.state();
         state.notify(session, SessionEvent::Expired);
@@ -130,7 +131,7 @@ impl MemoryEnsemble {
         self.state().breadcrumb.clone()
     }
 
-    /// Leaves a breadcrumb, as an earlier controller would have.
+    /// Stores a breadcrumb, as if an earlier controller had written it.
     pub fn set_breadcrumb(&self, data: impl Into<Bytes>) {
         self.state().set_breadcrumb(Breadcrumb { data: data.into(), version: 0 });
     }
@@ -363,7 +364,7 @@ impl State {
 
     fn notify(&self, session: SessionId, event: SessionEvent) {
         if let Some(found) = self.sessions.get(&session) {
-            // The receiver may be gone; that is not an error of the ensemble.
+            // Ignore a send error: the receiver may have been dropped.
             let _ = found.events.send(event);
         }
     }

@@ -14,7 +14,7 @@ pub struct Administration {
     tries: u32,
 }
 
-/// What to do with the ACLs of ancestor znodes that already exist.
+/// The policy for the ACLs of ancestor znodes that already exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AncestorAcls {
     /// The ACLs are left unchanged, because other applications may have znodes below these
@@ -175,7 +175,7 @@ fn without_root(path: &str, root: &str) -> LockError {
     }
 }
 
-/// Whether two lists grant the same permissions. Order and repetition do not matter.
+/// Whether two ACLs grant the same permissions, ignoring order and duplicate entries.
 fn are_equal(one: &[AclEntry], other: &[AclEntry]) -> bool {
     one.iter().collect::<BTreeSet<_>>() == other.iter().collect::<BTreeSet<_>>()
 }

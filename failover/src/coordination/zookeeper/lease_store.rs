@@ -12,8 +12,8 @@ use crate::coordination::LockError;
 use crate::coordination::ledger::LedgerError;
 use crate::types::{ActiveNode, NameNodeId, as_text};
 
-/// The interval at which release 1aeaab30 renews its record. That release does not store the
-/// interval in the record.
+/// The renewal interval that is assumed if a lease record does not state one. Release 1aeaab30
+/// renews at this interval, but does not store it.
 const UNSTATED_RENEWAL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A controller's commitment to suspend its NameNode when the lease expires. It is valid for one
@@ -73,7 +73,7 @@ impl LeaseStore {
         Self { path: format!("{}/self-fencing", znodes.paths().ledger()), znodes }
     }
 
-    /// Writes or renews the record. Call it only while holding the lock.
+    /// Writes or renews the lease record. The caller must hold the lock.
     pub(crate) async fn offer(
         &self,
         own: &ActiveNode,
@@ -96,9 +96,9 @@ impl LeaseStore {
         written.map_err(|error| LedgerError::znode("write", &self.path, error))
     }
 
-    /// Withdraws the record, with or without the lock. Returns true if the lease may end: no other
-    /// NameNode has become active, and no other controller relies on the record or can start
-    /// relying on it.
+    /// Withdraws the lease record; the caller need not hold the lock. Returns true if the lease can
+    /// safely end: no other NameNode has become active, and no other controller relies on the
+    /// record or can start relying on it.
     pub(crate) async fn withdraw(&self, own: &ActiveNode) -> Result<bool, LedgerError> {
         let mut relied_on_mzxid = None;
         match self.find(own).await? {
@@ -116,7 +116,7 @@ impl LeaseStore {
         Ok(breadcrumb.is_some_and(|found| Some(found.mzxid) != relied_on_mzxid))
     }
 
-    /// Deletes the record, whoever wrote it.
+    /// Deletes the lease record, regardless of which controller wrote it.
     pub(super) async fn delete(&self) -> Result<(), LedgerError> {
         match self.znodes.delete(&self.path, None).await {
             Ok(()) | Err(LockError::NoNode) => Ok(()),
@@ -124,7 +124,7 @@ impl LeaseStore {
         }
     }
 
-    /// Returns the record of this NameNode, however old it is.
+    /// Returns the lease record of the given NameNode, regardless of its age.
     pub(crate) async fn record_of(
         &self,
         node: &ActiveNode,
@@ -132,9 +132,9 @@ impl LeaseStore {
         Ok(self.find(node).await?.map(|(record, _)| record))
     }
 
-    /// Marks the old active NameNode's record as relied on, and returns whether the record is
-    /// valid. The caller must hold the lock. `delay` is how long outages delayed the caller's lock
-    /// request.
+    /// Marks the old active NameNode's lease record as relied on, and returns whether the record is
+    /// valid. The caller must hold the lock. `delay` is the time by which outages delayed the
+    /// caller's lock request.
     pub(crate) async fn rely(
         &self,
         old: &ActiveNode,
@@ -148,7 +148,7 @@ impl LeaseStore {
         if record.is_relied_on {
             return Ok(true);
         }
-        // Both timestamps come from ZooKeeper's clock.
+        // The age is computed from two ZooKeeper timestamps, so the local clock does not affect it.
         let Some(lock) = self.read(&self.znodes.paths().lock).await? else { return Ok(false) };
         let age = Duration::from_millis(lock.mtime_ms.saturating_sub(znode.mtime_ms));
         if age.saturating_sub(delay) > record.max_age(self.znodes.session_timeout()) {
@@ -163,9 +163,9 @@ impl LeaseStore {
         }
     }
 
-    /// Announces with an ephemeral znode that this controller could rely on a lease. Call this
-    /// regularly: an existing znode is left unchanged, and it may belong to an earlier session that
-    /// is about to expire.
+    /// Creates an ephemeral znode that registers this controller as able to rely on a self-fencing
+    /// lease. Call this periodically, because an existing znode is left unchanged and may belong to
+    /// an earlier session that is about to expire.
     pub(crate) async fn register_candidate(&self, own: &NameNodeId) -> Result<(), LedgerError> {
         if self.is_candidate(own).await? {
             return Ok(());
@@ -177,7 +177,8 @@ impl LeaseStore {
         }
     }
 
-    /// Whether the controller of this NameNode could rely on a lease.
+    /// Whether the given NameNode's controller has registered as able to rely on a self-fencing
+    /// lease.
     pub(crate) async fn is_candidate(&self, namenode: &NameNodeId) -> Result<bool, LedgerError> {
         let path = self.candidate_path(namenode);
         let found = self.znodes.client.exists(&path).await;

@@ -50,15 +50,15 @@ impl ZooKeeperLedger {
         let is_over = failover.outcome.is_activated();
         self.add_to_history(self.explained(failover).await).await?;
         if is_over {
-            // Otherwise the failure report would be attached to the next failover, which has a
-            // different cause.
+            // Remove the failure report, so that it is not attached to the next failover, which has
+            // a different cause.
             self.remove(&self.failed_path).await?;
         }
         Ok(())
     }
 
-    /// Adds the failure report of the old active NameNode's controller, if there is a report. Both
-    /// timestamps come from ZooKeeper, because the clocks of the hosts may differ.
+    /// Adds the failure report of the old active NameNode's controller, if there is a report. The
+    /// elapsed time is computed from ZooKeeper timestamps, because the hosts' clocks may differ.
     async fn explained(&self, mut failover: FailoverRecord) -> FailoverRecord {
         let noted = self.read(&self.failed_path).await.ok().flatten();
         let Some(noted) = noted else { return failover };
@@ -206,7 +206,7 @@ impl ZooKeeperLedger {
     }
 }
 
-/// Returns the confirmation in a znode. A confirmation that cannot be parsed is ignored.
+/// Parses the fencing confirmation stored in a znode. Invalid data is ignored.
 fn readable(path: &str, znode: &Znode) -> Option<Confirmation> {
     let read = serde_json::from_slice(&znode.data);
     read.map_err(|error| warn!("ignoring {path}, because it cannot be parsed: {error}")).ok()
@@ -296,10 +296,10 @@ impl Ledger for ZooKeeperLedger {
     }
 }
 
-/// Whether a node may use the confirmation, given the result of the node's delete request. If the
-/// response was lost, the confirmation counts as taken: it may have been deleted, and then no other
-/// node can use it. If the confirmation still exists, no harm is done, because it is valid for only
-/// one breadcrumb, and the node that uses it replaces that breadcrumb.
+/// Whether a node may use the fencing confirmation, given the result of its request to delete the
+/// confirmation. A lost response counts as success, because the confirmation may have been deleted,
+/// and then no other node can use it. A confirmation that was not deleted is harmless: it is valid
+/// for only one breadcrumb, which the node is about to replace.
 fn is_taken(deleted: Result<(), LockError>) -> Result<bool, LockError> {
     match deleted {
         Ok(()) | Err(LockError::ConnectionLoss | LockError::SessionExpired) => Ok(true),

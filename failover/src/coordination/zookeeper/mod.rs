@@ -89,8 +89,8 @@ impl Ensemble {
         })
     }
 
-    /// Returns the response of a server to a four-letter command. The request uses TLS if sessions
-    /// do, and has no timeout.
+    /// Returns the response of a server to a four-letter command. The request has no timeout, and
+    /// uses TLS if TLS is configured.
     pub async fn ask(&self, host: &str, port: u16, word: &'static str) -> io::Result<String> {
         let asked = async {
             let stream = net::connect(host, port).await?;
@@ -136,7 +136,7 @@ impl Ensemble {
         Ok(Box::new(stream))
     }
 
-    /// Appends a remedy to a connection error, if a remedy is known.
+    /// Appends a suggested fix to a connection error, if the cause is recognized.
     fn explain(error: io::Error) -> io::Error {
         #[cfg(feature = "tls")]
         let error = tls::explain(error);
@@ -164,8 +164,8 @@ impl ZooKeeperLock {
         })
     }
 
-    /// Returns a copy of this lock for the first session of a process, and a handle that collects
-    /// the refusals until that session is open.
+    /// Returns a copy of this lock for opening the first session of the process. The returned
+    /// handle collects the servers' refusals until the session is open.
     pub fn with_refusals(&self) -> (Self, Refusals) {
         let refusals = Refusals::default();
         let ensemble = Ensemble { refusals: Some(refusals.clone()), ..self.ensemble.clone() };

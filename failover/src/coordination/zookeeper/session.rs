@@ -23,8 +23,8 @@ pub struct ZooKeeperSession {
     pub(super) znodes: Znodes,
     sender: mpsc::UnboundedSender<SessionEvent>,
     events: Mutex<Option<mpsc::UnboundedReceiver<SessionEvent>>>,
-    /// The task that waits for the next change of the lock. There is only one, so that each change
-    /// is reported once.
+    /// The task that waits for the next change of the lock. At most one task runs at a time, so
+    /// that each change is reported once.
     lock_watch: tokio::sync::Mutex<Option<AbortOnDropHandle<()>>>,
     _contact: AbortOnDropHandle<()>,
 }
@@ -78,7 +78,7 @@ impl ZooKeeperSession {
         if let Some(watch) = watch {
             let events = self.sender.clone();
             *lock_watch = Some(AbortOnDropHandle::new(tokio::spawn(async move {
-                // On an error the session is over, which is reported separately.
+                // An error means that the session has ended, which is reported separately.
                 if let Ok(change) = watch.await {
                     let event = match change {
                         Change::Created => SessionEvent::LockCreated,
@@ -226,7 +226,7 @@ impl Drop for ZooKeeperSession {
     }
 }
 
-/// The number of `sync` calls per session timeout. The interval between them shortens a lease by at
+/// The number of `sync` calls per session timeout. The resulting interval shortens a lease by at
 /// most a sixth of the timeout.
 const SYNCS_PER_TIMEOUT: u32 = 6;
 
@@ -234,7 +234,7 @@ const SYNCS_PER_TIMEOUT: u32 = 6;
 /// Returns when the session ends.
 ///
 /// This uses `sync` because the leader must respond to it. A read would be served by the connected
-/// server, which may be partitioned from the leader without knowing it yet.
+/// server, which may not have detected yet that it is partitioned from the leader.
 pub(super) async fn keep(client: Arc<Client>) {
     let pause = client.timeout() / SYNCS_PER_TIMEOUT;
     loop {

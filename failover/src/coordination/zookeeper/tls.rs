@@ -19,8 +19,8 @@ use tokio_rustls::client::TlsStream;
 use crate::settings::keys::{KEYSTORE, TRUSTSTORE};
 use crate::settings::{StartFailure, TlsFiles};
 
-/// The TLS settings for the servers, with the certificates that are on disk when a connection is
-/// made.
+/// The TLS settings for connections to ZooKeeper. Each new connection uses the certificates that
+/// are currently on disk.
 #[derive(Clone, derive_more::Debug)]
 #[debug("Tls")]
 pub(super) struct Tls(Arc<Renewed<ClientConfig>>);
@@ -95,8 +95,8 @@ async fn check_name(
     if names.fit_zookeeper(&name) { Ok(()) } else { Err(refused(names.do_not_fit(host))) }
 }
 
-/// Adds the remedy to a TLS error. With TLS 1.3, a server may reject our certificate only after the
-/// handshake.
+/// Adds a suggested fix to a TLS error. With TLS 1.3, a server's rejection of the client
+/// certificate may arrive after the handshake.
 pub(super) fn explain(error: io::Error) -> io::Error {
     let Some(cause) = cause(&error) else { return error };
     let text = certificate(cause, TRUSTSTORE).unwrap_or_else(|| {

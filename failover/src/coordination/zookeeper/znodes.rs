@@ -41,8 +41,8 @@ impl Znodes {
         if_exists(self.client.get_acl(path).await.map(|(acl, _)| acl))
     }
 
-    /// Returns the ensemble's own list of its servers: `server.1=…:participant`, one per line.
-    /// Returns `None` on ZooKeeper 3.4, which has no such list.
+    /// Returns the server list that the ensemble reports, with one `server.1=…:participant` entry
+    /// per line. Returns `None` on ZooKeeper 3.4, which does not report a list.
     pub async fn members(&self) -> Result<Option<String>, LockError> {
         let config = self.client.get_config().await;
         if_exists(config.map(|data| String::from_utf8_lossy(&data).into_owned()))
@@ -87,8 +87,8 @@ impl Znodes {
         self.client.delete(path, expected).await
     }
 
-    /// Deletes a znode atomically, on the condition that both the znode and another znode have the
-    /// given versions.
+    /// Deletes a znode, provided that it and a second znode both have the given versions. The
+    /// version checks and the deletion are atomic.
     pub async fn delete_if(
         &self,
         path: &str,
@@ -122,8 +122,8 @@ pub struct Znode {
     pub czxid: i64,
     /// The transaction that last wrote the znode.
     pub mzxid: i64,
-    /// The time of the last write, in milliseconds since 1970, by the clock of the server that was
-    /// the ZooKeeper leader then.
+    /// The time of the last write, in milliseconds since 1970. The timestamp is assigned by the
+    /// ZooKeeper leader.
     pub mtime_ms: u64,
     /// The session that owns the znode if it is ephemeral; otherwise `None`.
     pub owner: Option<SessionId>,
@@ -163,12 +163,12 @@ impl ElectionPaths {
         }
     }
 
-    /// Returns the znode below which `zkfc-rs` stores the data that Hadoop's ZKFC does not have.
+    /// Returns the parent znode of the data that is specific to `zkfc-rs`.
     pub fn ledger(&self) -> String {
         format!("{}/zkfc-rs", self.parent)
     }
 
-    /// Returns the znode of the nameservice and its ancestors, from the top.
+    /// Returns the paths of the nameservice's znode and its ancestors, in top-down order.
     pub fn components(&self) -> Vec<&str> {
         let ends = self.parent.match_indices('/').map(|(at, _)| at).skip(1);
         ends.chain([self.parent.len()]).map(|end| &self.parent[..end]).collect()

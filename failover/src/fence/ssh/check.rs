@@ -59,7 +59,8 @@ impl Check {
         self.bad("target", &found, "check the load and the login scripts on the target");
     }
 
-    /// Checks the tools, and the permission to kill the owner of the port.
+    /// Checks that the target has the required tools, and that the login user may kill the process
+    /// that owns the port.
     pub(super) async fn target(&mut self, connection: &Connection, probe: &Probe, user: &str) {
         let listening = probe.check_port(connection).await;
         match &listening {

@@ -67,14 +67,15 @@ impl Connection {
         }
     }
 
-    /// Starts a shell for the first script.
+    /// Starts a remote shell in advance, so that the first script can run without delay.
     pub(super) async fn start_shell(&mut self) {
         let starting = timeout(SHELL_START_TIMEOUT, WaitingShell::start(&self.session));
-        // A failure is not fatal; the script just takes longer.
+        // A failure to start the shell is not fatal; the script just takes longer.
         self.shell = starting.await.ok().and_then(Result::ok);
     }
 
-    /// Runs a script in the waiting shell, if there is one, else in the login shell.
+    /// Runs a script in the shell that was started in advance, or in a new login shell if there is
+    /// none.
     pub(super) async fn run_script(&mut self, script: &str) -> CommandResult {
         match self.shell.take() {
             Some(shell) => shell.run(script).await,
@@ -101,8 +102,8 @@ impl Connection {
         self.master.is_running()
     }
 
-    /// Whether the target runs a forced command for every login with this key. Known only after a
-    /// login with [`Remarks::Kept`].
+    /// Whether the target runs a forced command for every login with this key. The result is valid
+    /// only after a login with [`Remarks::Kept`].
     pub(super) async fn has_forced_command(&self) -> bool {
         self.master.has_forced_command().await
     }
@@ -143,8 +144,8 @@ async fn read_all(stream: &mut Option<impl AsyncRead + Unpin>, into: &mut Vec<u8
     }
 }
 
-/// Describes any problems with the key files, to be appended to ssh's error. ssh itself says little
-/// or nothing about a key that it cannot use.
+/// Describes any problems with the key files, to be appended to ssh's error. ssh itself reports few
+/// or no details about an unusable key.
 async fn key_problems(options: &SshOptions) -> String {
     let mut text = String::new();
     for key in &options.key_files {
@@ -212,8 +213,8 @@ pub(super) const END: &str = "zkfc-rs: end";
 /// precedes the marker.
 const READY: &str = "zkfc-rs: ready";
 
-/// The maximum time that a script may take to reach a waiting shell. TCP still delivers the script
-/// after a network outage, and by then it could kill a NameNode that has been restarted.
+/// The maximum time that a script may take to reach the remote shell. Without this limit, a script
+/// that TCP delivers after a network outage could kill a NameNode that has since been restarted.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reads the uptime in seconds into `$up`. Unlike the wall clock, the uptime cannot be set. Linux
@@ -290,7 +291,7 @@ impl WaitingShell {
     }
 }
 
-/// The uptime of the target's host, read once.
+/// A single reading of the target host's uptime.
 #[derive(Clone, Copy, Debug)]
 struct RemoteClock {
     uptime_s: f64,

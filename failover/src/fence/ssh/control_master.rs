@@ -35,8 +35,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 const ALIVE_INTERVAL: &str = "ServerAliveInterval=5";
 
 /// A wrapper script that runs a command until standard input closes, which happens when this
-/// process is killed. Without it, a logged-in ssh would be left behind. `kill 0` kills the process
-/// group.
+/// process is killed. Without the wrapper, the ssh process would be orphaned. `kill 0` kills the
+/// process group.
 const UNTIL_ORPHANED: &str =
     r#"exec 3<&0; { read -r _; kill -KILL 0; } <&3 & exec "$@" 3<&- </dev/null"#;
 
@@ -77,8 +77,9 @@ impl ControlMaster {
         }
     }
 
-    /// Whether sshd runs a forced command for every login with this key. This is known only after a
-    /// login with [`Remarks::Kept`]. A `ForceCommand` in sshd's own configuration is not detected.
+    /// Whether sshd runs a forced command for every login with this key. The result is valid only
+    /// after a login with [`Remarks::Kept`]. A `ForceCommand` in sshd's own configuration is not
+    /// detected.
     pub(super) async fn has_forced_command(&self) -> bool {
         let deadline = Instant::now() + REMARK_TIMEOUT;
         loop {
@@ -169,14 +170,14 @@ struct Mode {
 /// Whether ssh logs the debug messages that sshd sends about the key ("remarks").
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Remarks {
-    /// ssh writes the remarks to its log, among its own debug messages.
+    /// ssh writes sshd's debug messages to its log, along with its own.
     Kept,
     Ignored,
 }
 
-/// Returns whether sshd's remarks mention a forced command, or `None` if there are no remarks yet.
-/// Since OpenSSH 7.7, sshd lists all options of the key. An older sshd sends `Forced command`
-/// instead, and sends no remark for a key without options.
+/// Returns whether sshd's debug messages mention a forced command, or `None` if none have arrived
+/// yet. Since OpenSSH 7.7, sshd lists all options of the key. An older sshd sends `Forced command`
+/// instead, and sends nothing for a key without options.
 fn forced_command_in(log: &str) -> Option<bool> {
     let remarks =
         log.lines().filter_map(|line| line.split_once("Remote: ").map(|(_, message)| message));
@@ -281,8 +282,8 @@ impl ControlDir {
         Ok(made)
     }
 
-    /// Deletes the directories that killed processes of this user have left behind, which are those
-    /// whose socket has no listener.
+    /// Deletes the control directories left behind by the current user's killed processes. A
+    /// directory counts as abandoned if its socket has no listener.
     pub(in crate::fence) async fn delete_abandoned(run_dir: &Path) {
         let Ok(entries) = fs::read_dir(run_dir) else { return };
         for entry in entries.flatten() {
@@ -332,7 +333,7 @@ mod tests {
         command.stdin(Stdio::piped()).process_group(0).kill_on_drop(true);
         let mut child = command.spawn().unwrap();
         assert!(child.try_wait().unwrap().is_none());
-        // The kernel closes the pipe in the same way when this process is killed.
+        // Close the pipe, as the kernel would if this process were killed.
         drop(child.stdin.take());
         let ended = timeout(Duration::from_secs(60), child.wait()).await.unwrap().unwrap();
         assert!(!ended.success());

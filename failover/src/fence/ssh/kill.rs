@@ -10,7 +10,7 @@ use super::probe::{LIST, Listening, Probe, SBIN, owners_in_list, owners_in_ss};
 use crate::fence::Outcome;
 use crate::fence::process::{LogLevel, OutputLog};
 
-/// How long the port of a killed process may stay in use. A large process takes a while to exit.
+/// How long to wait for a killed process to release its port. A large process is slow to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval between checks of the port.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
@@ -66,8 +66,8 @@ impl Kill<'_> {
     /// lost.
     async fn kill_and_check(&mut self, fuser: &str) -> Option<(CommandResult, Option<Listening>)> {
         let port = self.probe.port;
-        // Print everything in one write. On a slow link, TCP delays each further write by a round
-        // trip.
+        // Print all output in one write. On a slow link, TCP delays each additional write by a
+        // round trip.
         let script = format!(
             "pids=$({fuser}); killed=$?; looks=0; \
              while list=$({SBIN} {LIST}) || {{ list=; break; }}; do \
@@ -99,7 +99,7 @@ impl Kill<'_> {
         }
     }
 
-    /// Fences with BusyBox's `fuser`, which lacks the usual options and has another syntax for
+    /// Fences with BusyBox's `fuser`, which lacks the usual options and uses a different syntax for
     /// ports.
     async fn by_busybox(&self, seen: Option<Listening>) -> Outcome {
         let fuser = format!("{SBIN} fuser -k {}/tcp", self.probe.port);
@@ -209,14 +209,14 @@ fn log_output(command: &str, result: &CommandResult) {
     }
 }
 
-/// Whether a line is `Cannot stat file /proc/1/fd/0: Permission denied`. Without root, `fuser -v`
-/// prints one for each file that any other user has open.
+/// Whether a line has the form `Cannot stat file /proc/1/fd/0: Permission denied`. When not run as
+/// root, `fuser -v` prints this message for every open file of other users.
 fn is_hidden_file(line: &str) -> bool {
     line.contains("/proc/") && line.contains("/fd/")
 }
 
-/// Returns the processes that listen on the port, if known for certain, and the tool that found
-/// them.
+/// Returns the processes that listen on the port, and the tool that found them. Returns `None` if
+/// the processes cannot be identified reliably.
 pub(super) async fn owners(
     connection: &Connection,
     port: u16,

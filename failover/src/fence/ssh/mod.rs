@@ -25,12 +25,12 @@ use super::{CheckResult, FenceTarget, Outcome};
 pub use super::options::{KnownHosts, SshOptions};
 pub(super) use control_master::ControlDir;
 
-/// How long an existing login may keep trying to fence a host that new logins cannot reach. The
-/// period starts when fencing starts. Such a host is dead, unless a firewall allows only
+/// How long an existing login may keep trying to fence a host that new logins cannot reach,
+/// measured from the start of fencing. An unreachable host is down, unless a firewall allows only
 /// established connections.
 const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
-/// The error messages of ssh that mean that the host is unreachable.
+/// The ssh error messages that indicate an unreachable host.
 const UNREACHABLE: [&str; 3] = ["No route to host", "Network is unreachable", "Host is down"];
 
 /// The method `sshfence`.
@@ -173,7 +173,7 @@ impl SshMethod<'_> {
         self.login.user.as_deref().unwrap_or("the controller's user")
     }
 
-    /// Returns the remedy for a failed login, including the ssh command that reproduces the
+    /// Returns a suggested fix for a failed login, including the ssh command that reproduces the
     /// failure.
     fn login_remedy(&self, target: &FenceTarget, why: &str) -> String {
         let (host, port) = (&target.node.hostname, self.login.port);
@@ -215,7 +215,7 @@ fn bare_host(target: &FenceTarget) -> &str {
 pub(super) struct Login(Result<Connection, String>);
 
 impl Login {
-    /// Whether the connection is open, as far as this machine can tell.
+    /// Whether the connection appears to be open. The target is not contacted.
     pub(super) fn is_open(&mut self) -> bool {
         self.0.as_mut().is_ok_and(Connection::is_open)
     }

@@ -5,8 +5,8 @@ use hadoop_ipc::net::Destination;
 
 use crate::fence::methods::SSH_PORT;
 
-/// An SSH target with the address at which it is reachable. Left to itself, ssh would resolve the
-/// name again and try the addresses in sequence, allowing each the whole login timeout.
+/// An SSH target and the address at which it is reachable. Without this address, ssh would resolve
+/// the name again and try each address in sequence, with the full login timeout for each.
 #[derive(Debug)]
 pub(super) struct SshTarget<'a> {
     pub(super) host: &'a str,
@@ -18,10 +18,10 @@ pub(super) struct SshTarget<'a> {
 /// The name under which ssh looks up the host key in `known_hosts`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum KnownAs {
-    /// `[host]:port`, or `host` at the standard port.
+    /// `[host]:port`, or just `host` if the port is the default.
     HostAndPort,
-    /// `host`. On a nonstandard port, ssh normally falls back to this name, but it does not do so
-    /// with `HostKeyAlias`.
+    /// The host name without the port. On a nonstandard port, ssh normally falls back to this form,
+    /// but not if `HostKeyAlias` is set.
     Host,
 }
 
@@ -65,8 +65,8 @@ impl<'a> SshTarget<'a> {
     }
 }
 
-/// Whether ssh should be given `address` instead of `host`. Returns false if the two are the same,
-/// or if the address is link-local (`fe80::1%eth0`), because its scope would be lost.
+/// Whether ssh should connect to `address` instead of `host`. Returns false if `host` already is
+/// that address, or if the address is link-local (`fe80::1%eth0`) and would lose its scope.
 fn is_other(host: &str, address: SocketAddr) -> bool {
     let is_of_link = matches!(address, SocketAddr::V6(address) if address.scope_id() != 0);
     !is_of_link && host != address.ip().to_string()

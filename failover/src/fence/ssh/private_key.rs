@@ -16,8 +16,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// The group and other permission bits. ssh refuses a key file that has any of them set.
 const GROUP_AND_OTHER_BITS: u32 = 0o077;
 
-/// Returns the public half of a key as one line, or the reason why ssh cannot use the key, with the
-/// remedy.
+/// Returns the public key as one line. If ssh cannot use the key file, the error gives the reason
+/// and a suggested fix.
 pub(super) async fn public_key(path: &Path) -> Result<String, String> {
     check_file(path)?;
     let mut keygen = Command::new("ssh-keygen");

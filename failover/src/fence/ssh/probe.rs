@@ -12,7 +12,8 @@ pub(super) const SBIN: &str = "PATH=$PATH:/sbin:/usr/sbin";
 /// The command that lists all ports with a listener.
 pub(super) const LIST: &str = "ss -ltn";
 
-/// Prints the addresses of this SSH connection. Its server port is known to have a listener.
+/// The command that prints the addresses of the SSH connection. They include sshd's port, which is
+/// certain to have a listener.
 const VARIABLE: &str = "echo $SSH_CONNECTION";
 
 /// Prints the sockets in state LISTEN from the kernel's table, using only shell built-ins.
@@ -37,7 +38,7 @@ pub(super) enum Listening {
 /// The addresses and the port to probe.
 #[derive(Clone, Debug)]
 pub(super) struct Probe {
-    /// The addresses at which the NameNode may be.
+    /// The addresses on which the NameNode may be listening.
     pub(super) hosts: Vec<String>,
     pub(super) port: u16,
 }
@@ -67,8 +68,8 @@ impl Probe {
         Listening::Unknown(failed.join("; "))
     }
 
-    /// Runs `ss`, which works nearly everywhere, and reads sshd's port to validate its output. Both
-    /// happen in one command, because some login shells start slowly.
+    /// Runs `ss`, which works nearly everywhere, and reads sshd's port to validate its output. The
+    /// two steps share one remote command, because some login shells start slowly.
     async fn first_check(&self, connection: &Connection) -> Result<Listening, String> {
         let remote = connection.run(&format!("{VARIABLE}; {SBIN} {LIST}")).await;
         let variable = match &remote {
@@ -142,7 +143,7 @@ fn server_of(variable: &str) -> Option<(String, u16)> {
     Some(((*address).to_owned(), port.parse().ok()?))
 }
 
-/// A source that lists all listening ports.
+/// A method of listing all listening ports.
 #[derive(Clone, Copy, Debug)]
 enum Table {
     Ss,

@@ -11,8 +11,8 @@ use crate::settings::SaslLogin;
 const NN1: &str = "10.0.0.1";
 const NN2: &str = "10.0.0.2";
 
-/// Returns the configuration from a real cluster's site files, which contain comments, with these
-/// pairs added.
+/// Returns the configuration from a real cluster's site files, which contain comments, and adds
+/// `pairs` to it.
 fn conf(pairs: &[(&str, &str)]) -> Configuration {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/settings/testdata/user");
     let config = ["--config".to_owned(), folder.display().to_string()];
@@ -232,7 +232,7 @@ fn fc_013_credentials_may_be_in_a_provider() {
         env!("CARGO_MANIFEST_DIR"),
         "/../proto/common/src/keystore/testdata/credentials.jceks"
     );
-    // The lookup has to continue past a missing provider and past one in HDFS.
+    // The lookup must skip a missing credential provider and a provider stored in HDFS.
     let provider =
         format!("jceks://file/no/such.jceks,jceks://hdfs/x.jceks,localjceks://file{FILE}");
     let settings = settings(&[("hadoop.security.credential.provider.path", &provider)]);
@@ -356,7 +356,7 @@ fn fc_008_a_node_that_is_not_as_configured_is_refused() {
     assert!(matches!(refused(node("nn3", "nn02", 8020)), UnknownNode::Unknown { .. }));
 }
 
-/// This happens if `dfs.namenode.servicerpc-address` is added while the NameNode is active.
+/// A NameNode keeps its old port if `dfs.namenode.servicerpc-address` is added while it is active.
 #[test]
 fn a_namenode_is_found_at_its_older_port() {
     let service = ("dfs.namenode.servicerpc-address.nsd1907.nn2", "nn02:8040");
@@ -396,7 +396,7 @@ fn every_address_of_a_namenode_is_known() {
     assert_eq!(peer.addresses, known.map(address));
 }
 
-/// Hadoop 2 had different defaults.
+/// Hadoop 2 used different default values than Hadoop 3.
 #[test]
 fn hadoop_2_defaults_are_tried_too_or_the_missing_setting_is_reported() {
     let mut conf = Configuration::empty(Environment::empty());

@@ -17,21 +17,21 @@ pub(super) const DIRECTORY_KEYS: [&str; 2] = ["dfs.namenode.name.dir", "dfs.name
 const TRANSITIONS: [&str; 4] =
     ["removed.tmp", "finalized.tmp", "lastcheckpoint.tmp", "previous.checkpoint"];
 
-/// The directory that holds the state before an upgrade. While an upgrade is not finalized,
+/// The directory that holds the pre-upgrade state. While an upgrade is not finalized,
 /// `-bootstrapStandby` creates `previous.tmp` without an fsimage, downloads the fsimage, writes
-/// VERSION, and then renames the directory to `previous`. So these two directories prove a
-/// namespace only if they contain data.
+/// VERSION, and then renames the directory to `previous`. So `previous` and `previous.tmp` indicate
+/// an existing namespace only if they contain data.
 const PREVIOUS: &str = "previous";
 const PREVIOUS_TMP: &str = "previous.tmp";
 
-/// What a storage directory contains. With several directories, the variant that sorts last
+/// The contents of a storage directory. With several directories, the variant that sorts last
 /// applies.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Content {
     Nothing,
     /// The files of an interrupted `-format` or `-bootstrapStandby`.
     Beginning,
-    /// The NameNode cannot start from the directory, but this file in it may hold data.
+    /// The NameNode cannot start from the directory, but the named file may contain data.
     Remains(PathBuf),
     Namespace,
 }
@@ -48,8 +48,8 @@ impl Directories {
                     Ok(_) => None,
                     Err(_) => Some(PathBuf::from(&text)),
                 };
-                // Hadoop decodes or truncates a path at these characters, so it would format a
-                // different directory from the one checked here.
+                // Hadoop decodes or truncates a path that contains `%`, `#`, `?` or `$`, so it
+                // would format a different directory from the one that this tool checks.
                 let path =
                     path.filter(|path| path.is_absolute() && !text.contains(['%', '#', '?', '$']));
                 paths.push(path.with_context(|| {
@@ -63,8 +63,8 @@ impl Directories {
         Ok(Self(paths))
     }
 
-    /// Opens the file whose lock excludes concurrent runs on this host. Hadoop's commands inherit
-    /// the descriptor, because they may outlive a run that is killed.
+    /// Opens the lock file that prevents concurrent `bootstrap` runs on this host. Hadoop's
+    /// commands inherit the descriptor, because they may keep running after `bootstrap` is killed.
     pub(super) fn open_lock(&self) -> Result<File> {
         let path = self.0.first().with_context(|| format!("{} is empty", DIRECTORY_KEYS[0]))?;
         let file = fs::create_dir_all(path).and_then(|()| File::open(path));

@@ -29,11 +29,11 @@ const INTERNAL_NAMESERVICES: &str = "dfs.internal.nameservices";
 
 const MAX_ERROR_PAGE_BYTES: usize = 64 << 10;
 
-/// The nameservices other than the local NameNode's.
+/// All nameservices except the one that the local NameNode belongs to.
 pub(super) struct Federation<'a> {
-    /// The tool's context, which has the site files as written. In the survey's configuration, the
-    /// values of the local NameNode have replaced the plain keys, which other nameservices may rely
-    /// on.
+    /// The tool's context, which holds the unmodified site files. The survey's configuration cannot
+    /// be used, because the local NameNode's values override the plain keys that other nameservices
+    /// may rely on.
     pub(super) context: &'a Context,
     pub(super) survey: &'a Survey<'a>,
     /// The value of `-clusterId`.
@@ -72,8 +72,8 @@ impl Federation<'_> {
         })
     }
 
-    /// Stores the proposal of the local nameservice, unless it has one. `None` proposes a random
-    /// ID.
+    /// Proposes a cluster ID for the local nameservice, unless it already has a proposal. `None`
+    /// proposes a random ID.
     pub(super) async fn propose(&self, cluster_id: Option<String>) -> Result<()> {
         let cluster_id = cluster_id.unwrap_or_else(random_cluster_id);
         self.with_znodes(async |znodes| {
@@ -147,8 +147,8 @@ impl Federation<'_> {
         Ok((state, read_proposal(znodes, &paths, name).await?))
     }
 
-    /// Queries a server for its cluster ID. A Router also responds to `versionRequest`, so the
-    /// server must first prove that it is a NameNode. Only NameNodes serve `HAServiceProtocol`;
+    /// Queries a server for its cluster ID. A Router also responds to `versionRequest`, so this
+    /// first verifies that the server is a NameNode. Only NameNodes serve `HAServiceProtocol`;
     /// without HA they reply with `ServiceFailedException`.
     async fn query_server(&self, server: &NameNodeAddress) -> Servers {
         let NameNodeAddress { nameservice, namenode, address } = server.clone();
@@ -198,8 +198,9 @@ impl Federation<'_> {
     /// Returns the cluster ID of a journal on one JournalNode; `None` if the journal is not
     /// formatted.
     ///
-    /// No RPC reports the ID to a NameNode. But every release names it when it refuses a download
-    /// for another namespace (`GetJournalEditServlet`).
+    /// No RPC reports the cluster ID to a NameNode. However, every Hadoop release includes the ID
+    /// in the error page when it refuses a download for another namespace
+    /// (`GetJournalEditServlet`).
     async fn cluster_id_at(
         &self,
         node: &HostPort,

@@ -34,7 +34,8 @@ const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Hadoop's commands are retried, because they also fail if a server restarts while they run.
+/// The number of attempts for each Hadoop command. A command can fail transiently if a server
+/// restarts while it runs.
 const ATTEMPTS: u32 = 3;
 
 /// Prepare this host's NameNode to start
@@ -238,7 +239,7 @@ impl Hadoop<'_> {
         command.args(["-D", &format!("dfs.nameservice.id={nameservice}")]);
         command.args(["-D", &format!("dfs.ha.namenode.id={namenode}")]);
         // Pass the directories explicitly, so that `-force` affects only storage that was found
-        // empty, whatever other configuration Hadoop reads.
+        // empty, even if Hadoop reads a different configuration.
         for key in DIRECTORY_KEYS.into_iter().chain([SHARED_EDITS]) {
             let own = suffixed_key(key, Some(nameservice), Some(namenode));
             command.args(["-D", &format!("{own}={}", conf.required(key)?)]);

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-/// The lock that decides which NameNode formats. It is persistent rather than ephemeral: if its
-/// holder is suspended, or is killed just after formatting, no other NameNode may format as well.
+/// The lock that decides which NameNode formats the namespace. It is persistent rather than
+/// ephemeral, so that no second NameNode can format if the holder is suspended, or is killed just
+/// after formatting.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum FormatLock {
     Free,
@@ -20,7 +21,7 @@ pub(super) enum Journals {
     Unformatted,
     /// Formatted, but no NameNode has ever been the journal's writer.
     Unused,
-    /// The state could not be read, for this reason.
+    /// The state could not be read. The value is the reason.
     Unknown(String),
     Used,
 }
@@ -84,10 +85,10 @@ pub(super) enum Servers {
 /// The state of the journal that is configured for another nameservice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum OtherJournal {
-    /// The site files name no journal for that nameservice, or only the local NameNode's journal.
+    /// The site files name no journal for the nameservice, or only the local NameNode's journal.
     NotConfigured,
     Unformatted,
-    /// The state could not be read, for this reason.
+    /// The state could not be read. The value is the reason.
     Unknown(String),
     /// Formatted with this cluster ID.
     Formatted(String),
@@ -146,7 +147,8 @@ impl OtherNameservice {
         of_namenode.into_iter().chain(of_journal)
     }
 
-    /// Returns why this nameservice may have, or may choose, a cluster ID that is not visible yet.
+    /// Returns a reason to wait if this nameservice may have, or may be about to choose, a cluster
+    /// ID that cannot be read yet.
     fn reason_to_wait(&self, local_nameservice: &str) -> Option<String> {
         if !self.is_journal_in_cluster() {
             return None;
@@ -173,10 +175,10 @@ impl OtherNameservice {
     }
 }
 
-/// A cluster ID that a nameservice has stored in ZooKeeper before its format.
+/// A cluster ID that a nameservice has proposed in ZooKeeper before being formatted.
 ///
-/// Each nameservice creates its own proposal and then reads the others. It therefore sees every
-/// older proposal, and all nameservices find the same oldest proposal.
+/// Each nameservice creates its own proposal before it reads the other proposals. It therefore
+/// reads every older proposal, and all nameservices agree on which is the oldest.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Proposal {
     /// The ZooKeeper transaction that created the proposal.
@@ -185,7 +187,7 @@ pub(super) struct Proposal {
     pub(super) cluster_id: String,
 }
 
-/// The facts that decide the cluster ID of a new namespace.
+/// The inputs for choosing the cluster ID of a new namespace.
 #[derive(Clone, Debug)]
 pub(super) struct FederationFacts {
     pub(super) local_nameservice: String,
@@ -207,7 +209,8 @@ pub(super) enum ClusterIdStep {
     Refuse(String),
 }
 
-/// Chooses the cluster ID for a format. A DataNode serves only nameservices that have the same ID.
+/// Chooses the cluster ID for a new namespace. All nameservices that share a DataNode must have the
+/// same cluster ID.
 pub(super) fn choose_cluster_id(facts: &FederationFacts) -> ClusterIdStep {
     if facts.others.is_empty() {
         return ClusterIdStep::Format(facts.requested.clone());

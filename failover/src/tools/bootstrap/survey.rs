@@ -1,5 +1,5 @@
-//! Queries ZooKeeper, the JournalNodes and the other NameNodes for the facts that `bootstrap`
-//! needs.
+//! Queries ZooKeeper, the JournalNodes and the other NameNodes for the cluster state that
+//! `bootstrap` needs.
 
 use anyhow::{Context, Result};
 use futures_util::future::join_all;

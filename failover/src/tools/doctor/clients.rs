@@ -1,8 +1,8 @@
 //! How long HDFS clients wait for a NameNode whose host is lost, and the settings that shorten the
 //! wait.
 //!
-//! A host without power resets no connections. A client therefore waits for its own timeouts,
-//! however soon the standby is promoted.
+//! A host that loses power does not reset its TCP connections. A client therefore waits for its own
+//! timeouts, no matter how quickly the standby is promoted.
 
 use std::time::Duration;
 
@@ -24,12 +24,13 @@ const CONNECT_TIMEOUT_KEY: &str = "ipc.client.connect.timeout";
 const MAX_SLEEP_KEY: &str = "dfs.client.failover.sleep.max.millis";
 const MAX_ATTEMPTS_KEY: &str = "dfs.client.failover.max.attempts";
 
-/// A shorter timeout gains little, because the promotion takes 15 s, and it would make every client
-/// resend its calls after a GC pause.
+/// The recommended RPC timeout for clients. A shorter timeout would gain little, because promoting
+/// the standby takes 15 s, and would make every client resend its calls after a GC pause.
 const RECOMMENDED_CALL_TIMEOUT_MS: u64 = 20_000;
 const RECOMMENDED_CONNECT_TIMEOUT_MS: u64 = 2_000;
 const RECOMMENDED_MAX_SLEEP_MS: u64 = 1_000;
-/// With the recommended sleep, these attempts outlast the transition of a large NameNode.
+/// The recommended number of failover attempts. With the recommended sleep time, a client keeps
+/// retrying for longer than a large NameNode takes to become active.
 const RECOMMENDED_MAX_ATTEMPTS: u64 = 600;
 
 /// A client that stops retrying sooner than this can fail during a slow failover.
@@ -40,7 +41,7 @@ const JOURNAL_RECOVERY_TIMEOUT_MS: u64 = 120_000;
 
 const VERSION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The Hadoop releases whose HDFS clients time out in the same way.
+/// A group of Hadoop releases whose HDFS clients have identical timeout behavior.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 enum ClientGeneration {
     /// The HDFS client ignores the RPC timeout. A call times out only if pings are disabled.
@@ -93,7 +94,8 @@ pub(crate) fn recommended_settings(version: &str) -> Option<Vec<(&'static str, S
 /// The settings in the site files that determine how long a client waits.
 #[derive(Debug)]
 struct ClientTimeouts {
-    /// `None` if the site files do not set the key, whose default depends on the release.
+    /// The RPC timeout, or `None` if the site files do not set it. Its default depends on the
+    /// release.
     rpc_timeout_ms: Option<u64>,
     sends_pings: bool,
     ping_interval_ms: u64,
@@ -104,7 +106,7 @@ struct ClientTimeouts {
 
 impl ClientTimeouts {
     fn from_conf(conf: &Configuration) -> Result<Self, ConfError> {
-        // Hadoop treats a negative timeout as none.
+        // Hadoop treats a negative timeout as no timeout.
         let read = |key, default| Ok(u64::try_from(conf.int_or(key, default)?).unwrap_or(0));
         let rpc_timeout_ms: Result<_, ConfError> = read(RPC_TIMEOUT_KEY, 0);
         Ok(Self {
@@ -226,14 +228,14 @@ fn findings(
             return Finding::good(AREA, subject, found);
         }
         let finding = Finding::doubtful(AREA, subject, found, remedy(generation));
-        // These settings do not belong in a NameNode's site files, and the clients' site files
-        // cannot be read from a NameNode host.
+        // Limit the severity on a NameNode host. Client settings do not belong in its site files,
+        // and the clients' own site files are not available on it.
         if is_namenode_host { finding.at_most(Verdict::Unknown) } else { finding }
     });
     rows.chain(check_journal_recovery(conf, &timeouts).filter(|_| is_namenode_host)).collect()
 }
 
-/// Returns the generations that these versions belong to, with their names. If no version is
+/// Returns the client generations of the given Hadoop versions, with their names. If no version is
 /// recognized, returns all generations.
 fn generations(versions: &[String]) -> Vec<(ClientGeneration, String)> {
     let named = |version: &String| {

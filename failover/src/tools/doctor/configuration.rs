@@ -159,7 +159,7 @@ mod tests {
         check_configuration(&nameservice(more), None)
     }
 
-    /// Returns the only bad finding.
+    /// Asserts that exactly one finding is `Bad`, and returns that finding.
     fn only_bad(more: &[(&str, &str)]) -> Finding {
         let mut bad = findings(more);
         bad.retain(|finding| finding.verdict == Verdict::Bad);

@@ -14,7 +14,7 @@ const AREA: &str = "deletions";
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The protections that a nameservice has.
+/// The protections against accidental deletion that are enabled in a nameservice.
 #[derive(Clone, Copy, Debug, Default)]
 struct Protections {
     has_trash: bool,

@@ -19,7 +19,7 @@ pub(super) fn check_fencing(check: &TargetCheck) -> Finding {
             return Finding::bad(AREA, &check.id, why, "correct dfs.ha.fencing.methods");
         }
     };
-    // Report the first row with the worst state, because later rows are its consequences.
+    // Report the first row with the worst state, because later failures follow from it.
     let worst = rows.iter().map(|row| row.state).max();
     match rows.iter().find(|row| Some(row.state) == worst) {
         Some(row) if !check.works() => Finding::bad(AREA, &check.id, found(row), remedy(row)),
@@ -66,9 +66,9 @@ pub(super) fn check_self_fencing(overview: &NameserviceInfo) -> Option<Finding> 
     })
 }
 
-/// Reports whether and when evidence replaces fencing for an unreachable host, and the risk.
-/// Returns `None` if no controller has valid ZooKeeper settings, because the silence period must be
-/// compared with the session timeout. Another check reports the invalid settings.
+/// Reports the conditions and the risk of fencing by evidence, which applies when a host is
+/// unreachable. Returns `None` if no controller has valid ZooKeeper settings, because the silence
+/// period must be compared with the session timeout. Another check reports the invalid settings.
 pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> {
     let policies = settings.evidence.iter().zip(&settings.zookeeper);
     let readable = policies.filter(|(_, (_, zookeeper))| zookeeper.is_ok());

@@ -142,7 +142,7 @@ mod tests {
         assert_eq!(verdicts(&[Some(3)]), [Good, Doubtful]);
     }
 
-    /// This happens, for example, if the user may not read the keytab.
+    /// The JournalNodes are not queried if, for example, the user may not read the keytab.
     #[test]
     fn remedy_does_not_suggest_starting_journalnodes_that_were_not_queried() {
         let findings = check_nodes("j", Err(&"no ticket".to_owned()), &nodes(&[None; 3]));

@@ -136,7 +136,8 @@ async fn check_port(context: &Context, key: &'static str, address: &HostPort) ->
         }
     };
     let found = listening::check(ZKFC, &context.conf, key, address);
-    // Hadoop's ZKFC does the same job, so it is at most a warning if that process uses the port.
+    // If Hadoop's ZKFC owns the port, report at most a warning, because it also provides automatic
+    // failover.
     let owner = PortOwner::of(address).and_then(|owner| owner.kind(ZKFC));
     if owner == Some(Kind::Javas) { found.at_most(Verdict::Doubtful) } else { found }
 }
@@ -175,7 +176,7 @@ mod tests {
 
     use super::NameserviceSettings;
 
-    /// Returns the settings of a valid nameservice, with these changes.
+    /// Returns the settings of a valid nameservice, with `changes` applied.
     pub(super) fn nameservice(changes: &[(&str, &str)]) -> NameserviceSettings {
         let valid = [
             ("dfs.nameservices", "ns"),

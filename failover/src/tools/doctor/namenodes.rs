@@ -4,7 +4,8 @@ use super::Finding;
 
 const AREA: &str = "NameNodes";
 
-/// A standby needs about two seconds to replay this many transactions.
+/// The standby lag above which `doctor` warns, in transactions. Replaying this many takes about two
+/// seconds.
 const MAX_LAG_TXNS: u64 = 200_000;
 
 /// Reports NameNodes that are running but cannot serve clients.

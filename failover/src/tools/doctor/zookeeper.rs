@@ -16,7 +16,7 @@ use crate::types::ActiveNode;
 
 const ENSEMBLE: &str = "zookeeper";
 
-/// Checks the servers, their majority and the negotiated session timeout.
+/// Checks the ZooKeeper servers, their quorum and the negotiated session timeout.
 pub(super) fn check_ensemble(
     settings: &NameserviceSettings,
     view: &NameserviceSnapshot,
@@ -126,7 +126,7 @@ fn member(member: &Member) -> Finding {
     }
 }
 
-/// Checks whether there is a majority. Observers do not count.
+/// Checks whether a majority of the ZooKeeper servers is up. Observers do not count.
 fn majority(members: &Members, has_session: bool) -> Finding {
     let (voters, up, needed) = (members.voters(), members.voters_up(), members.majority());
     let found =
@@ -134,8 +134,8 @@ fn majority(members: &Members, has_session: bool) -> Finding {
     let are_roles_known =
         members.seen.iter().all(|seen| !matches!(seen.role, Err(MemberFault::Disabled)));
     let doubtful = |found: &str, remedy| Finding::doubtful(ENSEMBLE, "majority", found, remedy);
-    // A session proves that there is a quorum, even if too few voters were seen: one DNS name may
-    // stand for several servers, of which only one was queried.
+    // An open session proves that there is a quorum, even if too few voters were counted: a DNS
+    // name may resolve to several servers, of which only one was queried.
     if has_session && (!are_roles_known || up < needed) {
         Finding::good(
             ENSEMBLE,
@@ -303,8 +303,8 @@ fn compare_with_settings(
     if node.hostname == configured.host && node.port == i32::from(configured.port) {
         return Finding::good(BREADCRUMB, path, node);
     }
-    // This is only a warning: Hadoop compares IP addresses, and both names may resolve to the same
-    // one.
+    // A host name mismatch is only a warning, because Hadoop compares IP addresses and the two
+    // names may resolve to the same address.
     let found = format!("refers to {node}, but the configured address is {configured}");
     Finding::doubtful(BREADCRUMB, path, found, mismatch_remedy(path, node))
 }
@@ -348,7 +348,7 @@ mod tests {
         );
     }
 
-    /// This happens, for example, if the user may not read the keytab.
+    /// The servers are not queried if, for example, the user may not read the keytab.
     #[test]
     fn remedy_does_not_suggest_starting_servers_that_were_not_queried() {
         let fault = MemberFault::NotAsked("cannot read the keytab /k".to_owned());

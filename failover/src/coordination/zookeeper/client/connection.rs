@@ -41,7 +41,7 @@ pub(in crate::coordination::zookeeper) enum ServerRefusal {
     /// The login failed, but it may succeed on another server or at a later time.
     #[error("{0}")]
     Login(LockError),
-    /// Every server would refuse the session.
+    /// The failure is permanent, because every server would refuse the session.
     #[error("{0}")]
     Final(LockError),
 }
@@ -73,7 +73,8 @@ impl Connection {
         Self { frames: Framed::new(transport, codec), read_timeout, sent: now, received: now }
     }
 
-    /// Returns the time at which the server counts as dead, unless it sends a message before then.
+    /// Returns the deadline for the server's next message, after which the server is considered
+    /// dead.
     pub(super) fn silent_at(&self) -> Instant {
         self.received + self.read_timeout
     }
@@ -141,8 +142,8 @@ impl Connection {
     ) -> Result<Option<bytes::Bytes>, ServerRefusal> {
         match self.round_trip(xid::FIRST, code::SASL, &Record::default().bytes(token)).await {
             Ok(mut answer) => Ok(answer.bytes()?),
-            // ZooKeeper 3.4 refuses a login in this way; a server that is shutting down may do the
-            // same.
+            // ZooKeeper 3.4 refuses a login by closing the connection. A server that is shutting
+            // down may also close it.
             Err(ServerRefusal::Connection(error))
                 if matches!(
                     error.kind(),

@@ -94,7 +94,7 @@ impl Client {
         self.timeout
     }
 
-    /// Returns the send time of the last request to which the leader of the ensemble has responded.
+    /// Returns the send time of the last request that the ZooKeeper leader acknowledged.
     pub fn last_contact(&self) -> Instant {
         *locked(&self.shared.contact)
     }
@@ -137,8 +137,8 @@ impl Client {
         self.get_data_at(&self.at(path)).await
     }
 
-    /// Returns the ensemble's own list of its servers. Fails with `NoNode` on ZooKeeper 3.4, which
-    /// has no such list.
+    /// Returns the server list that the ensemble reports. Fails with `NoNode` on ZooKeeper 3.4,
+    /// which does not report a list.
     pub async fn get_config(&self) -> Result<Bytes, LockError> {
         self.get_data_at("/zookeeper/config").await.map(|(data, _)| data)
     }
@@ -234,7 +234,7 @@ impl Client {
                 return Err(LockError::ConnectionLoss);
             }
             let (answer, answered) = oneshot::channel();
-            // If the send fails, the wait for the response fails too.
+            // A send error can be ignored, because waiting for the response then fails too.
             let _ = self.requests.send(Request { operation, record, answer, watch });
             answered.await.unwrap_or(Err(LockError::ConnectionLoss))
         };

@@ -68,9 +68,9 @@ pub(super) fn is_answered_by_leader(operation: i32) -> bool {
 /// The lifetime of a znode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CreateMode {
-    /// Until it is deleted.
+    /// The znode exists until it is explicitly deleted.
     Persistent = 0,
-    /// Until the session that creates it ends.
+    /// The znode is deleted when the session that created it ends.
     Ephemeral = 1,
 }
 
@@ -92,7 +92,7 @@ pub enum Operation<'a> {
     Delete {
         /// The path of the znode.
         path: &'a str,
-        /// The version; `None` for any.
+        /// The expected version; `None` matches any version.
         version: Option<i32>,
     },
     /// Replaces the data of a znode, if it has the expected version.
@@ -101,14 +101,14 @@ pub enum Operation<'a> {
         path: &'a str,
         /// The new data.
         data: &'a [u8],
-        /// The version; `None` for any.
+        /// The expected version; `None` matches any version.
         version: Option<i32>,
     },
     /// Fails unless the znode has this version. Changes nothing.
     Check {
         /// The path of the znode.
         path: &'a str,
-        /// The version.
+        /// The expected version.
         version: i32,
     },
 }
@@ -166,7 +166,7 @@ pub(super) fn outcome(answer: &mut Fields) -> io::Result<Result<(), LockError>> 
             code::SET_DATA => drop(Stat::read(answer)?),
             code::DELETE | code::CHECK => {}
             END_OR_ERROR => match answer.int()? {
-                // An operation before the failed one.
+                // Code 0 marks an operation that precedes the failed operation.
                 0 => {}
                 error => return Ok(Err(fault::of_code(error))),
             },

@@ -54,14 +54,14 @@ impl Record {
         self.0.into()
     }
 
-    /// Adds a length prefix. A length that overflows the prefix is clamped; no server accepts that
-    /// much data anyway.
+    /// Adds a length prefix. A length that overflows the prefix is clamped, which is harmless
+    /// because servers reject requests of that size.
     fn length(self, length: usize) -> Self {
         self.int(i32::try_from(length).unwrap_or(i32::MAX))
     }
 }
 
-/// A record that was received, read field by field. Every length in it is checked.
+/// A reader for the fields of a received record. Every length prefix is bounds-checked.
 pub(super) struct Fields(pub(super) Bytes);
 
 impl Fields {
@@ -94,7 +94,7 @@ impl Fields {
         String::from_utf8(bytes.into()).map_err(io::Error::other)
     }
 
-    /// Reads a list. If the count is too high, this fails at the end of the record.
+    /// Reads a list. Fails if the record ends before the declared number of elements has been read.
     pub(super) fn list<T>(
         &mut self,
         element: impl Fn(&mut Self) -> io::Result<T>,

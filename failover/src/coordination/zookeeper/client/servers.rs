@@ -13,15 +13,15 @@ use tokio::time::{sleep, timeout};
 use crate::coordination::LockError;
 use crate::settings::ZOOKEEPER_PORT;
 
-/// The delay after the first round in which no server accepted the session. The delay grows by this
-/// much with each round.
+/// The backoff after the first round of connection attempts has failed. Each further failed round
+/// increases the backoff by this amount.
 const BACKOFF_STEP: Duration = Duration::from_millis(100);
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
-/// The delay is at most the session timeout divided by this number, because a restarted server soon
-/// expires the session.
+/// The backoff is capped at the session timeout divided by this number, because a restarted server
+/// soon expires a session that does not reconnect.
 const BACKOFFS_PER_TIMEOUT: u32 = 10;
-/// The time to wait for further DNS lookups once one name has resolved. Slower names are used in
-/// the next round.
+/// The time to wait for the remaining DNS lookups once one name has resolved. Names that resolve
+/// later are used in the next round of connection attempts.
 const OTHER_LOOKUPS_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The servers of an ensemble. A name may resolve to several addresses, and each address is tried
@@ -29,9 +29,9 @@ const OTHER_LOOKUPS_TIMEOUT: Duration = Duration::from_millis(250);
 #[derive(Debug)]
 pub(super) struct Servers {
     configured: Vec<HostPort>,
-    /// The servers that have not been tried yet in this round.
+    /// The servers that have not been tried yet in the current round of connection attempts.
     left: Vec<Server>,
-    /// The number of servers in this round.
+    /// The number of servers in the current round of connection attempts.
     count: usize,
     /// The number of rounds since the last call to [`Servers::found`].
     rounds: u32,
@@ -88,7 +88,8 @@ impl Servers {
         u32::try_from(self.count).unwrap_or(u32::MAX)
     }
 
-    /// Begins a round by resolving all names. Returns the names that did not resolve.
+    /// Resolves all server names for a new round of connection attempts. Returns the names that did
+    /// not resolve.
     pub(super) async fn look_up(&mut self) -> Vec<Unreached> {
         let lookup = async |name: &HostPort| (name.clone(), resolve(&name.host, name.port).await);
         let mut lookups: FuturesUnordered<_> = self.configured.iter().map(lookup).collect();
@@ -151,7 +152,8 @@ impl Servers {
         Some(self.left.remove(index))
     }
 
-    /// Returns the pause before the next round; zero before the first.
+    /// Returns the backoff before the next round of connection attempts. The first round has no
+    /// backoff.
     fn pause(&self, session_timeout: Duration) -> Duration {
         let longest = MAX_BACKOFF.min(session_timeout / BACKOFFS_PER_TIMEOUT);
         BACKOFF_STEP.saturating_mul(self.rounds).min(longest)

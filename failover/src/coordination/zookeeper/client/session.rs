@@ -15,7 +15,8 @@ use super::{Connection, ServerRefusal};
 use crate::coordination::zookeeper::Ensemble;
 use crate::coordination::{LockError, SessionId};
 
-/// After this many rejections per server, the servers may have lost their data.
+/// The number of rejections per server after which the client suspects that the ensemble has lost
+/// its data.
 const REJECTIONS_PER_SERVER: u32 = 3;
 
 /// A session, with the data that servers need to resume it.
@@ -30,7 +31,7 @@ pub(super) struct Session {
     /// The last transaction that this client has seen. A server that has not seen it yet refuses
     /// the session.
     pub(super) zxid: i64,
-    /// The number of consecutive servers that disconnected when the session was presented.
+    /// The number of consecutive servers that closed the connection during the session handshake.
     rejections: u32,
     /// The problems that were logged since the last connection.
     logged_faults: BTreeSet<String>,
@@ -74,8 +75,8 @@ impl Session {
                 Ok(connection) => {
                     self.servers.found(server.address);
                     self.logged_faults.clear();
-                    // Log the collected refusals, because nothing reads them later and they may
-                    // explain a slow start.
+                    // Log the collected refusals now. They may explain a slow start, and are not
+                    // reported anywhere else.
                     let refusals = self.ensemble.refusals.take().map(|refusals| refusals.text());
                     if let Some(refusals) = refusals.filter(|text| !text.is_empty()) {
                         warn!("some ZooKeeper servers could not be used: {refusals}");
@@ -154,10 +155,10 @@ impl Session {
 
     /// Starts or resumes the session with its id, password and timeout.
     ///
-    /// A server disconnects a client that has seen newer transactions than the server has. If all
-    /// servers do so repeatedly, the ensemble may have lost its data. The client then claims to
-    /// have seen no transaction, because only such a client is told that its session has expired.
-    /// If the session is still alive, the `sync` before each read prevents stale reads.
+    /// A server disconnects a client whose zxid is newer than its own. If all servers do so
+    /// repeatedly, the ensemble may have lost its data. The client then resets its zxid to 0,
+    /// because otherwise no server would report that the session has expired. If the session is
+    /// still alive, the `sync` before each read prevents stale reads.
     async fn enter(
         &mut self,
         connection: &mut Connection,

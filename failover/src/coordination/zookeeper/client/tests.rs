@@ -62,7 +62,7 @@ impl Peer {
         self.send(grant.flag(is_read_only)).await;
     }
 
-    /// Receives a request that the client sends on its own, and responds with success.
+    /// Receives a request that the client sends automatically, and responds with success.
     async fn pass(&mut self, operation: i32, xid: i32) -> Fields {
         let request = self.request().await.unwrap();
         assert_eq!((request.operation, request.xid), (operation, xid));
@@ -147,7 +147,7 @@ async fn all_requests_are_supported_by_zookeeper_3_4() {
     assert_eq!(client.get_children("/a").await.err(), missing.clone().err());
     assert_eq!(client.get_acl("/a").await.err(), missing.err());
     assert_eq!(client.exists("/a").await, Ok(None));
-    // A watch without a receiver stays on the server.
+    // A watch remains set on the server after its receiver is dropped.
     drop(client.watch("/a").await.unwrap());
     client.close().await;
     assert_eq!(client.exists("/a").await, Err(LockError::SessionExpired));
@@ -217,7 +217,7 @@ async fn session_ends_if_the_ensemble_has_lost_its_data() {
     });
     assert_eq!(seen, Ok(None));
     drop(peer);
-    // Servers disconnect clients that are ahead of them.
+    // A server disconnects a client that has seen a newer zxid than its own.
     for _ in 0..3 {
         assert_eq!(Peer::accept(&listener).await.1.zxid, 77);
     }
@@ -296,7 +296,7 @@ async fn a_refused_login_is_reported() {
     settings.sasl = Some(login);
     settings.session_timeout = Duration::from_secs(10);
     let serve = async {
-        // ZooKeeper 3.4 refuses in this way. Another server may accept the login.
+        // Refuse the login as ZooKeeper 3.4 does. Another server may still accept it.
         let (mut old, _) = Peer::accept(&listener).await;
         old.grant(ID, 10_000, false).await;
         assert_eq!(old.request().await.unwrap().operation, code::SASL);

@@ -17,7 +17,7 @@ use crate::coordination::{LockError, SessionEvent};
 use crate::types::locked;
 
 /// The timeout for the ensemble to confirm that a session is closed. It is short because Hadoop's
-/// stop script kills a process 5 s after asking it to stop.
+/// stop script sends SIGKILL 5 s after SIGTERM.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A request on its way to the server.
@@ -29,7 +29,7 @@ pub(super) struct Request {
     pub(super) watch: Option<(String, oneshot::Sender<Change>)>,
 }
 
-/// The state of the connection: requests reach a server, wait, or fail.
+/// The state of the connection, which determines whether requests are sent, wait or fail.
 #[derive(Clone, Debug)]
 pub(super) enum Link {
     Up,
@@ -42,7 +42,7 @@ pub(super) enum Link {
 #[derive(Clone, Debug)]
 pub(super) struct Shared {
     pub(super) link: watch::Sender<Link>,
-    /// The send time of the last request to which the leader has responded.
+    /// The send time of the last request that the ZooKeeper leader acknowledged.
     pub(super) contact: Arc<Mutex<Instant>>,
     /// The signal to end the session.
     pub(super) stop: CancellationToken,
@@ -106,7 +106,7 @@ impl Worker {
                 let refusal = self.serve(connected).await;
                 *connection = None;
                 self.shared.link.send_replace(Link::Down);
-                // Dropping the queued requests tells their callers that there will be no response.
+                // Drop the queued requests, so that their callers stop waiting for a response.
                 while self.requests.try_recv().is_ok() {}
                 if let ServerRefusal::Final(answer) = refusal {
                     return answer;
@@ -169,7 +169,7 @@ impl Worker {
         sent: &mut VecDeque<Sent>,
         request: Request,
     ) -> Result<(), ServerRefusal> {
-        // The caller of a request from an earlier connection may have given up.
+        // Skip a request from an earlier connection if its caller is no longer waiting.
         if request.answer.is_closed() {
             return Ok(());
         }
@@ -188,7 +188,7 @@ impl Worker {
             fault::AUTH_FAILED | fault::LOGIN_REQUIRED => {
                 return Err(ServerRefusal::Final(LockError::AuthFailed));
             }
-            // The next server decides whether the session has really expired.
+            // Reconnect, so that another server can confirm that the session has expired.
             fault::SESSION_EXPIRED => {
                 return Err(io::Error::other("the session has expired").into());
             }
@@ -223,13 +223,13 @@ impl Worker {
             0 => Ok(answer.fields),
             error => Err(fault::of_code(error)),
         };
-        // The caller may have given up.
+        // Ignore a send error: the caller may no longer be waiting.
         let _ = request.answer.send(result);
         Ok(())
     }
 
-    /// Closes the session, over a new connection if necessary. Otherwise its lock would remain
-    /// until the session expires.
+    /// Closes the session, over a new connection if necessary. An unclosed session would hold its
+    /// lock until it expires.
     async fn end(mut self, connection: Option<Connection>) {
         let id = self.session.id;
         match timeout(CLOSE_TIMEOUT, self.close(connection)).await {
@@ -303,7 +303,7 @@ struct Watches(BTreeMap<String, Watched>);
 
 #[derive(Debug, Default)]
 struct Watched {
-    /// Whether the znode existed.
+    /// Whether the znode existed when the watch was set.
     exists: bool,
     waiting: Vec<oneshot::Sender<Change>>,
 }
@@ -320,13 +320,13 @@ impl Watches {
     fn fire(&mut self, path: &str, change: Change) {
         let watched = self.0.remove(path).unwrap_or_default();
         for waiting in watched.waiting {
-            // The receiver may be gone.
+            // Ignore a send error: the receiver may have been dropped.
             let _ = waiting.send(change);
         }
     }
 
-    /// Returns the record that sets all watches on another server and requests the changes since
-    /// `zxid`.
+    /// Returns the request that restores all watches after a reconnect. The server then reports the
+    /// changes since `zxid`.
     pub(super) fn request(&mut self, zxid: i64) -> Option<Record> {
         self.0.retain(|_, watched| watched.waiting.iter().any(|waiting| !waiting.is_closed()));
         let paths = |exists| {

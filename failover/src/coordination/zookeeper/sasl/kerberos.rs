@@ -90,7 +90,7 @@ fn canonical(host: &str, address: IpAddr, names: &dyn HostNames) -> String {
 mod tests {
     use super::*;
 
-    /// 10.0.0.1 is node1.example, and 10.0.0.2 has no name.
+    /// A mock resolver in which 10.0.0.1 is node1.example and 10.0.0.2 has no name.
     #[derive(Debug)]
     struct Names;
 

@@ -32,7 +32,7 @@ pub(super) enum Login {
 }
 
 impl Sasl {
-    /// Reads the keytab, if there is one. Contacts no server.
+    /// Creates the mechanism and reads the keytab, if one is configured. No server is contacted.
     pub(super) fn new(login: &SaslLogin) -> Result<Self, StartFailure> {
         match login {
             SaslLogin::Password { user, password } => {
@@ -67,8 +67,8 @@ impl Sasl {
 }
 
 impl Login {
-    /// Logs in. If the server has no SASL, the session continues without a login, as with
-    /// ZooKeeper's Java client.
+    /// Logs in. If the server does not support SASL, the session continues unauthenticated, as it
+    /// does with ZooKeeper's Java client.
     pub(super) async fn run(self, connection: &mut Connection) -> Result<(), ServerRefusal> {
         let is_logged_in = match self {
             Self::Password(credentials) => by_password(&credentials, connection).await?,
@@ -111,7 +111,7 @@ fn failure(why: impl ToString) -> ServerRefusal {
     ServerRefusal::Login(LockError::Other(format!("SASL login failed: {}", why.to_string())))
 }
 
-/// The service that ZooKeeper's clients log in to, whatever the server's name.
+/// The digest URI that ZooKeeper clients use, regardless of the server's name.
 const URI: &str = "zookeeper/zk-sasl-md5";
 
 /// A user name and a password that are shared with the servers (DIGEST-MD5, RFC 2831).
@@ -158,7 +158,7 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// Returns the first value of that name in a list of `name=value` and `name="value"`.
+/// Returns the first value for `name` in a list of `name=value` and `name="value"` pairs.
 fn value(list: &str, name: &str) -> Option<String> {
     let mut rest = list;
     loop {

@@ -1,5 +1,5 @@
-//! Tests of TLS against a local server. The certificates are created with `openssl`, as operators
-//! create them.
+//! Tests of TLS against a local server. The certificates are generated with `openssl`, as they
+//! would be in production.
 
 use std::path::Path;
 use std::process::Command;
@@ -28,7 +28,8 @@ const SELF_SIGNED: &str = "
     openssl req -x509 $KEY -keyout key.pem -out cert.pem -subj /CN=localhost -days 9
     cp cert.pem ca.pem";
 
-/// Creates the files of both sides. An empty `extension` produces an X.509 v1 certificate.
+/// Creates the TLS files for the client and the server. An empty `extension` produces an X.509 v1
+/// certificate.
 fn make(directory: &Path, script: &str, name: &str, extension: &str) {
     std::fs::write(directory.join("extension"), extension).unwrap();
     let more = if extension.is_empty() { "" } else { "-extfile extension" };
@@ -46,7 +47,7 @@ fn files(directory: &Path) -> TlsFiles {
     TlsFiles { keystore: directory.join("both.pem"), truststore: directory.join("ca.pem") }
 }
 
-/// Connects to an echo server that uses the current files.
+/// Connects to an echo server that uses the certificates currently in `directory`.
 async fn connect(tls: &Tls, directory: &Path, host: &str) -> Result<TlsStream<TcpStream>, String> {
     let TlsFiles { keystore, truststore } = files(directory);
     let passwords = Default::default;
